@@ -64,7 +64,7 @@ def suggest(
     from ..instances.node_groups.node_pools import unapplied_pools
     from ..instances.node_groups.templates import load_templates
     from ..instances.step_costs import load_costs
-    from ..instances.what_if.apply import changed_by
+    from ..instances.what_if.apply import apply_changes
     from ..planners.diagnosis.suggest.question import suggest as find
     from ..planners.diagnosis.suggest.suggest_options import SuggestOptions
 
@@ -81,7 +81,7 @@ def suggest(
     )
     names = None if name is None else [name]
     options, cluster = search_options(search), cluster_from(instance)
-    found = find(cluster.snapshot, names, wanted, options, changed_by, progress, **hooks(progress))
+    found = find(cluster.snapshot, names, wanted, options, apply_changes, progress, **hooks(progress))
     return Advice(
         noted(
             found,
@@ -107,7 +107,7 @@ def what_if(
         One scenario each: a file of changes, or its contents.
     """
     from ..instances.node_groups.node_pools import unapplied_pools
-    from ..instances.what_if.apply import changed_by
+    from ..instances.what_if.apply import apply_changes
     from ..instances.what_if.file import load_changes, read_changes
     from ..planners.comparison.what_if import what_if as solve_all
 
@@ -122,7 +122,7 @@ def what_if(
         observer(progress).announce(f"the round after {name}" if name else "the round before changes")
 
     options, cluster = search_options(search), cluster_from(instance)
-    scenarios = [changed_by(cluster.snapshot, read(item)) for item in changes]
+    scenarios = [apply_changes(cluster.snapshot, read(item)) for item in changes]
     found = solve_all(cluster.snapshot, scenarios, options, progress, begin=begin, **hooks(progress))
     return Advice(
         noted(found, (*cluster.notes, *unapplied_pools(cluster.snapshot))),
@@ -261,14 +261,14 @@ def provision(
     group_label : str
         The label with the name of a node's group; the templates' labels by default.
     """
-    from ..instances.what_if.apply import changed_by
-    from ..models.inputs.purchases import MOST_OF_ALL, in_millionths
+    from ..instances.what_if.apply import apply_changes
+    from ..models.inputs.purchases import MAX_TOTAL_PRICE, in_millionths
     from ..planners.capacity.provision.answer import provision as cheapest
 
     catalogue, begin = _catalogue(node_groups), observer(progress).announce
     text("group_label", group_label)
     try:
-        limit = None if max_price is None else in_millionths(max_price, MOST_OF_ALL)
+        limit = None if max_price is None else in_millionths(max_price, MAX_TOTAL_PRICE)
     except ValueError as error:
         raise KubestowError(f"max_price: {error}") from None
     options, cluster = search_options(search), cluster_from(instance)
@@ -276,7 +276,7 @@ def provision(
     found = cheapest(
         snapshot,
         catalogue,
-        changed_by,
+        apply_changes,
         limit,
         options,
         progress,
@@ -311,7 +311,7 @@ def consolidate(
     **search
         As in `solve`.
     """
-    from ..instances.what_if.apply import changed_by
+    from ..instances.what_if.apply import apply_changes
     from ..planners.apply.execution import with_execution
     from ..planners.capacity.consolidate.answer import consolidate as cheapest_left
 
@@ -320,7 +320,7 @@ def consolidate(
     options, cluster = search_options(search), cluster_from(instance)
     catalogue, snapshot, notes = _offers(catalogue, cluster.snapshot, moving=True)
     found = cheapest_left(
-        snapshot, catalogue, changed_by, moves, group_label, options, begin=begin, **hooks(progress)
+        snapshot, catalogue, apply_changes, moves, group_label, options, begin=begin, **hooks(progress)
     )
     return Advice(
         noted(

@@ -7,7 +7,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, DEFAULT_RELEASE_NOTE, KubeVersion
-from ..models.progress import ProgressListener, unwatched
+from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import Snapshot
 from .arguments import integer, listed, text
 from .frames import Frame, frame
@@ -109,7 +109,7 @@ def load(
     expand: bool = False,
     feature_gates: str = "",
     scheduler_profiles: Mapping[str, str] | None = None,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
 ) -> Cluster:
     """Load a cluster, as the command line does.
 
@@ -147,7 +147,7 @@ def load(
         now=now,
         expand=expand,
         feature_gates=FeatureGates.parse(feature_gates),
-        watch=watch,
+        listener=watch,
     )
     if path != str(source):  # a bundled instance comes from no cluster
         version = version or snapshot.kube_version
@@ -163,7 +163,7 @@ def live(
     expand: bool = False,
     feature_gates: str = "",
     scheduler_profiles: Mapping[str, str] | None = None,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     annotations: Sequence[str] = (),
     kinds: str = "",
 ) -> Cluster:
@@ -197,7 +197,7 @@ def live(
         now=now,
         expand=expand,
         feature_gates=FeatureGates.parse(feature_gates),
-        watch=watch,
+        listener=watch,
     )
     return _loaded(snapshot, version, scheduler_profiles)
 
@@ -217,7 +217,7 @@ def openb(
     from ..models.kubernetes.features import FeatureGates
 
     gates, parsed = FeatureGates.parse(feature_gates), OpenbOptions.parse(options)
-    snapshot = load_openb(files[0], files[1], parsed, now=now, feature_gates=gates, watch=watch)
+    snapshot = load_openb(files[0], files[1], parsed, now=now, feature_gates=gates, listener=watch)
     return Cluster(replace(snapshot, kube_version=kube_version or snapshot.kube_version))
 
 

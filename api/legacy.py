@@ -6,7 +6,7 @@ from typing import Any, TypeVar
 from ..encoders import node_volume_limits, volume_binding
 from ..encoders.devices.order import order_sensitive
 from ..encoders.problem import PodClass, Problem, VictimClass
-from ..models.progress import ProgressListener, unwatched
+from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import Snapshot
 from ..planners.diagnosis.why.placeable import within
 from ..solver.backends.interrupts import run_interruptibly
@@ -27,7 +27,7 @@ def with_notes(document: dict[str, Any], snapshot: Snapshot) -> dict[str, Any]:
     return {**document, "notes": list(snapshot.notes)} if snapshot.notes else document
 
 
-def until(deadline: float, watch: ProgressListener = unwatched) -> ProgressListener:
+def until(deadline: float, watch: ProgressListener = ignore_progress) -> ProgressListener:
     """Return `Deadline.enforcing`."""
     return Deadline(deadline).enforcing(watch)
 

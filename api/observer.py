@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
-from ..models.progress import ProgressListener, unwatched
+from ..models.progress import ProgressListener, ignore_progress
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -30,7 +30,7 @@ class Observer:
         self.search(progress)
 
 
-SILENT: Final = Observer(lambda _: None, unwatched, lambda _: None, 0.0)
+SILENT: Final = Observer(lambda _: None, ignore_progress, lambda _: None, 0.0)
 
 
 def observer(progress: ProgressCallback | None) -> Observer:

@@ -311,14 +311,14 @@ def explain(
         Whether the pod is tried before all others instead of at its turn.
     """
     from ..framework.runs.explain import explain as explain_pod
-    from ..instances.missing_kinds import kinds_it_waits_for
+    from ..instances.missing_kinds import missing_kinds_for_pod
 
     text("pod", pod)
     cluster = cluster_from(instance)
     snapshot = _limited(cluster, limits)
     document = explain_pod(snapshot, pod_key(cluster, pod), alone=alone, watch=observer(progress).watch)
     if document["node"] is None:
-        missing = kinds_it_waits_for(snapshot, document["pod"])
+        missing = missing_kinds_for_pod(snapshot, document["pod"])
         document["causes"] = [{"kind": "missingKind", "text": line} for line in missing] + document["causes"]
     conditions = conditions_on(snapshot, {document["pod"]}, placed=document["node"] is not None)
     return Answer(noted_dict(document, cluster.notes, conditions))

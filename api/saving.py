@@ -10,7 +10,7 @@ from ..instances.anonymous.secrets import without_secrets
 from ..instances.anonymous.snapshot import Anonymiser, anonymous
 from ..instances.generators.registry import generate
 from ..instances.live.cluster import Target, connected
-from ..instances.live.fetch import Fetch
+from ..instances.live.fetch import ClusterReader
 from ..instances.raw_objects import raw_objects
 from ..models.progress import ProgressListener
 from ..reports.manifests import form_of, prepare_folder, write_manifests
@@ -34,7 +34,9 @@ def save_snapshot(
     with ExitStack() as stack:
         if isinstance(source, Target):
             kinds = source.workload_kinds()
-            fetch = Fetch(stack.enter_context(connected(source)).client, namespace, watch, kinds=kinds)
+            fetch = ClusterReader(
+                stack.enter_context(connected(source)).client, namespace, watch, kinds=kinds
+            )
             objects = without_secrets(fetch.objects())
         else:
             objects = without_secrets(raw_objects(catalogue.locate(source), watch))

@@ -17,7 +17,7 @@ from ..models.inputs.scenario import Put, Scenario
 from ..models.kubernetes.features import FeatureGates
 from ..models.output_file import OutputFile, output_file
 from ..models.plan_model import VerdictCondition, versioned
-from ..models.progress import ProgressListener, unwatched
+from ..models.progress import ProgressListener, ignore_progress
 from ..reports.document import as_json
 from ..reports.simulation import SimulationProgress
 from ..simulation import prometheus
@@ -88,11 +88,11 @@ def read_scenario(
     kube_version: str | None,
     feature_gates: str,
     live: Target | None = None,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
 ) -> Scenario:
     """Load a scenario with all notes in its snapshot. `live` names a cluster to use in place of its own."""
     text("feature_gates", feature_gates)
-    cluster = None if live is None else lambda gates: live_snapshot(live, feature_gates=gates, watch=watch)
+    cluster = None if live is None else lambda gates: live_snapshot(live, feature_gates=gates, listener=watch)
     loaded = load_scenario(
         scenarios.locate(name), catalogue.locate, FeatureGates.parse(feature_gates), cluster
     )

@@ -5,7 +5,7 @@ from typing import Any
 
 import kubestow as ks
 from kubestow.instances.node_groups.file import read_catalogue
-from kubestow.instances.what_if.apply import changed_by
+from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.inputs.purchases import Catalogue
 from kubestow.models.kubernetes.node import ZONE
 from kubestow.models.snapshot import Snapshot
@@ -50,7 +50,7 @@ def _free(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
 
 
 def _buy(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
-    found = provision(snapshot, catalogue(snapshot), changed_by, None, SolveOptions(time_limit=seconds))
+    found = provision(snapshot, catalogue(snapshot), apply_changes, None, SolveOptions(time_limit=seconds))
     price = next(tier for tier in found.tiers if tier.name == "price")
     order = min((each.purchase for each in found.heuristics), key=lambda p: (-p.scheduled, p.price))
     return {

@@ -6,7 +6,7 @@ from typing import Any
 from kubestow.instances.generators.generated import half_used
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.node_groups.file import read_catalogue
-from kubestow.instances.what_if.apply import changed_by
+from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.inputs.purchases import Catalogue
 from kubestow.models.kubernetes.node import ZONE
 from kubestow.planners.capacity.consolidate.answer import consolidate
@@ -42,7 +42,7 @@ def measure(nodes: int, seconds: float) -> dict[str, Any]:
     offers = catalogue(sorted({node.metadata.labels[ZONE] for node in snapshot.nodes}))
     begin = process_time()
     options = SolveOptions(time_limit=seconds, workers=2)
-    found = consolidate(snapshot, offers, changed_by, options=options)
+    found = consolidate(snapshot, offers, apply_changes, options=options)
     spent = process_time() - begin
     price = next(tier for tier in found.optimal.tiers if tier.name == "price")
     bound = price.bound

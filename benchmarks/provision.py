@@ -9,7 +9,7 @@ from typing import Any
 
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.node_groups.file import load_catalogue, read_catalogue
-from kubestow.instances.what_if.apply import changed_by
+from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.inputs.purchases import Catalogue
 from kubestow.models.snapshot import Snapshot
 from kubestow.planners.capacity.provision.answer import provision
@@ -103,7 +103,7 @@ def measure(offers: str, apps: int, nodes: int, seconds: float) -> dict[str, Any
     known = catalogue() if offers == "generated" else load_catalogue([str(TYPES)])
     snapshot = waiting(apps, nodes, sorted({offer.zone for offer in known.offers}))
     begin = process_time()
-    found = provision(snapshot, known, changed_by, None, SolveOptions(time_limit=seconds))
+    found = provision(snapshot, known, apply_changes, None, SolveOptions(time_limit=seconds))
     spent = process_time() - begin
     price = next(tier for tier in found.tiers if tier.name == "price")
     bound = price.bound

@@ -5,7 +5,7 @@ from functools import partial
 from typing import Any
 
 from kubestow.instances.manifests import snapshot_of
-from kubestow.models.inputs.scenario import SECOND, Arrivals, Cordon, Kind, Scenario, TimedEvent
+from kubestow.models.inputs.scenario import SECOND, Arrivals, ArrivalType, Cordon, Scenario, TimedEvent
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.planners.comparison.simulate import OptimalScheduler
 from kubestow.simulation.engine import Simulation
@@ -46,7 +46,7 @@ def pod(k: int, cpu: str) -> Pod:
 
 def scenario(nodes: int, pods: int, changes: int) -> Scenario:
     """Make an hour of arrivals and node changes."""
-    kinds = tuple(Kind(pod(k, cpu), 1.0, 1200 * SECOND) for k, cpu in enumerate(SIZES))
+    kinds = tuple(ArrivalType(pod(k, cpu), 1.0, 1200 * SECOND) for k, cpu in enumerate(SIZES))
     events = [TimedEvent(0, Arrivals(pods / 3600, HOUR, kinds))]
     events += [
         TimedEvent(k * HOUR // changes, Cordon(f"n{k // 2 * 37 % nodes}", on=k % 2 == 0))

@@ -4,7 +4,7 @@ from time import process_time
 from typing import Any
 
 from kubestow.instances.generators import generated
-from kubestow.instances.what_if.apply import changed_by
+from kubestow.instances.what_if.apply import apply_changes
 from kubestow.planners.diagnosis.suggest.question import suggest
 from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
 from kubestow.solver.options import SolveOptions
@@ -53,7 +53,7 @@ def measure(nodes: int, pods: int, subject: str) -> dict[str, Any]:
     wanted = SuggestOptions(alternatives=1)
     begin = process_time()
     names = None if subject == "all pending" else ["asked"]
-    document = suggest(snapshot, names, wanted, SolveOptions(workers=1, time_limit=600), changed_by)
+    document = suggest(snapshot, names, wanted, SolveOptions(workers=1, time_limit=600), apply_changes)
     seconds = process_time() - begin
     answers = document.answers
     firsts = [answer.suggestions[0] for answer in answers]

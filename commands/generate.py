@@ -48,9 +48,9 @@ def complete_parameter(ctx: click.Context, param: click.Parameter, incomplete: s
     # An option without a value stops click's parser before it assigns FAMILY.
     named = ctx.params.get("family") or next(iter(ctx.args), "")
     family = FAMILIES.get(named)
-    knobs = family.knobs if family else ()
+    knobs = family.parameters if family else ()
     return [
-        CompletionItem(f"{knob.name}={knob.default}", help=knob.about)
+        CompletionItem(f"{knob.name}={knob.default}", help=knob.description)
         for knob in knobs
         if knob.name.startswith(incomplete)
     ]
@@ -159,7 +159,7 @@ def generate(
     for name, text in map(_split, texts):
         if name in values:
             raise click.UsageError(f"{name} is given twice")
-        values[name] = chosen.knob(name).parse(text)
+        values[name] = chosen.parameter(name).parse(text)
     if count is not None and output == "-":
         raise click.UsageError("--count takes a folder: -o DIR")
     seeds = seed if count is None else range(seed, seed + count)

@@ -118,9 +118,9 @@ def _moves(choices: dict[str, Any], *, consolidate: bool) -> MoveOptions:
 
 
 def _check_price(text: str) -> None:
-    from ..models.inputs.purchases import MOST_OF_ALL, in_millionths
+    from ..models.inputs.purchases import MAX_TOTAL_PRICE, in_millionths
 
     try:
-        in_millionths(text, MOST_OF_ALL)
+        in_millionths(text, MAX_TOTAL_PRICE)
     except ValueError as error:
         raise click.UsageError(f"--max-price: {error}") from None

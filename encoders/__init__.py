@@ -8,8 +8,8 @@ the step ordering.
 from __future__ import annotations
 
 from ..models.checkpoints import checking
-from ..models.memory import no_collection
-from ..models.progress import ProgressListener, unwatched
+from ..models.memory import bulk_allocation
+from ..models.progress import ProgressListener, ignore_progress
 from . import (
     capacity,
     composite_pod_groups,
@@ -61,7 +61,7 @@ __all__ = ["ENCODERS", "PREFERENCES", "Context", "Family", "Problem", "encode"]
 def encode(
     problem: Problem,
     prefer: str = "none",
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     families: list[Family] = ENCODERS,
 ) -> Context:
     """Build the model of a round with every family that it uses; `watch` receives progress in families."""
@@ -70,7 +70,7 @@ def encode(
     def report() -> None:
         watch("building the model: families", n_encoded, len(families))
 
-    with no_collection(), checking(report, with_outer=True):
+    with bulk_allocation(), checking(report, with_outer=True):
         ctx = Context(problem)
         for family in families:
             report()

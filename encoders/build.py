@@ -22,7 +22,7 @@ from ..framework.state.state import State
 from ..framework.volumes.signature import VolumeSignatures
 from ..models.checkpoints import checked
 from ..models.kubernetes.queueing import UNQUEUED
-from ..models.progress import ProgressListener, unwatched
+from ..models.progress import ProgressListener, ignore_progress
 from . import ENCODERS
 from .device_problem import may_merge
 from .devices.build import device_problem
@@ -42,7 +42,7 @@ _PODS_PER_REPORT: Final = 1024
 
 
 def build_problem(
-    cluster: Cluster, listener: ProgressListener = unwatched, mobility: Mobility | None = None
+    cluster: Cluster, listener: ProgressListener = ignore_progress, mobility: Mobility | None = None
 ) -> Problem:
     """Group a round's pods into classes and find potential victims, reporting progress to `listener`.
 

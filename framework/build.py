@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ..models.memory import no_collection
-from ..models.progress import ProgressListener, unwatched
+from ..models.memory import bulk_allocation
+from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import Snapshot
 from .index.cluster import Cluster
 from .index.label_usage import LabelUsage
@@ -30,7 +30,7 @@ _HAS_CLAIMS: Final = "some"
 
 
 def build_cluster(
-    snapshot: Snapshot, watch: ProgressListener = unwatched, *, like: Cluster | None = None
+    snapshot: Snapshot, watch: ProgressListener = ignore_progress, *, like: Cluster | None = None
 ) -> Cluster:
     """Return the index of a snapshot, with its pods classified; `watch` receives progress in pods.
 
@@ -39,13 +39,13 @@ def build_cluster(
     like : Cluster, optional
         The index of a similar snapshot, whose parsed pods are reused.
     """
-    with no_collection():
+    with bulk_allocation():
         cluster = Cluster(snapshot, watch, like=like)
         classify(cluster, watch)
     return cluster
 
 
-def classify(cluster: Cluster, watch: ProgressListener = unwatched) -> None:
+def classify(cluster: Cluster, watch: ProgressListener = ignore_progress) -> None:
     """Number the count classes and classes of a cluster's pods, and index the former."""
     label_classes: dict[Hashable, int] = {}
     units: dict[Hashable, int] = {}

@@ -17,7 +17,7 @@ _SKIPPED = frozenset(
 _SHORTEST = len("2026-03-01T08:00:00Z")
 
 
-class Clock:
+class NewestTimestamp:
     """Keeps the newest timestamp that it has been shown.
 
     Attributes
@@ -28,24 +28,29 @@ class Clock:
 
     def __init__(self) -> None:
         self.newest = EPOCH
-        self._known = ""
+        self._newest_text = ""
 
-    def look_at(self, value: dict[str, Any] | list[Any]) -> None:
+    def scan(self, value: dict[str, Any] | list[Any]) -> None:
         """Look for timestamps in a raw object, outside its labels, annotations and templates."""
         for key, item in value.items() if type(value) is dict else enumerate(value):
             if type(item) is str:
-                if len(item) >= _SHORTEST and item[10] == "T" and item[4] == "-" and item != self._known:
-                    self._show(item, _grace_seconds(value) if key == "deletionTimestamp" else 0)
+                if (
+                    len(item) >= _SHORTEST
+                    and item[10] == "T"
+                    and item[4] == "-"
+                    and item != self._newest_text
+                ):
+                    self._observe(item, _grace_seconds(value) if key == "deletionTimestamp" else 0)
             elif (type(item) is dict or type(item) is list) and key not in _SKIPPED:
-                self.look_at(item)
+                self.scan(item)
 
-    def _show(self, text: str, seconds_ahead: int) -> None:
+    def _observe(self, text: str, seconds_ahead: int) -> None:
         try:
             moment = parse_timestamp(text) - timedelta(seconds=seconds_ahead)
         except (ValueError, OverflowError):
             return
         if moment >= self.newest:
-            self.newest, self._known = moment, "" if seconds_ahead else text
+            self.newest, self._newest_text = moment, "" if seconds_ahead else text
 
 
 def _grace_seconds(metadata: dict[str, Any] | list[Any]) -> int:

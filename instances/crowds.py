@@ -8,22 +8,22 @@ from ..models.kubernetes.meta import KubeObject
 from ..models.snapshot import Snapshot
 from ..models.validation import title
 
-MOST_PODS: Final = 150_000
+MAX_PODS: Final = 150_000
 """As many pods as Kubernetes is made for (kubernetes.io, "Considerations for large clusters")."""
 
 
-MOST_NODES: Final = 10_000
+MAX_NODES: Final = 10_000
 """The largest minimum size of a node group."""
 
 
-def pods_of(item: KubeObject) -> int:
+def desired_pods(item: KubeObject) -> int:
     """Return how many pods a workload keeps at a time; 0 for other objects."""
     if isinstance(item, Job):
         return 1 if item.spec.parallelism is None else item.spec.parallelism
     return item.spec.replicas if isinstance(item, (Deployment, ReplicaSet, StatefulSet)) else 0
 
 
-def refuse_crowds(snapshot: Snapshot, file: str) -> None:
+def check_pod_limit(snapshot: Snapshot, file: str) -> None:
     """Raise for workloads that would have more pods together than a cluster can hold.
 
     Raises
@@ -38,7 +38,7 @@ def refuse_crowds(snapshot: Snapshot, file: str) -> None:
         *snapshot.jobs,
         *(each for each in snapshot.replica_sets if each.metadata.controller is None),
     ):
-        total += pods_of(item)
-        if total > MOST_PODS:
-            message = f"would bring the workloads to {total} pods; the limit is {MOST_PODS}"
+        total += desired_pods(item)
+        if total > MAX_PODS:
+            message = f"would bring the workloads to {total} pods; the limit is {MAX_PODS}"
             raise InputError(file, title(item), "spec", message)

@@ -24,7 +24,7 @@ from ..models.lifecycle.owners import owned_by
 from ..models.lifecycle.pod_factory import from_template
 from ..models.snapshot import Snapshot
 from ..models.validation import faults
-from .crowds import MOST_PODS
+from .crowds import MAX_PODS
 from .parsing.objects import Objects, first_few
 
 EXPAND_HINT = "use --expand (expand=True in Python) to create their pods"
@@ -38,30 +38,34 @@ def expand_controllers(objects: Objects) -> None:
     InputError
         If they would be more than a cluster can hold.
     """
-    pods = _Pods(objects)
-    makers: list[_Maker] = []
+    pods = _PodCounts(objects)
+    expansions: list[_Expansion] = []
     total = 0
-    for maker in chain(
+    for expansion in chain(
         (_of_stateful_set(objects, file, item) for file, item in objects.with_files(StatefulSet)),
         (_of_deployment(objects, pods, file, item) for file, item in objects.with_files(Deployment)),
         (_of_replica_set(objects, pods, file, item) for file, item in objects.with_files(ReplicaSet)),
         (_of_job(objects, pods, file, item) for file, item in objects.with_files(Job)),
     ):
-        total += max(0, maker.missing)
-        if total > MOST_PODS:
-            message = f"would bring --expand to {total} pods; the limit is {MOST_PODS}"
-            raise InputError(maker.file, f"{maker.owner.kind} {maker.owner.key}", maker.field, message)
-        makers.append(maker)
-    for maker in makers:
-        if maker.missing > 0 and not any(faults(maker.owner)):  # pods of an invalid template are rejected
-            maker.make(maker.missing)
+        total += max(0, expansion.missing)
+        if total > MAX_PODS:
+            message = f"would bring --expand to {total} pods; the limit is {MAX_PODS}"
+            raise InputError(
+                expansion.file, f"{expansion.owner.kind} {expansion.owner.key}", expansion.field, message
+            )
+        expansions.append(expansion)
+    for expansion in expansions:
+        if expansion.missing > 0 and not any(
+            faults(expansion.owner)
+        ):  # pods of an invalid template are rejected
+            expansion.create(expansion.missing)
 
 
 def expand_workload(objects: Objects, item: KubeObject) -> None:
     """Add the pods that one workload of an input lacks; otherwise as `expand_controllers`."""
-    maker = _maker(objects, _Pods(objects), item)
-    if maker.missing > 0:
-        maker.make(maker.missing)
+    expansion = _expansion(objects, _PodCounts(objects), item)
+    if expansion.missing > 0:
+        expansion.create(expansion.missing)
 
 
 def unexpanded_notes(objects: Objects, existing: Iterable[Pod]) -> list[str]:
@@ -74,12 +78,12 @@ def unexpanded_notes(objects: Objects, existing: Iterable[Pod]) -> list[str]:
         owner = item.metadata.controller
         if owner and (isinstance(item, Pod) or (item.namespace, item.kind, item.name) in owners):
             owners.add((item.namespace, owner.kind, owner.name))
-    pods = _Pods(objects)
+    pods = _PodCounts(objects)
     names = [
         f"{workload.kind} {workload.key}"
         for workload in workloads
         if (workload.namespace, workload.kind, workload.name) not in owners
-        and _maker(objects, pods, workload).missing > 0
+        and _expansion(objects, pods, workload).missing > 0
     ]
     return (
         [f"the input lacks the pods of these workloads: {first_few(names)}; {EXPAND_HINT}"] if names else []
@@ -95,7 +99,7 @@ def missing_claim_notes(snapshot: Snapshot) -> list[str]:
     )
 
 
-def _maker(objects: Objects, pods: "_Pods", item: KubeObject) -> "_Maker":
+def _expansion(objects: Objects, pods: "_Pods", item: KubeObject) -> "_Maker":
     if isinstance(item, StatefulSet):
         return _of_stateful_set(objects, "", item)
     if isinstance(item, Deployment):
@@ -108,17 +112,17 @@ def _maker(objects: Objects, pods: "_Pods", item: KubeObject) -> "_Maker":
 
 
 @dataclass(frozen=True)
-class _Maker:
+class _Expansion:
     """How many pods a controller lacks, and the function that makes them."""
 
     file: str
     owner: KubeObject
     field: str
     missing: int
-    make: Callable[[int], None]
+    create: Callable[[int], None]
 
 
-class _Pods:
+class _PodCounts:
     """The pods of an input by controller, as its controllers count them."""
 
     def __init__(self, objects: Objects) -> None:
@@ -146,18 +150,18 @@ class _Pods:
 
     def active(self, owner: KubeObject, selector: LabelSelector | None) -> int:
         """Return how many pods count for a controller: its own, and those without one that it would adopt."""
-        own = self._active[owner.namespace, owner.kind, owner.name]
+        controlled = self._active[owner.namespace, owner.kind, owner.name]
         if selector is None:
-            return own
-        return own + sum(selector.matches(labels) for labels in self._orphans.get(owner.namespace, ()))
+            return controlled
+        return controlled + sum(selector.matches(labels) for labels in self._orphans.get(owner.namespace, ()))
 
     def of_lost_replica_sets(self, deployment: Deployment) -> int:
         """Return how many pods belong to ReplicaSets of a Deployment that the input does not hold."""
         namespace, prefix = deployment.namespace, f"{deployment.name}-"
         return sum(
             number
-            for (where, kind, name), number in self._active.items()
-            if where == namespace
+            for (owner_namespace, kind, name), number in self._active.items()
+            if owner_namespace == namespace
             and kind == "ReplicaSet"
             and name.startswith(prefix)
             and "-" not in name[len(prefix) :]
@@ -183,19 +187,19 @@ class _Pods:
                 yield name
 
 
-def _of_replica_set(objects: Objects, pods: _Pods, file: str, item: ReplicaSet) -> _Maker:
+def _of_replica_set(objects: Objects, pods: _PodCounts, file: str, item: ReplicaSet) -> _Expansion:
     owner = item.metadata.controller
     owned = owner is not None and objects.has(owner.kind, f"{item.namespace}/{owner.name}")
     missing = 0 if owned else item.spec.replicas - pods.active(item, item.spec.selector)
 
-    def make(number: int) -> None:
+    def create(number: int) -> None:
         for name in pods.new_names(item, number):
             objects.include(file, from_template(item, item.spec.template, name))
 
-    return _Maker(file, item, "spec.replicas", missing, make)
+    return _Expansion(file, item, "spec.replicas", missing, create)
 
 
-def _of_deployment(objects: Objects, pods: _Pods, file: str, deployment: Deployment) -> _Maker:
+def _of_deployment(objects: Objects, pods: _PodCounts, file: str, deployment: Deployment) -> _Expansion:
     """Give a Deployment's newest ReplicaSet the missing pods; without any it gets one of its own name."""
     owned = pods.replica_sets.get(deployment.key, [])
     missing = deployment.spec.replicas - pods.of_lost_replica_sets(deployment)
@@ -205,7 +209,7 @@ def _of_deployment(objects: Objects, pods: _Pods, file: str, deployment: Deploym
         current = max(owned, key=_revision)
         missing = max(missing, current.spec.replicas - pods.active(current, None))
 
-    def make(number: int) -> None:
+    def create(number: int) -> None:
         newest = max(owned, key=_revision) if owned else _first_replica_set(deployment)
         if not owned and not objects.has("ReplicaSet", newest.key):
             objects.include(file, newest)
@@ -214,7 +218,7 @@ def _of_deployment(objects: Objects, pods: _Pods, file: str, deployment: Deploym
         for name in pods.new_names(deployment, number):
             objects.include(file, from_template(newest, template, name, labels))
 
-    return _Maker(file, deployment, "spec.replicas", missing, make)
+    return _Expansion(file, deployment, "spec.replicas", missing, create)
 
 
 def _first_replica_set(deployment: Deployment) -> ReplicaSet:
@@ -231,19 +235,19 @@ def _revision(item: ReplicaSet) -> int:
     return int64(text) or 0
 
 
-def _of_stateful_set(objects: Objects, file: str, stateful_set: StatefulSet) -> _Maker:
+def _of_stateful_set(objects: Objects, file: str, stateful_set: StatefulSet) -> _Expansion:
     spec, prefix = stateful_set.spec, f"{stateful_set.key}-"
     start = spec.ordinals.start if spec.ordinals is not None else 0
     ordinals = range(start, start + spec.replicas)
-    too_many = spec.replicas > MOST_PODS + len(objects.of(Pod))
-    there = 0 if too_many else sum(objects.has("Pod", f"{prefix}{each}") for each in ordinals)
+    too_many = spec.replicas > MAX_PODS + len(objects.of(Pod))
+    existing = 0 if too_many else sum(objects.has("Pod", f"{prefix}{ordinal}") for ordinal in ordinals)
 
-    def make(number: int) -> None:
+    def create(number: int) -> None:
         for ordinal in ordinals:
             if not objects.has("Pod", f"{prefix}{ordinal}"):
                 _include_ordinal(objects, file, stateful_set, ordinal)
 
-    return _Maker(file, stateful_set, "spec.replicas", spec.replicas - there, make)
+    return _Expansion(file, stateful_set, "spec.replicas", spec.replicas - existing, create)
 
 
 def _include_ordinal(objects: Objects, file: str, stateful_set: StatefulSet, ordinal: int) -> None:
@@ -256,16 +260,16 @@ def _include_ordinal(objects: Objects, file: str, stateful_set: StatefulSet, ord
     objects.include(file, from_template(stateful_set, stateful_set.spec.template, name, labels=labels))
 
 
-def _of_job(objects: Objects, pods: _Pods, file: str, job: Job) -> _Maker:
+def _of_job(objects: Objects, pods: _PodCounts, file: str, job: Job) -> _Expansion:
     labels = job_labels(job)
 
-    def make(number: int) -> None:
+    def create(number: int) -> None:
         for name in pods.new_names(job, number):
             objects.include(file, from_template(job, job.spec.template, name, labels=labels))
 
-    def make_indexed(number: int) -> None:
-        taken = pods.indexes(job)
-        free = (index for index in map(str, range(job.spec.completions or 0)) if index not in taken)
+    def create_indexed(number: int) -> None:
+        used = pods.indexes(job)
+        free = (index for index in map(str, range(job.spec.completions or 0)) if index not in used)
         for index in islice(free, number):
             name = f"{job.name}-{index}"
             if objects.has("Pod", f"{job.namespace}/{name}"):
@@ -280,10 +284,12 @@ def _of_job(objects: Objects, pods: _Pods, file: str, job: Job) -> _Maker:
             objects.include(file, pod)
 
     indexed = job.spec.completion_mode == "Indexed"
-    return _Maker(file, job, "spec.parallelism", _missing(pods, job), make_indexed if indexed else make)
+    return _Expansion(
+        file, job, "spec.parallelism", _missing(pods, job), create_indexed if indexed else create
+    )
 
 
-def _missing(pods: _Pods, job: Job) -> int:
+def _missing(pods: _PodCounts, job: Job) -> int:
     """Return how many pods a Job would start now."""
     spec = job.spec
     finished = any(

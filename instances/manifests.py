@@ -29,13 +29,13 @@ from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup, Priority
 from ..models.kubernetes.snapshot_info import SnapshotInfo
 from ..models.lifecycle.missing_claims import with_missing_claims
 from ..models.lifecycle.pod_factory import with_new_pods
-from ..models.memory import no_collection
-from ..models.progress import ProgressListener, unwatched
+from ..models.memory import bulk_allocation
+from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import OBJECT_FIELDS, Snapshot
 from .expand import expand_controllers, missing_claim_notes, unexpanded_notes
 from .gangs.translate import translated
 from .parsing.files import read_files
-from .parsing.objects import OBJECTS_UNHEARD, Objects
+from .parsing.objects import PROGRESS_INTERVAL, Objects
 from .unmodelled import unmodelled_fields
 
 
@@ -45,7 +45,7 @@ def load_snapshot(
     now: datetime | None = None,
     expand: bool = False,
     feature_gates: FeatureGates | None = None,
-    watch: ProgressListener = unwatched,
+    listener: ProgressListener = ignore_progress,
 ) -> Snapshot:
     """Read a snapshot from files.
 
@@ -73,12 +73,12 @@ def load_snapshot(
     if isinstance(paths, (str, Path)):
         paths = [paths]
     return parse_snapshot(
-        read_files(paths, watch),
+        read_files(paths, listener),
         name=" ".join(str(path) for path in paths),
         now=now,
         expand=expand,
         feature_gates=feature_gates,
-        watch=watch,
+        listener=listener,
     )
 
 
@@ -90,12 +90,12 @@ def parse_snapshot(
     now: datetime | None = None,
     expand: bool = False,
     feature_gates: FeatureGates | None = None,
-    watch: ProgressListener = unwatched,
+    listener: ProgressListener = ignore_progress,
 ) -> Snapshot:
     """Read a snapshot from the contents of files, each after its name; otherwise as `load_snapshot`."""
-    objects = Objects(watch)
+    objects = Objects(listener)
     empty = True
-    with no_collection():
+    with bulk_allocation():
         for file, content in contents:
             empty &= not objects.add_file(file, content)
         # Raw objects in addition to those of the files, which may then be empty; their faults name `name`.
@@ -103,8 +103,8 @@ def parse_snapshot(
             objects.add(name, raw, f"items[{number}]")
         if empty and more is None:
             problem = "holds no manifest" if objects.skipped else "is empty"
-            words = f"{problem}; expected Kubernetes objects, such as `kubectl get -o json` prints"
-            raise InputError(name, "", "", words)
+            message = f"{problem}; expected Kubernetes objects, such as `kubectl get -o json` prints"
+            raise InputError(name, "", "", message)
         return _assemble(objects, name, now, expand, feature_gates)
 
 
@@ -115,14 +115,14 @@ def snapshot_of(
     now: datetime | None = None,
     expand: bool = False,
     feature_gates: FeatureGates | None = None,
-    watch: ProgressListener = unwatched,
+    listener: ProgressListener = ignore_progress,
 ) -> Snapshot:
     """Make a snapshot of raw objects, as read from JSON; otherwise as `load_snapshot`."""
     objects = Objects()
-    with no_collection():
+    with bulk_allocation():
         for number, raw in enumerate(raw_objects):
-            if number % OBJECTS_UNHEARD == 0:
-                watch("validating: objects", number)
+            if number % PROGRESS_INTERVAL == 0:
+                listener("validating: objects", number)
             objects.add(name, raw, f"items[{number}]")
         return _assemble(objects, name, now, expand, feature_gates)
 
@@ -134,7 +134,7 @@ def _assemble(
     if expand:
         expand_controllers(objects)
     if now is None:
-        now = objects.clock.newest
+        now = objects.timestamps.newest
     elif now.tzinfo is None:
         now = now.replace(tzinfo=UTC)
     classes = PriorityClasses(objects.of(PriorityClass))

@@ -24,7 +24,7 @@ OWNERS: Final = (*_SPREADING, "DaemonSet", "Job")
 """Kinds of workloads that pods belong to."""
 
 
-def missing_kinds(snapshot: Snapshot, besides: Collection[str] = ()) -> list[str]:
+def missing_kinds(snapshot: Snapshot, exempt: Collection[str] = ()) -> list[str]:
     """Return a line for each referenced kind that the snapshot lacks, with its pod count and effect.
 
     Parameters
@@ -39,50 +39,50 @@ def missing_kinds(snapshot: Snapshot, besides: Collection[str] = ()) -> list[str
         if not pod.is_terminal and not pod.spec.node_name and not pod.spec.topology_spread_constraints
     ]
     consequence = "default topology spreading cannot group the pods"
-    return [*_objects(snapshot, besides), *_owners(snapshot, spread, _SPREADING, besides, consequence)]
+    return [*_objects(snapshot, exempt), *_owners(snapshot, spread, _SPREADING, exempt, consequence)]
 
 
-def kinds_it_waits_for(snapshot: Snapshot, key: str) -> list[str]:
+def missing_kinds_for_pod(snapshot: Snapshot, key: str) -> list[str]:
     """Return a line for each kind that one pod names and the snapshot lacks, so that it cannot be placed."""
-    alone = replace(snapshot, pods=tuple(pod for pod in snapshot.pods if pod.key == key))
-    return list(_objects(alone, ("CSINode", "Namespace")))
+    single_pod = replace(snapshot, pods=tuple(pod for pod in snapshot.pods if pod.key == key))
+    return list(_objects(single_pod, ("CSINode", "Namespace")))
 
 
-def _objects(snapshot: Snapshot, besides: Collection[str]) -> Iterator[str]:
-    named = _Named(snapshot)
+def _objects(snapshot: Snapshot, exempt: Collection[str]) -> Iterator[str]:
+    references = _PodReferences(snapshot)
     rows: tuple[tuple[str, Iterable[object], Callable[[Pod], bool], str], ...] = (
-        ("PersistentVolumeClaim", snapshot.persistent_volume_claims, named.claims, _NOT_FOUND),
-        ("PersistentVolume", snapshot.persistent_volumes, named.volumes, _NOT_FOUND),
-        ("StorageClass", snapshot.storage_classes, named.storage_classes, _NOT_FOUND),
-        ("CSINode", snapshot.csi_nodes, named.csi_drivers, "volume attachment limits are unknown"),
-        ("ResourceClaim", snapshot.resource_claims, named.device_claims, _NOT_FOUND),
-        ("ResourceClaimTemplate", snapshot.resource_claim_templates, named.templates, _NOT_FOUND),
-        ("DeviceClass", snapshot.device_classes, named.devices, _NOT_FOUND),
-        ("ResourceSlice", snapshot.resource_slices, named.devices, "no node offers a device"),
+        ("PersistentVolumeClaim", snapshot.persistent_volume_claims, references.claims, _NOT_FOUND),
+        ("PersistentVolume", snapshot.persistent_volumes, references.volumes, _NOT_FOUND),
+        ("StorageClass", snapshot.storage_classes, references.storage_classes, _NOT_FOUND),
+        ("CSINode", snapshot.csi_nodes, references.csi_drivers, "volume attachment limits are unknown"),
+        ("ResourceClaim", snapshot.resource_claims, references.device_claims, _NOT_FOUND),
+        ("ResourceClaimTemplate", snapshot.resource_claim_templates, references.templates, _NOT_FOUND),
+        ("DeviceClass", snapshot.device_classes, references.devices, _NOT_FOUND),
+        ("ResourceSlice", snapshot.resource_slices, references.devices, "no node offers a device"),
         ("PodGroup", snapshot.pod_groups, _in_group, _NOT_FOUND),
-        ("CompositePodGroup", snapshot.composite_pod_groups, named.parents, _NOT_FOUND),
+        ("CompositePodGroup", snapshot.composite_pod_groups, references.parents, _NOT_FOUND),
         ("Workload", snapshot.workloads, _in_workload, _NOT_FOUND),
         ("Namespace", snapshot.namespaces, _selects_namespaces, "no namespaceSelector matches"),
     )
     for kind, objects, concerns, consequence in rows:
-        if not objects and kind not in besides and any(map(concerns, named.pods)):
-            yield _line(kind, sum(map(concerns, named.pods)), consequence)
+        if not objects and kind not in exempt and any(map(concerns, references.pods)):
+            yield _line(kind, sum(map(concerns, references.pods)), consequence)
 
 
-def missing_owners(snapshot: Snapshot, besides: Collection[str] = ()) -> list[str]:
+def missing_owners(snapshot: Snapshot, exempt: Collection[str] = ()) -> list[str]:
     """Return a line for each kind of workload that pods belong to and the snapshot lacks."""
     pods = [pod for pod in snapshot.pods if not pod.is_terminal]
-    return list(_owners(snapshot, pods, OWNERS, besides, "deleted pods are not replaced"))
+    return list(_owners(snapshot, pods, OWNERS, exempt, "deleted pods are not replaced"))
 
 
 def _owners(
     snapshot: Snapshot,
     pods: Iterable[Pod],
     kinds: Collection[str],
-    besides: Collection[str],
+    exempt: Collection[str],
     consequence: str,
 ) -> Iterator[str]:
-    there = {
+    by_kind = {
         "ReplicaSet": snapshot.replica_sets,
         "StatefulSet": snapshot.stateful_sets,
         "ReplicationController": snapshot.replication_controllers,
@@ -91,18 +91,18 @@ def _owners(
     }
     owners = Counter(owner.kind for pod in pods if (owner := pod.metadata.controller) is not None)
     for kind in kinds:
-        if owners[kind] and not there[kind] and kind not in besides:
+        if owners[kind] and not by_kind[kind] and kind not in exempt:
             yield _line(kind, owners[kind], consequence)
 
 
 def _line(kind: str, pods: int, consequence: str) -> str:
-    who = "1 pod depends" if pods == 1 else f"{pods} pods depend"
+    subject = "1 pod depends" if pods == 1 else f"{pods} pods depend"
     plural = f"{kind}es" if kind.endswith("s") else f"{kind}s"
     add = f"add {resource(kind)} to `kubectl get`"
-    return f"{who} on {plural}, of which the input has none, so {consequence}; if the cluster has some, {add}"
+    return f"{subject} on {plural}, of which the input has none, so {consequence}; if the cluster has some, {add}"
 
 
-class _Named:
+class _PodReferences:
     """The objects that a snapshot's unfinished pods refer to.
 
     Attributes
@@ -145,14 +145,15 @@ class _Named:
 
     def device_claims(self, pod: Pod) -> bool:
         """Whether a pod names a ResourceClaim, or has one that was created for it."""
-        made = (item.resource_claim_name for item in pod.status.resource_claim_statuses)
-        return any(made) or any(item.resource_claim_name for item in pod.spec.resource_claims)
+        generated = (item.resource_claim_name for item in pod.status.resource_claim_statuses)
+        return any(generated) or any(item.resource_claim_name for item in pod.spec.resource_claims)
 
     def templates(self, pod: Pod) -> bool:
         """Whether a pod names a template from which no claim was made yet."""
-        made = {item.name for item in pod.status.resource_claim_statuses}
+        generated = {item.name for item in pod.status.resource_claim_statuses}
         return any(
-            item.resource_claim_template_name and item.name not in made for item in pod.spec.resource_claims
+            item.resource_claim_template_name and item.name not in generated
+            for item in pod.spec.resource_claims
         )
 
     def devices(self, pod: Pod) -> bool:
@@ -173,12 +174,12 @@ class _Named:
                     yield claim
 
     def _open_claims(self, pod: Pod) -> Iterator[ResourceClaimSpec]:
-        made = {item.name: item.resource_claim_name for item in pod.status.resource_claim_statuses}
+        generated = {item.name: item.resource_claim_name for item in pod.status.resource_claim_statuses}
         for item in pod.spec.resource_claims:
-            claim = item.resource_claim_name or made.get(item.name)
-            found = self._device_claims.get(f"{pod.namespace}/{claim}")
-            if found is not None and found.status.allocation is None:
-                yield found.spec
+            claim = item.resource_claim_name or generated.get(item.name)
+            stored = self._device_claims.get(f"{pod.namespace}/{claim}")
+            if stored is not None and stored.status.allocation is None:
+                yield stored.spec
             template = self._templates.get(f"{pod.namespace}/{item.resource_claim_template_name}")
             if claim is None and template is not None:
                 yield template
@@ -204,7 +205,7 @@ def _selects_namespaces(pod: Pod) -> bool:
 def _terms(pod: Pod) -> Iterator[PodAffinityTerm]:
     affinity = pod.spec.affinity
     if affinity is not None:
-        for each in (affinity.pod_affinity, affinity.pod_anti_affinity):
-            if each is not None:
-                yield from each.required
-                yield from (soft.pod_affinity_term for soft in each.preferred)
+        for rules in (affinity.pod_affinity, affinity.pod_anti_affinity):
+            if rules is not None:
+                yield from rules.required
+                yield from (soft.pod_affinity_term for soft in rules.preferred)

@@ -38,11 +38,11 @@ def one_object(
 def object_in(section: Section, raw: Any, field: str) -> KubeObject | KubeSchedulerConfiguration:
     """Read an object embedded in a field of a document's section; otherwise as `one_object`."""
     if not isinstance(raw, dict):
-        raise section.fault(field, "is not a Kubernetes object (a map with apiVersion, kind and metadata)")
+        raise section.error(field, "is not a Kubernetes object (a map with apiVersion, kind and metadata)")
     for name in ("apiVersion", "kind"):
         if not isinstance(raw.get(name), str) or not raw[name]:
-            raise section.fault(f"{field}.{name}" if field else name, "required")
+            raise section.error(f"{field}.{name}" if field else name, "required")
     model = find_kind(raw["kind"], raw["apiVersion"])
     if model is None:
-        raise section.fault(field, f"{raw['apiVersion']} {raw['kind']} is not a supported kind")
+        raise section.error(field, f"{raw['apiVersion']} {raw['kind']} is not a supported kind")
     return one_object(model, raw, section.file)

@@ -10,7 +10,7 @@ from pydantic import ValidationError
 from ..models.errors import InputError
 from ..models.inputs.placements import Placements
 from ..models.plan import Plan
-from ..models.validation.reading import first_fault
+from ..models.validation.reading import first_error
 from .manifests import parse_snapshot
 from .parsing.documents import as_utf8, read_documents
 from .parsing.objects import unroll
@@ -55,63 +55,65 @@ def named_placements(snapshot: Snapshot, source: str, pairs: Iterable[tuple[str,
     keys: dict[str, list[str]] = {key: [key] for key in pods}
     for pod in snapshot.pods:
         keys.setdefault(pod.name, []).append(pod.key)
-    known = {node.name for node in snapshot.nodes}
-    found: dict[str, str] = {}
+    node_names = {node.name for node in snapshot.nodes}
+    assignments: dict[str, str] = {}
     for name, node in pairs:
         if len(keys.get(name, ())) != 1:
             problem = "is ambiguous" if name in keys else f"is not in {snapshot.name}"
             raise InputError(source, f"pod {name!r}", "", f"{problem}; name a pod as NAMESPACE/NAME")
         [key] = keys[name]
-        home = pods[key].spec.node_name
-        if node and node != home and (not isinstance(node, str) or node not in known):
+        initial_node = pods[key].spec.node_name
+        if node and node != initial_node and (not isinstance(node, str) or node not in node_names):
             raise InputError(source, f"pod {key}", "node", f"{node!r} is not a node of {snapshot.name}")
-        if node and home and node != home:
-            raise InputError(source, f"pod {key}", "node", f"already runs on {home}; place pending pods only")
-        if found.setdefault(key, node or "") != (node or ""):
+        if node and initial_node and node != initial_node:
+            raise InputError(
+                source, f"pod {key}", "node", f"already runs on {initial_node}; place pending pods only"
+            )
+        if assignments.setdefault(key, node or "") != (node or ""):
             raise InputError(source, f"pod {key}", "node", "has two different values; keep one")
-    running = {key for key in found if pods[key].spec.node_name}
-    nodes = {key: node for key, node in found.items() if node and key not in running}
-    return Placements(source, nodes, frozenset(key for key in running if not found[key]) or None)
+    running = {key for key in assignments if pods[key].spec.node_name}
+    nodes = {key: node for key, node in assignments.items() if node and key not in running}
+    return Placements(source, nodes, frozenset(key for key in running if not assignments[key]) or None)
 
 
 def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
     """Compare a snapshot with a later one. A new nomination counts as a placement."""
-    later, known = {pod.key: pod for pod in after.pods}, {node.name for node in before.nodes}
+    later, node_names = {pod.key: pod for pod in after.pods}, {node.name for node in before.nodes}
     pods = [pod for pod in before.pods if not pod.is_terminal]
     if (after.pods or after.nodes) and not any(pod.key in later for pod in pods):
         raise InputError(
             after.name, "", "", f"has no pod of {before.name}; give a later dump of that cluster"
         )
-    nodes, gone, complete = {}, set(), bool(after.nodes)
+    nodes, evicted, complete = {}, set(), bool(after.nodes)
     for pod in pods:
-        now = later.get(pod.key)
+        later_pod = later.get(pod.key)
         if pod.spec.node_name:
-            complete |= now is not None
+            complete |= later_pod is not None
             if (
-                now is None
-                or now.is_terminal
-                or now.is_terminating
-                or now.spec.node_name != pod.spec.node_name
+                later_pod is None
+                or later_pod.is_terminal
+                or later_pod.is_terminating
+                or later_pod.spec.node_name != pod.spec.node_name
             ):
-                gone.add(pod.key)
-        elif now is not None:
-            nominated = now.status.nominated_node_name
-            if node := now.spec.node_name or (
+                evicted.add(pod.key)
+        elif later_pod is not None:
+            nominated = later_pod.status.nominated_node_name
+            if node := later_pod.spec.node_name or (
                 None if nominated == pod.status.nominated_node_name else nominated
             ):
                 nodes[pod.key] = node
     ignored = {
         "pods": len(later.keys() - {pod.key for pod in before.pods}),
-        "placements on nodes": sum(node not in known for node in nodes.values()),
+        "placements on nodes": sum(node not in node_names for node in nodes.values()),
     }
     return Placements(
         after.name,
-        {key: node for key, node in nodes.items() if node in known},
-        frozenset(gone) if complete else None,
+        {key: node for key, node in nodes.items() if node in node_names},
+        frozenset(evicted) if complete else None,
         observed=True,
         allocations=tuple(_allocations(before, after, nodes)),
         notes=tuple(
-            f"{after.name}: ignored {what} that the instance lacks: {n}" for what, n in ignored.items() if n
+            f"{after.name}: ignored {noun} that the instance lacks: {n}" for noun, n in ignored.items() if n
         ),
     )
 
@@ -144,7 +146,7 @@ def _plan(file: str, content: bytes) -> Plan | None:
     try:
         return Plan.model_validate(document) if isinstance(document, dict) and "tiers" in document else None
     except ValidationError as error:
-        raise InputError(file, "", *first_fault(error)) from None
+        raise InputError(file, "", *first_error(error)) from None
 
 
 def _bindings(contents: Sequence[tuple[str, bytes]]) -> Iterator[tuple[str, str | None]]:

@@ -36,9 +36,12 @@ def with_profiles(snapshot: Snapshot, mapping: Mapping[str, str]) -> Snapshot:
 
 def with_default_profiles(snapshot: Snapshot, names: Iterable[str]) -> Snapshot:
     """Map the scheduler names that have no profile to the default one, else the first."""
-    known = [
+    profile_names = [
         item.scheduler_name for item in (snapshot.configuration or KubeSchedulerConfiguration()).profiles
     ]
     return with_profiles(
-        snapshot, dict.fromkeys(sorted({*names} - {*known}), _DEFAULT if _DEFAULT in known else known[0])
+        snapshot,
+        dict.fromkeys(
+            sorted({*names} - {*profile_names}), _DEFAULT if _DEFAULT in profile_names else profile_names[0]
+        ),
     )

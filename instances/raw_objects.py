@@ -9,16 +9,16 @@ from ..models.errors import InputError
 from ..models.kubernetes.kinds import qualified_kind
 from ..models.kubernetes.quantity import SpelledFloat
 from ..models.kubernetes.snapshot_info import SnapshotInfo
-from ..models.memory import no_collection
-from ..models.progress import ProgressListener, unwatched
+from ..models.memory import bulk_allocation
+from ..models.progress import ProgressListener, ignore_progress
 from ..models.validation import title
 from .clock import EPOCH
 from .parsing.files import read_files
-from .parsing.lean import lean
+from .parsing.lean import pruned
 from .parsing.objects import AnyObject, Objects
 
 
-def raw_objects(path: str | Path, watch: ProgressListener = unwatched) -> list[dict[str, Any]]:
+def raw_objects(path: str | Path, listener: ProgressListener = ignore_progress) -> list[dict[str, Any]]:
     """Return the objects in a file or folder without the fields that no model reads, each once.
 
     A SnapshotInfo with the time of the round is appended, because a dropped field may hold the newest
@@ -31,24 +31,24 @@ def raw_objects(path: str | Path, watch: ProgressListener = unwatched) -> list[d
     """
     by_key: dict[tuple[str, str], dict[str, Any]] = {}
 
-    def keep(item: AnyObject, raw: dict[str, Any]) -> None:
-        by_key[qualified_kind(item), item.key] = reduced = plain(lean(type(item), raw))
+    def store(item: AnyObject, raw: dict[str, Any]) -> None:
+        by_key[qualified_kind(item), item.key] = reduced = plain(pruned(type(item), raw))
         try:
             orjson.dumps(reduced)
         except orjson.JSONEncodeError:
             message = "is nested too deeply or has a number too large for JSON; remove that field"
             raise InputError(str(path), title(item), "", message) from None
 
-    objects = Objects(watch, keep)
-    with no_collection():
-        for file, content in read_files([path], watch):
+    objects = Objects(listener, store)
+    with bulk_allocation():
+        for file, content in read_files([path], listener):
             objects.add_file(file, content)
     if objects.skipped and not by_key:
         raise InputError(str(path), "", "", "holds no manifest; name a dump of Kubernetes objects")
-    found = list(by_key.values())
-    if objects.clock.newest > EPOCH and not objects.of(SnapshotInfo):
-        found.append(SnapshotInfo.raw(objects.clock.newest))
-    return found
+    manifests = list(by_key.values())
+    if objects.timestamps.newest > EPOCH and not objects.of(SnapshotInfo):
+        manifests.append(SnapshotInfo.raw(objects.timestamps.newest))
+    return manifests
 
 
 def plain(value: Any) -> Any:

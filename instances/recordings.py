@@ -13,13 +13,13 @@ from ..models.kubernetes.kinds import find_kind
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod
 from ..models.validation import read
-from .clock import DEFAULT_START, EPOCH, Clock
+from .clock import DEFAULT_START, EPOCH, NewestTimestamp
 from .parsing.documents import read_documents
 from .parsing.files import read_files
 from .parsing.json_text import read_json
 
 _OPERATIONS: Final = get_args(Operation)
-_OF_A_POD: Final = ("fail", "bound", "activate")
+_POD_OPERATIONS: Final = ("fail", "bound", "activate")
 
 
 def read_cases(paths: Sequence[str | Path], plugins: Sequence[str]) -> Iterator[HintCase]:
@@ -48,21 +48,21 @@ def read_cases(paths: Sequence[str | Path], plugins: Sequence[str]) -> Iterator[
 
 def _case(raw: Any, reader: "_Reader", plugins: Sequence[str]) -> HintCase:
     if not isinstance(raw, dict):
-        raise reader.fault("", "must be a map with id, plugin, pod, old, new and objects")
+        raise reader.error("", "must be a map with id, plugin, pod, old, new and objects")
     name = reader.text(raw, "id")
     reader = reader.inside(f"case {name}")
     plugin = reader.text(raw, "plugin")
     if plugin not in plugins:
-        raise reader.fault("plugin", f"unknown plugin {plugin!r}; choose from {', '.join(plugins)}")
+        raise reader.error("plugin", f"unknown plugin {plugin!r}; choose from {', '.join(plugins)}")
     pod = reader.item(raw.get("pod"), "pod")
     if not isinstance(pod, Pod):
-        raise reader.fault("pod", "must be the pending Pod")
+        raise reader.error("pod", "must be the pending Pod")
     old, new = reader.change(raw)
     time = reader.time(raw, "time")
     if time is not None and (old is not None or new is not None):
-        raise reader.fault("time", "cannot be combined with old or new")
-    found = reader.items(raw)
-    return HintCase(name, plugin, pod, old, new, tuple(_objects(found)), time, _configuration(found))
+        raise reader.error("time", "cannot be combined with old or new")
+    objects = reader.items(raw)
+    return HintCase(name, plugin, pod, old, new, tuple(_objects(objects)), time, _configuration(objects))
 
 
 def read_timelines(path: str | Path) -> tuple[Timeline, ...]:
@@ -86,23 +86,23 @@ def read_timelines(path: str | Path) -> tuple[Timeline, ...]:
 
 def _timeline(raw: Any, reader: "_Reader") -> Timeline:
     if not isinstance(raw, dict):
-        raise reader.fault("", "must be a map with name, objects and trace")
+        raise reader.error("", "must be a map with name, objects and trace")
     name = reader.text(raw, "name")
     reader = reader.inside(name)
-    found = reader.items(raw)
+    objects = reader.items(raw)
     steps: list[Step] = []
     for index, entry in enumerate(reader.list_of(raw, "trace", required=True)):
         step = _step(entry, reader.inside(f"{name}: step {index + 1}"))
         if steps and step.at < steps[-1].at:
-            raise reader.inside(f"{name}: step {index + 1}").fault("at", "must not go back in time")
+            raise reader.inside(f"{name}: step {index + 1}").error("at", "must not go back in time")
         steps.append(step)
     return Timeline(
         file=reader.file,
         name=name,
         what=str(raw.get("what") or ""),
-        objects=tuple(_objects(found)),
+        objects=tuple(_objects(objects)),
         start=reader.time(raw, "start") or _newest(raw.get("objects")),
-        configuration=_configuration(found),
+        configuration=_configuration(objects),
         steps=tuple(steps),
         raw=raw,
     )
@@ -110,19 +110,21 @@ def _timeline(raw: Any, reader: "_Reader") -> Timeline:
 
 def _step(raw: Any, reader: "_Reader") -> Step:
     if not isinstance(raw, dict):
-        raise reader.fault("", "must be a map with at and op")
-    at = raw.get("at")
-    if isinstance(at, bool) or not isinstance(at, (int, float)) or not 0 <= at < 1e9:
-        raise reader.fault("at", "must be a non-negative number of seconds")
+        raise reader.error("", "must be a map with at and op")
+    seconds = raw.get("at")
+    if isinstance(seconds, bool) or not isinstance(seconds, (int, float)) or not 0 <= seconds < 1e9:
+        raise reader.error("at", "must be a non-negative number of seconds")
     op: Any = raw.get("op")
     if op not in _OPERATIONS:
-        raise reader.fault("op", f"must be one of {', '.join(_OPERATIONS)}")
+        raise reader.error("op", f"must be one of {', '.join(_OPERATIONS)}")
     old, new = reader.change(raw) if op == "event" else (None, None)
     if op == "event" and raw.get("old") is None and raw.get("new") is None:
-        raise reader.fault("old", "an event needs old, new or both")
+        raise reader.error("old", "an event needs old, new or both")
     plugins, pending = (tuple(reader.texts(raw, field)) for field in ("plugins", "pending"))
-    pod = reader.text(raw, "pod") if op in _OF_A_POD else ""
-    return Step(at, op, raw, old, new, pod if "/" in pod or not pod else f"default/{pod}", plugins, pending)
+    pod = reader.text(raw, "pod") if op in _POD_OPERATIONS else ""
+    return Step(
+        seconds, op, raw, old, new, pod if "/" in pod or not pod else f"default/{pod}", plugins, pending
+    )
 
 
 def _objects(items: Sequence[KubeObject | KubeSchedulerConfiguration]) -> Iterator[KubeObject]:
@@ -132,13 +134,13 @@ def _objects(items: Sequence[KubeObject | KubeSchedulerConfiguration]) -> Iterat
 def _configuration(
     items: Sequence[KubeObject | KubeSchedulerConfiguration],
 ) -> KubeSchedulerConfiguration | None:
-    found = [item for item in items if isinstance(item, KubeSchedulerConfiguration)]
-    return found[-1] if found else None
+    configurations = [item for item in items if isinstance(item, KubeSchedulerConfiguration)]
+    return configurations[-1] if configurations else None
 
 
 def _newest(objects: Any) -> datetime:
-    clock = Clock()
-    clock.look_at(objects or [])
+    clock = NewestTimestamp()
+    clock.scan(objects or [])
     return clock.newest if clock.newest > EPOCH else DEFAULT_START
 
 
@@ -153,7 +155,7 @@ class _Reader:
         """Return a reader for a part with a name of its own."""
         return _Reader(self.file, place)
 
-    def fault(self, field: str, message: str) -> InputError:
+    def error(self, field: str, message: str) -> InputError:
         """Return an error in a field."""
         return InputError(self.file, self._place, field, message)
 
@@ -161,7 +163,7 @@ class _Reader:
         """Return a required string."""
         value = raw.get(field)
         if not isinstance(value, str) or not value:
-            raise self.fault(field, "required, as a string")
+            raise self.error(field, "required, as a string")
         return value
 
     def time(self, raw: Mapping[str, Any], field: str) -> datetime | None:
@@ -172,7 +174,7 @@ class _Reader:
         try:
             return parse_timestamp(value)
         except (TypeError, ValueError):
-            raise self.fault(field, f"must be a time such as 2026-01-01T00:00:00Z, not {value!r}") from None
+            raise self.error(field, f"must be a time such as 2026-01-01T00:00:00Z, not {value!r}") from None
 
     def list_of(self, raw: Mapping[str, Any], field: str, *, required: bool = False) -> list[Any]:
         """Return a list; a missing one is empty unless it is required."""
@@ -180,7 +182,7 @@ class _Reader:
         if value is None and not required:
             return []
         if not isinstance(value, list):
-            raise self.fault(field, "must be a list")
+            raise self.error(field, "must be a list")
         return value
 
     def texts(self, raw: Mapping[str, Any], field: str) -> list[str]:
@@ -188,30 +190,30 @@ class _Reader:
         values = self.list_of(raw, field)
         for value in values:
             if not isinstance(value, str) or not value:
-                raise self.fault(field, "must be a list of names")
+                raise self.error(field, "must be a list of names")
         return values
 
     def items(self, raw: Mapping[str, Any]) -> list[KubeObject | KubeSchedulerConfiguration]:
         """Return the `objects`, without those of kinds that are not read."""
-        found = (
+        objects = (
             self.item(entry, f"objects[{index}]") for index, entry in enumerate(self.list_of(raw, "objects"))
         )
-        return [item for item in found if item is not None]
+        return [item for item in objects if item is not None]
 
     def item(self, raw: Any, field: str) -> KubeObject | KubeSchedulerConfiguration | None:
         """Return an object; None for one of a kind that is not read."""
         if not isinstance(raw, dict) or not all(
             isinstance(raw.get(name), str) and raw[name] for name in ("kind", "apiVersion")
         ):
-            raise self.fault(field, "must be a Kubernetes object with apiVersion, kind and metadata")
+            raise self.error(field, "must be a Kubernetes object with apiVersion, kind and metadata")
         model = find_kind(raw["kind"], raw["apiVersion"])
         if model is None:
             return None
         try:
             return read(model, raw, self.file)
         except InputError as error:
-            below = f"{field}.{error.field}" if error.field else field
-            raise self.fault(below, error.message) from None
+            path = f"{field}.{error.field}" if error.field else field
+            raise self.error(path, error.message) from None
 
     def change(self, raw: Mapping[str, Any]) -> tuple[KubeObject | None, KubeObject | None]:
         """Return the object that changes, before and after."""
@@ -220,5 +222,5 @@ class _Reader:
         ]
         old, new = (item if isinstance(item, KubeObject) else None for item in versions)
         if old is not None and new is not None and (old.kind, old.key) != (new.kind, new.key):
-            raise self.fault("new", f"must be the same object as old: {old.kind} {old.key}")
+            raise self.error("new", f"must be the same object as old: {old.kind} {old.key}")
         return old, new

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 _KIND: Final = "StepCosts"
-_HIGHEST: Final = 1000
+_MAX_COST: Final = 1000
 """The highest cost of a step."""
 
 
@@ -29,27 +29,27 @@ def load_costs(path: str | Path) -> StepCosts:
     file, document = load_document(path, "step costs", "one cost file")
     top = Section(file, "", plain(document))
     if top.text("kind", _KIND) != _KIND:
-        raise top.fault("kind", f"must be {_KIND}")
+        raise top.error("kind", f"must be {_KIND}")
     top.text("apiVersion", "")
     costs = Section(file, "costs", top.mapping("costs"))
-    found: dict[str, int] = {}
-    for kind, usual in DEFAULT_COSTS.items():
-        price = costs.given(kind, _price, _Price(usual))
+    cost_by_kind: dict[str, int] = {}
+    for kind, default in DEFAULT_COSTS.items():
+        price = costs.parsed(kind, _price, _Price(default))
         if price.cost is not None:
-            found[kind] = price.cost
+            cost_by_kind[kind] = price.cost
     costs.close()
     limits = Section(file, "limits", top.mapping("limits"))
-    usual_limits = StepCosts()
-    given = StepCosts(
-        costs=found,
-        max_skew=limits.whole("maxSkew", usual_limits.max_skew),
-        budget=limits.whole("budget", usual_limits.budget),
-        priority=limits.whole("priority", usual_limits.priority),
-        request=limits.given("request", _share, usual_limits.request),
+    defaults = StepCosts()
+    step_costs = StepCosts(
+        costs=cost_by_kind,
+        max_skew=limits.integer("maxSkew", defaults.max_skew),
+        budget=limits.integer("budget", defaults.budget),
+        priority=limits.integer("priority", defaults.priority),
+        request=limits.parsed("request", _share, defaults.request),
     )
     limits.close()
     top.close()
-    return given
+    return step_costs
 
 
 class _Price(NamedTuple):
@@ -61,8 +61,8 @@ class _Price(NamedTuple):
 def _price(value: Any) -> _Price:
     if value == NEVER:
         return _Price(None)
-    if isinstance(value, bool) or not isinstance(value, int) or not 1 <= value <= _HIGHEST:
-        raise ValueError(f"must be an integer from 1 to {_HIGHEST}, or {NEVER}, not {value!r}")
+    if isinstance(value, bool) or not isinstance(value, int) or not 1 <= value <= _MAX_COST:
+        raise ValueError(f"must be an integer from 1 to {_MAX_COST}, or {NEVER}, not {value!r}")
     return _Price(value)
 
 

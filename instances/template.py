@@ -64,7 +64,7 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
     pods = [_new_pod(source, snapshot, name) for source in sources]
     if gang := new_gang_template(replace(snapshot, name=name), sources, pods, objects.custom_resources()):
         for member in gang.members or (gang.pod,):
-            _require_made(
+            _require_claim_sources(
                 name,
                 member,
                 replace(
@@ -87,8 +87,8 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
     [pod] = pods
     admitted = [admit(group, classes, name) for group in groups]
     if admitted and _group_of(pod) != admitted[0].key:
-        words = f"has no member of PodGroup {admitted[0].key}; set podGroupName to {admitted[0].name}"
-        raise InputError(name, f"Pod {pod.key}", "spec.schedulingGroup", words)
+        message = f"has no member of PodGroup {admitted[0].key}; set podGroupName to {admitted[0].name}"
+        raise InputError(name, f"Pod {pod.key}", "spec.schedulingGroup", message)
     return replace(
         _template(name, pod, admitted, snapshot), owner=sources[0], claim_templates=templates, claims=claims
     )
@@ -121,8 +121,8 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
     KubestowError
         If there is no such pod, or it is a member of a group that is not a gang.
     """
-    found = [pod for pod in snapshot.pods if name in (pod.key, pod.name)]
-    if not found and names_kind(name):
+    matches = [pod for pod in snapshot.pods if name in (pod.key, pod.name)]
+    if not matches and names_kind(name):
         source = find(snapshot, name, ("Pod", *(kind.__name__ for kind in get_args(PodOwner))))
         member = next(
             (p for p in snapshot.pods if p is source or owner_key(p) == (source.kind, source.key)), None
@@ -135,19 +135,19 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
         ):
             return gang
         return replace(_template(snapshot.name, pod, snapshot.pod_groups, snapshot), owner=source)
-    if not found:
+    if not matches:
         raise KubestowError(f"--pod: '{name}' is neither a file nor a pod of {snapshot.name}")
-    if len(found) > 1:
+    if len(matches) > 1:
         raise KubestowError(
-            f"--pod: '{name}' is ambiguous; choose from {', '.join(pod.key for pod in found)}"
+            f"--pod: '{name}' is ambiguous; choose from {', '.join(pod.key for pod in matches)}"
         )
-    if gang := gang_template(snapshot, found[0]):
+    if gang := gang_template(snapshot, matches[0]):
         return gang
     factory = PodFactory(snapshot)
     template = _template(
-        snapshot.name, as_new_job(factory.replacement(found[0])), snapshot.pod_groups, snapshot
+        snapshot.name, as_new_job(factory.replacement(matches[0])), snapshot.pod_groups, snapshot
     )
-    return replace(template, owner=factory.owners.of(found[0]))
+    return replace(template, owner=factory.owners.of(matches[0]))
 
 
 def _group_of(pod: Pod) -> str:
@@ -156,41 +156,39 @@ def _group_of(pod: Pod) -> str:
     return "" if member_of is None else f"{pod.namespace}/{member_of.pod_group_name}"
 
 
-def _require_made(name: str, pod: Pod, snapshot: Snapshot) -> None:
+def _require_claim_sources(name: str, pod: Pod, snapshot: Snapshot) -> None:
     """Reject a pod whose copies could never get their claims, because a claim template is missing."""
     templates = {item.key for item in snapshot.resource_claim_templates}
     for number, entry in enumerate(pod.spec.resource_claims):
-        wanted = entry.resource_claim_template_name
-        if wanted is not None and f"{pod.namespace}/{wanted}" not in templates:
+        template_name = entry.resource_claim_template_name
+        if template_name is not None and f"{pod.namespace}/{template_name}" not in templates:
             field = f"spec.resourceClaims[{number}].resourceClaimTemplateName"
-            words = (
-                f"names ResourceClaimTemplate {pod.namespace}/{wanted}, which {snapshot.name} does not have"
-            )
-            raise InputError(name, f"Pod {pod.key}", field, words)
+            message = f"names ResourceClaimTemplate {pod.namespace}/{template_name}, which {snapshot.name} does not have"
+            raise InputError(name, f"Pod {pod.key}", field, message)
     classes = {item.name for item in snapshot.storage_classes}
     for number, volume in enumerate(pod.spec.volumes):
-        made = None if volume.ephemeral is None else volume.ephemeral.volume_claim_template
-        named = None if made is None else made.spec.storage_class_name
-        if named and named not in classes:
+        claim_template = None if volume.ephemeral is None else volume.ephemeral.volume_claim_template
+        class_name = None if claim_template is None else claim_template.spec.storage_class_name
+        if class_name and class_name not in classes:
             field = f"spec.volumes[{number}].ephemeral.volumeClaimTemplate.spec.storageClassName"
-            words = f"names StorageClass {named}, which {snapshot.name} does not have"
-            raise InputError(name, f"Pod {pod.key}", field, words)
+            message = f"names StorageClass {class_name}, which {snapshot.name} does not have"
+            raise InputError(name, f"Pod {pod.key}", field, message)
 
 
 def _template(name: str, pod: Pod, groups: Iterable[PodGroup], snapshot: Snapshot) -> Template:
-    _require_made(name, pod, snapshot)
+    _require_claim_sources(name, pod, snapshot)
     if pod.spec.workload_ref is not None:
-        words = "belongs to a v1alpha1 Workload, which cannot be copied; use schedulingGroup"
-        raise InputError(name, f"Pod {pod.key}", "spec.workloadRef", words)
+        message = "belongs to a v1alpha1 Workload, which cannot be copied; use schedulingGroup"
+        raise InputError(name, f"Pod {pod.key}", "spec.workloadRef", message)
     key = _group_of(pod)
     if not key:
         return Template(pod)
     group = next((group for group in groups if group.key == key), None)
     if group is None:
-        words = f"names PodGroup {key}, which is missing; add it, because the whole gang is copied"
-        raise InputError(name, f"Pod {pod.key}", "spec.schedulingGroup", words)
+        message = f"names PodGroup {key}, which is missing; add it, because the whole gang is copied"
+        raise InputError(name, f"Pod {pod.key}", "spec.schedulingGroup", message)
     gang = group.spec.scheduling_policy.gang
     if gang is None or gang.min_count is None:
-        words = "is not a gang; set minCount, the number of pods in each copy"
-        raise InputError(name, f"PodGroup {group.key}", "spec.schedulingPolicy", words)
+        message = "is not a gang; set minCount, the number of pods in each copy"
+        raise InputError(name, f"PodGroup {group.key}", "spec.schedulingPolicy", message)
     return Template(pod, group)

@@ -30,10 +30,10 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
     from .parsing.packed_stream import Readable
     from .scenarios.cluster import ClusterSource
-    from .traces.sktrace import Item
+    from .traces.sktrace import TraceObject
 
 
-class Scanned(NamedTuple):
+class TraceSummary(NamedTuple):
     """The metadata of a trace, without its objects.
 
     Attributes
@@ -67,7 +67,7 @@ class TraceObjects(NamedTuple):
     notes: tuple[str, ...]
 
 
-def scan(path: Path) -> Scanned:
+def scan(path: Path) -> TraceSummary:
     """Read a trace through; its objects are not looked into.
 
     Raises
@@ -78,14 +78,14 @@ def scan(path: Path) -> Scanned:
         Without the extra `traces`.
     """
     with opened(path) as file:
-        hashed = _Hashed(file)
+        hashed = _HashingReader(file)
         reader = TraceReader(str(path), hashed)
         for _ in reader.moments():
             pass
-        return Scanned(hashed.digest(), reader.end)
+        return TraceSummary(hashed.digest(), reader.end)
 
 
-def objects_at(path: Path, at: int | None, content: bytes | None = None) -> TraceObjects:
+def objects_at(path: Path, offset: int | None, content: bytes | None = None) -> TraceObjects:
     """Read the objects of a trace at one time, or all of them.
 
     Parameters
@@ -95,30 +95,34 @@ def objects_at(path: Path, at: int | None, content: bytes | None = None) -> Trac
     content : bytes, optional
         Read in place of the file.
     """
-    there: dict[tuple[str, str], _There] = {}
+    live: dict[tuple[str, str], _LiveObject] = {}
     with opened(path) if content is None else io.BytesIO(content) as file:
-        hashed = _Hashed(file)
+        hashed = _HashingReader(file)
         reader = TraceReader(str(path), hashed)
         for moment in reader.moments():
-            if at is not None and moment.at > at:
+            if offset is not None and moment.offset > offset:
                 continue  # the hash covers the whole file, and lifetimes come last
             for item in moment.applied:
                 key = _key(item, str(path))
-                since = there[key].since if key in there else moment.at
-                there[key] = _There(item, since)
-            if at is not None:
+                since = live[key].since if key in live else moment.offset
+                live[key] = _LiveObject(item, since)
+            if offset is not None:
                 for item in moment.deleted:
-                    there.pop(_key(item, str(path)), None)
+                    live.pop(_key(item, str(path)), None)
         digest = hashed.digest()
-    kept = [each.item[1] for key, each in there.items() if at is None or not _over(reader, key, each, at)]
+    objects = [
+        each.item[1]
+        for key, each in live.items()
+        if offset is None or not _has_finished(reader, key, each, offset)
+    ]
     now = datetime.fromtimestamp(reader.start, UTC) + timedelta(
-        seconds=(reader.end if at is None else at) / SECOND
+        seconds=(reader.end if offset is None else offset) / SECOND
     )
-    return TraceObjects(digest, list(kept), now, reader.notes())
+    return TraceObjects(digest, list(objects), now, reader.notes())
 
 
 def round_of(
-    found: TraceObjects,
+    trace: TraceObjects,
     cluster: ClusterSource,
     contents: list[tuple[str, bytes]],
     file: str,
@@ -136,22 +140,22 @@ def round_of(
     snapshot = cluster.snapshot(
         name=file,
         contents=contents,
-        more=found.objects,
-        now=found.now,
+        more=trace.objects,
+        now=trace.now,
         expand=True,
         feature_gates=feature_gates,
     )
-    return replace(snapshot, notes=(*snapshot.notes, *found.notes))
+    return replace(snapshot, notes=(*snapshot.notes, *trace.notes))
 
 
-class _There(NamedTuple):
+class _LiveObject(NamedTuple):
     """An existing object, and its creation time (nanoseconds)."""
 
-    item: Item
+    item: TraceObject
     since: int
 
 
-class _Hashed:
+class _HashingReader:
     """A file that is hashed as it is read."""
 
     def __init__(self, file: Readable) -> None:
@@ -159,9 +163,9 @@ class _Hashed:
         self._hash = hashlib.sha256()
 
     def read(self, size: int, /) -> bytes:
-        piece = self._file.read(size)
-        self._hash.update(piece)
-        return piece
+        chunk = self._file.read(size)
+        self._hash.update(chunk)
+        return chunk
 
     def digest(self) -> bytes:
         """Return the hash of the whole file, however much was read so far."""
@@ -170,7 +174,7 @@ class _Hashed:
         return self._hash.digest()
 
 
-def _key(item: Item, file: str) -> tuple[str, str]:
+def _key(item: TraceObject, file: str) -> tuple[str, str]:
     model, raw = item
     match raw.get("metadata"):
         case {"name": str(name), **meta} if name:
@@ -178,17 +182,18 @@ def _key(item: Item, file: str) -> tuple[str, str]:
     raise InputError(file, raw["kind"], "metadata.name", "required in a trace")
 
 
-def _over(reader: TraceReader, key: tuple[str, str], there: _There, at: int) -> bool:
+def _has_finished(reader: TraceReader, key: tuple[str, str], live: _LiveObject, offset: int) -> bool:
     """Whether a pod of no workload, there since a time, has ended by another."""
     kind, name = key
     return kind == Pod.__name__ and any(
-        there.since <= (end - reader.start) * SECOND <= at for end in _ends(reader.lives.get(name, ()))
+        live.since <= (end - reader.start) * SECOND <= offset
+        for end in _ends(reader.lifecycles.get(name, ()))
     )
 
 
-def _ends(lives: Any) -> Iterator[int]:
-    for life in lives:
-        for each in life if isinstance(life, list) else ():
+def _ends(lifecycles: Any) -> Iterator[int]:
+    for lifecycle in lifecycles:
+        for each in lifecycle if isinstance(lifecycle, list) else ():
             match each:
                 case {"Finished": [int(), int(end)]}:
                     yield end

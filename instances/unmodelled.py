@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from typing import Final
 
-from ..models.conditions import GATED_MEMBER, SCHEDULING_KINDS, beside_gated_members, group_settings
+from ..models.conditions import GATED_MEMBER, SCHEDULING_KINDS, group_settings, peers_of_gated_members
 from ..models.kubernetes.annotations import UNMODELLED_MARKS
 from ..models.kubernetes.config import KubeSchedulerConfiguration
 from ..models.snapshot import Snapshot
@@ -34,9 +34,9 @@ def pending_pods(snapshot: Snapshot) -> int:
     return sum(not (pod.spec.node_name or pod.is_terminal) for pod in snapshot.pods)
 
 
-def unmodelled_fields(snapshot: Snapshot, found: Mapping[tuple[str, str], Collection[str]]) -> Iterator[str]:
+def unmodelled_fields(snapshot: Snapshot, users: Mapping[tuple[str, str], Collection[str]]) -> Iterator[str]:
     """Describe fields that the reader found, given the objects that use each by kind and field."""
-    for (kind, field), objects in found.items():
+    for (kind, field), objects in users.items():
         pods = len(objects) if kind == "Pod" else pending_pods(snapshot)
         yield affecting(f"not modelled: the {kind} field {field}", pods, at_most=kind != "Pod")
 
@@ -61,7 +61,7 @@ def unmodelled(snapshot: Snapshot) -> Iterator[str]:
     )
     for key, number in sorted(marks.items()):
         yield affecting(f"not modelled: {key}", number)
-    if waiting := beside_gated_members(snapshot):
-        yield affecting(GATED_MEMBER, len(waiting))
+    if blocked := peers_of_gated_members(snapshot):
+        yield affecting(GATED_MEMBER, len(blocked))
     for gate in sorted(snapshot.feature_gates.unmodelled):
         yield affecting(f"not modelled: the feature gate {gate}", pending_pods(snapshot), at_most=True)

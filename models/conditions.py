@@ -40,7 +40,7 @@ def conditions_of(
         ]
         for profile in profiles
     }
-    beside_gated = beside_gated_members(snapshot)
+    gated_peers = peers_of_gated_members(snapshot)
     pods: dict[str, dict[str, None]] = {}
     for pod, placed in verdicts:
         scheduler, metadata = pod.spec.scheduler_name, pod.metadata
@@ -49,7 +49,7 @@ def conditions_of(
             caveats.append(Caveat(f"not modelled: the scheduler {scheduler}; see --scheduler-profile"))
         marks = UNMODELLED_MARKS.intersection((*metadata.annotations, *metadata.labels))
         caveats += [Caveat(f"not modelled: {key}") for key in sorted(marks)]
-        if pod.key in beside_gated:
+        if pod.key in gated_peers:
             caveats.append(Caveat(GATED_MEMBER, "placed"))
         for cause, verdict in caveats:
             if placed is None or verdict in ("any", "placed" if placed else "pending"):
@@ -60,7 +60,7 @@ def conditions_of(
 GATED_MEMBER: Final = "not modelled: from 1.37, one gated member keeps its whole group pending"
 
 
-def beside_gated_members(snapshot: Snapshot) -> set[str]:
+def peers_of_gated_members(snapshot: Snapshot) -> set[str]:
     """Return the ungated pending pods whose group, or tree of one Workload, has a gated member."""
     if snapshot.kube_version < KubeVersion.V1_37 or not snapshot.pod_groups:
         return set()

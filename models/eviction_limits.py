@@ -41,15 +41,15 @@ class PodSelector:
             If it is invalid; the message gives the expected form.
         """
         namespace, colon, labels = text.rpartition(":")
-        if colon and (wrong := label_name(namespace)):
-            raise ValueError(f"a namespace {wrong}")
+        if colon and (problem := label_name(namespace)):
+            raise ValueError(f"a namespace {problem}")
         if not colon and not labels.strip():
             raise ValueError(
                 "the selector is empty; specify labels, such as app=db, or a namespace, such as kube-system:"
             )
-        found = cls(labels.strip(), namespace)
-        _ = found.compiled  # report its errors now
-        return found
+        selector = cls(labels.strip(), namespace)
+        _ = selector.compiled  # report its errors now
+        return selector
 
     @cached_property
     def compiled(self) -> CompiledSelector:

@@ -21,7 +21,7 @@ def collection_paused() -> Iterator[None]:
 
 
 @contextmanager
-def no_collection() -> Iterator[None]:
+def bulk_allocation() -> Iterator[None]:
     """Switch cyclic garbage collection off: it would walk millions of fresh objects, none of them garbage.
 
     Afterwards they are old ones, which only a full collection walks.
@@ -37,5 +37,5 @@ def no_collection() -> Iterator[None]:
 
 
 def collect_young() -> None:
-    """Free garbage that was made lately, within `no_collection`; old objects are not walked."""
+    """Free garbage that was made lately, within `bulk_allocation`; old objects are not walked."""
     gc.collect(1)

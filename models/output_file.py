@@ -40,7 +40,7 @@ class OutputFile:
     def __init__(self, path: str) -> None:
         self._path = STANDARD_OUTPUT if path in _STDOUT_PATHS else path
         named = Path(path)
-        self._place = Path(os.path.realpath(named))
+        self._target = Path(os.path.realpath(named))
         self._draft: Path | None = None
         with self._write_errors():
             if self._path == STANDARD_OUTPUT:
@@ -51,11 +51,11 @@ class OutputFile:
                 self._file = named.open("wb")
             else:
                 # Not the process id: in containers, a killed writer and the next one have the same.
-                draft = self._place.with_name(f".{self._place.name[:50]}.{os.urandom(6).hex()}{_DRAFT}")
+                draft = self._target.with_name(f".{self._target.name[:50]}.{os.urandom(6).hex()}{_DRAFT}")
                 self._file = draft.open("xb")
                 self._draft = draft
-                if self._place.exists():
-                    copymode(self._place, draft)
+                if self._target.exists():
+                    copymode(self._target, draft)
 
     def write(self, text: str) -> None:
         """Add text."""
@@ -66,7 +66,7 @@ class OutputFile:
         with self._write_errors():
             self._file.write(content)
 
-    def keep(self) -> None:
+    def commit(self) -> None:
         """Move the complete file into place."""
         with self._write_errors():
             self._file.flush()
@@ -75,10 +75,10 @@ class OutputFile:
             if self._path != STANDARD_OUTPUT:
                 self._file.close()
             if self._draft is not None:
-                self._draft.replace(self._place)
-                _sync_folder(self._place.parent)
+                self._draft.replace(self._target)
+                _sync_folder(self._target.parent)
 
-    def drop(self) -> None:
+    def discard(self) -> None:
         """Remove the temporary file."""
         if self._path != STANDARD_OUTPUT:
             with suppress(OSError):
@@ -106,7 +106,7 @@ def require_writable(path: str) -> None:
     """
     # A pipe or device must be opened only once, by its writer.
     if path not in _STDOUT_PATHS and (Path(path).is_file() or not Path(path).exists()):
-        OutputFile(path).drop()
+        OutputFile(path).discard()
 
 
 @contextmanager
@@ -115,9 +115,9 @@ def output_file(path: str) -> Iterator[OutputFile]:
     file = OutputFile(path)
     try:
         yield file
-        file.keep()
+        file.commit()
     except BaseException:
-        file.drop()
+        file.discard()
         raise
 
 

@@ -238,7 +238,7 @@ class Plan(DocumentModel):
 
     def asked(self) -> list[Step]:
         """Return the steps in the order in which they are sent to an API server."""
-        return asked(self.steps, {e.pod for e in self.evictions if e.violates})
+        return in_request_order(self.steps, {e.pod for e in self.evictions if e.violates})
 
     def placed(self) -> dict[str, str]:
         """Pod -> node of every pod that the plan places, bound or nominated."""
@@ -247,17 +247,17 @@ class Plan(DocumentModel):
         return places
 
 
-def asked(steps: Iterable[Step], violating: Container[str | None]) -> list[Step]:
+def in_request_order(steps: Iterable[Step], violating: Container[str | None]) -> list[Step]:
     """Return the steps in the order in which they are sent to an API server.
 
     Among consecutive marks, those within their budgets come first: the eviction API grants requests in order,
     and no filter runs between consecutive marks.
     """
-    found: list[Step] = []
-    for are_marks, together in groupby(steps, key=lambda step: step.mark is not None):
-        group = list(together)
-        found += sorted(group, key=lambda step: step.mark in violating) if are_marks else group
-    return found
+    ordered: list[Step] = []
+    for are_marks, run in groupby(steps, key=lambda step: step.mark is not None):
+        group = list(run)
+        ordered += sorted(group, key=lambda step: step.mark in violating) if are_marks else group
+    return ordered
 
 
 class ComparedTier(PlanModel):

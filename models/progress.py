@@ -21,5 +21,5 @@ class ProgressListener(Protocol):
         """
 
 
-def unwatched(phase: str, done: int = 0, total: int = 0) -> None:
+def ignore_progress(phase: str, done: int = 0, total: int = 0) -> None:
     """Ignore a progress update."""

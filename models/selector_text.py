@@ -57,14 +57,14 @@ class _Parser:
         self._next += 1
         return self._tokens[self._next - 1]
 
-    def _expect(self, token: str, what: str) -> None:
+    def _expect(self, token: str, expected: str) -> None:
         if self._peek() != token:
-            raise self._unexpected(what)
+            raise self._unexpected(expected)
         self._take()
 
     def _unexpected(self, expected: str) -> ValueError:
-        found = self._peek()
-        return ValueError(f"found {f'{found!r}' if found else 'the end'} but expected {expected}")
+        token = self._peek()
+        return ValueError(f"found {f'{token!r}' if token else 'the end'} but expected {expected}")
 
     def _requirement(self) -> Requirement:
         absent = self._peek() == "!"
@@ -86,8 +86,8 @@ class _Parser:
         if self._peek() in _SIGNS or self._peek() == _END:
             raise self._unexpected("a label key")
         key = self._take()
-        if wrong := qualified_name(key):
-            raise ValueError(f"a label key {wrong}")
+        if problem := qualified_name(key):
+            raise ValueError(f"a label key {problem}")
         return key
 
     def _exact(self, key: str, operator: NodeOperator) -> Requirement:
@@ -100,8 +100,8 @@ class _Parser:
         if self._peek() in _SIGNS or self._peek() == _END:
             raise self._unexpected("a value")
         value = self._take()
-        if wrong := label_value(value):
-            raise ValueError(f"a label value {wrong}")
+        if problem := label_value(value):
+            raise ValueError(f"a label value {problem}")
         return value
 
     def _values(self) -> Iterator[str]:

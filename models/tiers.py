@@ -52,8 +52,8 @@ def evicted(priority: int, victim: int) -> str:
 OF_LEVEL = re.compile(r"(weight|scheduled|violations|evicted)\[priority=(-?\d+)(?:,victim=(-?\d+))?\]")
 """The name of a tier about pods of one priority: its kind, the priority, and the victims' for evictions."""
 
-_MOST = (KEPT, ASKED, SCORES, FREE_NODES)
-_LEAST = (
+_MAXIMISED = (KEPT, ASKED, SCORES, FREE_NODES)
+_MINIMISED = (
     FALLBACK,
     FIRST_AVAILABLE,
     DESIRED_COUNT,
@@ -70,12 +70,12 @@ _LEAST = (
 def sense_of(name: str) -> Literal["max", "min"] | None:
     """Return whether more or less of a tier is better; None for one that is not known."""
     match = OF_LEVEL.fullmatch(name)
-    if name in _MOST or (match is not None and match[1] in ("weight", "scheduled")):
+    if name in _MAXIMISED or (match is not None and match[1] in ("weight", "scheduled")):
         return "max"
-    return "min" if name in _LEAST or match is not None else None
+    return "min" if name in _MINIMISED or match is not None else None
 
 
-_WITHIN = ("weight", "scheduled", "violations", "evicted")
+_ORDER_WITHIN_LEVEL = ("weight", "scheduled", "violations", "evicted")
 
 
 def importance(name: str) -> tuple[int, int, int, int]:
@@ -84,4 +84,4 @@ def importance(name: str) -> tuple[int, int, int, int]:
     if match is None:
         return (1, 0, 0, 0)
     kind, priority, victim = match.groups("0")
-    return (0, -int(priority), _WITHIN.index(kind), -int(victim))
+    return (0, -int(priority), _ORDER_WITHIN_LEVEL.index(kind), -int(victim))

@@ -15,7 +15,7 @@ from ..models.lifecycle.rollouts import rolling_workloads
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator, Sequence
 
-    from ..models.inputs.changes import Changed
+    from ..models.inputs.changes import ChangedCluster
     from ..models.inputs.purchases import Catalogue
     from ..models.kubernetes.pod import Pod
     from ..models.results.suggest import Suggestions
@@ -88,9 +88,9 @@ def of_purchase(snapshot: Snapshot, catalogue: Catalogue, owned: Container[str])
     )
 
 
-def of_changes(before: Snapshot, changed: Changed) -> Iterator[str]:
+def of_changes(before: Snapshot, changed: ChangedCluster) -> Iterator[str]:
     """Yield what a what-if scenario assumes."""
-    created = {*changed.new_pods, *changed.made_again}
+    created = {*changed.new_pods, *changed.recreated}
     pods = [pod for pod in changed.snapshot.pods if pod.key in created]
     yield from of_new_pods(before, pods)
     after, added = changed.snapshot, set(changed.new_pods)

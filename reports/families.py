@@ -12,16 +12,16 @@ from .layout import section
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from ..models.inputs.generator import Family
+    from ..models.inputs.generator import GeneratorFamily
 
 
-def families_report(families: Collection[Family]) -> RenderableType:
+def families_report(families: Collection[GeneratorFamily]) -> RenderableType:
     """Return the list of families."""
     rows = [(family.name, family.title) for family in families]
     return Group(*section("Generator families", ("name", "title"), rows, most=len(rows))[1:])
 
 
-def parameters_report(family: Family) -> RenderableType:
+def parameters_report(family: GeneratorFamily) -> RenderableType:
     """Return the parameters of a family."""
     rows = [
         (
@@ -29,9 +29,9 @@ def parameters_report(family: Family) -> RenderableType:
             str(parameter.default),
             parameter.values,
             parameter.unit or "\N{EN DASH}",
-            parameter.about,
+            parameter.description,
         )
-        for parameter in family.knobs
+        for parameter in family.parameters
     ]
     columns = ("name", "default", "values", "unit", "description")
     return Group(

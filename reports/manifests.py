@@ -8,7 +8,7 @@ import orjson
 
 from ..models.errors import KubestowError
 from ..models.output_file import output_file
-from ..models.progress import ProgressListener, unwatched
+from ..models.progress import ProgressListener, ignore_progress
 from .snapshot_file import packed, snapshot_file
 from .yaml_text import yaml_text
 
@@ -20,7 +20,7 @@ _PROGRESS_EVERY = 1000
 
 
 def write_manifests(
-    objects: Iterable[Mapping[str, Any]], path: str, form: str, watch: ProgressListener = unwatched
+    objects: Iterable[Mapping[str, Any]], path: str, form: str, watch: ProgressListener = ignore_progress
 ) -> None:
     """Write objects to a file atomically; `-` is standard output.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..models.progress import ProgressListener, unwatched
+from ..models.progress import ProgressListener, ignore_progress
 from ..models.tiers import PREFERENCES
 from ..solver.plans.device_allocations import chosen_devices
 from ..solver.plans.outcome import SolvedRound
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ..models.plan import Plan
 
 
-def reopen(cluster: Cluster, plan: Plan, watch: ProgressListener = unwatched) -> SolvedRound:
+def reopen(cluster: Cluster, plan: Plan, watch: ProgressListener = ignore_progress) -> SolvedRound:
     """Replay a plan on its cluster, taking the nominations from the plan.
 
     Raises

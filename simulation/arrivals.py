@@ -19,7 +19,7 @@ class _ArrivalProcess:
         self._world = world
         self._arrivals = arrivals
         self._rng = rng
-        self._end = world.clock.now + arrivals.lasts
+        self._end = world.clock.now + arrivals.duration
         self._weights = list(accumulate(kind.weight for kind in arrivals.kinds))
         self._number = 0
 

@@ -110,7 +110,7 @@ class Autoscaler:
     def start(self) -> None:
         """Start the smallest groups and the first scan, one interval from now."""
         for group in self._groups.values():
-            for _ in range(group.settings.least):
+            for _ in range(group.settings.min_size):
                 node = group.next_node(0)
                 group.created += 1
                 group.ready[node.name] = None
@@ -173,7 +173,7 @@ class Autoscaler:
             options = [
                 option
                 for group in self._groups.values()
-                if world.clock.now >= group.backoff_end and group.size < group.settings.most
+                if world.clock.now >= group.backoff_end and group.size < group.settings.max_size
                 if (option := self._estimate(group, trial_cluster, trial_state, remaining)) is not None
             ]
             if not options:
@@ -203,7 +203,7 @@ class Autoscaler:
         added: tuple[Node, ...] = ()
         placed_pods: list[int] = []
         trial_cluster, trial_state = cluster, state
-        while remaining and group.size + len(added) < group.settings.most:
+        while remaining and group.size + len(added) < group.settings.max_size:
             added = (*added, group.next_node(len(added)))
             trial_cluster, trial_state = self._extended(trial_cluster, trial_state, added[-1:])
             unplaced = first_fit(trial_cluster, trial_state, remaining, [trial_cluster.n_nodes - 1])
@@ -263,7 +263,7 @@ class Autoscaler:
             pods=[world.index.key(i) for i in option.pods],
         )
         if group.sold_out:
-            world.agenda.after(group.settings.refusal, lambda: self._on_stockout(group, nodes))
+            world.agenda.after(group.settings.stockout_delay, lambda: self._on_stockout(group, nodes))
         else:
             for node in nodes:
                 world.agenda.after(group.settings.provisioning, partial(self._on_node_ready, group, node))
@@ -299,7 +299,10 @@ class Autoscaler:
                     group.empty_since.pop(name, None)
                     continue
                 since = group.empty_since.setdefault(name, world.clock.now)
-                if world.clock.now - since >= self._settings.unneeded and group.size > group.settings.least:
+                if (
+                    world.clock.now - since >= self._settings.unneeded
+                    and group.size > group.settings.min_size
+                ):
                     del group.ready[name], group.empty_since[name]
                     world.record.write("ScaleDown", group=group.settings.name, node=name)
                     world.change(node, None)

@@ -19,7 +19,7 @@ from ..models.kubernetes.features import FeatureGates
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod, PodSpec, Toleration, TolerationEffect
-from ..models.lifecycle.daemons import node_meant, pinned_to
+from ..models.lifecycle.daemons import pinned_to, target_node
 from ..models.lifecycle.pod_factory import from_template
 from .agenda import LATE
 from .disruptions import Disruptions
@@ -83,7 +83,7 @@ class Daemons:
             key = self._owned_pods.parent(item)
             if key is not None:
                 self._owned_pods.record_change(key, old, new)
-                node = node_meant(item)
+                node = target_node(item)
                 pod_keys = self._pods_by_node.setdefault((key, node), {})
                 if new is not None:
                     pod_keys[item.key] = None

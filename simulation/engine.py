@@ -22,7 +22,7 @@ from ..models.kubernetes.custom import CustomResource
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
-from ..models.memory import no_collection
+from ..models.memory import bulk_allocation
 from .agenda import NORMAL
 from .arrivals import start_arrivals
 from .autoscaler import Autoscaler
@@ -90,7 +90,7 @@ class Simulation:
             Called with the virtual time now and then (seconds).
         """
         # Few objects are in cycles, and looking for them costs time in proportion to all pods ever seen.
-        with no_collection():
+        with bulk_allocation():
             return self._run(progress)
 
     def _run(self, progress: Callable[[float], None] | None) -> Record:

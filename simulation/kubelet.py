@@ -110,7 +110,7 @@ class Kubelet:
         world.change(node, _changed_node(node, (*_other_taints(node), *taints), ready))
         since = self._unreachable_since[node.name]
         for pod in world.objects.pods_on(node.name).values():
-            time = _toleration_time(pod, world.delays.dark)
+            time = _toleration_time(pod, world.delays.unreachable_toleration)
             if time is not None:
                 world.agenda.after(
                     time, self._evict_unreachable, NORMAL, pod.key, identity(pod), node.name, since

@@ -50,7 +50,7 @@ class World:
 
     def __init__(self, scenario: Scenario) -> None:
         self.scenario = scenario
-        self.delays = scenario.pace
+        self.delays = scenario.delays
         self.gates = scenario.snapshot.feature_gates.known_to(scenario.snapshot.kube_version)
         self.clock = VirtualClock()
         self.agenda = Agenda(self.clock)

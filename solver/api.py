@@ -20,7 +20,7 @@ from ..framework.rules.supported import require_supported
 from ..models.errors import Unreplayed, is_interrupt
 from ..models.memory import collection_paused
 from ..models.plan import Plan, Stats
-from ..models.progress import unwatched
+from ..models.progress import ignore_progress
 from .backends.interrupts import run_to_the_end
 from .deadline import Deadline, monotonic
 from .failures import collected, contained
@@ -57,7 +57,7 @@ def solve(
     options: SolveOptions | None = None,
     progress: ProgressCallback | None = None,
     *,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
 ) -> Plan:
     """Find the provably best round of a cluster.
 
@@ -90,7 +90,7 @@ def solve_round(
     options: SolveOptions,
     progress: ProgressCallback | None = None,
     *,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
     known: Outcome | None = None,
     after: SolvedRound | None = None,
@@ -127,7 +127,7 @@ def solve_greedy_round(
     snapshot: Snapshot,
     prefer: str = "none",
     *,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
     like: Cluster | None = None,
 ) -> SolvedRound:
@@ -140,7 +140,7 @@ def solve_both(
     options: SolveOptions | None = None,
     progress: ProgressCallback | None = None,
     *,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
     known: Outcome | None = None,
     like: Cluster | None = None,
@@ -157,7 +157,7 @@ def solve_both_rounds(
     options: SolveOptions,
     progress: ProgressCallback | None = None,
     *,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
     known: Outcome | None = None,
     like: Cluster | None = None,

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from ..models.checkpoints import checking
-from ..models.progress import unwatched
+from ..models.progress import ignore_progress
 from .work import READING, charge, meter
 
 if TYPE_CHECKING:
@@ -78,7 +78,7 @@ class Deadline:
         """Return an earlier deadline that leaves some seconds for later work."""
         return Deadline(self.at - seconds)
 
-    def enforcing(self, listener: ProgressListener = unwatched) -> ProgressListener:
+    def enforcing(self, listener: ProgressListener = ignore_progress) -> ProgressListener:
         """Wrap a listener so that a progress update after the deadline raises `OutOfTime`."""
 
         def check(phase: str, done: int = 0, total: int = 0) -> None:

@@ -44,7 +44,7 @@ def _arguments(instance: str) -> dict[str, str]:
         start -= 1
     given = dict(word.split("=", 1) for word in words[start:])
     if start == 1 and "seed" in given and words[0] in FAMILIES:
-        given = {knob.name: str(knob.check(knob.default)) for knob in FAMILIES[words[0]].knobs} | given
+        given = {knob.name: str(knob.check(knob.default)) for knob in FAMILIES[words[0]].parameters} | given
     return {name: value for name, value in given.items() if name not in _REPETITIONS}
 
 

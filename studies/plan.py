@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import orjson
 
-from ..instances.parsing.documents import the_document
+from ..instances.parsing.documents import single_document
 from ..instances.parsing.files import read_file
 from ..instances.what_if.file import parse_profile, read_changes
 from ..models.inputs.changes import ChangeSet, UseProfile
@@ -120,7 +120,7 @@ def _conditions(variant: Variant, file: str, place: str) -> Conditions:
     for number, written in enumerate(variant.changes):
         path = existing_path(file, f"{place}.changes[{number}]", written)
         files.append(read_file(path, "one file of changes"))
-        changes.append(read_changes(path, the_document(*files[-1], "changes")))
+        changes.append(read_changes(path, single_document(*files[-1], "changes")))
     return Conditions(variant, tuple(changes), tuple(digest_of([each]) for each in files))
 
 

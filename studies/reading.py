@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 from pydantic import ValidationError
 
-from ..instances.parsing.documents import load_document, the_document
+from ..instances.parsing.documents import load_document, single_document
 from ..instances.parsing.files import read_file
 from ..instances.raw_objects import plain
 from ..models.errors import InputError
 from ..models.inputs.study_file import OpenbFiles, OwnScheduler, Source, StudyFile, StudyPart, Variant
-from ..models.validation.reading import first_fault
+from ..models.validation.reading import first_error
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -39,7 +39,7 @@ def read_study(path: str | Path) -> tuple[str, StudyFile]:
     try:
         return file, StudyFile.model_validate(raw)
     except ValidationError as error:
-        place, message = first_fault(error)
+        place, message = first_error(error)
         fault = error.errors(include_url=False)[0]
         if fault["type"] == "extra_forbidden":
             message = f"unknown field; choose from {', '.join(_known(fault['loc'][:-1]))}"
@@ -66,7 +66,7 @@ def _argument(value: Any) -> Any:
 def is_study(path: str | Path) -> bool:
     """Whether a file looks like a study file, valid or not: a map with `instances`."""
     try:
-        raw = the_document(*read_file(path, "one study file"), "a study")
+        raw = single_document(*read_file(path, "one study file"), "a study")
     except InputError:
         return False
     return isinstance(raw, dict) and "instances" in raw and raw.get("kind", "Study") == "Study"

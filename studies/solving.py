@@ -8,7 +8,7 @@ import traceback
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
-from ..instances.what_if.apply import changed_by
+from ..instances.what_if.apply import apply_changes
 from ..models.errors import KubestowError, is_interrupt
 from ..models.eviction_limits import EvictionLimits
 from ..models.kubernetes.features import FeatureGates
@@ -62,7 +62,7 @@ def _loaded(run: Run) -> tuple[Snapshot, str]:
 
 def _changed(run: Run, snapshot: Snapshot) -> Snapshot:
     for change_set in run.conditions.changes:
-        snapshot, _ = settled(snapshot, changed_by(snapshot, change_set))
+        snapshot, _ = settled(snapshot, apply_changes(snapshot, change_set))
     return snapshot
 
 

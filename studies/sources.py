@@ -10,7 +10,7 @@ from ..instances import catalogue
 from ..instances.generators.registry import family_of, parameters_of
 from ..instances.parsing.files import read_files
 from ..models.errors import InputError, KubestowError
-from ..models.inputs.study_file import MOST_RUNS
+from ..models.inputs.study_file import MAX_RUNS
 from .axes import with_arguments
 from .origins import Files, Generated, Instance, digest_of, resolve_path
 from .trace_sources import instances_of_openb, instances_of_trace
@@ -34,9 +34,9 @@ def instances_of(study: StudyFile, file: str) -> list[Instance]:
         try:
             for instance in _of(source, file, f"instances[{number}]"):
                 found.append(instance)
-                if len(found) * study.runs_per_instance > MOST_RUNS:
+                if len(found) * study.runs_per_instance > MAX_RUNS:
                     raise KubestowError(
-                        f"brings the study above {MOST_RUNS} runs; use fewer seeds or split it"
+                        f"brings the study above {MAX_RUNS} runs; use fewer seeds or split it"
                     )
         except InputError:
             raise
@@ -89,7 +89,7 @@ def _read(name: str, family: str, path: str) -> Instance:
 def _generated(source: Source) -> Iterator[Instance]:
     family = family_of(source.generate or "")
     for arguments in source.combinations():
-        given = {name: family.knob(name).check(value) for name, value in arguments.items()}
+        given = {name: family.parameter(name).check(value) for name, value in arguments.items()}
         parameters_of(family, given)
         for seed in source.seeds:
             origin = Generated(family.name, (*given.items(), ("seed", seed)))

@@ -13,7 +13,7 @@ import numpy as np
 from ...models.errors import InputError
 from ...models.kubernetes import resource_api as api
 from ...models.kubernetes.meta import KubeObject
-from ...models.validation.reading import respell
+from ...models.validation.reading import versioned_path
 from ..definitions.arrays import Bools
 from ..index.caches import Dependency, cached
 from ..index.node_selection import selector_mask
@@ -103,7 +103,7 @@ class DeviceIndex:
                 except CompileError as error:
                     field_path = f"{path}.selectors[{k}].cel.expression"
                     name, text = f"{item.kind} {item.key}", f"does not compile: {error}"
-                    field = respell(item, field_path)
+                    field = versioned_path(item, field_path)
                     raise InputError(self.cluster.snapshot.name, name, field, text) from None
         if self.cluster.gates.enabled("DRADeviceTaints"):
             apply_taints(self.inventory.devices, self.cluster.snapshot.device_taint_rules, selections)

@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...models.kubernetes.pod import Pod
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
 from ..definitions import names
 from ..definitions.arrays import ArrayPool, Bools, Ints
@@ -121,7 +121,7 @@ class Cluster:
     unit_pods: list[int]
 
     def __init__(
-        self, snapshot: Snapshot, watch: ProgressListener = unwatched, *, like: "Cluster | None" = None
+        self, snapshot: Snapshot, watch: ProgressListener = ignore_progress, *, like: "Cluster | None" = None
     ) -> None:
         self.snapshot = snapshot
         self.gates = snapshot.feature_gates.known_to(snapshot.kube_version)

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ...models.kubernetes.features import SINCE, FeatureGates
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup, PodGroupSpec
 from ...models.snapshot import Snapshot
-from ...models.validation.scheduling import MOST_LEVELS
+from ...models.validation.scheduling import MAX_LEVELS
 from ..index.caches import Dependency, cached
 from ..index.group_names import parent_of
 
@@ -104,7 +104,7 @@ class Hierarchy:
     def _layout_error(self, root: str) -> str:
         """Return the fault in the layout below a root; empty if there is none."""
         if self.is_too_deep(root):
-            return f"composite pod group {_quoted(root)} has more than {MOST_LEVELS} levels"
+            return f"composite pod group {_quoted(root)} has more than {MAX_LEVELS} levels"
         references = (self.spec(node).workload_ref for node in self.below(root))
         workloads = {reference.workload_name for reference in references if reference is not None}
         if len(workloads) > 1:
@@ -115,7 +115,7 @@ class Hierarchy:
     def is_too_deep(self, root: str) -> bool:
         """Whether a tree has more levels than one may have."""
         level = [Child(True, root)]
-        for _ in range(_TRANSLATED_LEVELS if self.composites[root].spec.translated_from else MOST_LEVELS):
+        for _ in range(_TRANSLATED_LEVELS if self.composites[root].spec.translated_from else MAX_LEVELS):
             level = [child for node in level if node.composite for child in self.children.get(node.key, ())]
         return bool(level)
 

@@ -14,7 +14,7 @@ import numpy as np
 from ...models.errors import KubestowError
 from ...models.kubernetes.kueue import WORKLOAD
 from ...models.kubernetes.queueing import UNQUEUED
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
 from ..build import build_cluster
 from ..cycle.budget_ledger import PdbTracker
@@ -80,7 +80,7 @@ class _Turn:
 
 
 def explain(
-    snapshot: Snapshot, name: str, *, alone: bool = False, watch: ProgressListener = unwatched
+    snapshot: Snapshot, name: str, *, alone: bool = False, watch: ProgressListener = ignore_progress
 ) -> dict[str, Any]:
     """Explain one pod.
 

@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models.memory import collect_young, no_collection
-from ...models.progress import ProgressListener, unwatched
+from ...models.memory import bulk_allocation, collect_young
+from ...models.progress import ProgressListener, ignore_progress
 from ..cycle.budget_ledger import PdbTracker
 from ..cycle.cycle import Cycle, apply, schedule_one
 from ..cycle.equivalent_pods import kind_of
@@ -65,10 +65,10 @@ class GreedyOutcome:
     passes: int = 0
 
 
-def run_to_quiescence(cluster: "Cluster", watch: ProgressListener = unwatched) -> GreedyOutcome:
+def run_to_quiescence(cluster: "Cluster", watch: ProgressListener = ignore_progress) -> GreedyOutcome:
     """Run passes over the pending pods until one changes nothing; `watch` receives progress in pods."""
     run = _GreedyRun(cluster, watch)
-    with no_collection():
+    with bulk_allocation():
         while run.one_pass():
             pass
     return run.outcome

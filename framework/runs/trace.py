@@ -7,7 +7,7 @@ against later pods of the same or lower priority.
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
 from ..build import build_cluster
 from ..cycle.budget_ledger import PdbTracker
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ..workload.outcome import GroupCycle
 
 
-def trace(snapshot: Snapshot, watch: ProgressListener = unwatched) -> dict[str, Any]:
+def trace(snapshot: Snapshot, watch: ProgressListener = ignore_progress) -> dict[str, Any]:
     """Return the trace document for one pass over a snapshot; `watch` receives progress in cycles.
 
     Raises
@@ -41,7 +41,7 @@ def trace(snapshot: Snapshot, watch: ProgressListener = unwatched) -> dict[str, 
     return trace_cluster(cluster, watch)
 
 
-def trace_cluster(cluster: Cluster, watch: ProgressListener = unwatched) -> dict[str, Any]:
+def trace_cluster(cluster: Cluster, watch: ProgressListener = ignore_progress) -> dict[str, Any]:
     """Return the contract's document for one pass over a cluster."""
     state, pdb_tracker = initial_state(cluster), PdbTracker(cluster)
     cycles: list[dict[str, Any]] = []

@@ -34,7 +34,7 @@ _BY_DOMAIN: Final = ("attributes", "capacity")
 _KEEP, _DOMAIN, _VALUE, _OPAQUE = "keep", "domain", "value", "opaque"
 
 
-class Selector:
+class CelSelector:
     """A parsed expression.
 
     Attributes
@@ -45,17 +45,21 @@ class Selector:
 
     def __init__(self, expression: str) -> None:
         self._tokens = [
-            (found.lastgroup or "", found[0])
-            for found in _TOKEN.finditer(expression)
-            if not found[0].startswith("//")
+            (match.lastgroup or "", match[0])
+            for match in _TOKEN.finditer(expression)
+            if not match[0].startswith("//")
         ]
-        self._meant = [at for at, (group, _) in enumerate(self._tokens) if group != "space"]
-        self._uses = {
-            place: self._use(place)
-            for place, at in enumerate(self._meant)
-            if self._tokens[at][0] in ("text", "odd")
+        self._significant = [
+            token_index for token_index, (group, _) in enumerate(self._tokens) if group != "space"
+        ]
+        self._string_roles = {
+            position: self._string_role(position)
+            for position, token_index in enumerate(self._significant)
+            if self._tokens[token_index][0] in ("text", "odd")
         }
-        self.opaque = _OPAQUE in self._uses.values() or any(map(self._unsafe_call, range(len(self._meant))))
+        self.opaque = _OPAQUE in self._string_roles.values() or any(
+            map(self._unsafe_call, range(len(self._significant)))
+        )
 
     def rewritten(self, domain: Callable[[str], str], value: Callable[[str], str]) -> str:
         """Return the expression with its strings replaced and its comments removed.
@@ -69,64 +73,66 @@ class Selector:
         """
         parts = [text for _, text in self._tokens]
         if not self.opaque:
-            for place, use in self._uses.items():
-                at = self._meant[place]
-                text = parts[at][1:-1]
-                if use != _KEEP:
-                    parts[at] = f'"{domain(text) if use == _DOMAIN else value(text)}"'
+            for position, role in self._string_roles.items():
+                token_index = self._significant[position]
+                text = parts[token_index][1:-1]
+                if role != _KEEP:
+                    parts[token_index] = f'"{domain(text) if role == _DOMAIN else value(text)}"'
         return "".join(parts)
 
-    def _at(self, place: int) -> str:
-        return self._tokens[self._meant[place]][1] if 0 <= place < len(self._meant) else ""
+    def _token(self, position: int) -> str:
+        return self._tokens[self._significant[position]][1] if 0 <= position < len(self._significant) else ""
 
-    def _unsafe_call(self, place: int) -> bool:
-        name = self._at(place)
-        is_word = self._tokens[self._meant[place]][0] == "word"
-        return is_word and name != "in" and self._at(place + 1) == "(" and name not in _SAFE_CALLS
+    def _unsafe_call(self, position: int) -> bool:
+        name = self._token(position)
+        is_word = self._tokens[self._significant[position]][0] == "word"
+        return is_word and name != "in" and self._token(position + 1) == "(" and name not in _SAFE_CALLS
 
-    def _use(self, place: int) -> str:
-        text, before, after = self._at(place), self._at(place - 1), self._at(place + 1)
-        if self._tokens[self._meant[place]][0] == "odd" or "\\" in text:
+    def _string_role(self, position: int) -> str:
+        text, before, after = self._token(position), self._token(position - 1), self._token(position + 1)
+        if self._tokens[self._significant[position]][0] == "odd" or "\\" in text:
             return _OPAQUE
-        opener = place - 2 if before == "?" else place - 1  # an optional index: device.attributes[?"…"]
-        if self._at(opener) == "[" and after == "]" and self._at(opener - 1) != "in":
-            return self._index(opener - 1)
+        opener = position - 2 if before == "?" else position - 1  # an optional index: device.attributes[?"…"]
+        if self._token(opener) == "[" and after == "]" and self._token(opener - 1) != "in":
+            return self._index_role(opener - 1)
         if after == "in":
-            return self._member(place + 2)
+            return self._member_role(position + 2)
         if before in ("==", "!=") or after in ("==", "!="):
             return _OPAQUE if "+" in (before, after) else _VALUE
         if before in ("[", "(", ",") and after in ("]", ")", ","):
-            return self._element(place)
+            return self._element_role(position)
         return _OPAQUE
 
-    def _index(self, owner: int) -> str:
-        if self._at(owner) in _BY_DOMAIN:
+    def _index_role(self, owner: int) -> str:
+        if self._token(owner) in _BY_DOMAIN:
             return _DOMAIN
-        return _KEEP if self._at(owner) == "]" else _OPAQUE
+        return _KEEP if self._token(owner) == "]" else _OPAQUE
 
-    def _member(self, start: int) -> str:
+    def _member_role(self, start: int) -> str:
         """Return the role of a string on the left of `in`."""
-        if self._at(start) == "[":
+        if self._token(start) == "[":
             return _VALUE
-        if [self._at(start), self._at(start + 1)] != ["device", "."] or self._at(start + 2) not in _BY_DOMAIN:
+        if [self._token(start), self._token(start + 1)] != ["device", "."] or self._token(
+            start + 2
+        ) not in _BY_DOMAIN:
             return _OPAQUE
-        if self._at(start + 3) != "[":
+        if self._token(start + 3) != "[":
             return _DOMAIN
-        return _VALUE if self._at(start + 6) in (".", "[") else _KEEP
+        return _VALUE if self._token(start + 6) in (".", "[") else _KEEP
 
-    def _element(self, place: int) -> str:
+    def _element_role(self, position: int) -> str:
         """Return the role of a string in a list or among arguments."""
         depth = 0
-        while place >= 0:
-            place -= 1
-            sign = self._at(place)
+        while position >= 0:
+            position -= 1
+            sign = self._token(position)
             if sign in ("]", ")", "}"):
                 depth += 1
             elif sign in ("[", "(", "{"):
                 if depth == 0:
                     break
                 depth -= 1
-        opener, owner = self._at(place), self._at(place - 1)
+        opener, owner = self._token(position), self._token(position - 1)
         if opener == "[":
             return _VALUE if owner in ("in", "==", "!=") else _OPAQUE
         if owner in _PARSED:

@@ -211,7 +211,7 @@ _ROLES: Final = {
 
 _BY_MODEL: Final = {model: dict(entry.split("=") for entry in text.split()) for model, text in _ROLES.items()}
 
-NAMES_OF_THEIR_OWN: Final = {
+NAME_ROLES: Final = {
     "Node": "node",
     "CSINode": "node",
     "HyperNode": "node",

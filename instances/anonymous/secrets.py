@@ -7,7 +7,7 @@ from pydantic import BaseModel
 
 from ...models.kubernetes.kinds import model_of
 from ...models.kubernetes.snapshot_info import SnapshotInfo
-from ..parsing.lean import lean
+from ..parsing.lean import pruned
 from .roles import DROP, role_of
 
 _NO_CONFIG: Final = (
@@ -27,7 +27,7 @@ def without_secrets(objects: Iterable[Mapping[str, Any]]) -> Iterator[dict[str, 
 
     for raw in objects:
         if model := model_of(raw):
-            yield lean(model, raw, drop)
+            yield pruned(model, raw, drop)
     if "config" in dropped:
         head = SnapshotInfo().model_dump(by_alias=True, include={"api_version", "kind"})
         yield {**head, "metadata": {"name": "no-driver-configuration"}, "notes": [_NO_CONFIG]}

@@ -10,10 +10,10 @@ from ...models.kubernetes.gpu_sharing import HAMI_SCHEDULER
 from ...models.kubernetes.kinds import model_of
 from ...models.kubernetes.kueue import GATES
 from ...models.kubernetes.volcano import DEFAULT_QUEUE, SCHEDULER
-from ...models.progress import ProgressListener, unwatched
-from .texts import KNOWN_DRIVERS, STANDARD_ATTRIBUTES, Texts
+from ...models.progress import ProgressListener, ignore_progress
+from .texts import KNOWN_DRIVERS, STANDARD_ATTRIBUTES, StringRewriter
 from .walk import rewritten
-from .words import Words, ordinal
+from .words import Pseudonyms, ordinal
 
 _SHOWN: Final = 3
 
@@ -29,12 +29,12 @@ class Anonymiser:
 
     def __init__(self) -> None:
         self.notes: list[str] = []
-        self._words = Words()
-        self._words.keep(
+        self._pseudonyms = Pseudonyms()
+        self._pseudonyms.preserve(
             (*GATES, *KNOWN_DRIVERS, STANDARD_ATTRIBUTES, DEFAULT_QUEUE, SCHEDULER, HAMI_SCHEDULER)
         )
-        self._texts = Texts(self._words)
-        self._sets: list[tuple[str, tuple[str, ...]]] = []
+        self._rewriter = StringRewriter(self._pseudonyms)
+        self._stateful_sets: list[tuple[str, tuple[str, ...]]] = []
         self._deployments: set[str] = set()
         self._replica_sets: set[str] = set()
 
@@ -43,61 +43,63 @@ class Anonymiser:
         model = model_of(raw)
         if model is None:
             return
-        rewritten(self._texts, model, raw)
-        self._note_parts(raw)
+        rewritten(self._rewriter, model, raw)
+        self._record_composite_names(raw)
 
-    def settle(self) -> None:
+    def finish_collection(self) -> None:
         """Take all objects for collected."""
-        names = self._words.of("name")
-        heads = {name for name, _ in self._sets}
-        claims = {f"{claim}-{name}": (claim, name) for name, claims in self._sets for claim in claims}
+        names = self._pseudonyms.of("name")
+        set_names = {name for name, _ in self._stateful_sets}
+        claims = {
+            f"{claim}-{name}": (claim, name) for name, claims in self._stateful_sets for claim in claims
+        }
         for name in names:
             parts = ordinal(name)
-            if parts is not None and (parts[0] in heads or parts[0] in claims):
-                self._words.make(name, parts[0], f"-{parts[1]}", "")
+            if parts is not None and (parts[0] in set_names or parts[0] in claims):
+                self._pseudonyms.define_composite(name, parts[0], f"-{parts[1]}", "")
         for joined, (claim, name) in claims.items():
-            self._words.make(joined, claim, "-", name)
+            self._pseudonyms.define_composite(joined, claim, "-", name)
         for name in sorted(self._replica_sets):
             head, _, last = name.rpartition("-")
             if head in self._deployments:
-                self._words.word("suffix", last)
-                self._words.make(name, head, "-", last)
-        if self._texts.opaque:
-            kept = self._words.of_devices()
-            self._words.keep(kept)
-            shown = "; ".join(list(self._texts.opaque)[:_SHOWN])
+                self._pseudonyms.get("suffix", last)
+                self._pseudonyms.define_composite(name, head, "-", last)
+        if self._rewriter.opaque:
+            preserved = self._pseudonyms.device_strings()
+            self._pseudonyms.preserve(preserved)
+            shown = "; ".join(list(self._rewriter.opaque)[:_SHOWN])
             self.notes.append(
-                f"{len(kept)} driver names and attribute values are not anonymised, because a device "
+                f"{len(preserved)} driver names and attribute values are not anonymised, because a device "
                 f"selector inspects their contents: {shown}"
             )
-        if self._words.ambiguous:
-            shown = ", ".join(sorted(self._words.ambiguous)[:_SHOWN])
+        if self._pseudonyms.ambiguous:
+            shown = ", ".join(sorted(self._pseudonyms.ambiguous)[:_SHOWN])
             self.notes.append(
-                f"{len(self._words.ambiguous)} claim names, and their pod and volume names, are not "
+                f"{len(self._pseudonyms.ambiguous)} claim names, and their pod and volume names, are not "
                 f"anonymised, because they are ambiguous: {shown}"
             )
-        self._words.settle()
+        self._pseudonyms.assign()
 
     def rewritten(self, raw: Mapping[str, Any]) -> dict[str, Any] | None:
         """Return an object with new names, or None if its kind does not affect scheduling."""
         model = model_of(raw)
-        return None if model is None else rewritten(self._texts, model, raw)
+        return None if model is None else rewritten(self._rewriter, model, raw)
 
-    def _note_parts(self, raw: Mapping[str, Any]) -> None:
+    def _record_composite_names(self, raw: Mapping[str, Any]) -> None:
         """Note which names are made of others."""
         meta, spec = _map(raw, "metadata"), _map(raw, "spec")
         name, kind = str(meta.get("name", "")), raw.get("kind")
         if kind == "Pod":
             for volume in _maps(spec, "volumes"):
                 if isinstance(volume.get("ephemeral"), dict):
-                    own = str(volume.get("name", ""))
-                    self._words.word("name", f"{name}-{own}")
-                    self._words.make(f"{name}-{own}", name, "-", own)
+                    volume_name = str(volume.get("name", ""))
+                    self._pseudonyms.get("name", f"{name}-{volume_name}")
+                    self._pseudonyms.define_composite(f"{name}-{volume_name}", name, "-", volume_name)
             owners = (owner for owner in _maps(meta, "ownerReferences") if owner.get("kind") == "ReplicaSet")
             self._replica_sets.update(str(owner.get("name", "")) for owner in owners)
         elif kind == "StatefulSet":
             templates = (_map(item, "metadata") for item in _maps(spec, "volumeClaimTemplates"))
-            self._sets.append((name, tuple(str(item.get("name", "")) for item in templates)))
+            self._stateful_sets.append((name, tuple(str(item.get("name", "")) for item in templates)))
         elif kind == "Deployment":
             self._deployments.add(name)
         elif kind == "ReplicaSet":
@@ -105,25 +107,25 @@ class Anonymiser:
 
 
 def anonymous(
-    objects: Iterable[Mapping[str, Any]], anonymiser: Anonymiser, watch: ProgressListener = unwatched
+    objects: Iterable[Mapping[str, Any]], anonymiser: Anonymiser, listener: ProgressListener = ignore_progress
 ) -> Iterator[dict[str, Any]]:
-    """Yield the objects with new names, in order; `watch` receives progress.
+    """Yield the objects with new names, in order; `listener` receives progress.
 
     Between the two walks they are in a file without a name, which only this user can read.
     """
-    with TemporaryFile() as between:
+    with TemporaryFile() as spool:
         total = 0
         for raw in objects:
             anonymiser.collect(raw)
-            between.write(orjson.dumps(raw) + b"\n")
+            spool.write(orjson.dumps(raw) + b"\n")
             total += 1
-        anonymiser.settle()
-        between.seek(0)
-        for number, line in enumerate(between):
-            watch("anonymising: objects", number, total)
-            found = anonymiser.rewritten(orjson.loads(line))
-            if found is not None:
-                yield found
+        anonymiser.finish_collection()
+        spool.seek(0)
+        for number, line in enumerate(spool):
+            listener("anonymising: objects", number, total)
+            anonymised = anonymiser.rewritten(orjson.loads(line))
+            if anonymised is not None:
+                yield anonymised
 
 
 def _map(raw: Mapping[str, Any], name: str) -> Mapping[str, Any]:

@@ -40,14 +40,14 @@ from ...models.kubernetes.label_selectors import int64
 from ...models.kubernetes.volcano import PREEMPTABLE, PREEMPTABLE_VALUES, RegexMatch
 from ...models.kubernetes.workload_kinds import WORKLOAD_KINDS
 from . import public
-from .cel import Selector
+from .cel import CelSelector
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from .words import Words
+    from .words import Pseudonyms
 
-_OPEN_DOMAINS: Final = (
+_PRESERVED_DOMAINS: Final = (
     *("node-restriction.kubernetes.io", "node-role.kubernetes.io"),
     *("node.kubernetes.io", "node.cloudprovider.kubernetes.io"),
 )
@@ -70,7 +70,7 @@ _PUBLIC_KINDS: Final = frozenset(
 _PUBLIC_GROUPS: Final = API_GROUPS | {row.group for row in WORKLOAD_KINDS}
 
 _ZONES: Final = re.compile(r".*/(?:zone|region)")
-_SEVERAL_ZONES: Final = "__"
+_ZONE_SEPARATOR: Final = "__"
 _HYPHENS_OF_A_ZONE: Final = 2
 _CONDITIONS: Final = frozenset(
     (
@@ -94,7 +94,7 @@ def well_known(key: str) -> bool:
     return key in public.KEYS
 
 
-class Texts:
+class StringRewriter:
     """Replacements for the strings of objects, by role.
 
     Attributes
@@ -105,36 +105,38 @@ class Texts:
         The distinct device selectors that inspect parts of strings.
     """
 
-    def __init__(self, words: Words) -> None:
+    def __init__(self, pseudonyms: Pseudonyms) -> None:
         self.numeric: set[str] = {gpu_sharing.CARD_MEMORY}
         self.opaque: dict[str, None] = {}
-        self._words = words
+        self._pseudonyms = pseudonyms
         self._selected: set[str] = set()  # attribute names that CEL mentions have to stay
-        self._simple: dict[str, Callable[[str], str]] = {
-            "enum": lambda text: text if re.fullmatch(public.API_VALUES, text) else words.word("kind", text),
+        self._string_rewriters: dict[str, Callable[[str], str]] = {
+            "enum": lambda text: (
+                text if re.fullmatch(public.API_VALUES, text) else pseudonyms.get("kind", text)
+            ),
             "resource_domain": self._resource_domain,
             "release": lambda text: f"v1.{minor}" if (minor := minor_of(text)) else "",
             "node_pattern": self._node_pattern,
             "group": self._group,
             "kind": self._kind,
-            "condition": lambda text: text if text in _CONDITIONS else self._words.word("name", text),
-            "ran": lambda text: self._words.word("image", normalized(text)) if text else text,
+            "condition": lambda text: text if text in _CONDITIONS else self._pseudonyms.get("name", text),
+            "ran": lambda text: self._pseudonyms.get("image", normalized(text)) if text else text,
             "key": self.key,
-            "request": lambda text: "/".join(self._words.word("name", part) for part in text.split("/")),
+            "request": lambda text: "/".join(self._pseudonyms.get("name", part) for part in text.split("/")),
             "resource": self._resource,
             "driver": self._driver,
             "attribute_name": self._qualified,
             "expression": self._expression,
             "ebs": self._ebs,
-            "consumer": lambda text: text if text in ("pods", "podgroups") else words.word("name", text),
+            "consumer": lambda text: text if text in ("pods", "podgroups") else pseudonyms.get("name", text),
             "priority": self._priority,
         }
-        self._maps: dict[str, Callable[[str, Any], tuple[str, Any]]] = {
+        self._map_rewriters: dict[str, Callable[[str, Any], tuple[str, Any]]] = {
             "labels": lambda key, value: (self.key(key), self.value(key, value)),
             "amounts": lambda name, amount: (self._resource(name), amount),
-            "flavors": lambda name, flavor: (self._resource(name), words.word("name", flavor or "")),
+            "flavors": lambda name, flavor: (self._resource(name), pseudonyms.get("name", flavor or "")),
             "quotas": lambda name, amount: (self._quota(name), amount),
-            "named": lambda name, value: (self._words.word("name", name), value),
+            "named": lambda name, value: (self._pseudonyms.get("name", name), value),
             "qualified": lambda name, value: (self._qualified(name), value),
         }
 
@@ -145,16 +147,20 @@ class Texts:
         if isinstance(value, dict):
             if role == "annotations":
                 return self._annotations(value)
-            each = self._maps.get(role)
-            return None if each is None else dict(each(key, item) for key, item in value.items())
+            rewrite_entry = self._map_rewriters.get(role)
+            return (
+                None
+                if rewrite_entry is None
+                else dict(rewrite_entry(key, item) for key, item in value.items())
+            )
         if not isinstance(value, str):
             return value
         if role == "keep":
             return value
         if role == "reason":
             return value if value in _REASONS else None
-        simple = self._simple.get(role)
-        return simple(value) if simple is not None else self._words.word(role, value)
+        rewrite = self._string_rewriters.get(role)
+        return rewrite(value) if rewrite is not None else self._pseudonyms.get(role, value)
 
     def value(self, key: str, text: Any) -> Any:
         """Return the new value of a label or taint."""
@@ -163,26 +169,26 @@ class Texts:
         if key == PREEMPTABLE and text in ("true", "false"):
             return text
         if _ZONES.fullmatch(key) and well_known(key):
-            return _SEVERAL_ZONES.join(map(self._zone, text.split(_SEVERAL_ZONES)))
-        return self._words.word("value", text)
+            return _ZONE_SEPARATOR.join(map(self._zone, text.split(_ZONE_SEPARATOR)))
+        return self._pseudonyms.get("value", text)
 
     def key(self, key: str) -> str:
         """Return the new key of a label or taint; Kubernetes' own stay."""
         if well_known(key):
             return key
         domain, _, name = key.rpartition("/")
-        if domain in _OPEN_DOMAINS or domain == gpu_sharing.KAI_CARD:
-            return f"{domain}/{self._words.word('key', name)}"
-        return self._words.word("key", key)
+        if domain in _PRESERVED_DOMAINS or domain == gpu_sharing.KAI_CARD:
+            return f"{domain}/{self._pseudonyms.get('key', name)}"
+        return self._pseudonyms.get("key", key)
 
     def _zone(self, text: str) -> str:
         """Return the pseudonym of a zone or region; the number of hyphens distinguishes a region's zones."""
-        if text.count("-") == _HYPHENS_OF_A_ZONE and not self._words.settled:
+        if text.count("-") == _HYPHENS_OF_A_ZONE and not self._pseudonyms.assigned:
             region, _, last = text.rpartition("-")
-            self._words.word("zone", region)
-            self._words.word("suffix", last)
-            self._words.make(text, region, "-", last)
-        return self._words.word("zone", text)
+            self._pseudonyms.get("zone", region)
+            self._pseudonyms.get("suffix", last)
+            self._pseudonyms.define_composite(text, region, "-", last)
+        return self._pseudonyms.get("zone", text)
 
     def _group(self, text: str) -> str:
         """Return a group, or an apiVersion, of which the version stays."""
@@ -191,15 +197,21 @@ class Texts:
             return text
         if slash and not re.fullmatch(r"v\d+((alpha|beta)\d+)?", version):
             version = "v1"
-        return f"{group if group in _PUBLIC_GROUPS else self._words.word('driver', group)}{slash}{version}"
+        return (
+            f"{group if group in _PUBLIC_GROUPS else self._pseudonyms.get('driver', group)}{slash}{version}"
+        )
 
     def _kind(self, text: str) -> str:
-        return text if text in _PUBLIC_KINDS else self._words.word("kind", text)
+        return text if text in _PUBLIC_KINDS else self._pseudonyms.get("kind", text)
 
     def _node_pattern(self, pattern: str) -> str:
         """Return a pattern that lists the new names of the matching nodes."""
-        names = RegexMatch(pattern=pattern).select(self._words.of("node")) if self._words.settled else ()
-        return f"^({'|'.join(self._words.word('node', name) for name in names)})$"
+        names = (
+            RegexMatch(pattern=pattern).select(self._pseudonyms.of("node"))
+            if self._pseudonyms.assigned
+            else ()
+        )
+        return f"^({'|'.join(self._pseudonyms.get('node', name) for name in names)})$"
 
     def _slice_layers(self, text: str) -> str:
         try:
@@ -212,19 +224,19 @@ class Texts:
 
     def _resource(self, name: str) -> str:
         if name.startswith(_CLASS_RESOURCE):
-            return _CLASS_RESOURCE + self._words.word("name", name.removeprefix(_CLASS_RESOURCE))
+            return _CLASS_RESOURCE + self._pseudonyms.get("name", name.removeprefix(_CLASS_RESOURCE))
         if re.fullmatch(public.RESOURCES, name):
             return name
         # The prefixes decide whether the scheduler counts a resource, and whether it is an extended one.
         domain, slash, _ = name.partition("/")
-        word = self._words.word("key", name)
+        pseudonym = self._pseudonyms.get("key", name)
         if slash:
             return (
-                f"kubernetes.io/{word}"
+                f"kubernetes.io/{pseudonym}"
                 if "kubernetes.io/" in name
-                else f"{self._resource_domain(domain)}/{word}"
+                else f"{self._resource_domain(domain)}/{pseudonym}"
             )
-        return f"attachable-volumes-{word}" if name.startswith("attachable-volumes-") else word
+        return f"attachable-volumes-{pseudonym}" if name.startswith("attachable-volumes-") else pseudonym
 
     def _quota(self, name: str) -> str:
         """Rename the resource or class in a quota's key as it is renamed elsewhere."""
@@ -235,7 +247,7 @@ class Texts:
         if match := re.fullmatch(
             r"(.+)(\.(?:storageclass\.storage|deviceclass\.resource)\.k8s\.io/)(.+)", name
         ):
-            return self._words.word("name", match[1]) + match[2] + self._quota(match[3])
+            return self._pseudonyms.get("name", match[1]) + match[2] + self._quota(match[3])
         kind, _, resource = name.partition(".")
         return (
             f"{kind}.{self._resource(resource)}" if kind in ("requests", "limits") else self._resource(name)
@@ -244,35 +256,35 @@ class Texts:
     def _resource_domain(self, domain: str) -> str:
         if domain in public.RESOURCE_DOMAINS:
             return domain
-        return ("requests." if domain.startswith("requests.") else "") + self._words.word("key", domain)
+        return ("requests." if domain.startswith("requests.") else "") + self._pseudonyms.get("key", domain)
 
     def _driver(self, text: str) -> str:
-        known = text in KNOWN_DRIVERS or text in public.PROVISIONERS
-        return text if known else self._words.word("driver", text)
+        is_public = text in KNOWN_DRIVERS or text in public.PROVISIONERS
+        return text if is_public else self._pseudonyms.get("driver", text)
 
     def _qualified(self, name: str) -> str:
         """Return the name of an attribute or capacity; its domain is that of a driver, or names none."""
-        domain, slash, own = name.rpartition("/")
-        if not self.opaque and own not in self._selected and domain != STANDARD_ATTRIBUTES:
-            own = self._words.word("identifier", own)
-        return f"{self._driver(domain)}/{own}" if slash else own
+        domain, slash, local_name = name.rpartition("/")
+        if not self.opaque and local_name not in self._selected and domain != STANDARD_ATTRIBUTES:
+            local_name = self._pseudonyms.get("identifier", local_name)
+        return f"{self._driver(domain)}/{local_name}" if slash else local_name
 
     def _expression(self, text: str) -> str:
-        selector = Selector(text)
+        selector = CelSelector(text)
         self._selected.update(re.findall(r"\w+", text), re.findall(r"[\w-]+", text))
-        if selector.opaque and not self._words.settled:
+        if selector.opaque and not self._pseudonyms.assigned:
             self.opaque[text] = None
-        return selector.rewritten(self._driver, lambda word: self._words.word("attribute", word))
+        return selector.rewritten(self._driver, lambda literal: self._pseudonyms.get("attribute", literal))
 
     def _ebs(self, text: str) -> str:
         """Return a volume's id; if it has a zone prefix, the driver uses only the last part."""
         if not text.startswith("aws://"):
-            return self._words.word("ebs" if _EBS.fullmatch(text) else "name", text)
+            return self._pseudonyms.get("ebs" if _EBS.fullmatch(text) else "name", text)
         last = text.removeprefix("aws://").partition("/")[2].strip("/")
-        return f"aws:///{self._words.word('ebs' if _EBS.fullmatch(last) else 'name', last)}"
+        return f"aws:///{self._pseudonyms.get('ebs' if _EBS.fullmatch(last) else 'name', last)}"
 
     def _priority(self, text: str) -> str:
-        return text if text in _SYSTEM_CLASSES else self._words.word("priority", text)
+        return text if text in _SYSTEM_CLASSES else self._pseudonyms.get("priority", text)
 
     def _annotations(self, annotations: dict[str, Any]) -> dict[str, Any]:
         return {
@@ -287,7 +299,8 @@ class Texts:
             if key == plugin.allocated:
                 holdings = gpu_sharing.read_holdings(text)
                 return "".join(
-                    f"{self._words.word('uid', card)},,{memory},{cores}:" for card, memory, cores in holdings
+                    f"{self._pseudonyms.get('uid', card)},,{memory},{cores}:"
+                    for card, memory, cores in holdings
                 )
             if key == plugin.register:
                 try:
@@ -295,7 +308,7 @@ class Texts:
                 except ValueError:
                     return ""
                 return gpu_sharing.cards_text(
-                    [card._replace(id=self._words.word("uid", card.id)) for card in cards]
+                    [card._replace(id=self._pseudonyms.get("uid", card.id)) for card in cards]
                 )
         return None
 
@@ -305,19 +318,19 @@ class Texts:
         if (shared := self._gpu_annotation(key, text)) is not None:
             return shared
         if key == SELECTED_NODE:
-            return self._words.word("node", text)
+            return self._pseudonyms.get("node", text)
         if key in GANG_LEVELS:
             return self.key(text)
         if key == SLICE_LAYERS:
             return self._slice_layers(text)
         if key == BETA_CLASS or key in GANG_NAMES:
-            return self._words.word("name", text)
+            return self._pseudonyms.get("name", text)
         if key == MIRROR:
-            return self._words.word("uid", text)
+            return self._pseudonyms.get("uid", text)
         if key in (IS_DEFAULT_CLASS, EXTENDED_RESOURCE_CLAIM):
             return text if text == "true" else ""
         if key == SAFE_LOCAL_VOLUMES:
-            return ",".join(self._words.word("name", name) for name in text.split(","))
+            return ",".join(self._pseudonyms.get("name", name) for name in text.split(","))
         if key == DO_NOT_DISRUPT and re.fullmatch(r"([\d.]+(h|m|s|ms))+", text):
             return text
         if key == PREEMPTABLE:

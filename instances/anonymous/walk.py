@@ -17,16 +17,16 @@ from ...models.kubernetes.storage import PersistentVolumeSpec
 from ...models.kubernetes.upstream_fields import UNMODELLED_FIELDS
 from ...models.kubernetes.volumes import VOLUME_SOURCES, Volume
 from ..parsing.lean import keep_stored
-from ..parsing.unknown_fields import Part, shape_of, spellings
-from .roles import DROP, NAMES_OF_THEIR_OWN, holds_text, role_of
-from .texts import Texts
+from ..parsing.unknown_fields import Part, field_aliases, shape_of
+from .roles import DROP, NAME_ROLES, holds_text, role_of
+from .texts import StringRewriter
 
 _DEVICES: Final = "resource.k8s.io/v1"
 _SOURCES: Final = (Volume, PersistentVolumeSpec)
 _NUMERIC: Final = ("Gt", "Lt", "Gte", "Lte")
 
 
-class _Field(NamedTuple):
+class _FieldHandling(NamedTuple):
     """How a field is handled: by its role, if it holds text, and as a part, if it holds parts."""
 
     role: str | None
@@ -34,19 +34,19 @@ class _Field(NamedTuple):
     text: bool
 
 
-def rewritten(texts: Texts, model: type[BaseModel], raw: Mapping[str, Any]) -> dict[str, Any]:
+def rewritten(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping[str, Any]) -> dict[str, Any]:
     """Return a raw object with rewritten strings, omitting fields that its model does not read."""
     kind = str(raw.get("kind"))
     meta = raw.get("metadata")
     name = meta.get("name") if isinstance(meta, dict) else None
-    written = _part(texts, model, _current(model, raw))
-    own = NAMES_OF_THEIR_OWN.get(kind)
-    if own is not None and isinstance(name, str):
-        written["metadata"]["name"] = texts.rewritten(own, name)
+    written = _rewrite_part(rewriter, model, _as_current_version(model, raw))
+    name_role = NAME_ROLES.get(kind)
+    if name_role is not None and isinstance(name, str):
+        written["metadata"]["name"] = rewriter.rewritten(name_role, name)
     return keep_stored(raw, written)
 
 
-def _current(model: type[BaseModel], raw: Mapping[str, Any]) -> Mapping[str, Any]:
+def _as_current_version(model: type[BaseModel], raw: Mapping[str, Any]) -> Mapping[str, Any]:
     """Return a claim, or a template of claims, of an early version as it is in the current one."""
     if model not in (ResourceClaim, ResourceClaimTemplate) or not is_v1beta1(raw):
         return raw
@@ -58,7 +58,7 @@ def _current(model: type[BaseModel], raw: Mapping[str, Any]) -> Mapping[str, Any
     return {**raw, "apiVersion": _DEVICES, "spec": spec}
 
 
-def _part(texts: Texts, model: type[BaseModel], raw: Mapping[str, Any]) -> dict[str, Any]:
+def _rewrite_part(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping[str, Any]) -> dict[str, Any]:
     raw = _lifted(model, raw)
     fields = _fields(model)
     written: dict[str, Any] = {}
@@ -71,18 +71,18 @@ def _part(texts: Texts, model: type[BaseModel], raw: Mapping[str, Any]) -> dict[
                 written[name] = None
             continue
         new = (
-            _pair(texts, raw, name, value)
+            _rewrite_label_value(rewriter, raw, name, value)
             if field.role in ("values", "tolerated")
-            else _new(texts, field, value)
+            else _rewrite_field(rewriter, field, value)
         )
         if new is not None:
             written[name] = new
     if model is PluginConfig:
         arguments = ARGUMENTS.get(str(raw.get("name")))
-        given = raw.get("args")
+        raw_args = raw.get("args")
         written.pop("args", None)
-        if arguments is not None and isinstance(given, dict):
-            written["args"] = _part(texts, arguments, given)
+        if arguments is not None and isinstance(raw_args, dict):
+            written["args"] = _rewrite_part(rewriter, arguments, raw_args)
     return written
 
 
@@ -102,54 +102,54 @@ def _lifted(model: type[BaseModel], raw: Mapping[str, Any]) -> Mapping[str, Any]
     return raw
 
 
-def _new(texts: Texts, field: _Field, value: Any) -> Any:
+def _rewrite_field(rewriter: StringRewriter, field: _FieldHandling, value: Any) -> Any:
     if field.role == DROP:
         return None
     if field.part is None:
         if field.role is not None:
-            return texts.rewritten(field.role, value)
+            return rewriter.rewritten(field.role, value)
         return None if field.text else value
     model = field.part.shape.model
     if isinstance(value, list):
-        return [_item(texts, model, item) for item in value]
+        return [_rewrite_item(rewriter, model, item) for item in value]
     if not isinstance(value, dict):
         return value if model is DeviceCapacity or not isinstance(value, str) else None
     if field.part.is_map:
-        items = {key: _item(texts, model, item) for key, item in value.items()}
-        return items if field.role is None else texts.rewritten(field.role, items)
-    return _part(texts, model, value)
+        items = {key: _rewrite_item(rewriter, model, item) for key, item in value.items()}
+        return items if field.role is None else rewriter.rewritten(field.role, items)
+    return _rewrite_part(rewriter, model, value)
 
 
-def _item(texts: Texts, model: type[BaseModel], item: Any) -> Any:
+def _rewrite_item(rewriter: StringRewriter, model: type[BaseModel], item: Any) -> Any:
     if isinstance(item, dict):
-        return _part(texts, model, item)
+        return _rewrite_part(rewriter, model, item)
     return item if model is DeviceCapacity or not isinstance(item, str) else None
 
 
-def _pair(texts: Texts, raw: Mapping[str, Any], name: str, value: Any) -> Any:
+def _rewrite_label_value(rewriter: StringRewriter, raw: Mapping[str, Any], name: str, value: Any) -> Any:
     """Return the new value, or values, that belong to the key of a label or taint."""
     key = str(raw.get("key", ""))
     if raw.get("operator") in _NUMERIC:
-        texts.numeric.add(key)
+        rewriter.numeric.add(key)
     if key == "metadata.name":
-        return texts.rewritten("node", value)
+        return rewriter.rewritten("node", value)
     if isinstance(value, list):
-        return [texts.value(key, item) for item in value]
-    return texts.value(key, value)
+        return [rewriter.value(key, item) for item in value]
+    return rewriter.value(key, value)
 
 
 @cache
-def _fields(model: type[BaseModel]) -> dict[str, _Field]:
+def _fields(model: type[BaseModel]) -> dict[str, _FieldHandling]:
     """Return how each field of a model is handled, by every name that it has or had."""
     parts = shape_of(model).parts
     return {
-        spelled: _Field(role_of(model, names[0]), parts.get(spelled), holds_text(annotation))
+        alias: _FieldHandling(role_of(model, names[0]), parts.get(alias), holds_text(annotation))
         for names, annotation in fields_of(model)
-        for spelled in names
+        for alias in names
     }
 
 
 def fields_of(model: type[BaseModel]) -> Iterator[tuple[tuple[str, ...], Any]]:
     """Yield the names of each field of a model, the current one first, and its type."""
     for name, field in model.model_fields.items():
-        yield tuple(spellings(name, field)), field.annotation
+        yield tuple(field_aliases(name, field)), field.annotation

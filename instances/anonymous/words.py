@@ -31,17 +31,19 @@ CATEGORIES: Final[dict[str, Callable[[str], str]]] = {
 }
 """Category to how its words look, by number. A text of several that are not apart is of the first."""
 
-_APART: Final = frozenset(("priority", "scheduler", "image", "ip", "iqn", "kind", "key", "identifier"))
+_SEPARATE_CATEGORIES: Final = frozenset(
+    ("priority", "scheduler", "image", "ip", "iqn", "kind", "key", "identifier")
+)
 """Categories whose strings are never compared with another's; each has its own pseudonyms."""
 
-_OF_DEVICES: Final = frozenset(("driver", "attribute"))
+_DEVICE_CATEGORIES: Final = frozenset(("driver", "attribute"))
 """Categories of the values that a device selector reads."""
 
-_ONE_NUMBER: Final = {"value": "attribute"}
+_SHARED_NUMBERING: Final = {"value": "attribute"}
 """Categories that share another's numbering, because their pseudonyms have the same form."""
 
-_LEAST_DIGITS: Final = 3
-_KEPT: Final = frozenset(
+_MIN_DIGITS: Final = 3
+_PRESERVED: Final = frozenset(
     (
         *("", "default", "kube-system", "kube-public", "kube-node-lease", "default-scheduler"),
         *("0.0.0.0", "::", "rbd"),
@@ -49,7 +51,7 @@ _KEPT: Final = frozenset(
 )
 
 
-class Words:
+class Pseudonyms:
     """Collects strings, then returns a pseudonym for each.
 
     Attributes
@@ -60,98 +62,104 @@ class Words:
 
     def __init__(self) -> None:
         self.ambiguous: set[str] = set()
-        self._kept = set(_KEPT)
+        self._preserved = set(_PRESERVED)
         self._category: dict[str, str] = {}
-        self._of_devices: set[str] = set()
-        self._apart: dict[str, set[str]] = {category: set() for category in _APART}
-        self._made_of: dict[str, tuple[str, str, str]] = {}
-        self._words: dict[tuple[str, str], str] | None = None
+        self._device_strings: set[str] = set()
+        self._separate: dict[str, set[str]] = {category: set() for category in _SEPARATE_CATEGORIES}
+        self._components: dict[str, tuple[str, str, str]] = {}
+        self._pseudonyms: dict[tuple[str, str], str] | None = None
 
     @property
-    def settled(self) -> bool:
+    def assigned(self) -> bool:
         """Whether all strings are collected."""
-        return self._words is not None
+        return self._pseudonyms is not None
 
-    def keep(self, texts: Iterable[str]) -> None:
+    def preserve(self, texts: Iterable[str]) -> None:
         """Keep these strings unchanged."""
-        self._kept.update(texts)
+        self._preserved.update(texts)
 
-    def make(self, text: str, head: str, between: str, tail: str) -> None:
+    def define_composite(self, text: str, head: str, separator: str, tail: str) -> None:
         """Compose a string's pseudonym from those of its head and tail.
 
         A string that is already composed differently, in another namespace, is kept unchanged, as are all its
         parts.
         """
-        parts = (head, between, tail)
-        known = self._made_of.setdefault(text, parts)
-        if known != parts:
+        parts = (head, separator, tail)
+        previous = self._components.setdefault(text, parts)
+        if previous != parts:
             self.ambiguous.add(text)
-            self.keep((text, head, tail, known[0], known[2]))
+            self.preserve((text, head, tail, previous[0], previous[2]))
 
     def of(self, category: str) -> list[str]:
         """Return the strings collected for a shared category and for no earlier one."""
-        return [text for text, own in self._category.items() if own == category]
+        return [text for text, text_category in self._category.items() if text_category == category]
 
-    def of_devices(self) -> set[str]:
+    def device_strings(self) -> set[str]:
         """Return the strings collected both as drivers or attribute values and in another category."""
-        return self._of_devices - self._kept
+        return self._device_strings - self._preserved
 
-    def word(self, category: str, text: str) -> str:
+    def get(self, category: str, text: str) -> str:
         """Return the pseudonym of a string; during collection, record the string."""
-        if self._words is not None:
-            return text if text in self._kept else self._words[category if category in _APART else "", text]
-        if category in _APART:
-            self._apart[category].add(text)
+        if self._pseudonyms is not None:
+            return (
+                text
+                if text in self._preserved
+                else self._pseudonyms[category if category in _SEPARATE_CATEGORIES else "", text]
+            )
+        if category in _SEPARATE_CATEGORIES:
+            self._separate[category].add(text)
             return text
-        if category in _OF_DEVICES:
-            self._of_devices.add(text)
-        known = self._category.get(text)
-        if known is None or _RANK[category] < _RANK[known]:
+        if category in _DEVICE_CATEGORIES:
+            self._device_strings.add(text)
+        previous = self._category.get(text)
+        if previous is None or _RANK[category] < _RANK[previous]:
             self._category[text] = category
         return text
 
-    def settle(self) -> None:
+    def assign(self) -> None:
         """Give every text its word."""
         texts: dict[str, list[str]] = {}
         for text, category in self._category.items():
-            if not (text in self._made_of and category not in _STRONG):
-                texts.setdefault(_ONE_NUMBER.get(category, category), []).append(text)
-        words: dict[str, str] = {}
-        for category, found in texts.items():
-            words.update(self._numbered(category, found))
-        for text in self._made_of:
-            self._compose(text, words)
-        self._words = {("", text): word for text, word in words.items()}
-        for category, own in self._apart.items():
-            for text, word in self._numbered(category, own).items():
-                self._words[category, text] = word
+            if not (text in self._components and category not in _NEVER_COMPOSED):
+                texts.setdefault(_SHARED_NUMBERING.get(category, category), []).append(text)
+        pseudonyms: dict[str, str] = {}
+        for category, strings in texts.items():
+            pseudonyms.update(self._numbered(category, strings))
+        for text in self._components:
+            self._compose(text, pseudonyms)
+        self._pseudonyms = {("", text): pseudonym for text, pseudonym in pseudonyms.items()}
+        for category, own in self._separate.items():
+            for text, pseudonym in self._numbered(category, own).items():
+                self._pseudonyms[category, text] = pseudonym
 
     def _numbered(self, category: str, texts: Iterable[str]) -> dict[str, str]:
-        look = CATEGORIES[category]
-        others = sorted(set(texts) - self._kept)
-        digits = max(_LEAST_DIGITS, len(str(len(others))))
+        template = CATEGORIES[category]
+        others = sorted(set(texts) - self._preserved)
+        digits = max(_MIN_DIGITS, len(str(len(others))))
         while True:
-            words = [look(str(number).zfill(digits)) for number in range(1, len(others) + 1)]
-            if self._kept.isdisjoint(words):
-                return dict(zip(others, words, strict=True))
+            pseudonyms = [template(str(number).zfill(digits)) for number in range(1, len(others) + 1)]
+            if self._preserved.isdisjoint(pseudonyms):
+                return dict(zip(others, pseudonyms, strict=True))
             digits += 1
 
-    def _compose(self, text: str, words: dict[str, str]) -> str:
-        if text in self._kept:
+    def _compose(self, text: str, pseudonyms: dict[str, str]) -> str:
+        if text in self._preserved:
             return text
-        if text not in words:
-            head, between, tail = self._made_of[text]
-            words[text] = f"{self._compose(head, words)}{between}{self._compose(tail, words)}"
-        return words[text]
+        if text not in pseudonyms:
+            head, separator, tail = self._components[text]
+            pseudonyms[text] = (
+                f"{self._compose(head, pseudonyms)}{separator}{self._compose(tail, pseudonyms)}"
+            )
+        return pseudonyms[text]
 
 
 _RANK: Final = {category: rank for rank, category in enumerate(CATEGORIES)}
-_STRONG: Final = frozenset(("node", "namespace", "uid", "driver"))
+_NEVER_COMPOSED: Final = frozenset(("node", "namespace", "uid", "driver"))
 
 _ORDINAL: Final = re.compile(r"(?P<head>.+)-(?P<number>\d+)")
 
 
 def ordinal(text: str) -> tuple[str, str] | None:
     """Return the two parts of a name that ends with a number, such as `web-0`; None for another."""
-    found = _ORDINAL.fullmatch(text)
-    return None if found is None else (found["head"], found["number"])
+    match = _ORDINAL.fullmatch(text)
+    return None if match is None else (match["head"], match["number"])

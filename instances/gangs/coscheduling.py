@@ -8,7 +8,7 @@ from .translation import Translation
 def translate(translation: Translation) -> None:
     """Add a gang for each PodGroup that has pods."""
     groups = translation.objects(CoschedulingPodGroup)
-    for key, pods in translation.naming(GROUP_LABEL).items():
+    for key, pods in translation.pods_by_reference(GROUP_LABEL).items():
         if (group := groups.get(key)) is None:
             translation.hold(
                 "the input lacks the gang's PodGroup; add podgroups.scheduling.x-k8s.io", pods, certain=False

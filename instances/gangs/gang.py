@@ -32,11 +32,11 @@ class Gang:
         return [*self.pods, *(pod for child in self.children for pod in child.members)]
 
     @property
-    def fewest_pods(self) -> int:
+    def min_pods(self) -> int:
         """The fewest pods that satisfy the gang."""
         if not self.children:
             return self.minimum
-        return sum(sorted(child.fewest_pods for child in self.children)[: self.minimum])
+        return sum(sorted(child.min_pods for child in self.children)[: self.minimum])
 
     @property
     def is_running(self) -> bool:
@@ -48,8 +48,8 @@ class Gang:
         """Raise minimums, first children first, until the gang needs `total` pods or all that it has."""
         for child in self.children:
             if self.minimum == len(self.children):
-                child.require_pods(child.fewest_pods + total - self.fewest_pods)
-            elif self.fewest_pods < total:
+                child.require_pods(child.min_pods + total - self.min_pods)
+            elif self.min_pods < total:
                 self.minimum += 1
         if not self.children:
             self.minimum = max(self.minimum, min(total, len(self.pods)))

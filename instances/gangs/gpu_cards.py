@@ -61,11 +61,13 @@ def with_cards(snapshot: Snapshot, cluster: Snapshot | None = None) -> Snapshot:
     }
     if not drivers:
         return snapshot
-    known = {item.spec.node_name for item in snapshot.resource_slices if item.spec.driver in drivers}
+    nodes_with_slices = {
+        item.spec.node_name for item in snapshot.resource_slices if item.spec.driver in drivers
+    }
     nodes, slices = list(snapshot.nodes), []
     for n, node in enumerate(nodes):
         system, cards = cards_of(node, snapshot.name)
-        if node.name in known or not cards or driver_of(system) not in drivers:
+        if node.name in nodes_with_slices or not cards or driver_of(system) not in drivers:
             continue
         spec = {
             "driver": driver_of(system),

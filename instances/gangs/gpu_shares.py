@@ -25,17 +25,19 @@ if TYPE_CHECKING:
 def translate(translation: Translation) -> None:
     """Give the nodes that share GPUs their cards, and each pod that uses them a claim."""
     snapshot = translation.snapshot
-    fractions = bool(translation.naming(gpu_sharing.KAI_FRACTION, gpu_sharing.KAI_MEMORY))
+    fractions = bool(translation.pods_by_reference(gpu_sharing.KAI_FRACTION, gpu_sharing.KAI_MEMORY))
     registers = [plugin.register for plugin in gpu_sharing.PLUGINS]
-    known = {item.name for item in snapshot.device_classes}
-    kai = fractions or driver_of(KAI) in known
+    class_names = {item.name for item in snapshot.device_classes}
+    kai = fractions or driver_of(KAI) in class_names
     if not kai and not any(key in node.metadata.annotations for node in snapshot.nodes for key in registers):
         return
     cards = {node.name: cards_of(node, snapshot.name) for node in snapshot.nodes}
-    systems = {system for system, own in cards.values() if own and system != KAI} | ({KAI} if kai else set())
-    classes = [device_class(system) for system in sorted(systems) if driver_of(system) not in known]
+    systems = {system for system, node_cards in cards.values() if node_cards and system != KAI} | (
+        {KAI} if kai else set()
+    )
+    classes = [device_class(system) for system in sorted(systems) if driver_of(system) not in class_names]
     snapshot = with_cards(replace(snapshot, device_classes=(*snapshot.device_classes, *classes)))
-    claims = _Claims(translation, cards, systems)
+    claims = _ClaimBuilder(translation, cards, systems)
     # Pods whose cards are known go first, and the others take what is left.
     for pod in sorted(translation.pods, key=lambda pod: not _card_names(pod)):
         if all(entry.name != CLAIM for entry in pod.spec.resource_claims):
@@ -59,18 +61,24 @@ def _card_names(pod: Pod) -> list[str]:
     ]
 
 
-class _Claims:
+class _ClaimBuilder:
     def __init__(
         self, translation: Translation, cards: dict[str, tuple[str, list[Card]]], systems: set[str]
     ) -> None:
         self._translation, self._cards, self._systems = translation, cards, systems
         self._sizes = {
-            system: sorted({card.memory for name, own in cards.values() if name == system for card in own})
+            system: sorted(
+                {card.memory for name, node_cards in cards.values() if name == system for card in node_cards}
+            )
             for system in systems
         }
-        self._only_hami = all(system != KAI or not own for system, own in cards.values())
-        self._has_mig = {system for system, own in cards.values() if any(card.is_mig for card in own)}
-        self._numbers = {node: {card.id: k for k, card in enumerate(own)} for node, (_, own) in cards.items()}
+        self._only_hami = all(system != KAI or not node_cards for system, node_cards in cards.values())
+        self._has_mig = {
+            system for system, node_cards in cards.values() if any(card.is_mig for card in node_cards)
+        }
+        self._numbers = {
+            node: {card.id: k for k, card in enumerate(node_cards)} for node, (_, node_cards) in cards.items()
+        }
         self._kai_numbers: dict[str, dict[str, int]] = {}
         self._used: Counter[tuple[str, int]] = Counter()
         self.templates: dict[tuple[object, ...], ResourceClaimTemplate] = {}
@@ -157,14 +165,14 @@ class _Claims:
         node, results = pod.spec.node_name or "", list[dict[str, Any]]()
         cards, names, holdings = self._cards[node][1], iter(_card_names(pod)), iter(_holdings(pod))
         for k, share in enumerate(shares):
-            taken: list[int] = []
+            used_cards: list[int] = []
             for _ in range(min(share.cards, len(cards))):
-                number = self._card_of(node, system, next(names, ""), share, taken)
+                number = self._card_of(node, system, next(names, ""), share, used_cards)
                 amounts = _amounts(system, share, cards[number].memory)
                 if holding := next(holdings, None):
                     amounts |= {"memory": holding.memory or amounts["memory"], "cores": holding.cores}
                 self._used[node, number] += amounts["memory"]
-                taken.append(number)
+                used_cards.append(number)
                 size = f"/size-{cards[number].memory}" if self._by_size(system, share) else ""
                 results.append(
                     {
@@ -182,7 +190,7 @@ class _Claims:
             "reservedFor": [{"resource": "pods", "name": pod.name, "uid": pod.metadata.uid}],
         }
 
-    def _card_of(self, node: str, system: str, name: str, share: Share, taken: list[int]) -> int:
+    def _card_of(self, node: str, system: str, name: str, share: Share, used_cards: list[int]) -> int:
         """Return the named card, or the first with enough memory; KAI's names get the next number."""
         cards = self._cards[node][1]
         if name and system == KAI:
@@ -191,7 +199,7 @@ class _Claims:
         if name in self._numbers[node]:
             return self._numbers[node][name]
         return min(
-            (k for k in range(len(cards)) if k not in taken),
+            (k for k in range(len(cards)) if k not in used_cards),
             key=lambda k: self._used[node, k] + share.memory_of(cards[k].memory) > cards[k].memory,
         )
 

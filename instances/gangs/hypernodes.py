@@ -21,12 +21,12 @@ def with_tier_labels(snapshot: Snapshot) -> Snapshot:
         return snapshot
     nodes = {node.name: node for node in snapshot.nodes}
     tiers = sorted({item.spec.tier for item in hypernodes.values()})
-    below: dict[str, set[str]] = {}
+    nodes_by_hypernode: dict[str, set[str]] = {}
     for item in sorted(hypernodes.values(), key=lambda item: item.spec.tier):
-        inside = below[item.name] = set()
+        member_nodes = nodes_by_hypernode[item.name] = set()
         for index, member in enumerate(item.spec.members):
             if member.type == "Node":
-                inside.update(_selected(member.selector, nodes))
+                member_nodes.update(_selected(member.selector, nodes))
                 continue
             for name in _selected(member.selector, hypernodes):
                 if hypernodes[name].spec.tier >= item.spec.tier:
@@ -34,9 +34,9 @@ def with_tier_labels(snapshot: Snapshot) -> Snapshot:
                     raise InputError(
                         snapshot.name, f"HyperNode {item.name}", f"spec.members[{index}]", message
                     )
-                inside |= below[name]
+                member_nodes |= nodes_by_hypernode[name]
         labels = {tier_label(tier): item.name for tier in tiers if tier >= item.spec.tier}
-        for node in map(nodes.__getitem__, inside):
+        for node in map(nodes.__getitem__, member_nodes):
             meta = node.metadata.model_copy(update={"labels": node.metadata.labels | labels})
             nodes[node.name] = node.model_copy(update={"metadata": meta})
     return replace(snapshot, nodes=tuple(nodes.values()))

@@ -25,7 +25,7 @@ def translate(translation: Translation) -> None:
             )
         keys = tuple(item.key for item in spec.scheduling_constraints.topology)
         translation.add(
-            "Job", Gang(job.name, minimum, pods, required=keys), whole=spec.disruption_mode == "all"
+            "Job", Gang(job.name, minimum, pods, required=keys), atomic=spec.disruption_mode == "all"
         )
         if spec.resource_claims:
             translation.caveat("not modelled: sharing of a Job's spec.scheduling.resourceClaims", pods)

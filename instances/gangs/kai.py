@@ -35,10 +35,10 @@ def translate(translation: Translation) -> None:
     for group, pods in _groups(translation):
         spec = group.spec
         translation.inherit_priority(pods, spec.priority_class_name)
-        important = any(
+        high_priority = any(
             priorities.get(spec.priority_class_name, pod.priority) >= _NON_PREEMPTIBLE_FROM for pod in pods
         )
-        preemptible = spec.preemptibility == "preemptible" or not (spec.preemptibility or important)
+        preemptible = spec.preemptibility == "preemptible" or not (spec.preemptibility or high_priority)
         if not preemptible:
             translation.protect(pods)
         for pod in pods:
@@ -52,14 +52,14 @@ def translate(translation: Translation) -> None:
         if pods:
             priority = priorities.get(spec.priority_class_name, max(pod.priority for pod in pods))
             queue = spec.queue or marked(group, kai.QUEUE) or marked(pods[0], kai.QUEUE)
-            spare = max(sum(bool(pod.spec.node_name) for pod in pods) - max(gang.fewest_pods, 1), 0)
+            spare = max(sum(bool(pod.spec.node_name) for pod in pods) - max(gang.min_pods, 1), 0)
             jobs.append(KaiJob(queue, priority, pods, preemptible=preemptible, spare=spare))
     translate_queues(translation, jobs)
 
 
 def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Pod]]]:
     groups = translation.objects(kai.KaiPodGroup)
-    for key, pods in translation.naming(kai.GROUP_NAME).items():
+    for key, pods in translation.pods_by_reference(kai.GROUP_NAME).items():
         if key in groups:
             yield groups[key], pods
         else:
@@ -111,13 +111,13 @@ def _tree(
     members = grouped(pods, lambda pod: marked(pod, kai.SUBGROUP) if spec.sub_groups else "")
 
     def keys(topology: str, level: str) -> tuple[str, ...]:
-        found = topologies[topology].down_to(level) if topology in topologies else ()
-        if level and not found:
+        labels = topologies[topology].down_to(level) if topology in topologies else ()
+        if level and not labels:
             translation.caveat(
                 f"no KAI Topology in the input has the level {level}; using it as a node label", pods
             )
             return (level,)
-        return found
+        return labels
 
     def build(name: str, node: kai.KaiGroup) -> Gang:
         children = [build(child.name, child) for child in spec.sub_groups if child.parent == name]
@@ -133,6 +133,6 @@ def _tree(
         return gang
 
     root = build("", spec)
-    for strays in members.values():
-        translation.hold(f"the label {kai.SUBGROUP} names no leaf subgroup of the PodGroup", strays)
+    for unmatched in members.values():
+        translation.hold(f"the label {kai.SUBGROUP} names no leaf subgroup of the PodGroup", unmatched)
     return root

@@ -38,8 +38,15 @@ def translate_queues(translation: Translation, jobs: list[KaiJob]) -> None:
     parents = queue_parents(translation, queues, lambda item: item.spec.parent_queue, "spec.parentQueue")
     translation.quotas += [quota for item in queues.values() for quota in _quotas(item, parents[item.name])]
     cards = (cards_of(node, translation.snapshot.name)[1] for node in translation.snapshot.nodes if queues)
-    smallest = min((own[0].memory for own in cards if own and own[0].memory), default=100)
-    alike: dict[tuple[str, int], list[KaiJob]] = {}
+    smallest = min(
+        (
+            possible_victims[0].memory
+            for possible_victims in cards
+            if possible_victims and possible_victims[0].memory
+        ),
+        default=100,
+    )
+    equivalent: dict[tuple[str, int], list[KaiJob]] = {}
     victims: dict[str, list[QueuedJob]] = {}
     elastic = set()
     for job in jobs:
@@ -56,31 +63,31 @@ def translate_queues(translation: Translation, jobs: list[KaiJob]) -> None:
         else:
             translation.caveat("not modelled: KAI's quota, as the input lacks the Queue", job.pending)
         if job.pending:
-            alike.setdefault((job.queue, job.priority), []).append(job)
+            equivalent.setdefault((job.queue, job.priority), []).append(job)
         if job.preemptible and job.running:
             spare = QueuedJob(job.queue, job.priority, job.running[-job.spare :])
             victims.setdefault(job.queue, []).append(spare if job.spare else job)
             elastic.update([job.queue] if job.spare else [])
-    rights = [
+    preemption_rules = [
         (preemptors, [victim for victim in victims.get(queue, ()) if victim.priority < priority])
-        for (queue, priority), preemptors in alike.items()
+        for (queue, priority), preemptors in equivalent.items()
     ]
-    allow_preemption(translation, "KAI", rights)
-    for preemptors, own in rights:
+    allow_preemption(translation, "KAI", preemption_rules)
+    for preemptors, possible_victims in preemption_rules:
         queue, pods = preemptors[0].queue, [pod for job in preemptors for pod in job.pending]
         if victims.keys() - {queue}:
             translation.caveat("not modelled: KAI's reclaiming from other queues", pods, "pending")
-        if own and queue in elastic:
+        if possible_victims and queue in elastic:
             translation.caveat("not modelled: KAI's preemption of a whole elastic gang", pods, "pending")
-        if own and queue in queues and queues[queue].spec.preempt_min_runtime not in ("", "0s"):
+        if possible_victims and queue in queues and queues[queue].spec.preempt_min_runtime not in ("", "0s"):
             translation.caveat("not modelled: KAI's minimum run times", pods, "placed")
 
 
 def _quotas(queue: KaiQueue, parent: str) -> Iterator[Quota]:
     for resource, unit in UNITS.items():
-        given = getattr(queue.spec.resources, resource)
+        settings = getattr(queue.spec.resources, resource)
         for flavor, field in (("", "limit"), (_GUARANTEED, "quota")):
-            value = Fraction(str(getattr(given, field)))
+            value = Fraction(str(getattr(settings, field)))
             yield Quota(
                 owner=f"Queue {queue.name}",
                 resource=resource,

@@ -7,9 +7,9 @@ from itertools import islice
 from ...models.kubernetes import kueue
 from ...models.kubernetes.pod import Pod
 from .gang import Gang
-from .kueue_admission import Admission, QueuedSet
-from .kueue_flavors import HOSTNAME, Choice, Flavors
-from .kueue_workloads import Members, pods_wanted, request_of, workloads_with_pods
+from .kueue_admission import KueueAdmission, QueuedSet
+from .kueue_flavors import HOSTNAME, FlavorChoice, Flavors
+from .kueue_workloads import Members, desired_pod_count, request_of, workloads_with_pods
 from .translation import Translation, grouped
 
 
@@ -17,7 +17,7 @@ def translate(translation: Translation) -> None:
     """Add a gang for each active Workload."""
     adapter = _Adapter(translation)
     for workload, members in workloads_with_pods(translation):
-        translation.add("Kueue", adapter.gang(workload, members), whole=True)
+        translation.add("Kueue", adapter.gang(workload, members), atomic=True)
     adapter.admission.finish()
 
 
@@ -30,7 +30,7 @@ class _Adapter:
     def __init__(self, translation: Translation) -> None:
         self._translation = translation
         self._flavors = Flavors(translation)
-        self.admission = Admission(translation, self._flavors)
+        self.admission = KueueAdmission(translation, self._flavors)
         nodes = translation.snapshot.nodes
         self._labels = {node.metadata.labels.get(HOSTNAME, node.name): node.metadata.labels for node in nodes}
         self._labels |= {node.name: node.metadata.labels for node in nodes}
@@ -43,8 +43,8 @@ class _Adapter:
             pod.spec.node_name for pods in members.values() for pod in pods
         )
         for pod_set in workload.spec.pod_sets:
-            pods, wanted = members[pod_set.name], pods_wanted(workload, pod_set)
-            minimum = min(pod_set.min_count or wanted, wanted, len(pods) if started else wanted)
+            pods, desired = members[pod_set.name], desired_pod_count(workload, pod_set)
+            minimum = min(pod_set.min_count or desired, desired, len(pods) if started else desired)
             request = pod_set.topology_request or request_of(self._translation, workload, pod_set.template)
             choices = self._flavors.choices(workload, pod_set.name, request, pods) if pods else []
             sets.append(QueuedSet(pod_set, pods, choices))
@@ -83,7 +83,7 @@ class _Adapter:
                     self._translation.relax(pod, node_selector=pod.spec.node_selector | selector)
 
     def _constrain(
-        self, gang: Gang, choices: list[Choice], pod_set: kueue.PodSet, request: kueue.TopologyRequest
+        self, gang: Gang, choices: list[FlavorChoice], pod_set: kueue.PodSet, request: kueue.TopologyRequest
     ) -> None:
         pods = gang.pods
         flavors = [flavor.spec for choice in choices for flavor in choice.flavors]

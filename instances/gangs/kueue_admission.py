@@ -13,9 +13,9 @@ from ...models.kubernetes.kueue_queues import ClusterQueue, LocalQueue, Workload
 from ...models.kubernetes.queueing import ALL_PRIORITIES, NO_PRIORITY, Charge
 from ...models.kubernetes.requests import in_units, pod_requests
 from ...models.quota_tree import QuotaUsage, quota_name
-from .kueue_preemption import Candidates, KueueJob
+from .kueue_preemption import KueueJob, PreemptionCandidates
 from .kueue_quotas import QueueTree, queue_title
-from .kueue_workloads import pods_wanted
+from .kueue_workloads import desired_pod_count
 from .queued_jobs import allow_preemption
 from .translation import marked
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
 
     from ...models.kubernetes.pod import Pod
-    from .kueue_flavors import Choice, Flavors
+    from .kueue_flavors import FlavorChoice, Flavors
     from .translation import Translation
 
 _MAX_FLAVOR_COMBINATIONS: Final = 64
@@ -34,17 +34,17 @@ class QueuedSet(NamedTuple):
 
     pod_set: kueue.PodSet
     pods: list[Pod]
-    choices: list[Choice]
+    choices: list[FlavorChoice]
 
 
-class _Entry(NamedTuple):
+class _QueueEntry(NamedTuple):
     workload: kueue.KueueWorkload
     sets: Sequence[QueuedSet]
     queue: ClusterQueue
     job: KueueJob
 
 
-class Admission:
+class KueueAdmission:
     """Collects Workloads with `add`; `finish` translates what depends on all of them."""
 
     def __init__(self, translation: Translation, flavors: Flavors) -> None:
@@ -56,8 +56,8 @@ class Admission:
         self._priorities = translation.objects(WorkloadPriorityClass)
         self._namespaces = {item.name: item.metadata.labels for item in translation.snapshot.namespaces}
         self._nodes = {node.name: node.metadata.labels for node in translation.snapshot.nodes}
-        self._admitted: list[_Entry] = []
-        self._waiting: list[_Entry] = []
+        self._admitted: list[_QueueEntry] = []
+        self._pending: list[_QueueEntry] = []
 
     def add(self, workload: kueue.KueueWorkload, sets: Sequence[QueuedSet]) -> None:
         """Add an active Workload."""
@@ -88,7 +88,7 @@ class Admission:
             translation.queue([pod], evicts_below=NO_PRIORITY if exempt else pod.priority)
         translation.prioritise(job.pending, job.priority)
         if queue and queue.spec.has_quotas:
-            (self._admitted if admitted else self._waiting).append(_Entry(workload, sets, queue, job))
+            (self._admitted if admitted else self._pending).append(_QueueEntry(workload, sets, queue, job))
             self._add_caveats(workload, queue, job)
         elif not admitted:
             translation.caveat("not modelled: Kueue's quota, as the input lacks the queue's", pods)
@@ -159,16 +159,16 @@ class Admission:
             for item in entry.sets:
                 self._reserve(entry, item)
             self._usage.charge(entry.job.usage.items())
-        self._waiting.sort(key=lambda entry: (-entry.job.priority, entry.job.created))
+        self._pending.sort(key=lambda entry: (-entry.job.priority, entry.job.created))
         expected, heads = self._usage.copy(), dict[str, str]()
-        for entry in self._waiting:
+        for entry in self._pending:
             self._charge(entry, expected)
             head = heads.setdefault(entry.job.queue, entry.workload.key)
             if entry.queue.spec.queueing_strategy == "StrictFIFO" and head != entry.workload.key:
                 text = f"not modelled: StrictFIFO, by which {entry.job.queue} admits {head} first"
                 self._translation.caveat(text, entry.job.pods, "placed")
-        if self._waiting:  # an admitted Workload keeps its nodes
-            above = min(self._waiting[0].job.priority + 1, ALL_PRIORITIES - 1)
+        if self._pending:  # an admitted Workload keeps its nodes
+            above = min(self._pending[0].job.priority + 1, ALL_PRIORITIES - 1)
             for entry in self._admitted:
                 self._translation.prioritise(entry.job.pending, max(entry.job.priority, above))
         self._warn_borrowers()
@@ -186,10 +186,10 @@ class Admission:
         amounts = {quota_name(queue, name, flavors[name]): requests.get(name, 0) for name in flavors}
         return Counter({name: n for name, n in amounts.items() if n and name in self._usage.quotas})
 
-    def _reserve(self, entry: _Entry, item: QueuedSet) -> None:
+    def _reserve(self, entry: _QueueEntry, item: QueuedSet) -> None:
         """Record the usage of an admitted pod set; an elastic one pays for the pods that it adds."""
         workload, job = entry.workload, entry.job
-        count = pods_wanted(workload, item.pod_set)
+        count = desired_pod_count(workload, item.pod_set)
         requests = _requests(item.pods[0]) if item.pods else {}
         admission = workload.status.admission
         sets = admission.pod_set_assignments if admission else ()
@@ -217,7 +217,7 @@ class Admission:
             added = (pod for pod in pods[count:] if not pod.spec.node_name)
             self._translation.queue(added, charges=((Charge((), tuple(amounts.items())),),))
 
-    def _charge(self, entry: _Entry, expected: QuotaUsage) -> None:
+    def _charge(self, entry: _QueueEntry, expected: QuotaUsage) -> None:
         """Set the charges of a pending Workload; `expected` follows admissions in queue order."""
         job, demands = entry.job, list[list[Counter[str]]]()
         for item in (item for item in entry.sets if item.pods):
@@ -265,9 +265,9 @@ class Admission:
     def _sizes(self, item: QueuedSet, amounts: Counter[str]) -> list[int]:
         """Return the full size of a pod set, its largest within the nominal quota, and its smallest."""
         full = len(item.pods)
-        fewest = min(item.pod_set.min_count or full, full)
+        smallest = min(item.pod_set.min_count or full, full)
         nominal = min([full, *(self._usage.quotas[name].nominal // n for name, n in amounts.items())])
-        return list(dict.fromkeys((full, max(nominal, fewest), fewest)))
+        return list(dict.fromkeys((full, max(nominal, smallest), smallest)))
 
     def _warn_borrowers(self) -> None:
         """Kueue keeps free quota for a Workload that waits for its own quota and may not get it back.
@@ -284,7 +284,7 @@ class Admission:
 
         owed = {
             job.queue: self._tree.path(job.queue)[-1]
-            for _, _, queue, job in self._waiting
+            for _, _, queue, job in self._pending
             if queue.spec.preemption.reclaim_within_cohort != "Any"
             and all(usage.exceeded(request.items()) for request in job.requests)
             and (
@@ -292,14 +292,14 @@ class Admission:
                 or any(map(could_preempt, job.requests))
             )
         }
-        for *_, job in self._waiting:
+        for *_, job in self._pending:
             root = self._tree.path(job.queue)[-1]
             lenders = (name for name in owed if owed[name] == root and name != job.queue)
             if (lender := next(lenders, None)) and any(map(borrows, job.requests)):
                 text = f"not modelled: the quota that Kueue keeps free for a Workload of {lender}"
                 self._translation.caveat(text, job.pods, "placed")
 
-    def _warn_early_preemption(self, entry: _Entry) -> None:
+    def _warn_early_preemption(self, entry: _QueueEntry) -> None:
         """Kueue may preempt for a Workload that a plan admits with fewer pods or in another flavor."""
         caveat, pods = self._translation.caveat, entry.job.pods
         if any((item.pod_set.min_count or len(item.pods)) < len(item.pods) for item in entry.sets):
@@ -309,19 +309,19 @@ class Admission:
             caveat(f"not modelled: flavorFungibility, by which {entry.job.queue} prefers to preempt", pods)
 
     def _allow_preemption(self) -> None:
-        candidates = Candidates([entry.job for entry in self._admitted], self._usage)
-        alike: dict[Hashable, list[_Entry]] = {}
-        for entry in self._waiting:
+        candidates = PreemptionCandidates([entry.job for entry in self._admitted], self._usage)
+        equivalent: dict[Hashable, list[_QueueEntry]] = {}
+        for entry in self._pending:
             job, by_age = entry.job, entry.queue.spec.preemption.within_cluster_queue.startswith("LowerOr")
             requests = tuple(tuple(request.items()) for request in job.requests)
             key = (job.queue, job.priority, requests, job.uses_topology, by_age and job.created)
-            alike.setdefault(key, []).append(entry)
-        rights = []
+            equivalent.setdefault(key, []).append(entry)
+        preemption_rules = []
         reclaiming: dict[str, list[KueueJob]] = {}
-        for entries in alike.values():
+        for entries in equivalent.values():
             jobs = [entry.job for entry in entries]
             victims = candidates.of(jobs[0], entries[0].queue.spec.preemption)
-            rights.append((jobs, [victim for victim in victims if victim.running]))
+            preemption_rules.append((jobs, [victim for victim in victims if victim.running]))
             for entry in entries if victims else ():
                 self._warn_early_preemption(entry)
             if any(victim.pending or not victim.running for victim in victims):
@@ -337,7 +337,7 @@ class Admission:
             ):
                 text = f"approximated: each Workload of {queue} reclaims quota as if it were the only one"
                 self._translation.caveat(text, (pod for job in jobs for pod in job.pods), "placed")
-        allow_preemption(self._translation, "Kueue", rights)
+        allow_preemption(self._translation, "Kueue", preemption_rules)
 
 
 def _requests(pod: Pod) -> dict[str, int]:

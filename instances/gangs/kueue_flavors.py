@@ -16,7 +16,7 @@ from .translation import Translation
 HOSTNAME: Final = "kubernetes.io/hostname"
 
 
-class Choice(NamedTuple):
+class FlavorChoice(NamedTuple):
     """Flavors of which a pod set takes one, for these resources."""
 
     flavors: list[kueue.ResourceFlavor]
@@ -69,10 +69,10 @@ class Flavors:
             for resource in choice.resources
         }
 
-    def _offered(self, queue: ClusterQueue) -> list[Choice]:
+    def _offered(self, queue: ClusterQueue) -> list[FlavorChoice]:
         """Return the flavors of each resource group; one that the input lacks has all nodes."""
         return [
-            Choice(
+            FlavorChoice(
                 [
                     self._flavors.get(item.name) or kueue.ResourceFlavor(metadata=ObjectMeta(name=item.name))
                     for item in group.flavors
@@ -85,7 +85,7 @@ class Flavors:
 
     def choices(
         self, workload: kueue.KueueWorkload, name: str, request: kueue.TopologyRequest, pods: list[Pod]
-    ) -> list[Choice]:
+    ) -> list[FlavorChoice]:
         """Return the eligible flavors of a pod set, for each resource group that it uses."""
         if admission := workload.status.admission:
             assigned = {
@@ -94,7 +94,9 @@ class Flavors:
                 if item.name == name
                 for f in item.flavors.values()
             }
-            return [Choice([self._flavors[flavor]]) for flavor in sorted(assigned & self._flavors.keys())]
+            return [
+                FlavorChoice([self._flavors[flavor]]) for flavor in sorted(assigned & self._flavors.keys())
+            ]
         if any(pod.spec.node_name for pod in pods):
             return []
         queue = self.queue_of(workload)
@@ -106,16 +108,19 @@ class Flavors:
             only_topologies = all(
                 flavor.spec.topology_name for choice in offered for flavor in choice.flavors
             )
-            plain = not (only_topologies or request.levels or request.unconstrained is not None)
+            without_topology = not (only_topologies or request.levels or request.unconstrained is not None)
             requested = {"pods", *(resource for resource, amount in pod_requests(pods[0]).items() if amount)}
             offered = [choice for choice in offered if requested.intersection(choice.resources)]
         else:
-            offered, plain = [Choice(list(self._flavors.values()))] if self._flavors else [], False
+            offered, without_topology = (
+                [FlavorChoice(list(self._flavors.values()))] if self._flavors else [],
+                False,
+            )
 
         def is_eligible(flavor: kueue.ResourceFlavor) -> bool:
             if queue and request.unconstrained is not None and not flavor.spec.topology_name:
                 return False
-            return not (plain and flavor.spec.topology_name) and self._suits(
+            return not (without_topology and flavor.spec.topology_name) and self._is_compatible(
                 flavor.spec, request.levels, pods[0]
             )
 
@@ -129,7 +134,7 @@ class Flavors:
             return []
         return choices
 
-    def _suits(self, flavor: kueue.ResourceFlavorSpec, levels: Sequence[str], pod: Pod) -> bool:
+    def _is_compatible(self, flavor: kueue.ResourceFlavorSpec, levels: Sequence[str], pod: Pod) -> bool:
         topology = self._topologies.get(flavor.topology_name)
         tolerations = (*pod.spec.tolerations, *flavor.tolerations)
         return (
@@ -149,7 +154,7 @@ class Flavors:
             )
         )
 
-    def keys(self, choices: Sequence[Choice], pods: list[Pod], level: str) -> tuple[str, ...]:
+    def keys(self, choices: Sequence[FlavorChoice], pods: list[Pod], level: str) -> tuple[str, ...]:
         """Return the node labels that identify a domain of a level."""
         if level in ("", HOSTNAME):
             return (level,) if level else ()
@@ -168,7 +173,7 @@ class Flavors:
         """Return the labels that Kueue may write into node selectors when it assigns domains."""
         return {HOSTNAME, *(level.node_label for item in self._topologies.values() for level in item.levels)}
 
-    def restrict(self, offered: Choice, pods: list[Pod]) -> tuple[str, ...]:
+    def restrict(self, offered: FlavorChoice, pods: list[Pod]) -> tuple[str, ...]:
         """Keep pending pods on the nodes of some flavors; return labels that keep them on one."""
         choice = [flavor.spec for flavor in offered.flavors]
         first = choice[0]
@@ -194,7 +199,7 @@ class Flavors:
         return differing
 
     def _requirements(
-        self, flavor: kueue.ResourceFlavorSpec, known: dict[str, str]
+        self, flavor: kueue.ResourceFlavorSpec, common_labels: dict[str, str]
     ) -> list[NodeSelectorRequirement]:
         """Return a flavor's other labels, and its topology's: Kueue skips nodes that lack a level."""
         topology = self._topologies.get(flavor.topology_name)
@@ -203,7 +208,7 @@ class Flavors:
             *(
                 NodeSelectorRequirement(key=k, operator="In", values=(v,))
                 for k, v in flavor.node_labels.items()
-                if k not in known
+                if k not in common_labels
             ),
             *(NodeSelectorRequirement(key=key, operator="Exists") for key in levels if key != HOSTNAME),
         ]

@@ -31,7 +31,7 @@ class KueueJob(QueuedJob):
     uses_topology: bool = False
 
 
-class Candidates:
+class PreemptionCandidates:
     """The admitted Workloads, by the root of each quota that they use."""
 
     def __init__(self, admitted: Sequence[KueueJob], usage: QuotaUsage) -> None:
@@ -59,13 +59,17 @@ class Candidates:
         usage = self._usage
         if not all(self._may_preempt_for(name, amount, policy) for name, amount in request.items()):
             return []
-        lacking = [name for name, amount in request.items() if usage.exceeded([(name, amount)])]
-        contested = {self._root(name) for name in (request if job.uses_topology and not lacking else lacking)}
+        exceeded = [name for name, amount in request.items() if usage.exceeded([(name, amount)])]
+        contested = {
+            self._root(name) for name in (request if job.uses_topology and not exceeded else exceeded)
+        }
         users = sorted(
             {user for root in contested for user in self._users.get(root, ())}, key=self._order.__getitem__
         )
-        own = [v for v in users if v.queue == job.queue and _allows(policy.within_cluster_queue, job, v)]
-        freed = sum((victim.usage for victim in own), Counter[str]())
+        same_queue = [
+            v for v in users if v.queue == job.queue and _allows(policy.within_cluster_queue, job, v)
+        ]
+        freed = sum((victim.usage for victim in same_queue), Counter[str]())
         stays_within_nominal = all(
             usage.usage[name] - freed[name] + amount <= usage.quotas[name].nominal
             for name, amount in request.items()
@@ -95,7 +99,7 @@ class Candidates:
             ):
                 others.append(victim)
                 remaining.charge(victim.usage.items(), -1)
-        return [*own, *others]
+        return [*same_queue, *others]
 
     def _may_preempt_for(self, name: str, amount: int, policy: QueuePreemption) -> bool:
         """Whether a request fits now, or is small enough for its queue to preempt."""

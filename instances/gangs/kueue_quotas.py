@@ -49,27 +49,27 @@ class QueueTree:
 
     def quotas(self) -> list[Quota]:
         """Return a quota for each flavor and resource of each queue and cohort, children first."""
-        own: dict[tuple[str, str, str], tuple[FlavorQuota, str] | None] = {}
+        declared: dict[tuple[str, str, str], tuple[FlavorQuota, str] | None] = {}
         for title, item in self._objects.items():
             for g, group in enumerate(item.spec.resource_groups):
                 for f, flavor in enumerate(group.flavors):
                     for r, entry in enumerate(flavor.resources):
                         field = f"spec.resourceGroups[{g}].flavors[{f}].resources[{r}].nominalQuota"
-                        own[title, entry.name, flavor.name] = entry, field
-                        for above in self.path(title):
-                            own.setdefault((above, entry.name, flavor.name), None)
+                        declared[title, entry.name, flavor.name] = entry, field
+                        for ancestor in self.path(title):
+                            declared.setdefault((ancestor, entry.name, flavor.name), None)
         quotas, lent = [], Counter[str]()
-        for title, resource, flavor_name in sorted(own, key=lambda key: -len(self.path(key[0]))):
-            given, field = own[title, resource, flavor_name] or (None, "")
+        for title, resource, flavor_name in sorted(declared, key=lambda key: -len(self.path(key[0]))):
+            declared_quota, field = declared[title, resource, flavor_name] or (None, "")
             nominal = lent[quota_name(title, resource, flavor_name)]
-            nominal += amount(resource, given.nominal_quota) if given else 0
+            nominal += amount(resource, declared_quota.nominal_quota) if declared_quota else 0
             parent, limit, retained = "", None, 0
             if title in self._parents:
                 parent = quota_name(self._parents[title], resource, flavor_name)
-                if given and given.borrowing_limit is not None:
-                    limit = nominal + amount(resource, given.borrowing_limit)
-                if given and given.lending_limit is not None:
-                    retained = max(nominal - amount(resource, given.lending_limit), 0)
+                if declared_quota and declared_quota.borrowing_limit is not None:
+                    limit = nominal + amount(resource, declared_quota.borrowing_limit)
+                if declared_quota and declared_quota.lending_limit is not None:
+                    retained = max(nominal - amount(resource, declared_quota.lending_limit), 0)
                 lent[parent] += nominal - retained
             quotas.append(
                 Quota(

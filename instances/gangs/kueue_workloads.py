@@ -15,8 +15,8 @@ from ...models.kubernetes.pod import Pod, PodTemplateSpec
 from ...models.kubernetes.requests import pod_requests
 from ...models.lifecycle.jobs import job_labels
 from ...models.lifecycle.owners import Owners, owner_key
-from ...models.validation.reading import first_fault
-from .translation import Demand, Translation, grouped, marked
+from ...models.validation.reading import first_error
+from .translation import PodDemand, Translation, grouped, marked
 
 Members = Mapping[str, list[Pod]]
 """Pods by the name of their pod set."""
@@ -26,7 +26,7 @@ _MARKS = (kueue.QUEUE, kueue.REQUIRED, kueue.PREFERRED, kueue.SLICE_LEVEL, kueue
 
 def workloads_with_pods(translation: Translation) -> Iterator[tuple[KueueWorkload, Members]]:
     """Yield each active Workload with its pods, creating those of queued jobs."""
-    index = _Index(translation)
+    index = _WorkloadIndex(translation)
     if not index.workloads:
         yield from _of_plain_pods(translation, translation.pods)
         return
@@ -45,7 +45,7 @@ def workloads_with_pods(translation: Translation) -> Iterator[tuple[KueueWorkloa
     yield from _of_plain_pods(translation, pods[""])
 
 
-def pods_wanted(workload: KueueWorkload, pod_set: PodSet) -> int:
+def desired_pod_count(workload: KueueWorkload, pod_set: PodSet) -> int:
     """Return how many pods a pod set still runs at once."""
     status = workload.status
     admitted = status.admission.pod_set_assignments if status.admission else ()
@@ -77,7 +77,7 @@ def request_of(
     except orjson.JSONDecodeError:
         raise translation.error(source, f"annotations[{kueue.SLICE_LAYERS}]", "must be a JSON list") from None
     except ValidationError as invalid:
-        field, message = first_fault(invalid)
+        field, message = first_error(invalid)
         key = kueue.SLICE_LAYERS if "Constraints" in field else kueue.SLICE_SIZE
         raise translation.error(source, f"annotations[{key}]", message) from None
 
@@ -117,16 +117,16 @@ def _merged_slices(workloads: list[KueueWorkload]) -> tuple[dict[str, KueueWorkl
     return merged, aliases
 
 
-class _Index:
+class _WorkloadIndex:
     """Workloads by key, and which of them a pod belongs to."""
 
     def __init__(self, translation: Translation) -> None:
         self._translation = translation
-        elsewhere = {
+        remote_jobs = {
             ("Job", job.key) for job in translation.snapshot.jobs if job.spec.managed_by == kueue.MULTI_KUEUE
         }
         stored = [
-            item for item in translation.objects(KueueWorkload).values() if owner_key(item) not in elsewhere
+            item for item in translation.objects(KueueWorkload).values() if owner_key(item) not in remote_jobs
         ]
         self.workloads, self._slices = _merged_slices(stored)
         self._owned = {
@@ -136,7 +136,7 @@ class _Index:
         }
         self._jobs: dict[str, Job] = {}
         for job in translation.snapshot.jobs:
-            if ("Job", job.key) in elsewhere:
+            if ("Job", job.key) in remote_jobs:
                 continue
             key = self.workload_of(job)
             if (
@@ -170,7 +170,7 @@ class _Index:
         spec = KueueWorkloadSpec(pod_sets=(pod_set,), queue_name=marked(job, kueue.QUEUE))
         return KueueWorkload(metadata=job.metadata, spec=spec)
 
-    def demands(self, key: str, workload: KueueWorkload, pods: list[Pod]) -> Iterator[Demand]:
+    def demands(self, key: str, workload: KueueWorkload, pods: list[Pod]) -> Iterator[PodDemand]:
         job, stored = self._jobs.get(key), key == workload.key
         if (workload.status.admission and pods) or (job and not stored and not _is_queued(job, pods)):
             return  # the job's controller has started
@@ -180,8 +180,8 @@ class _Index:
         for item in workload.spec.pod_sets:
             prefix = owner.name if len(workload.spec.pod_sets) == 1 else f"{owner.name}-{item.name}"
             labels = {kueue.POD_SET: item.name} | (job_labels(job) if job else {})
-            missing = pods_wanted(workload, item) - len(members[item.name])
-            yield Demand(
+            missing = desired_pod_count(workload, item) - len(members[item.name])
+            yield PodDemand(
                 owner,
                 prefix,
                 item.template,
@@ -195,8 +195,8 @@ def _by_set(workload: KueueWorkload, pods: list[Pod]) -> Members:
     names = [item.name for item in workload.spec.pod_sets]
 
     def pod_set(pod: Pod) -> str:
-        found = (marked(pod, key) for key in (*kueue.POD_SET_LABELS, kueue.ROLE_HASH))
-        return names[0] if len(names) == 1 else next((name for name in found if name in names), "")
+        labels = (marked(pod, key) for key in (*kueue.POD_SET_LABELS, kueue.ROLE_HASH))
+        return names[0] if len(names) == 1 else next((name for name in labels if name in names), "")
 
     return grouped(pods, pod_set)
 

@@ -9,15 +9,17 @@ from ...models.kubernetes.label_selectors import NodeSelector, NodeSelectorRequi
 def narrowed(affinity: Affinity, alternatives: Sequence[Sequence[NodeSelectorRequirement]]) -> Affinity:
     """Return an affinity that also requires one of the alternatives."""
     nodes = affinity.node_affinity or NodeAffinity()
-    own = (
+    existing_terms = (
         [t for t in nodes.required.node_selector_terms if not t.is_empty]
         if nodes.required
         else [NodeSelectorTerm()]
     )
     terms = (
-        term.model_copy(update={"match_expressions": tuple(dict.fromkeys((*term.match_expressions, *more)))})
-        for term in own
-        for more in alternatives
+        term.model_copy(
+            update={"match_expressions": tuple(dict.fromkeys((*term.match_expressions, *requirements)))}
+        )
+        for term in existing_terms
+        for requirements in alternatives
     )
     required = NodeSelector(node_selector_terms=tuple(terms))
     nodes = nodes.model_copy(update={"required_during_scheduling_ignored_during_execution": required})

@@ -9,9 +9,9 @@ from ...models.kubernetes.custom_workloads import CustomWorkload
 from ...models.kubernetes.workload_kinds import KindTable
 from ...models.kubernetes.workload_units import workload_units
 from ...models.lifecycle.owners import owner_key
-from ..crowds import MOST_PODS
+from ..crowds import MAX_PODS
 from .gang import Gang
-from .translation import Demand, Translation, marked
+from .translation import PodDemand, Translation, marked
 
 _INHERITED: Final = (kueue.QUEUE, kueue.PRIORITY_CLASS, kai.QUEUE, kai.PRIORITY_CLASS, volcano.QUEUE)
 
@@ -52,13 +52,13 @@ def _is_waiting(item: CustomWorkload) -> bool:
     return bool(marked(item, kueue.QUEUE)) if item.spec.suspend else not item.metadata.uid
 
 
-def _demands(translation: Translation, item: CustomWorkload, table: KindTable) -> Iterator[Demand]:
+def _demands(translation: Translation, item: CustomWorkload, table: KindTable) -> Iterator[PodDemand]:
     row = table.row(item.kind, item.api_version)
     pod_sets = [pod_set for pod_set in item.spec.reduced_pod_sets if pod_set.count]
     if row is None or not pod_sets:
         return
-    if (total := item.spec.units * sum(pod_set.count for pod_set in pod_sets)) > MOST_PODS:
-        raise translation.error(item, "spec", f"has {total} pods; the limit is {MOST_PODS}")
+    if (total := item.spec.units * sum(pod_set.count for pod_set in pod_sets)) > MAX_PODS:
+        raise translation.error(item, "spec", f"has {total} pods; the limit is {MAX_PODS}")
     inherited = {key: value for key in _INHERITED if (value := marked(item, key))}
     for number in range(item.spec.units):
         unit = f"{item.name}-{number}" if row.units else item.name
@@ -71,4 +71,6 @@ def _demands(translation: Translation, item: CustomWorkload, table: KindTable) -
                 if marked(pod_set.template, kueue.SLICE_LEVEL):
                     size = marked(pod_set.template, kueue.SLICE_SIZE) or str(pod_set.slice_size)
                     annotations[kueue.SLICE_SIZE] = size
-            yield Demand(item, f"{unit}-{pod_set.name}", pod_set.template, pod_set.count, labels, annotations)
+            yield PodDemand(
+                item, f"{unit}-{pod_set.name}", pod_set.template, pod_set.count, labels, annotations
+            )

@@ -39,35 +39,35 @@ class QueuedJob:
         return [pod for pod in self.pods if not pod.spec.node_name]
 
 
-Rights = tuple["Sequence[QueuedJob]", "Sequence[QueuedJob]"]
+PreemptionRule = tuple["Sequence[QueuedJob]", "Sequence[QueuedJob]"]
 """Preemptors, and the jobs that each of them may preempt."""
 
 
-def allow_preemption(translation: Translation, system: str, rights: Iterable[Rights]) -> None:
+def allow_preemption(translation: Translation, system: str, rules: Iterable[PreemptionRule]) -> None:
     """Let pending jobs preempt running ones, on any node.
 
     The objective charges a victim to a higher priority. A victim that is not below all its preemptors, as
     when quota is reclaimed, therefore counts as one below the lowest of them.
     """
-    rights = [(preemptors, victims) for preemptors, victims in rights if victims]
-    threats: dict[QueuedJob, list[int]] = {}
-    for number, (_, victims) in enumerate(rights):
+    rules = [(preemptors, victims) for preemptors, victims in rules if victims]
+    rules_by_victim: dict[QueuedJob, list[int]] = {}
+    for number, (_, victims) in enumerate(rules):
         for victim in victims:
-            threats.setdefault(victim, []).append(number)
-    lowest = [min(job.priority for job in preemptors) for preemptors, _ in rights]
+            rules_by_victim.setdefault(victim, []).append(number)
+    lowest = [min(job.priority for job in preemptors) for preemptors, _ in rules]
     classes: dict[tuple[int, ...], str] = {}
-    own_priorities = []
-    for victim, numbers in threats.items():
+    victim_priorities = []
+    for victim, numbers in rules_by_victim.items():
         name = classes.setdefault(tuple(numbers), f"{system}-{len(classes)}")
-        own_priorities += [pod.priority for pod in victim.running]
+        victim_priorities += [pod.priority for pod in victim.running]
         translation.queue(victim.running, victim_class=name, reserved=False)
         priority = min(victim.priority, *(lowest[number] - 1 for number in numbers))
         translation.prioritise(victim.running, max(priority, NO_PRIORITY))
-    for number, (preemptors, _) in enumerate(rights):
+    for number, (preemptors, _) in enumerate(rules):
         names = tuple(name for numbers, name in classes.items() if number in numbers)
         translation.queue((pod for job in preemptors for pod in job.pending), preempts=names)
-    if own_priorities:
-        weakest = min(own_priorities)
+    if victim_priorities:
+        weakest = min(victim_priorities)
         translation.caveat(
             f"not modelled: kube-scheduler's preemption of pods that {system} may preempt too",
             (
@@ -88,9 +88,9 @@ def queue_parents(
     """Return each queue's parent, empty if the input lacks it; raise InputError for a cycle."""
     parents = {name: parent_of(item) if parent_of(item) in queues else "" for name, item in queues.items()}
     for name, item in queues.items():
-        above = name
+        ancestor = name
         for _ in range(MAX_QUEUE_DEPTH):
-            above = parents.get(above, "")
-        if above:
+            ancestor = parents.get(ancestor, "")
+        if ancestor:
             raise translation.error(item, path, f"must form a tree of at most {MAX_QUEUE_DEPTH} levels")
     return parents

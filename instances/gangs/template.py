@@ -17,7 +17,7 @@ from ...models.lifecycle.owners import renamed_pod, with_spec
 from ...models.lifecycle.pod_factory import PodFactory
 from ...models.snapshot import Snapshot
 from ...models.validation import title
-from ..crowds import MOST_PODS
+from ..crowds import MAX_PODS
 from .gang import Gang
 from .translate import translated, unqueued
 from .translation import Translation, grouped
@@ -40,7 +40,7 @@ def new_gang_template(
         for job in sources
         if isinstance(job, Job)
     )
-    alone = translated(
+    job_snapshot = translated(
         replace(
             snapshot,
             pods=tuple(map(unqueued, pods)),
@@ -53,38 +53,48 @@ def new_gang_template(
             notes=(),
         )
     )
-    if not alone.pods or (
+    if not job_snapshot.pods or (
         pods
         and not (
-            alone.notes or alone.pod_groups or alone.pods[0].spec.queueing or alone.resource_claim_templates
+            job_snapshot.notes
+            or job_snapshot.pod_groups
+            or job_snapshot.pods[0].spec.queueing
+            or job_snapshot.resource_claim_templates
         )
     ):
         return None
-    if len(alone.pods) > 1 and not (pods or alone.pod_groups):  # each copy needs all its pods
-        translation = Translation(alone)
-        translation.add("Job", Gang(alone.pods[0].name, len(alone.pods), list(alone.pods)))
-        alone = translation.result()
-    drivers = {item.name for item in alone.device_classes} - {item.name for item in snapshot.device_classes}
+    if len(job_snapshot.pods) > 1 and not (pods or job_snapshot.pod_groups):  # each copy needs all its pods
+        translation = Translation(job_snapshot)
+        translation.add(
+            "Job", Gang(job_snapshot.pods[0].name, len(job_snapshot.pods), list(job_snapshot.pods))
+        )
+        job_snapshot = translation.result()
+    drivers = {item.name for item in job_snapshot.device_classes} - {
+        item.name for item in snapshot.device_classes
+    }
     if drivers:
         message = "asks for a GPU fraction, but no pod of the cluster does; add one such pod to the input"
-        raise InputError(snapshot.name, title(alone.pods[0]), "metadata.annotations", message)
-    alone = replace(
-        alone, pods=tuple(pod.model_copy(update={"status": PodStatus(phase="Pending")}) for pod in alone.pods)
+        raise InputError(snapshot.name, title(job_snapshot.pods[0]), "metadata.annotations", message)
+    job_snapshot = replace(
+        job_snapshot,
+        pods=tuple(
+            pod.model_copy(update={"status": PodStatus(phase="Pending")}) for pod in job_snapshot.pods
+        ),
     )
-    roots = sum(not item.spec.parent_composite_pod_group_name for item in alone.pod_groups) + sum(
-        not item.spec.parent_composite_pod_group_name for item in alone.composite_pod_groups
+    roots = sum(not item.spec.parent_composite_pod_group_name for item in job_snapshot.pod_groups) + sum(
+        not item.spec.parent_composite_pod_group_name for item in job_snapshot.composite_pod_groups
     )
     if roots > 1:
         raise InputError(snapshot.name, "", "", f"has {roots} gangs; exactly one is needed as the template")
-    member = next(filter(_group_name, alone.pods), alone.pods[0])
-    template = gang_template(alone, member) or Template(member)
+    member = next(filter(_group_name, job_snapshot.pods), job_snapshot.pods[0])
+    template = gang_template(job_snapshot, member) or Template(member)
     owner = sources[0] if len(sources) == 1 else None
     return replace(
         template,
         owner=owner,
-        configuration=alone.configuration,
-        notes=alone.notes,
-        claim_templates=alone.resource_claim_templates,
+        configuration=job_snapshot.configuration,
+        notes=job_snapshot.notes,
+        claim_templates=job_snapshot.resource_claim_templates,
     )
 
 
@@ -96,9 +106,11 @@ def _one_new_unit(item: CustomWorkload) -> CustomWorkload:
 
 def gang_template(snapshot: Snapshot, member: Pod) -> Template | None:
     """Return the minimum of a pod's translated gang as a template; None if it is in no such gang."""
-    every: list[PodGroup | CompositePodGroup] = [*snapshot.pod_groups, *snapshot.composite_pod_groups]
+    all_groups: list[PodGroup | CompositePodGroup] = [*snapshot.pod_groups, *snapshot.composite_pod_groups]
     groups = {
-        item.name: item for item in every if item.spec.translated_from and item.namespace == member.namespace
+        item.name: item
+        for item in all_groups
+        if item.spec.translated_from and item.namespace == member.namespace
     }
     if (root := groups.get(_group_name(member))) is None:
         return None
@@ -113,8 +125,8 @@ def gang_template(snapshot: Snapshot, member: Pod) -> Template | None:
             tree += [
                 item for item in groups.values() if item.spec.parent_composite_pod_group_name == group.name
             ][:needed]
-        elif own := members[group.name]:
-            pods += [own[k % len(own)] for k in range(min(needed, MOST_PODS))]
+        elif group_pods := members[group.name]:
+            pods += [group_pods[k % len(group_pods)] for k in range(min(needed, MAX_PODS))]
         else:
             raise InputError(snapshot.name, title(group), "", "has no pod to copy; add one for each subgroup")
     pods = [as_new_job(factory.replacement(pod) if pod.spec.node_name else pod) for pod in pods]

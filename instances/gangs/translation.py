@@ -25,7 +25,7 @@ from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ...models.lifecycle.owners import stable_uid, with_spec
 from ...models.lifecycle.pod_factory import from_template, with_new_pods
 from ...models.validation import title
-from ..crowds import MOST_PODS
+from ..crowds import MAX_PODS
 from ..unmodelled import affecting
 from .gang import Gang
 
@@ -71,7 +71,7 @@ def grouped(pods: Iterable[Pod], key: Callable[[Pod], _Key]) -> defaultdict[_Key
     return groups
 
 
-class Demand(NamedTuple):
+class PodDemand(NamedTuple):
     """Pods that a queued job does not have yet."""
 
     owner: KubeObject
@@ -107,14 +107,14 @@ class Translation:
         self._shared = {id(UNQUEUED)}
         self._edited: dict[str, Pod] = {}
         self._groups: list[PodGroup | CompositePodGroup] = []
-        self._taken = {item.key for item in (*snapshot.pod_groups, *snapshot.composite_pod_groups)}
+        self._group_keys = {item.key for item in (*snapshot.pod_groups, *snapshot.composite_pod_groups)}
         self._notes: dict[str, set[str]] = defaultdict(set)
 
     def objects(self, model: type[_Object]) -> dict[str, _Object]:
         """Return the custom resources of a kind by key."""
         return {item.key: item for item in self.snapshot.custom_resources if isinstance(item, model)}
 
-    def naming(self, *keys: str) -> defaultdict[str, list[Pod]]:
+    def pods_by_reference(self, *keys: str) -> defaultdict[str, list[Pod]]:
         """Return pods by the key of the object that one of these annotations or labels names."""
         members = () if self._marks.isdisjoint(keys) else (pod for pod in self.pods if marked(pod, *keys))
         return grouped(members, lambda pod: f"{pod.namespace}/{marked(pod, *keys)}")
@@ -123,11 +123,11 @@ class Translation:
         """Read an annotation that holds a count."""
         text = marked(item, key)
         value = int64(text)
-        if text and (value is None or not 0 <= value <= MOST_PODS):
+        if text and (value is None or not 0 <= value <= MAX_PODS):
             raise self.error(
                 item,
                 f"metadata.annotations[{key}]",
-                f"must be an integer from 0 to {MOST_PODS}, not {text!r}",
+                f"must be an integer from 0 to {MAX_PODS}, not {text!r}",
             )
         return value
 
@@ -146,9 +146,9 @@ class Translation:
         pods, caveat = list(pods), Caveat(text, verdict)
         self.note(text, pods)
         for pod in map(self.current, pods):
-            known = (pod.spec.queueing or UNQUEUED).caveats
-            if not pod.spec.node_name and caveat not in known:
-                self.queue([pod], caveats=(*known, caveat))
+            existing = (pod.spec.queueing or UNQUEUED).caveats
+            if not pod.spec.node_name and caveat not in existing:
+                self.queue([pod], caveats=(*existing, caveat))
 
     def report(self, item: KubeObject, conditions: Iterable[Condition], pods: Iterable[Pod]) -> None:
         """Keep the reason for waiting that a job's status gives."""
@@ -180,25 +180,25 @@ class Translation:
         spec = self.current(pod).spec
         return bool(pod.key in self._grouped or spec.scheduling_group or spec.workload_ref)
 
-    def create(self, demands: Iterable[Demand]) -> None:
+    def create(self, demands: Iterable[PodDemand]) -> None:
         """Create pending pods, with admission and claims."""
-        wanted, total = [], 0
+        accepted, total = [], 0
         for demand in (item for item in demands if item.replicas > 0):
             if self._creating is not None and demand.owner not in self._creating:
                 continue
-            wanted.append(demand)
-            if (total := total + demand.replicas) > MOST_PODS:
+            accepted.append(demand)
+            if (total := total + demand.replicas) > MAX_PODS:
                 raise self.error(
-                    demand.owner, "spec", f"brings the queued pods to {total}; the limit is {MOST_PODS}"
+                    demand.owner, "spec", f"brings the queued pods to {total}; the limit is {MAX_PODS}"
                 )
-        if not wanted:
+        if not accepted:
             return
-        taken, pods = {pod.key for pod in self.snapshot.pods}, []
+        used_keys, pods = {pod.key for pod in self.snapshot.pods}, []
         numbers: dict[tuple[str, str], Iterator[int]] = defaultdict(count)
-        for owner, prefix, template, replicas, labels, marks in wanted:
+        for owner, prefix, template, replicas, labels, marks in accepted:
             for _ in range(replicas):
-                name = _free(
-                    taken, owner.namespace, (f"{prefix}-{k}" for k in numbers[owner.namespace, prefix])
+                name = _reserve_name(
+                    used_keys, owner.namespace, (f"{prefix}-{k}" for k in numbers[owner.namespace, prefix])
                 )
                 pods.append(from_template(owner, template, name, labels, {**marks, NEEDS_ADMISSION: "true"}))
         classes = PriorityClasses(self.snapshot.priority_classes)
@@ -230,10 +230,10 @@ class Translation:
             self.edit(pod, **spec)
             self._annotate([pod], NEEDS_ADMISSION)
 
-    def add_claim(self, pod: Pod, entry: PodResourceClaim, made: PodResourceClaimStatus) -> None:
+    def add_claim(self, pod: Pod, entry: PodResourceClaim, claim_status: PodResourceClaimStatus) -> None:
         """Give a pod a claim that does not exist in the cluster, so that only its own scheduler binds it."""
         pod = self.current(pod)
-        statuses = (*pod.status.resource_claim_statuses, made)
+        statuses = (*pod.status.resource_claim_statuses, claim_status)
         self._edited[pod.key] = pod.model_copy(
             update={"status": pod.status.model_copy(update={"resource_claim_statuses": statuses})}
         )
@@ -250,10 +250,10 @@ class Translation:
 
     def inherit_priority(self, pods: Iterable[Pod], class_name: str) -> None:
         """Give a group's priority to the members that have no PriorityClass."""
-        for found in (item for item in self.snapshot.priority_classes if item.name == class_name):
+        for priority_class in (item for item in self.snapshot.priority_classes if item.name == class_name):
             for pod in pods:
                 if not (pod.spec.priority_class_name or pod.priority):
-                    self.edit(pod, priority=found.value)
+                    self.edit(pod, priority=priority_class.value)
 
     def hold(self, reason: str, pods: Iterable[Pod], *, certain: bool = True) -> None:
         """Keep pending pods unscheduled, and report why; `certain` if their system would do the same."""
@@ -282,37 +282,43 @@ class Translation:
             return core
         return Gang(name, 0, children=[*needed, *optional])
 
-    def add(self, system: str, gang: Gang, *, whole: bool = False) -> None:
-        """Add a gang; `whole` means that it is only evicted as one, as is one that its queue may preempt."""
+    def add(self, system: str, gang: Gang, *, atomic: bool = False) -> None:
+        """Add a gang; `atomic` means that it is only evicted as one, as is one that its queue may preempt."""
         gang = gang.simplified()
         members = list(map(self.current, gang.members))
         self.schedulers.update(pod.spec.scheduler_name for pod in members)
-        whole = whole and len(members) > 1
-        if not members or not (gang.minimum > 1 or gang.children or gang.required or gang.preferred or whole):
+        atomic = atomic and len(members) > 1
+        if not members or not (
+            gang.minimum > 1 or gang.children or gang.required or gang.preferred or atomic
+        ):
             return
         if any(map(self.is_grouped, members)):
             self.caveat(f"not modelled: the {system} gang of pods that are already in another group", members)
             return
         self._grouped.update(pod.key for pod in members)
-        self._gangs.append((system, gang, whole))
+        self._gangs.append((system, gang, atomic))
 
-    def _emit_tree(self, system: str, gang: Gang, whole: bool) -> None:
+    def _emit_tree(self, system: str, gang: Gang, atomic: bool) -> None:
         members = list(map(self.current, gang.members))
         victims = [
             bool((pod.spec.queueing or UNQUEUED).victim_class) for pod in members if pod.spec.node_name
         ]
-        whole |= len(victims) > 1 and all(victims)
+        atomic |= len(victims) > 1 and all(victims)
         priorities = {pod.priority for pod in members}
         common = {
             "translatedFrom": system,
-            "disruptionMode": "all" if whole else "single",
+            "disruptionMode": "all" if atomic else "single",
             "priority": min(priorities) if len(priorities) == 1 else None,
         }
         self._emit(gang, members[0].metadata, common, None)
 
-    def _emit(self, gang: Gang, like: ObjectMeta, common: Mapping[str, Any], parent: str | None) -> None:
+    def _emit(
+        self, gang: Gang, member_meta: ObjectMeta, common: Mapping[str, Any], parent: str | None
+    ) -> None:
         base = f"{parent}-{gang.name}" if parent else gang.name
-        name = _free(self._taken, like.namespace, (f"{base}-{k}" if k else base for k in count()))
+        name = _reserve_name(
+            self._group_keys, member_meta.namespace, (f"{base}-{k}" if k else base for k in count())
+        )
         topology = [{"key": key} for key in dict.fromkeys(gang.required)]
         preferred = tuple(key for key in dict.fromkeys(gang.preferred) if key not in gang.required)
         if not gang.children:
@@ -329,16 +335,19 @@ class Translation:
             "schedulingConstraints": {"topology": topology},
             "parentCompositePodGroupName": parent,
         }
-        uid = stable_uid(model.__name__, like.namespace, name)
+        uid = stable_uid(model.__name__, member_meta.namespace, name)
         meta = ObjectMeta(
-            name=name, namespace=like.namespace, uid=uid, creation_timestamp=like.creation_timestamp
+            name=name,
+            namespace=member_meta.namespace,
+            uid=uid,
+            creation_timestamp=member_meta.creation_timestamp,
         )
         self._groups.append(model.model_validate({"metadata": meta, "spec": spec}))
         reference = PodSchedulingGroup(pod_group_name=name)
         for pod in gang.pods:
             self.edit(pod, scheduling_group=reference)
         for child in gang.children:
-            self._emit(replace(child, preferred=preferred + child.preferred), like, common, name)
+            self._emit(replace(child, preferred=preferred + child.preferred), member_meta, common, name)
 
     def result(self) -> Snapshot:
         """Return the translated snapshot."""
@@ -363,8 +372,8 @@ def _live(snapshot: Snapshot) -> list[Pod]:
     return [pod for pod in snapshot.pods if not (pod.is_terminal or pod.is_terminating)]
 
 
-def _free(taken: set[str], namespace: str, names: Iterable[str]) -> str:
+def _reserve_name(used_keys: set[str], namespace: str, names: Iterable[str]) -> str:
     """Take the first unused name."""
-    name = next(name for name in names if f"{namespace}/{name}" not in taken)
-    taken.add(f"{namespace}/{name}")
+    name = next(name for name in names if f"{namespace}/{name}" not in used_keys)
+    used_keys.add(f"{namespace}/{name}")
     return name

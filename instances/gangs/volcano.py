@@ -13,7 +13,7 @@ from ...models.lifecycle.owners import Owners, owner_key
 from .gang import Gang
 from .hypernodes import tier_label, with_tier_labels
 from .queued_jobs import QueuedJob
-from .translation import Demand, Translation, grouped, marked
+from .translation import PodDemand, Translation, grouped, marked
 from .volcano_queues import translate_queues
 
 
@@ -21,7 +21,7 @@ def translate(translation: Translation) -> None:
     """Add a gang for each PodGroup that has pods, and for each pending Job."""
     translation.snapshot = with_tier_labels(translation.snapshot)
     specs = _specs(translation)
-    members = translation.naming(*volcano.GROUP_NAMES)
+    members = translation.pods_by_reference(*volcano.GROUP_NAMES)
     _add_annotated(translation, specs, members)
     succeeded = Counter(
         f"{pod.namespace}/{marked(pod, *volcano.GROUP_NAMES)}"
@@ -44,8 +44,8 @@ def translate(translation: Translation) -> None:
         )
         gang = Gang(key.partition("/")[2], max(spec.min_member - succeeded[key], 0), pods)
         if len(pods) >= gang.minimum and (spec.sub_group_policy or spec.min_task_member):
-            gang = _divided(translation, gang, spec, tiers)
-        translation.add("Volcano", _within(translation, gang, spec.network_topology, tiers))
+            gang = _split_gang(translation, gang, spec, tiers)
+        translation.add("Volcano", _with_topology(translation, gang, spec.network_topology, tiers))
         jobs.append(_queued(translation, spec.queue, pods))
         if group := groups.get(key):
             translation.report(group, group.status.conditions, pods)
@@ -153,7 +153,7 @@ def _group_of(job: volcano.VolcanoJobSpec) -> volcano.VolcanoGroupSpec:
     )
 
 
-def _demands(job: volcano.VolcanoJob, group: str) -> Iterator[Demand]:
+def _demands(job: volcano.VolcanoJob, group: str) -> Iterator[PodDemand]:
     claims = dict.fromkeys(item.volume_claim_name for item in job.spec.volumes if item.volume_claim_name)
     volumes = [
         Volume.model_validate(
@@ -179,7 +179,7 @@ def _demands(job: volcano.VolcanoJob, group: str) -> Iterator[Demand]:
                 "volcano.sh/job-namespace": job.namespace,
             }
             replicas = min(size, task.replicas - first)
-            yield Demand(
+            yield PodDemand(
                 job, f"{job.name}-{name}", template, replicas, labels, {volcano.GROUP_NAMES[0]: group}
             )
 
@@ -190,7 +190,7 @@ def _subgroup(policy: volcano.SubGroupPolicy, pod: Pod) -> tuple[str, ...] | Non
     return values if all(values) and (selector.matches(labels) if selector else values) else None
 
 
-def _divided(
+def _split_gang(
     translation: Translation,
     gang: Gang,
     spec: volcano.VolcanoGroupSpec,
@@ -202,7 +202,9 @@ def _divided(
         parts = grouped(rest, partial(_subgroup, policy))
         rest = parts.pop(None, [])
         subgroups = [
-            _within(translation, Gang(str(k), policy.sub_group_size, pods), policy.network_topology, tiers)
+            _with_topology(
+                translation, Gang(str(k), policy.sub_group_size, pods), policy.network_topology, tiers
+            )
             for k, pods in enumerate(parts.values())
         ]
         children.append(Gang(policy.name or "subgroups", policy.min_sub_groups, children=subgroups))
@@ -216,8 +218,8 @@ def _divided(
     children.append(Gang("rest", 0, [pod for pods in tasks.values() for pod in pods]))
     children = [child for child in children if child.minimum or child.members]
     tree = Gang(gang.name, len(children), children=children)
-    elastic = sum(child.fewest_pods < len(child.members) for child in children)
-    if tree.fewest_pods < gang.minimum < len(gang.pods) and elastic > 1:
+    elastic = sum(child.min_pods < len(child.members) for child in children)
+    if tree.min_pods < gang.minimum < len(gang.pods) and elastic > 1:
         translation.caveat(
             "approximated: a minMember above the task minimums is taken from the first tasks", gang.pods
         )
@@ -225,7 +227,7 @@ def _divided(
     return translation.all_of(gang.name, children)
 
 
-def _within(
+def _with_topology(
     translation: Translation,
     gang: Gang,
     network: volcano.NetworkTopology | None,

@@ -27,7 +27,7 @@ _MEMORY_PER_CPU = 4096
 _RUNNING_APPS = 4
 
 
-class BareRound:
+class BaseRound:
     """Nodes and pods under construction; constraints change the pods of whole apps.
 
     Attributes
@@ -66,7 +66,7 @@ class BareRound:
             self.nodes.append(_node(f"node-{n:04d}", cpu, self.zones[n % len(self.zones)]))
             free += cpu - self._fill(f"node-{n:04d}", int(cpu * in_use))
         self.apps: dict[str, list[Manifest]] = {}
-        self._wait(nodes * pods_per_node, apps, priorities, free * utilisation)
+        self._add_pending(nodes * pods_per_node, apps, priorities, free * utilisation)
 
     def _fill(self, node: str, capacity: int) -> int:
         """Add running pods to a node; return their usage."""
@@ -80,14 +80,14 @@ class BareRound:
             self.running.append(pod)
         return used
 
-    def _wait(self, pods: int, apps: int, priorities: int, asked: float) -> None:
+    def _add_pending(self, pods: int, apps: int, priorities: int, total_cpu: float) -> None:
         rng = self.rng
         weights = [rng.uniform(0.5, 2.0) for _ in range(apps)]
         drawn = [
             (max(1, round(pods * weight / sum(weights))), rng.randint(1, 8), rng.randint(1, 6))
             for weight in weights
         ]
-        part = asked / sum(replicas * parts for replicas, parts, _ in drawn)
+        part = total_cpu / sum(replicas * parts for replicas, parts, _ in drawn)
         for number, (replicas, parts, gib) in enumerate(drawn):
             name = f"app-{number}"
             cpu = max(10, int(parts * part / 10) * 10)
@@ -99,8 +99,8 @@ class BareRound:
 
     def objects(self) -> list[Manifest]:
         """Return all objects: nodes, objects that pods refer to, and running and pending pods."""
-        waiting = [pod for pods in self.apps.values() for pod in pods]
-        return [*self.nodes, *self.others, *self.running, *waiting]
+        pending = [pod for pods in self.apps.values() for pod in pods]
+        return [*self.nodes, *self.others, *self.running, *pending]
 
 
 def _node(name: str, cpu: int, zone: str) -> Manifest:

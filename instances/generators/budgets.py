@@ -6,33 +6,33 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from .bare_round import BareRound, Manifest
+    from .bare_round import BaseRound, Manifest
 
 _GUARD = 250
 
 
-def protect(made: BareRound, budgeted: float, allowed: float, guarded: float) -> None:
+def protect(base: BaseRound, budgeted: float, allowed: float, guarded: float) -> None:
     """Give apps that run budgets, and some of them a guard beyond the budget.
 
     Each app that runs has a PodDisruptionBudget with probability `budgeted`; it keeps all of its pods but the
     share `allowed`, rounded down. With probability `guarded` its pods have a priority class that lets budgets
     be broken only for pods of a priority of 250 or more, which is the third level of waiting pods.
     """
-    for app, running in sorted(Counter(pod["metadata"]["labels"]["app"] for pod in made.running).items()):
+    for app, running in sorted(Counter(pod["metadata"]["labels"]["app"] for pod in base.running).items()):
         selector = {"matchLabels": {"app": app}}
-        if made.rng.random() < budgeted:
-            keep = running - int(running * allowed)
-            made.others.append(
+        if base.rng.random() < budgeted:
+            min_available = running - int(running * allowed)
+            base.others.append(
                 {
                     "apiVersion": "policy/v1",
                     "kind": "PodDisruptionBudget",
                     "metadata": {"name": app, "namespace": "default"},
-                    "spec": {"minAvailable": keep, "selector": selector},
+                    "spec": {"minAvailable": min_available, "selector": selector},
                 }
             )
-        if made.rng.random() < guarded:
-            made.others.append(_guard(app))
-            for pod in made.running:
+        if base.rng.random() < guarded:
+            base.others.append(_guard(app))
+            for pod in base.running:
                 if pod["metadata"]["labels"]["app"] == app:
                     del pod["spec"]["priority"]
                     pod["spec"]["priorityClassName"] = f"guarded-{app}"

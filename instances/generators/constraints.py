@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .bare_round import HOSTNAME, ZONE, BareRound, Manifest
+from .bare_round import HOSTNAME, ZONE, BaseRound, Manifest
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -24,16 +24,16 @@ class Placement:
     required affinity that excludes a zone, or neither.
     """
 
-    def __init__(self, made: BareRound, tainted: float) -> None:
-        self._made = made
-        for node in made.nodes:
-            node["metadata"]["labels"][_DISK] = made.rng.choice(["ssd", "hdd"])
-            if made.rng.random() < tainted:
+    def __init__(self, base: BaseRound, tainted: float) -> None:
+        self._base = base
+        for node in base.nodes:
+            node["metadata"]["labels"][_DISK] = base.rng.choice(["ssd", "hdd"])
+            if base.rng.random() < tainted:
                 node["spec"]["taints"] = [{"key": _DEDICATED, "value": "batch", "effect": "NoSchedule"}]
 
     def __call__(self, pods: Iterable[Manifest]) -> None:
         """Constrain the pods of an app."""
-        rng = self._made.rng
+        rng = self._base.rng
         spec: Manifest = {}
         if rng.random() < 0.5:
             spec["tolerations"] = [{"key": _DEDICATED, "operator": "Exists", "effect": "NoSchedule"}]
@@ -41,7 +41,7 @@ class Placement:
         if kind == "disk":
             spec["nodeSelector"] = {_DISK: rng.choice(["ssd", "hdd"])}
         elif kind == "zone":
-            other = {"key": ZONE, "operator": "NotIn", "values": [rng.choice(self._made.zones)]}
+            other = {"key": ZONE, "operator": "NotIn", "values": [rng.choice(self._base.zones)]}
             terms = {"nodeSelectorTerms": [{"matchExpressions": [other]}]}
             affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}
             spec["affinity"] = affinity
@@ -52,12 +52,12 @@ class Placement:
 class HostPorts:
     """Ports of the host: an app has one of `ports` ports, each as likely, so apps are in each other's way."""
 
-    def __init__(self, made: BareRound, ports: int) -> None:
-        self._made, self._ports = made, ports
+    def __init__(self, base: BaseRound, ports: int) -> None:
+        self._base, self._ports = base, ports
 
     def __call__(self, pods: Iterable[Manifest]) -> None:
         """Constrain the pods of an app."""
-        port = 9000 + self._made.rng.randrange(self._ports)
+        port = 9000 + self._base.rng.randrange(self._ports)
         for pod in pods:
             pod["spec"]["containers"][0]["ports"] = [{"containerPort": port, "hostPort": port}]
 
@@ -68,12 +68,12 @@ class Spread:
     An app that is spread over zones has `minDomains`, all zones, with probability `min_domains`.
     """
 
-    def __init__(self, made: BareRound, max_skew: int, min_domains: float) -> None:
-        self._made, self._max_skew, self._min_domains = made, max_skew, min_domains
+    def __init__(self, base: BaseRound, max_skew: int, min_domains: float) -> None:
+        self._base, self._max_skew, self._min_domains = base, max_skew, min_domains
 
     def __call__(self, pods: Iterable[Manifest]) -> None:
         """Constrain the pods of an app."""
-        rng = self._made.rng
+        rng = self._base.rng
         key = rng.choice([ZONE, HOSTNAME])
         constraint = {
             "maxSkew": rng.randint(1, self._max_skew),
@@ -81,7 +81,7 @@ class Spread:
             "whenUnsatisfiable": "DoNotSchedule",
         }
         if key == ZONE and rng.random() < self._min_domains:
-            constraint["minDomains"] = len(self._made.zones)
+            constraint["minDomains"] = len(self._base.zones)
         for pod in pods:
             selector = {"matchLabels": dict(pod["metadata"]["labels"])}
             pod["spec"]["topologySpreadConstraints"] = [{**constraint, "labelSelector": selector}]
@@ -94,19 +94,19 @@ class PodAffinity:
     another app of the round, chosen uniformly.
     """
 
-    def __init__(self, made: BareRound, anti: float) -> None:
-        self._made, self._anti = made, anti
+    def __init__(self, base: BaseRound, anti: float) -> None:
+        self._base, self._anti = base, anti
 
     def __call__(self, pods: Iterable[Manifest]) -> None:
         """Constrain the pods of an app."""
-        rng = self._made.rng
-        away = rng.random() < self._anti
-        other = rng.choice(sorted(self._made.apps))
+        rng = self._base.rng
+        is_anti = rng.random() < self._anti
+        other = rng.choice(sorted(self._base.apps))
         for pod in pods:
-            app = pod["metadata"]["labels"]["app"] if away else other
+            app = pod["metadata"]["labels"]["app"] if is_anti else other
             term = {
-                "topologyKey": HOSTNAME if away else ZONE,
+                "topologyKey": HOSTNAME if is_anti else ZONE,
                 "labelSelector": {"matchLabels": {"app": app}},
             }
             required = {"requiredDuringSchedulingIgnoredDuringExecution": [term]}
-            pod["spec"].setdefault("affinity", {})["podAntiAffinity" if away else "podAffinity"] = required
+            pod["spec"].setdefault("affinity", {})["podAntiAffinity" if is_anti else "podAffinity"] = required

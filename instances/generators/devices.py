@@ -9,7 +9,7 @@ from ..device_objects import device_claim, device_class, resource_slice
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from .bare_round import BareRound, Manifest
+    from .bare_round import BaseRound, Manifest
 
 _DRIVER = "cards.example.com"
 _MILLI = "1000"
@@ -24,19 +24,19 @@ class Devices:
     the card (KEP-4815). Each is as likely.
     """
 
-    def __init__(self, made: BareRound, devices: int, sharing: str) -> None:
-        self._made, self._sharing = made, sharing
-        self._most = devices
-        made.others.append(device_class("card", _DRIVER))
-        for node in made.nodes:
-            made.others += card_slices(node["metadata"]["name"], devices, sharing)
+    def __init__(self, base: BaseRound, devices: int, sharing: str) -> None:
+        self._base, self._sharing = base, sharing
+        self._cards_per_node = devices
+        base.others.append(device_class("card", _DRIVER))
+        for node in base.nodes:
+            base.others += card_slices(node["metadata"]["name"], devices, sharing)
 
     def __call__(self, pods: Iterable[Manifest]) -> None:
         """Give the pods of an app their claims."""
-        rng = self._made.rng
+        rng = self._base.rng
         request: Manifest = {"deviceClassName": "card", "count": 1}
         if self._sharing == "whole":
-            request["count"] = min(self._most, rng.randint(1, 2))
+            request["count"] = min(self._cards_per_node, rng.randint(1, 2))
         elif self._sharing == "shared":
             request["capacity"] = {"requests": {"milli": rng.choice(["250", "500", _MILLI])}}
         else:
@@ -47,7 +47,7 @@ class Devices:
             name = f"{pod['metadata']['name']}-card"
             pod["spec"]["resourceClaims"] = [{"name": "card", "resourceClaimName": name}]
             pod["spec"]["containers"][0]["resources"]["claims"] = [{"name": "card"}]
-            self._made.others.append(device_claim(name, "card", request))
+            self._base.others.append(device_claim(name, "card", request))
 
 
 def card_slices(node: str, devices: int, sharing: str) -> list[Manifest]:

@@ -23,12 +23,12 @@ def packing(nodes: int, pods_per_node: int, priorities: int, utilisation: float,
     nodes, rounded up. The family of the published constraint-programming fallback for kube-scheduler.
     """
     rng = random.Random(f"packing/{nodes}/{pods_per_node}/{priorities}/{utilisation}/{seed}")
-    wanted = nodes * pods_per_node
+    pod_count = nodes * pods_per_node
     pods: list[Manifest] = []
     cpu_sum = memory_sum = 0
     number = 0
-    while len(pods) < wanted:
-        replicas = min(rng.randint(1, 4), wanted - len(pods))
+    while len(pods) < pod_count:
+        replicas = min(rng.randint(1, 4), pod_count - len(pods))
         cpu, memory, priority = rng.randint(100, 1000), rng.randint(100, 1000), rng.randrange(priorities)
         for k in range(replicas):
             requests = {"cpu": f"{cpu}m", "memory": f"{memory}M"}
@@ -66,17 +66,17 @@ def deployments(
     size = {"cpu": "16", "memory": "64Gi", "pods": "110"}
     objects = [_node(n, size, zones) for n in range(nodes)]
     objects += _running(rng, nodes, in_use)
-    wanted = nodes * pods_per_node
+    pod_count = nodes * pods_per_node
     weights = [rng.uniform(0.5, 2.0) for _ in range(apps)]
-    replicas = [max(1, round(wanted * weight / sum(weights))) for weight in weights]
-    made = []
+    replicas = [max(1, round(pod_count * weight / sum(weights))) for weight in weights]
+    app_specs = []
     for _ in range(apps):
         cpu, memory = rng.randrange(1, 13) * 100, rng.randrange(1, 17) * 256
         kind = rng.choice(["zone", "zone", "host", "none"])
-        made.append((cpu, memory, kind, rng.choice([100, 1000, 10000])))
-    asked = sum(count * cpu for count, (cpu, *_) in zip(replicas, made, strict=True))
-    scale = 1.0 if demand is None else demand * nodes * 16000 * (1 - in_use) / asked
-    for app, (cpu, memory, kind, priority) in enumerate(made):
+        app_specs.append((cpu, memory, kind, rng.choice([100, 1000, 10000])))
+    total_cpu = sum(count * cpu for count, (cpu, *_) in zip(replicas, app_specs, strict=True))
+    scale = 1.0 if demand is None else demand * nodes * 16000 * (1 - in_use) / total_cpu
+    for app, (cpu, memory, kind, priority) in enumerate(app_specs):
         name = f"app{app}"
         requests = {"cpu": f"{max(10, round(cpu * scale / 10) * 10)}m", "memory": f"{memory}Mi"}
         spread = _spread(name, kind)
@@ -166,7 +166,7 @@ def half_used(nodes: int, seed: int, *, apps: int = 40, waiting: int = 0) -> lis
     sizes = [({"cpu": "16", "memory": "64Gi", "pods": "110"}, "0.768")]
     sizes.append(({"cpu": "32", "memory": "128Gi", "pods": "110"}, "1.536"))
     objects: list[Manifest] = []
-    made = [
+    app_specs = [
         (
             f"app{k}",
             rng.randrange(1, 17) * 250,
@@ -175,7 +175,7 @@ def half_used(nodes: int, seed: int, *, apps: int = 40, waiting: int = 0) -> lis
         )
         for k in range(apps)
     ]
-    placed = dict.fromkeys((name for name, *_ in made), 0)
+    placed = dict.fromkeys((name for name, *_ in app_specs), 0)
     for n in range(nodes):
         size, price = sizes[n % 3 == 0]
         item = _node(n, size, zones=3)
@@ -184,7 +184,7 @@ def half_used(nodes: int, seed: int, *, apps: int = 40, waiting: int = 0) -> lis
         free = int(int(size["cpu"]) * 1000 * rng.uniform(0.3, 0.7))
         memory_free = int(size["memory"][:-2]) * 1024 * 0.9
         while True:
-            name, cpu, memory, kind = rng.choice(made)
+            name, cpu, memory, kind = rng.choice(app_specs)
             free, memory_free = free - cpu, memory_free - memory
             if free < 0 or memory_free < 0:
                 break

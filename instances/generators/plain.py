@@ -7,25 +7,25 @@ from typing import Any
 Manifest = dict[str, Any]
 
 
-def plain(objects: list[Manifest]) -> list[Manifest]:
+def with_priority_classes(objects: list[Manifest]) -> list[Manifest]:
     """Return objects whose pods name classes for their priorities, after the classes.
 
     The Priority admission plugin rejects a pod whose `spec.priority` differs from that of its class; a pod
     without a class has priority 0.
     """
-    found = []
+    converted = []
     priorities = set()
     for item in objects:
         priority = item.get("spec", {}).get("priority") if item["kind"] == "Pod" else None
         if priority is None:
-            found.append(item)
+            converted.append(item)
             continue
         spec = {key: value for key, value in item["spec"].items() if key != "priority"}
         if priority:
             priorities.add(priority)
             spec["priorityClassName"] = _name(priority)
-        found.append({**item, "spec": spec})
-    return [*map(_priority_class, sorted(priorities)), *found]
+        converted.append({**item, "spec": spec})
+    return [*map(_priority_class, sorted(priorities)), *converted]
 
 
 def _name(priority: int) -> str:

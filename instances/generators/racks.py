@@ -41,11 +41,13 @@ def racks(
             objects += [_node(name, f"rack{r:03d}"), _slice(name, devices)]
             if rng.random() < busy:
                 objects += _job(name, devices, rng.randint(1, devices))
-    whole = nodes * devices
+    rack_devices = nodes * devices
     for g in range(gangs):
-        members = max(2, whole * rng.choice([1, 2, 2, 3, 4, 4, 6, 8, 12, 16]) // 16)
-        each = rng.choice([1, 1, 2]) if members * 2 <= whole else 1
-        objects += _gang(f"gang{g:03d}", members, each, rng.choice([100, 1000, 10000]), created=g)
+        members = max(2, rack_devices * rng.choice([1, 2, 2, 3, 4, 4, 6, 8, 12, 16]) // 16)
+        devices_per_member = rng.choice([1, 1, 2]) if members * 2 <= rack_devices else 1
+        objects += _gang(
+            f"gang{g:03d}", members, devices_per_member, rng.choice([100, 1000, 10000]), created=g
+        )
     return objects
 
 
@@ -64,17 +66,17 @@ def _slice(node: str, devices: int) -> Manifest:
     return resource_slice(f"{node}-cards", node, DRIVER, devices=cards)
 
 
-def _job(node: str, devices: int, held: int) -> list[Manifest]:
+def _job(node: str, devices: int, allocated: int) -> list[Manifest]:
     """A running pod that holds some of a node's devices and that no pod here can evict."""
     results = [
-        {"request": "cards", "driver": DRIVER, "pool": node, "device": f"card-{d}"} for d in range(held)
+        {"request": "cards", "driver": DRIVER, "pool": node, "device": f"card-{d}"} for d in range(allocated)
     ]
-    only = [{"key": "metadata.name", "operator": "In", "values": [node]}]
-    claim = _claim(f"{node}-job", held)
+    on_node = [{"key": "metadata.name", "operator": "In", "values": [node]}]
+    claim = _claim(f"{node}-job", allocated)
     claim["status"] = {
         "allocation": {
             "devices": {"results": results},
-            "nodeSelector": {"nodeSelectorTerms": [{"matchFields": only}]},
+            "nodeSelector": {"nodeSelectorTerms": [{"matchFields": on_node}]},
         },
         "reservedFor": [{"resource": "pods", "name": f"{node}-job", "uid": f"{node}-job"}],
     }
@@ -85,7 +87,7 @@ def _job(node: str, devices: int, held: int) -> list[Manifest]:
     return [claim, pod]
 
 
-def _gang(name: str, members: int, each: int, priority: int, created: int) -> list[Manifest]:
+def _gang(name: str, members: int, devices_per_member: int, priority: int, created: int) -> list[Manifest]:
     group: Manifest = {
         "apiVersion": "scheduling.k8s.io/v1alpha2",
         "kind": "PodGroup",
@@ -99,7 +101,7 @@ def _gang(name: str, members: int, each: int, priority: int, created: int) -> li
     for k in range(members):
         pod = _pod(f"{name}-{k}", f"{name}-{k}", priority, created)
         pod["spec"]["schedulingGroup"] = {"podGroupName": name}
-        objects += [_claim(f"{name}-{k}", each), pod]
+        objects += [_claim(f"{name}-{k}", devices_per_member), pod]
     return objects
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .bare_round import ZONE, BareRound, Manifest
+from .bare_round import ZONE, BaseRound, Manifest
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -20,9 +20,9 @@ class Volumes:
     pod goes (`WaitForFirstConsumer`). A node takes `volumes_per_node` disks.
     """
 
-    def __init__(self, made: BareRound, bound: float, volumes_per_node: int) -> None:
-        self._made, self._bound = made, bound
-        made.others.append(
+    def __init__(self, base: BaseRound, bound: float, volumes_per_node: int) -> None:
+        self._base, self._bound = base, bound
+        base.others.append(
             {
                 "apiVersion": "storage.k8s.io/v1",
                 "kind": "StorageClass",
@@ -31,7 +31,7 @@ class Volumes:
                 "volumeBindingMode": "WaitForFirstConsumer",
             }
         )
-        for node in made.nodes:
+        for node in base.nodes:
             name = node["metadata"]["name"]
             driver = {
                 "name": _DRIVER,
@@ -39,7 +39,7 @@ class Volumes:
                 "topologyKeys": [ZONE],
                 "allocatable": {"count": volumes_per_node},
             }
-            made.others.append(
+            base.others.append(
                 {
                     "apiVersion": "storage.k8s.io/v1",
                     "kind": "CSINode",
@@ -53,10 +53,10 @@ class Volumes:
         for pod in pods:
             claim = f"data-{pod['metadata']['name']}"
             pod["spec"]["volumes"] = [{"name": "data", "persistentVolumeClaim": {"claimName": claim}}]
-            self._made.others += self._claim(claim)
+            self._base.others += self._claim(claim)
 
     def _claim(self, name: str) -> list[Manifest]:
-        rng = self._made.rng
+        rng = self._base.rng
         size = {"storage": "10Gi"}
         claim: Manifest = {
             "apiVersion": "v1",
@@ -73,7 +73,7 @@ class Volumes:
         claim["metadata"]["annotations"] = {"pv.kubernetes.io/bind-completed": "yes"}
         claim["spec"]["volumeName"] = f"pv-{name}"
         claim["status"] = {"phase": "Bound"}
-        zone = {"key": ZONE, "operator": "In", "values": [rng.choice(self._made.zones)]}
+        zone = {"key": ZONE, "operator": "In", "values": [rng.choice(self._base.zones)]}
         volume = {
             "apiVersion": "v1",
             "kind": "PersistentVolume",

@@ -26,10 +26,10 @@ def tree(seed: int, *, nodes: int = 200) -> list[Manifest]:
     nodes : int
         Most nodes of the cluster; the tree has at most as many groups.
     """
-    return _Tree(random.Random(f"tree/{seed}/{nodes}"), nodes).objects()
+    return _TreeGenerator(random.Random(f"tree/{seed}/{nodes}"), nodes).objects()
 
 
-class _Tree:
+class _TreeGenerator:
     def __init__(self, rng: random.Random, nodes: int) -> None:
         self._rng = rng
         per_rack = rng.choice([1, 2, 4, 8])
@@ -39,25 +39,25 @@ class _Tree:
         self._free = {
             f"{rack}-node{n}": rng.choice([4, 6, 8]) for rack in self._racks for n in range(per_rack)
         }
-        self._full = rng.random() < 0.4
-        self._made = 0
+        self._overfull = rng.random() < 0.4
+        self._object_count = 0
 
     def objects(self) -> list[Manifest]:
         """Return the cluster, its running pods, and the tree."""
         rng = self._rng
-        found = [self._node(name, cpu) for name, cpu in self._free.items()]
+        objects = [self._node(name, cpu) for name, cpu in self._free.items()]
         for name, cpu in self._free.items():
             used = rng.choice([0, 0, 1, 2, 3, cpu])
             if used:
                 self._free[name] -= used
-                found.append(_pod(f"job-{name}", used, node=name))
+                objects.append(_pod(f"job-{name}", used, node=name))
         block = rng.choice(sorted(set(self._racks.values())))
-        racks = [rack for rack, at in self._racks.items() if at == block]
-        parts = [part for rack in racks for part in self._cut(rack)]
+        racks = [rack for rack, rack_block in self._racks.items() if rack_block == block]
+        parts = [part for rack in racks for part in self._divide_rack(rack)]
         rng.shuffle(parts)
-        if self._full and parts:
+        if self._overfull and parts:
             parts.append(rng.choice(parts))
-        return [*found, *self._grow(parts[:150])]
+        return [*objects, *self._build_tree(parts[:150])]
 
     def _node(self, name: str, cpu: int) -> Manifest:
         rack = name.partition("-")[0]
@@ -70,58 +70,58 @@ class _Tree:
             "status": {"allocatable": size, "capacity": dict(size)},
         }
 
-    def _cut(self, rack: str) -> list[tuple[int, int]]:
+    def _divide_rack(self, rack: str) -> list[tuple[int, int]]:
         """Divide a rack's free capacity into groups of equal pods: (pods, cpu of each)."""
         rng = self._rng
         free = {name: cpu for name, cpu in self._free.items() if name.startswith(f"{rack}-")}
         parts = []
         for _ in range(rng.choice([1, 1, 2, 3])):
             cpu = rng.choice([1, 1, 2, 2, 3])
-            most = sum(left // cpu for left in free.values())
-            if not most:
+            max_pods = sum(free_cpu // cpu for free_cpu in free.values())
+            if not max_pods:
                 break
-            pods = most if rng.random() < 0.5 else rng.randint(1, most)
+            pods = max_pods if rng.random() < 0.5 else rng.randint(1, max_pods)
             parts.append((pods, cpu))
             for name in sorted(free, key=free.__getitem__, reverse=True):
-                taken = min(pods, free[name] // cpu)
-                free[name] -= taken * cpu
-                pods -= taken
+                on_node = min(pods, free[name] // cpu)
+                free[name] -= on_node * cpu
+                pods -= on_node
         return parts
 
-    def _grow(self, parts: list[tuple[int, int]]) -> list[Manifest]:
+    def _build_tree(self, parts: list[tuple[int, int]]) -> list[Manifest]:
         """Put groups of pods below one root, with up to two levels between."""
         rng = self._rng
         levels = rng.choice([0, 1, 1, 2])
-        found: list[Manifest] = []
+        objects: list[Manifest] = []
         parents = ["root"]
         children = {"root": 0}
         keys = {"root": BLOCK if rng.random() < 0.8 else None}
         for level in range(levels):
-            made = [f"part-{level}-{k}" for k in range(rng.randint(1, 4) * len(parents))]
-            for name in made:
+            names = [f"part-{level}-{k}" for k in range(rng.randint(1, 4) * len(parents))]
+            for name in names:
                 parent = rng.choice(parents)
                 children[parent] += 1
                 children[name] = 0
                 keys[name] = BLOCK if rng.random() < 0.2 else None
-                found.append(self._composite(name, parent, keys[name]))
-            parents = made
+                objects.append(self._composite(name, parent, keys[name]))
+            parents = names
         for k, (pods, cpu) in enumerate(parts):
             parent = rng.choice(parents)
             children[parent] += 1
-            found += self._pod_group(f"group-{k:03d}", parent, pods, cpu)
-        found.insert(0, self._composite("root", None, keys["root"]))
+            objects += self._pod_group(f"group-{k:03d}", parent, pods, cpu)
+        objects.insert(0, self._composite("root", None, keys["root"]))
         # a childless group is never satisfied
-        found = [item for item in found if children.get(item["metadata"]["name"], 1)]
-        for item in found:
+        objects = [item for item in objects if children.get(item["metadata"]["name"], 1)]
+        for item in objects:
             if item["kind"] == "CompositePodGroup":
                 count = children[item["metadata"]["name"]]
-                least = count if rng.random() < 0.8 else max(1, count - 1)
-                item["spec"]["schedulingPolicy"] = {"gang": {"minGroupCount": least}}
-        return found
+                min_count = count if rng.random() < 0.8 else max(1, count - 1)
+                item["spec"]["schedulingPolicy"] = {"gang": {"minGroupCount": min_count}}
+        return objects
 
     def _created(self) -> str:
-        self._made += 1
-        return f"2026-01-01T{self._made // 3600:02d}:{self._made // 60 % 60:02d}:{self._made % 60:02d}Z"
+        self._object_count += 1
+        return f"2026-01-01T{self._object_count // 3600:02d}:{self._object_count // 60 % 60:02d}:{self._object_count % 60:02d}Z"
 
     def _composite(self, name: str, parent: str | None, key: str | None) -> Manifest:
         return {
@@ -137,7 +137,7 @@ class _Tree:
 
     def _pod_group(self, name: str, parent: str, pods: int, cpu: int) -> list[Manifest]:
         rng = self._rng
-        least = pods if rng.random() < 0.8 else max(1, pods - 1)
+        min_count = pods if rng.random() < 0.8 else max(1, pods - 1)
         key = RACK if rng.random() < 0.85 else None
         group: Manifest = {
             "apiVersion": "scheduling.k8s.io/v1beta1",
@@ -146,7 +146,7 @@ class _Tree:
             "spec": {
                 "workloadRef": {"workloadName": "train", "templateName": "workers"},
                 "parentCompositePodGroupName": parent,
-                "schedulingPolicy": {"gang": {"minCount": least}},
+                "schedulingPolicy": {"gang": {"minCount": min_count}},
                 "schedulingConstraints": {"topology": [{"key": key}] if key else []},
             },
         }

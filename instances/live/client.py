@@ -1,7 +1,7 @@
 """GET requests to an API server, with a bounded number of retries for transient failures.
 
 Truncated pages, busy responses (429 and 5xx, after their `Retry-After`) and missing responses are retried.
-Any other error raises `Refused` at once.
+Any other error raises `ApiError` at once.
 """
 
 import time
@@ -18,15 +18,15 @@ from ...models.errors import KubestowError
 from ..parsing.compression import unpack
 from .redaction import redacted
 
-TRIES: Final = 6
-FIRST_TRIES: Final = 3
+MAX_ATTEMPTS: Final = 6
+MAX_INITIAL_ATTEMPTS: Final = 3
 """Tries before the server's first response; fewer, because it may not exist."""
 
 LONGEST_WAIT: Final = 30.0
 """The longest wait before a retry, in seconds, even if the server requests more."""
 
 _FIRST_WAIT: Final = 0.2
-_TRIED_AGAIN: Final = frozenset((429, 500, 502, 503, 504))
+_RETRYABLE: Final = frozenset((429, 500, 502, 503, 504))
 _HEADERS: Final = {"Accept": "application/json", "Accept-Encoding": "gzip", "User-Agent": "kubestow"}
 _SHOWN: Final = 300
 
@@ -38,7 +38,7 @@ class Response(NamedTuple):
     time: datetime | None
 
 
-class Refused(Exception):
+class ApiError(Exception):
     """An error response.
 
     Attributes
@@ -49,8 +49,8 @@ class Refused(Exception):
         The server's `Status` object, empty if it sent none.
     """
 
-    def __init__(self, status: int, document: dict[str, Any], words: str) -> None:
-        super().__init__(words)
+    def __init__(self, status: int, document: dict[str, Any], message: str) -> None:
+        super().__init__(message)
         self.status = status
         self.document = document
 
@@ -72,7 +72,7 @@ class Client:
         self._connect = connect
         self._sleep = sleep
         self._connection: HTTPConnection | None = None
-        self._tries = FIRST_TRIES
+        self._max_attempts = MAX_INITIAL_ATTEMPTS
 
     def close(self) -> None:
         """Close the connection, if there is one."""
@@ -88,30 +88,30 @@ class Client:
         Refused
             If the server answers that it will not.
         KubestowError
-            If there is no answer after `TRIES` tries, or `FIRST_TRIES` if there never was one.
+            If there is no answer after `MAX_ATTEMPTS` tries, or `MAX_INITIAL_ATTEMPTS` if there never was one.
         """
         target = f"{path}?{urlencode(query)}" if query else path
         wait = _FIRST_WAIT
-        for left in reversed(range(self._tries)):
+        for retries_left in reversed(range(self._max_attempts)):
             try:
-                response, body = self._ask(target)
+                response, body = self._request(target)
             except (OSError, HTTPException) as error:
                 self.close()
-                problem, asked = f"the connection was lost: {str(error) or type(error).__name__}", ""
+                problem, retry_after = f"the connection was lost: {str(error) or type(error).__name__}", ""
             else:
                 if response.status == 200:
-                    self._tries = TRIES
-                    return _answer(path, response, body)
-                refused = _refused(response, body)
-                if response.status not in _TRIED_AGAIN:
-                    raise refused
-                problem, asked = str(refused), response.headers.get("Retry-After", "")
-            if left:
-                self._sleep(min(float(asked), LONGEST_WAIT) if asked.isdecimal() else wait)
+                    self._max_attempts = MAX_ATTEMPTS
+                    return _parse_response(path, response, body)
+                api_error = _api_error(response, body)
+                if response.status not in _RETRYABLE:
+                    raise api_error
+                problem, retry_after = str(api_error), response.headers.get("Retry-After", "")
+            if retries_left:
+                self._sleep(min(float(retry_after), LONGEST_WAIT) if retry_after.isdecimal() else wait)
                 wait *= 2
-        raise KubestowError(f"the cluster does not answer {path} after {self._tries} tries: {problem}")
+        raise KubestowError(f"the cluster does not answer {path} after {self._max_attempts} tries: {problem}")
 
-    def _ask(self, target: str) -> tuple[HTTPResponse, bytes]:
+    def _request(self, target: str) -> tuple[HTTPResponse, bytes]:
         if self._connection is None:
             self._connection = self._connect()
         self._connection.request("GET", target, headers=_HEADERS)
@@ -119,7 +119,7 @@ class Client:
         return response, response.read()
 
 
-def _answer(path: str, response: HTTPResponse, body: bytes) -> Response:
+def _parse_response(path: str, response: HTTPResponse, body: bytes) -> Response:
     try:
         document = orjson.loads(unpack(path, body))
     except orjson.JSONDecodeError:
@@ -137,13 +137,13 @@ def _time(text: str) -> datetime | None:
     return moment.replace(tzinfo=UTC) if moment.tzinfo is None else moment.astimezone(UTC)
 
 
-def _refused(response: HTTPResponse, body: bytes) -> Refused:
+def _api_error(response: HTTPResponse, body: bytes) -> ApiError:
     """Return the server's error: a Status object, or a line of text such as the proxy writes."""
     try:
         document = orjson.loads(unpack("", body))
     except (orjson.JSONDecodeError, KubestowError):
         document = None
     if isinstance(document, dict) and document.get("kind") == "Status":
-        return Refused(response.status, document, redacted(str(document.get("message", "")))[:_SHOWN])
+        return ApiError(response.status, document, redacted(str(document.get("message", "")))[:_SHOWN])
     text = redacted(" ".join(body.decode(errors="replace").split()))
-    return Refused(response.status, {}, text[:_SHOWN] or f"{response.status} {response.reason}")
+    return ApiError(response.status, {}, text[:_SHOWN] or f"{response.status} {response.reason}")

@@ -9,14 +9,14 @@ from urllib.parse import urlsplit
 from ...models.errors import InputError
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.workload_kinds import WorkloadKind
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
 from ..manifests import snapshot_of
 from ..parsing.files import read_files
 from ..parsing.objects import Objects
 from .client import Client
-from .fetch import Fetch
-from .proxy import end, kubectl_proxy, start
+from .fetch import ClusterReader
+from .proxy import kubectl_proxy, start, terminate
 
 
 class Target(NamedTuple):
@@ -41,8 +41,8 @@ class Target(NamedTuple):
     @property
     def options(self) -> tuple[str, ...]:
         """The kubectl options that select it."""
-        given = (("context", self.context), ("kubeconfig", self.kubeconfig))
-        return tuple(f"--{name}={value}" for name, value in given if value)
+        options = (("context", self.context), ("kubeconfig", self.kubeconfig))
+        return tuple(f"--{name}={value}" for name, value in options if value)
 
 
 class Cluster(NamedTuple):
@@ -79,7 +79,7 @@ def _configured(target: Target) -> tuple[str, str]:
     try:
         out, _ = process.communicate()
     finally:
-        end(process)
+        terminate(process)
     name, _, server = out.decode(errors="replace").partition("\n")
     return name.strip(), server.strip()
 
@@ -90,7 +90,7 @@ def live_snapshot(
     now: datetime | None = None,
     expand: bool = False,
     feature_gates: FeatureGates | None = None,
-    watch: ProgressListener = unwatched,
+    listener: ProgressListener = ignore_progress,
     annotations: Collection[str] = (),
 ) -> Snapshot:
     """Read a snapshot from a live cluster; otherwise as `manifests.load_snapshot`.
@@ -100,7 +100,7 @@ def live_snapshot(
     kinds = target.workload_kinds()
     with connected(target) as cluster:
         return snapshot_of(
-            Fetch(cluster.client, watch=watch, annotations=annotations, kinds=kinds).objects(),
+            ClusterReader(cluster.client, listener=listener, annotations=annotations, kinds=kinds).objects(),
             name=f"live:{cluster.name}" if cluster.name else "live",
             now=now,
             expand=expand,

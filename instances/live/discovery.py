@@ -15,10 +15,10 @@ from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.kubernetes.workload_kinds import WorkloadKind
 from ..dump import resource
-from .client import Client, Refused
+from .client import ApiError, Client
 
 
-class Asked(NamedTuple):
+class RequestedKind(NamedTuple):
     """A kind to list; the group is empty for core kinds."""
 
     kind: str
@@ -27,41 +27,41 @@ class Asked(NamedTuple):
     model: type[KubeObject]
 
 
-def _asked() -> Iterator[Asked]:
+def _requested_kinds() -> Iterator[RequestedKind]:
     for kind, model in KINDS.items():
         if issubclass(model, KubeObject) and model not in (KubeSchedulerConfiguration, SnapshotInfo):
             version: str = model.model_fields["api_version"].default
-            yield Asked(kind, version.rpartition("/")[0], resource(kind).partition(".")[0], model)
+            yield RequestedKind(kind, version.rpartition("/")[0], resource(kind).partition(".")[0], model)
     for (kind, group), custom in CUSTOM_KINDS.items():
         if custom is not WorkloadKind:
-            yield Asked(kind, group, resource(kind).partition(".")[0], custom)
+            yield RequestedKind(kind, group, resource(kind).partition(".")[0], custom)
     for kind, group in OPERATOR_KINDS:
-        yield Asked(kind, group, resource(kind), CustomWorkload)
+        yield RequestedKind(kind, group, resource(kind), CustomWorkload)
 
 
-ASKED: Final = tuple(_asked())
+REQUESTED_KINDS: Final = tuple(_requested_kinds())
 """The kinds to list: all that are read and that an API server can serve. Secrets are not among them."""
 
-_NEEDED: Final = "the role system:discovery, which every user has by default, allows API discovery"
+_PERMISSION_HINT: Final = "the role system:discovery, which every user has by default, allows API discovery"
 
 
-class Served(NamedTuple):
+class ServedKind(NamedTuple):
     """A kind as a cluster serves it, in the requested version."""
 
-    asked: Asked
+    requested: RequestedKind
     api_version: str
     namespaced: bool
     plural: str = ""
 
     def path(self, namespace: str = "") -> str:
         """Return where the list is: of one namespace, or of all (empty)."""
-        root = f"/apis/{self.api_version}" if self.asked.group else f"/api/{self.api_version}"
+        root = f"/apis/{self.api_version}" if self.requested.group else f"/api/{self.api_version}"
         within = f"/namespaces/{namespace}" if namespace and self.namespaced else ""
-        return f"{root}{within}/{self.plural or self.asked.resource}"
+        return f"{root}{within}/{self.plural or self.requested.resource}"
 
 
-def discover(client: Client, kinds: Sequence[WorkloadKind] = ()) -> list[Served]:
-    """Return the listable kinds that a cluster serves, in the order of `ASKED`, then the user's `kinds`.
+def discover(client: Client, kinds: Sequence[WorkloadKind] = ()) -> list[ServedKind]:
+    """Return the listable kinds that a cluster serves, in the order of `REQUESTED_KINDS`, then the user's `kinds`.
 
     The version is the one that the models are written for, if it is served. Otherwise it is the server's
     preferred version among those that have the kind.
@@ -72,27 +72,27 @@ def discover(client: Client, kinds: Sequence[WorkloadKind] = ()) -> list[Served]
         If discovery fails.
     """
     rows = (item.spec for item in kinds if item.spec.pod_sets or item.spec.wraps)
-    own = (Asked(row.kind, row.group, resource(row.kind), CustomWorkload) for row in rows)
-    asked = tuple(dict.fromkeys((*ASKED, *own)))
+    user_kinds = (RequestedKind(row.kind, row.group, resource(row.kind), CustomWorkload) for row in rows)
+    requested = tuple(dict.fromkeys((*REQUESTED_KINDS, *user_kinds)))
     try:
         versions = _versions(client)
-        found: dict[Asked, Served] = {}
-        for group in dict.fromkeys(item.group for item in asked):
+        served_kinds: dict[RequestedKind, ServedKind] = {}
+        for group in dict.fromkeys(item.group for item in requested):
             for version in versions.get(group, ()):
-                for served in _resources(client, group, version, asked):
-                    known = found.get(served.asked)
-                    if known is None or served.api_version == _own_version(served.asked):
-                        found[served.asked] = served
-    except Refused as error:
+                for served in _resources(client, group, version, requested):
+                    previous = served_kinds.get(served.requested)
+                    if previous is None or served.api_version == _model_version(served.requested):
+                        served_kinds[served.requested] = served
+    except ApiError as error:
         if error.status == 401:
-            words = "the cluster does not accept kubectl's credentials"
-            raise KubestowError(f"{words}: {error}") from None
-        raise KubestowError(f"API discovery failed: {error}; {_NEEDED}") from None
-    return [found[item] for item in asked if item in found]
+            message = "the cluster does not accept kubectl's credentials"
+            raise KubestowError(f"{message}: {error}") from None
+        raise KubestowError(f"API discovery failed: {error}; {_PERMISSION_HINT}") from None
+    return [served_kinds[item] for item in requested if item in served_kinds]
 
 
-def _own_version(asked: Asked) -> str:
-    version: str = asked.model.model_fields["api_version"].default
+def _model_version(requested: RequestedKind) -> str:
+    version: str = requested.model.model_fields["api_version"].default
     return version
 
 
@@ -104,21 +104,23 @@ def _versions(client: Client) -> dict[str, list[str]]:
     return groups
 
 
-def _resources(client: Client, group: str, version: str, kinds: Sequence[Asked]) -> Iterator[Served]:
+def _resources(
+    client: Client, group: str, version: str, kinds: Sequence[RequestedKind]
+) -> Iterator[ServedKind]:
     path = f"/apis/{version}" if group else f"/api/{version}"
     try:
         document = client.get(path).document
-    except Refused as error:
+    except ApiError as error:
         if error.status == 404:  # an extension API server that has gone
             return
         raise
-    wanted = {item.kind: item for item in kinds if item.group == group}
+    by_kind = {item.kind: item for item in kinds if item.group == group}
     for item in _items(document, "resources"):
-        asked, name = wanted.get(str(item.get("kind"))), str(item.get("name"))
-        if asked is None or "list" not in (item.get("verbs") or ()):
+        requested, name = by_kind.get(str(item.get("kind"))), str(item.get("name"))
+        if requested is None or "list" not in (item.get("verbs") or ()):
             continue
-        if name == asked.resource or (asked.model is CustomWorkload and name.isalnum()):  # any plural
-            yield Served(asked, version, bool(item.get("namespaced")), name)
+        if name == requested.resource or (requested.model is CustomWorkload and name.isalnum()):  # any plural
+            yield ServedKind(requested, version, bool(item.get("namespaced")), name)
 
 
 def _items(document: dict[str, Any], name: str) -> list[dict[str, Any]]:

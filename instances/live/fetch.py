@@ -10,19 +10,19 @@ from ...models.kubernetes.custom_workloads import CustomWorkload, reduced
 from ...models.kubernetes.field_paths import PathError
 from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.kubernetes.workload_kinds import KindTable, WorkloadKind
-from ...models.progress import ProgressListener, unwatched
-from ..parsing.lean import lean
-from .client import Client, Refused
-from .discovery import ASKED, Served, discover
+from ...models.progress import ProgressListener, ignore_progress
+from ..parsing.lean import pruned
+from .client import ApiError, Client
+from .discovery import REQUESTED_KINDS, ServedKind, discover
 from .pages import pages
 
 _ESSENTIAL: Final = frozenset(("Node", "Pod"))
 _FORBIDDEN: Final = 403
 _NOT_FOUND: Final = 404
-ROLE: Final = "docs/live.md has the ClusterRole"
+ROLE_HINT: Final = "docs/live.md has the ClusterRole"
 
 
-class Fetch:
+class ClusterReader:
     """One walk through a cluster.
 
     Parameters
@@ -51,7 +51,7 @@ class Fetch:
         self,
         client: Client,
         namespace: str = "",
-        watch: ProgressListener = unwatched,
+        listener: ProgressListener = ignore_progress,
         annotations: Collection[str] = (),
         kinds: Sequence[WorkloadKind] = (),
     ) -> None:
@@ -62,7 +62,7 @@ class Fetch:
         self.forbidden: list[str] = []
         self._client = client
         self._namespace = namespace
-        self._watch = watch
+        self._listener = listener
         self._time: datetime | None = None
 
     def objects(self) -> Iterator[dict[str, Any]]:
@@ -73,15 +73,15 @@ class Fetch:
         KubestowError
             If the cluster does not respond, or forbids listing nodes or pods.
         """
-        self._watch("discovering API resources")
+        self._listener("discovering API resources")
         served = discover(self._client, self._kinds)
-        there = {item.asked.kind for item in served}
-        if not there.issuperset(_ESSENTIAL):
+        served_kinds = {item.requested.kind for item in served}
+        if not served_kinds.issuperset(_ESSENTIAL):
             raise KubestowError("the server does not list both nodes and pods; check the kubeconfig context")
-        models = {item.asked.model for item in served}
+        models = {item.requested.model for item in served}
         self.unserved.extend(
             item.kind
-            for item in ASKED
+            for item in REQUESTED_KINDS
             if item.model not in models and not issubclass(item.model, CustomResource)
         )
         if self._namespace:
@@ -94,39 +94,39 @@ class Fetch:
             try:
                 yield from self._list(item)
             except KubestowError as error:
-                if not issubclass(item.asked.model, CustomResource):
+                if not issubclass(item.requested.model, CustomResource):
                     raise
-                name = f"{item.asked.resource}.{item.asked.group}"
+                name = f"{item.requested.resource}.{item.requested.group}"
                 self.notes.append(f"the snapshot may omit {name}: {error}")
         yield SnapshotInfo.raw(self._time or datetime.now(UTC), self.notes, self._version())
 
     def _version(self) -> str:
         try:
             return str(self._client.get("/version").document.get("gitVersion", ""))
-        except Refused:  # the kubelets' versions are used instead
+        except ApiError:  # the kubelets' versions are used instead
             return ""
 
-    def _list(self, served: Served) -> Iterator[dict[str, Any]]:
-        asked = served.asked
-        head = {"apiVersion": served.api_version, "kind": asked.kind}
+    def _list(self, served: ServedKind) -> Iterator[dict[str, Any]]:
+        requested = served.requested
+        head = {"apiVersion": served.api_version, "kind": requested.kind}
         number = objects = 0
-        torn = False
+        inconsistent = False
         try:
             for page in pages(self._client, served.path(self._namespace)):
-                self._time = page.answer.time or self._time
-                torn |= page.torn
+                self._time = page.response.time or self._time
+                inconsistent |= page.inconsistent
                 number += 1
                 objects += len(page.items)
-                self._watch(f"listing {asked.resource}, page {number}: objects", objects)
+                self._listener(f"listing {requested.resource}, page {number}: objects", objects)
                 for item in page.items:
-                    raw = self._reduced(head | item) if asked.model is CustomWorkload else item
+                    raw = self._reduced(head | item) if requested.model is CustomWorkload else item
                     if raw is not None:
-                        yield {**head, **lean(asked.model, raw, annotations=self._annotations)}
-        except Refused as error:
-            self._refused(served, error)
-        if torn:
+                        yield {**head, **pruned(requested.model, raw, annotations=self._annotations)}
+        except ApiError as error:
+            self._handle_error(served, error)
+        if inconsistent:
             self.notes.append(
-                f"the continue token expired while listing {asked.resource}: its pages may be inconsistent"
+                f"the continue token expired while listing {requested.resource}: its pages may be inconsistent"
             )
 
     def _reduced(self, raw: dict[str, Any]) -> dict[str, Any] | None:
@@ -136,16 +136,16 @@ class Fetch:
             self.notes.append(f"skipped a {raw['kind']}: {': '.join(error.args)}")
             return None
 
-    def _refused(self, served: Served, error: Refused) -> None:
-        asked = served.asked
-        name = f"{asked.resource}.{asked.group}" if asked.group else asked.resource
-        if error.status == _NOT_FOUND and asked.kind not in _ESSENTIAL:
-            self.unserved.append(asked.kind)
+    def _handle_error(self, served: ServedKind, error: ApiError) -> None:
+        requested = served.requested
+        name = f"{requested.resource}.{requested.group}" if requested.group else requested.resource
+        if error.status == _NOT_FOUND and requested.kind not in _ESSENTIAL:
+            self.unserved.append(requested.kind)
             return
         if error.status != _FORBIDDEN:
             raise KubestowError(f"cannot list {name}: {error}")
-        words = f"the kubectl user may not list {name}"
-        if asked.kind in _ESSENTIAL:
-            raise KubestowError(f"{words}: grant the list verb on {name} ({ROLE})")
+        message = f"the kubectl user may not list {name}"
+        if requested.kind in _ESSENTIAL:
+            raise KubestowError(f"{message}: grant the list verb on {name} ({ROLE_HINT})")
         self.forbidden.append(name)
-        self.notes.append(f"{words}, so the snapshot omits them: grant the list verb ({ROLE})")
+        self.notes.append(f"{message}, so the snapshot omits them: grant the list verb ({ROLE_HINT})")

@@ -10,24 +10,24 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
 from ...models.errors import KubestowError
-from .client import Client, Refused, Response
+from .client import ApiError, Client, Response
 
 LIMIT: Final = 500
 """Objects in a page."""
 
-_BEGINNINGS: Final = 5
-_IDLE: Final = 100
+_MAX_RESTARTS: Final = 5
+_MAX_IDLE_PAGES: Final = 100
 """The most pages without a new object, beyond those that a restarted list repeats."""
 
 _GONE: Final = 410
 
 
 class Page(NamedTuple):
-    """A part of a list; `torn` if its resource version differs from the previous part's."""
+    """A part of a list; `inconsistent` if its resource version differs from the previous part's."""
 
     items: list[dict[str, Any]]
-    answer: Response
-    torn: bool
+    response: Response
+    inconsistent: bool
 
 
 def pages(client: Client, path: str) -> Iterator[Page]:
@@ -42,40 +42,40 @@ def pages(client: Client, path: str) -> Iterator[Page]:
     """
     seen: set[str] = set()
     token = ""
-    torn = False
-    begun = 1
+    inconsistent = False
+    starts = 1
     number = idle = 0
     tokens: set[str] = set()
     while True:
         query = {"limit": str(LIMIT), **({"continue": token} if token else {})}
         try:
-            answer = client.get(path, query)
-        except Refused as error:
+            response = client.get(path, query)
+        except ApiError as error:
             if error.status != _GONE or not token:
                 raise
-            begun += 1
-            if begun > _BEGINNINGS:
-                raise KubestowError(f"{path}: the continue token expired {_BEGINNINGS} times") from None
+            starts += 1
+            if starts > _MAX_RESTARTS:
+                raise KubestowError(f"{path}: the continue token expired {_MAX_RESTARTS} times") from None
             token = _token(error.document)
-            torn = True
+            inconsistent = True
             tokens.clear()
             continue
         number += 1
-        new = [item for item in _items(answer, path, number) if _key(item) not in seen]
+        new = [item for item in _items(response, path, number) if _key(item) not in seen]
         seen.update(map(_key, new))
-        yield Page(new, answer, torn)
-        torn = False
-        token = _token(answer.document)
+        yield Page(new, response, inconsistent)
+        inconsistent = False
+        token = _token(response.document)
         if not token:
             return
         idle = 0 if new else idle + 1
-        if token in tokens or idle > number - idle + _IDLE:
+        if token in tokens or idle > number - idle + _MAX_IDLE_PAGES:
             raise KubestowError(f"{path}: pagination loops: page {number} leads back to an earlier one")
         tokens.add(token)
 
 
-def _items(answer: Response, path: str, number: int) -> list[dict[str, Any]]:
-    items = answer.document.get("items")
+def _items(response: Response, path: str, number: int) -> list[dict[str, Any]]:
+    items = response.document.get("items")
     if items is None:
         return []
     if not isinstance(items, list):
@@ -88,8 +88,8 @@ def _items(answer: Response, path: str, number: int) -> list[dict[str, Any]]:
 
 def _token(document: dict[str, Any]) -> str:
     meta = document.get("metadata")
-    found = meta.get("continue") if isinstance(meta, dict) else None
-    return found if isinstance(found, str) else ""
+    token = meta.get("continue") if isinstance(meta, dict) else None
+    return token if isinstance(token, str) else ""
 
 
 def _key(item: dict[str, Any]) -> str:

@@ -29,12 +29,12 @@ _RESPONSE_SECONDS: Final = 90.0
 _ALL_BUT_GET: Final = "^([^G]|G[^E]|GE[^T]|GET.)"
 _API: Final = "^/apis?(/.*)?$"
 # kubectl's own messages; everything else on its stderr is a credential plugin prompting the user.
-_OWN_WORDS: Final = re.compile(
+_KUBECTL_MESSAGE: Final = re.compile(
     r"^(?:[IWEF]\d{4} |\d{4}/\d\d/\d\d [\d:.]+ http(?:util)?: |error: |Error: |The connection to the server )"
 )
 _LOG_PREFIX: Final = re.compile(r"^(?:[IWEF]\d{4} \S+ +\d+ [^]]*\] |\d{4}/\d\d/\d\d \S+ )")
 # Ends the proxy, and takes its socket away, where this process could not: it was killed.
-_WATCH: Final = 'read -r _; kill "$0" 2>/dev/null; rm -f "$1/api.sock"; rmdir "$1" 2>/dev/null'
+_WATCHDOG_SCRIPT: Final = 'read -r _; kill "$0" 2>/dev/null; rm -f "$1/api.sock"; rmdir "$1" 2>/dev/null'
 
 
 class SocketConnection(HTTPConnection):
@@ -63,7 +63,7 @@ class Proxy:
     def __init__(self, process: subprocess.Popen[bytes], path: str) -> None:
         self._process = process
         self._path = path
-        self._words: deque[str] = deque(maxlen=20)
+        self._messages: deque[str] = deque(maxlen=20)
         self._listener = threading.Thread(target=self._listen, daemon=True)
         self._listener.start()
 
@@ -76,7 +76,7 @@ class Proxy:
             If the proxy has ended.
         """
         if self._process.poll() is not None:
-            raise KubestowError(f"kubectl proxy exited: {self.complaint()}")
+            raise KubestowError(f"kubectl proxy exited: {self.last_error()}")
         return SocketConnection(self._path)
 
     def wait(self) -> None:
@@ -96,14 +96,14 @@ class Proxy:
         if out.readline():
             return
         self._process.wait()
-        raise KubestowError(f"kubectl proxy cannot start: {self.complaint()}")
+        raise KubestowError(f"kubectl proxy cannot start: {self.last_error()}")
 
-    def complaint(self) -> str:
+    def last_error(self) -> str:
         """Return kubectl's last error message."""
         self._process.wait()
         self.close()
-        words = [_LOG_PREFIX.sub("", line) for line in self._words]
-        return words[-1].removeprefix("error: ") if words else f"exit code {self._process.returncode}"
+        messages = [_LOG_PREFIX.sub("", line) for line in self._messages]
+        return messages[-1].removeprefix("error: ") if messages else f"exit code {self._process.returncode}"
 
     def close(self) -> None:
         """Wait for the last words of a proxy that has ended."""
@@ -114,8 +114,8 @@ class Proxy:
         with self._process.stderr as err:
             for raw in err:
                 line = redacted(raw.decode(errors="replace").rstrip())
-                if _OWN_WORDS.match(line):
-                    self._words.append(line)
+                if _KUBECTL_MESSAGE.match(line):
+                    self._messages.append(line)
                 elif line:
                     _relay(line)
 
@@ -145,11 +145,11 @@ def kubectl_proxy(options: Sequence[str]) -> Iterator[Proxy]:
         process = start(command)
         proxy = Proxy(process, path)
         try:
-            with _watched(process.pid, folder):
+            with _with_watchdog(process.pid, folder):
                 proxy.wait()
                 yield proxy
         finally:
-            end(process)
+            terminate(process)
             proxy.close()
 
 
@@ -171,7 +171,7 @@ def start(command: Sequence[str]) -> subprocess.Popen[bytes]:
         raise KubestowError(f"kubectl cannot be started: {error.strerror}") from None
 
 
-def end(process: subprocess.Popen[bytes]) -> None:
+def terminate(process: subprocess.Popen[bytes]) -> None:
     """Terminate a process, and kill it if it does not exit."""
     process.terminate()
     try:
@@ -185,11 +185,11 @@ def end(process: subprocess.Popen[bytes]) -> None:
 
 
 @contextmanager
-def _watched(pid: int, folder: str) -> Iterator[None]:
+def _with_watchdog(pid: int, folder: str) -> Iterator[None]:
     """End the process of that number even if this one is killed: the watch's pipe closes with it."""
     quiet = subprocess.DEVNULL
-    watch = subprocess.Popen(
-        ("sh", "-c", _WATCH, str(pid), folder),
+    watchdog = subprocess.Popen(
+        ("sh", "-c", _WATCHDOG_SCRIPT, str(pid), folder),
         stdin=subprocess.PIPE,
         stdout=quiet,
         stderr=quiet,
@@ -198,4 +198,4 @@ def _watched(pid: int, folder: str) -> Iterator[None]:
     try:
         yield
     finally:
-        end(watch)
+        terminate(watchdog)

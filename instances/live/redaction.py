@@ -9,4 +9,4 @@ _CREDENTIALS: Final = re.compile(r"\b(?:(Bearer|Basic)\s+\S+|((?i:bearer|basic))
 
 def redacted(text: str) -> str:
     """Return the text without any token after `Bearer` or `Basic`, as in an Authorization header."""
-    return _CREDENTIALS.sub(lambda found: f"{found[1] or found[2]} …", text)
+    return _CREDENTIALS.sub(lambda match: f"{match[1] or match[2]} …", text)

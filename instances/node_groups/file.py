@@ -11,9 +11,9 @@ from ...models.errors import InputError
 from ...models.inputs.purchases import Catalogue, GroupLimits, Offer, in_millionths
 from ...models.kubernetes.karpenter import NodePool
 from ...models.kubernetes.node import ZONE
-from ..crowds import MOST_NODES
+from ..crowds import MAX_NODES
 from ..manifests import snapshot_of
-from ..parsing.documents import read_documents, the_document
+from ..parsing.documents import read_documents, single_document
 from ..parsing.field_reader import Section, non_negative_integer
 from ..parsing.files import read_file
 from ..parsing.objects import Objects, first_few
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 KIND: Final = "NodeGroups"
-_OF_A_NODE: Final = ("ResourceSlice", "CSINode")
+_NODE_OBJECT_KINDS: Final = ("ResourceSlice", "CSINode")
 
 
 def load_catalogue(paths: Sequence[str | Path]) -> Catalogue:
@@ -46,16 +46,16 @@ def load_catalogue(paths: Sequence[str | Path]) -> Catalogue:
         if b"NodePool" in content and all(map(_is_object, read_documents(file, content))):
             objects.add_file(file, content)
             continue
-        found = read_catalogue(file, the_document(file, content, "node groups"))
-        for kind, new, known in (
-            ("node groups", {item.name for item in found.limits}, {item.name for item in limits}),
-            ("nodes", {item.name for item in found.offers}, {item.name for item in offers}),
+        catalogue = read_catalogue(file, single_document(file, content, "node groups"))
+        for kind, new, existing in (
+            ("node groups", {item.name for item in catalogue.limits}, {item.name for item in limits}),
+            ("nodes", {item.name for item in catalogue.offers}, {item.name for item in offers}),
         ):
-            for name in sorted(new & known):
+            for name in sorted(new & existing):
                 raise InputError(file, "", "nodeGroups", f"two {kind} are called {name!r}")
-        offers += found.offers
-        limits += found.limits
-        notes += found.notes
+        offers += catalogue.offers
+        limits += catalogue.limits
+        notes += catalogue.notes
     for file, pool in objects.with_files(NodePool) if not offers else ():
         raise InputError(
             file,
@@ -85,28 +85,28 @@ def read_catalogue(file: str, document: Any) -> Catalogue:
     else:
         kind = top.text("kind", KIND)
         if kind != KIND:
-            raise top.fault("kind", f"must be {KIND}, not {kind!r}")
+            raise top.error("kind", f"must be {KIND}, not {kind!r}")
         top.text("apiVersion", "")
         groups = top.sections("nodeGroups")
         top.close()
     if not groups:
-        raise top.fault("nodeGroups", "required: node groups, or `autoscaler.groups` of a scenario")
-    read = [_Group(section) for section in groups]
-    names = [group.limits.name for group in read]
-    offers = tuple(offer for group in read for offer in group.offers)
+        raise top.error("nodeGroups", "required: node groups, or `autoscaler.groups` of a scenario")
+    readers = [_GroupReader(section) for section in groups]
+    names = [group.limits.name for group in readers]
+    offers = tuple(offer for group in readers for offer in group.offers)
     nodes = [offer.name for offer in offers]
-    for what, found in (("node groups", names), ("nodes", nodes)):
-        for name in found:
-            if found.count(name) > 1:
-                raise top.fault("nodeGroups", f"two {what} are called {name!r}")
+    for noun, all_names in (("node groups", names), ("nodes", nodes)):
+        for name in all_names:
+            if all_names.count(name) > 1:
+                raise top.error("nodeGroups", f"two {noun} are called {name!r}")
     snapshot_of([item for offer in offers for item in offer.objects], name=file)
     unpriced = [name for name, section in zip(names, groups, strict=True) if not section.has("price")]
     mixed = 0 < len(unpriced) < len(names)
     notes = (f"node groups without a price in {file} count 1: {first_few(unpriced)}",) if mixed else ()
-    return Catalogue(offers, tuple(group.limits for group in read), notes=notes)
+    return Catalogue(offers, tuple(group.limits for group in readers), notes=notes)
 
 
-class _Group:
+class _GroupReader:
     """One group of a file."""
 
     def __init__(self, section: Section) -> None:
@@ -117,25 +117,25 @@ class _Group:
         self._allocatable, self._taints = template.mapping("allocatable"), template.list_of("taints")
         template.close()
         if not self._allocatable:
-            raise template.fault("allocatable", "required")
-        self._price = section.given("price", in_millionths, in_millionths(1))
+            raise template.error("allocatable", "required")
+        self._price = section.parsed("price", in_millionths, in_millionths(1))
         self._labels, self._name = {**({ZONE: zone} if zone else {}), **labels}, name
-        least, most = section.whole("min", 0), section.given("max", non_negative_integer, None)
-        if most is not None and least > most:
-            raise section.fault("min", f"must be between 0 and max, not {least}")
-        if least > MOST_NODES:
-            raise section.fault("min", f"must be at most {MOST_NODES}, not {least}")
-        self.limits = GroupLimits(name=name, least=least, most=most)
+        minimum, maximum = section.integer("min", 0), section.parsed("max", non_negative_integer, None)
+        if maximum is not None and minimum > maximum:
+            raise section.error("min", f"must be between 0 and max, not {minimum}")
+        if minimum > MAX_NODES:
+            raise section.error("min", f"must be at most {MAX_NODES}, not {minimum}")
+        self.limits = GroupLimits(name=name, minimum=minimum, maximum=maximum)
         self._devices = section.list_of("devices")
         zones = section.texts("zones")
         if zones and zone:
-            raise section.fault("zones", "requires a template without a zone")
+            raise section.error("zones", "requires a template without a zone")
         if len({*zones}) < len(zones):
-            raise section.fault("zones", "names a zone twice")
+            raise section.error("zones", "names a zone twice")
         stock = self._stock(zones)
         self.offers = tuple(self._offer(zone, stock.get(zone)) for zone in zones or ("",))
         for field in ("provisioning", "refusal"):  # of a scenario
-            section.given(field, lambda value: value, None)
+            section.parsed(field, lambda value: value, None)
         section.close()
 
     def _stock(self, zones: Sequence[str]) -> dict[str, int]:
@@ -152,9 +152,9 @@ class _Group:
                     raise ValueError(f"{zone!r} is not one of its zones")
             return {zone: non_negative_integer(number) for zone, number in value.items()}
 
-        usual: dict[str, int] = {}
-        found: dict[str, int] = section.given("stock", parse, usual)
-        return found
+        default: dict[str, int] = {}
+        stock: dict[str, int] = section.parsed("stock", parse, default)
+        return stock
 
     def _offer(self, zone: str, stock: int | None) -> Offer:
         name = node_name(f"{self._name}-{zone}" if zone else self._name)
@@ -166,12 +166,12 @@ class _Group:
             "spec": {"taints": list(self._taints)},
             "status": {"allocatable": {"pods": "110", **self._allocatable}},
         }
-        more = tuple(self._of_node(raw, index, name) for index, raw in enumerate(self._devices))
+        node_objects = tuple(self._of_node(raw, index, name) for index, raw in enumerate(self._devices))
         return Offer(
             name=name,
             group=self.limits.name,
             zone=labels.get(ZONE, ""),
-            objects=(node, *more),
+            objects=(node, *node_objects),
             price=self._price,
             stock=stock,
         )
@@ -179,9 +179,9 @@ class _Group:
     def _of_node(self, raw: Any, index: int, node: str) -> dict[str, Any]:
         """Return an object of the template's node as one of the offer's node."""
         item = Section("", "", raw) if isinstance(raw, dict) else None
-        if item is None or raw.get("kind") not in _OF_A_NODE:
-            kinds = " or ".join(_OF_A_NODE)
-            raise self._section.fault(f"devices[{index}]", f"must be a {kinds}")
+        if item is None or raw.get("kind") not in _NODE_OBJECT_KINDS:
+            kinds = " or ".join(_NODE_OBJECT_KINDS)
+            raise self._section.error(f"devices[{index}]", f"must be a {kinds}")
         if raw["kind"] == "CSINode":
             return {**raw, "metadata": {**(raw.get("metadata") or {}), "name": node}}
         meta, spec = raw.get("metadata") or {}, raw.get("spec") or {}

@@ -38,7 +38,11 @@ def offers_of(file: str, raw: Sequence[Any]) -> Catalogue:
     InputError
         If the document is not such a catalogue.
     """
-    offers = [offer for index, item in enumerate(raw) for offer in _type(Section(file, f"[{index}]", item))]
+    offers = [
+        offer
+        for index, item in enumerate(raw)
+        for offer in _instance_type_offers(Section(file, f"[{index}]", item))
+    ]
     unpriced, notes = [offer.name for offer in offers if offer.price == _NO_PRICE], []
     if unpriced and len(unpriced) == len(offers):
         offers = [replace(offer, price=MILLION) for offer in offers]
@@ -50,41 +54,50 @@ def offers_of(file: str, raw: Sequence[Any]) -> Catalogue:
     return Catalogue(tuple(offers), groups, notes=tuple(notes))
 
 
-def _type(section: Section) -> Iterator[Offer]:
+def _instance_type_offers(section: Section) -> Iterator[Offer]:
     name, architecture = section.text("name"), section.text("architecture", "")
     systems, resources = section.texts("operatingSystems"), section.mapping("resources")
     overhead, offerings = section.mapping("overhead"), section.sections("offerings")
     section.close()
     if not resources:
-        raise section.fault("resources", "required")
+        raise section.error("resources", "required")
     labels = {
         INSTANCE_TYPE: name,
         **({"kubernetes.io/arch": architecture} if architecture else {}),
         **({"kubernetes.io/os": "linux" if "linux" in systems else systems[0]} if systems else {}),
     }
     capacity = {"pods": "110", **resources}
-    allocatable = _less(section.file, name, capacity, overhead if section.has("overhead") else _OVERHEAD)
+    allocatable = _subtract_overhead(
+        section.file, name, capacity, overhead if section.has("overhead") else _OVERHEAD
+    )
     names: list[str] = []
     for offering in offerings:
-        price = offering.given("Price", in_millionths, offering.given("price", in_millionths, _NO_PRICE))
+        price = offering.parsed("Price", in_millionths, offering.parsed("price", in_millionths, _NO_PRICE))
         available = offering.flag("Available", default=offering.flag("available", default=True))
-        reserved = offering.given("reservationCapacity", non_negative_integer, None)
-        reserved = offering.given("ReservationCapacity", non_negative_integer, reserved)
-        own = _offering_labels(offering)
+        reserved = offering.parsed("reservationCapacity", non_negative_integer, None)
+        reserved = offering.parsed("ReservationCapacity", non_negative_integer, reserved)
+        offering_labels = _offering_labels(offering)
         offering.close()
         if available:
-            group = "-".join(filter(None, (name, own.get(CAPACITY_TYPE))))
-            names.append(node_name("-".join(filter(None, (group, own.get(ZONE))))))
-            full = names[-1] + (f"-{n}" if (n := names.count(names[-1])) > 1 else "")  # several reservations
+            group = "-".join(filter(None, (name, offering_labels.get(CAPACITY_TYPE))))
+            names.append(node_name("-".join(filter(None, (group, offering_labels.get(ZONE))))))
+            offer_name = names[-1] + (
+                f"-{n}" if (n := names.count(names[-1])) > 1 else ""
+            )  # several reservations
             node = {
                 "apiVersion": "v1",
                 "kind": "Node",
-                "metadata": {"name": full, "labels": {**labels, **own}},
+                "metadata": {"name": offer_name, "labels": {**labels, **offering_labels}},
                 "status": {"capacity": capacity, "allocatable": allocatable},
             }
-            stock = reserved if own.get(CAPACITY_TYPE) == "reserved" else reserved or None
+            stock = reserved if offering_labels.get(CAPACITY_TYPE) == "reserved" else reserved or None
             yield Offer(
-                name=full, group=group, zone=own.get(ZONE, ""), objects=(node,), price=price, stock=stock
+                name=offer_name,
+                group=group,
+                zone=offering_labels.get(ZONE, ""),
+                objects=(node,),
+                price=price,
+                stock=stock,
             )
 
 
@@ -100,12 +113,14 @@ def _offering_labels(offering: Section) -> dict[str, str]:
         if operator == "In" and len(values) == 1:
             labels[key] = values[0]
         elif operator != "DoesNotExist":
-            raise requirement.fault("values", "must have operator In and exactly one value, or DoesNotExist")
+            raise requirement.error("values", "must have operator In and exactly one value, or DoesNotExist")
         requirement.close()
     return labels
 
 
-def _less(file: str, name: str, capacity: Mapping[str, Any], overhead: Mapping[str, Any]) -> dict[str, Any]:
+def _subtract_overhead(
+    file: str, name: str, capacity: Mapping[str, Any], overhead: Mapping[str, Any]
+) -> dict[str, Any]:
     """Return the allocatable resources of an instance type."""
     status = {"capacity": dict(capacity), "allocatable": dict(overhead)}
     amounts = read(Node, {"metadata": {"name": node_name(name)}, "status": status}, file).status

@@ -70,8 +70,8 @@ def with_node_pools(catalogue: Catalogue, snapshot: Snapshot) -> tuple[Catalogue
 def with_pools_of(catalogue: Catalogue, snapshot: Snapshot) -> Snapshot:
     """Return a cluster with the NodePools of a catalogue's files in place of its own of the same names."""
     names = {pool.name for pool in catalogue.pools}
-    kept = (r for r in snapshot.custom_resources if not (isinstance(r, NodePool) and r.name in names))
-    return replace(snapshot, custom_resources=(*kept, *catalogue.pools)) if names else snapshot
+    retained = (r for r in snapshot.custom_resources if not (isinstance(r, NodePool) and r.name in names))
+    return replace(snapshot, custom_resources=(*retained, *catalogue.pools)) if names else snapshot
 
 
 def unapplied_pools(snapshot: Snapshot) -> Iterator[str]:
@@ -105,14 +105,16 @@ class _Launcher:
 
     def variants(self, offer: Offer, prefix: str) -> Iterator[Offer]:
         """Yield an offer as the pool launches it, once for each value of the labels that the pool assigns."""
-        pool, template, own = self._pool, self._pool.spec.template, _labels(offer)
+        pool, template, offer_labels = self._pool, self._pool.spec.template, _labels(offer)
         if INSTANCE_TYPE in self._requirements:
-            own.setdefault(INSTANCE_TYPE, offer.group)
+            offer_labels.setdefault(INSTANCE_TYPE, offer.group)
         read_keys = self._requirements.keys() | self._selected.keys() | template.metadata.labels.keys()
-        own = {key: value for key, value in derived_labels(own).items() if key in read_keys} | own
-        if any(own.get(key, value) != value for key, value in template.metadata.labels.items()):
+        offer_labels = {
+            key: value for key, value in derived_labels(offer_labels).items() if key in read_keys
+        } | offer_labels
+        if any(offer_labels.get(key, value) != value for key, value in template.metadata.labels.items()):
             return
-        labels = own | template.metadata.labels | {NODE_POOL: pool.name}
+        labels = offer_labels | template.metadata.labels | {NODE_POOL: pool.name}
         choices = {key: self._values(key, labels) for key in self._requirements}
         if (variants := prod(map(len, choices.values()))) > _MAX_VARIANTS:
             message = f"allow more than {_MAX_VARIANTS} label combinations; set these labels in the catalogue"
@@ -166,9 +168,9 @@ def _with_min_values(
     Karpenter launches a node only if its pods fit instance types with `minValues` different values.
     """
     result = list(offers)
-    own = [k for k, o in enumerate(offers) if _labels(o).get(NODE_POOL) == pool.name and not o.copies]
-    required = [item for item in pool.spec.template.spec.requirements if item.min_values and own]
-    nodes = [read(Node, dict(offers[k].objects[0]), "node groups") for k in own if required]
+    pool_offers = [k for k, o in enumerate(offers) if _labels(o).get(NODE_POOL) == pool.name and not o.copies]
+    required = [item for item in pool.spec.template.spec.requirements if item.min_values and pool_offers]
+    nodes = [read(Node, dict(offers[k].objects[0]), "node groups") for k in pool_offers if required]
     resources = sorted({name for node in nodes for name in node.status.allocatable})
     sizes = np.array([[float(node.status.allocatable.get(r, 0)) for r in resources] for node in nodes])
     for item in required:
@@ -179,7 +181,7 @@ def _with_min_values(
             continue
         distinct, size_of = np.unique(sizes, axis=0, return_inverse=True)
         counts = np.array([len(set(values[(sizes >= size).all(axis=1)]) - {""}) for size in distinct])
-        if short := np.array(own)[counts[size_of.ravel()] < item.min_values].tolist():
+        if short := np.array(pool_offers)[counts[size_of.ravel()] < item.min_values].tolist():
             groups = first_few(list(dict.fromkeys(offers[k].group for k in short)))
             notes.add(
                 f"NodePool {pool.name} does not launch {groups}: fewer than minValues {item.min_values} "
@@ -220,11 +222,13 @@ def _limits(pool: NodePool, offers: Sequence[Offer], nodes: Sequence[Node]) -> I
         if _labels(o).get(NODE_POOL) == pool.name
     }
     for resource, limit in limits.items():
-        left = amount(resource, limit) - sum(_capacity(node, resource) for node in existing)
+        remaining = amount(resource, limit) - sum(_capacity(node, resource) for node in existing)
         if weights := {k: size for k, node in new.items() if (size := _capacity(node, resource))}:
             unit = gcd(*weights.values())
             name = f"the {resource} limit of NodePool {pool.name}"
-            yield SharedLimit(name, {k: size // unit for k, size in weights.items()}, max(left, 0) // unit)
+            yield SharedLimit(
+                name, {k: size // unit for k, size in weights.items()}, max(remaining, 0) // unit
+            )
 
 
 def _capacity(node: Node, resource: str) -> int:

@@ -25,17 +25,17 @@ def load_templates(path: str) -> tuple[dict[str, Any], ...]:
     InputError
         If a file cannot be read. Kubernetes objects in a file are validated when they are used.
     """
-    found: list[dict[str, Any]] = []
+    objects: list[dict[str, Any]] = []
     for file, content in read_files([locate(path)]):
         for raw in read_documents(file, content):
             document = plain(raw)
             if _is_catalogue(document):
                 offers = read_catalogue(file, document).offers
-                found += (dict(item) for offer in offers for item in offer.objects)
+                objects += (dict(item) for offer in offers for item in offer.objects)
                 continue
             items = document.get("items") if isinstance(document, dict) else None
-            found += items if isinstance(items, list) else [document] if document is not None else []
-    return tuple(found)
+            objects += items if isinstance(items, list) else [document] if document is not None else []
+    return tuple(objects)
 
 
 def _is_catalogue(document: Any) -> bool:

@@ -30,7 +30,7 @@ def linux_by_default(
     labels = [offer.objects[0]["metadata"].get("labels", {}) for offer in catalogue.offers]
     others = [item for item in labels if item.get(_OS) != _WINDOWS]
     mixed_pools = {item.get(NODE_POOL) for item in others}
-    required_groups = {item.name for item in catalogue.limits if item.least}
+    required_groups = {item.name for item in catalogue.limits if item.minimum}
     windows = {
         k
         for k, item in enumerate(labels)
@@ -41,9 +41,9 @@ def linux_by_default(
     }
     if not windows:
         return catalogue, snapshot, []
-    every = [*labels, *(node.metadata.labels for node in snapshot.nodes)]
-    exclusive = {pair for item in every if item.get(_OS) == _WINDOWS for pair in item.items()}
-    exclusive -= {pair for item in every if item.get(_OS) != _WINDOWS for pair in item.items()}
+    all_labels = [*labels, *(node.metadata.labels for node in snapshot.nodes)]
+    exclusive = {pair for item in all_labels if item.get(_OS) == _WINDOWS for pair in item.items()}
+    exclusive -= {pair for item in all_labels if item.get(_OS) != _WINDOWS for pair in item.items()}
     exclusive.add((f"beta.{_OS}", _WINDOWS))
     pods = [pod for pod in snapshot.pods if not pod.is_terminal and (moving or not pod.spec.node_name)]
     ordinary = [pod for pod in pods if exclusive.isdisjoint(_selected(pod))]
@@ -70,10 +70,10 @@ def linux_by_default(
 
 def _selected(pod: Pod) -> set[tuple[str, str]]:
     """Return the node labels that a pod's selector or required affinity requires."""
-    found = set[tuple[str, str]]()
+    labels = set[tuple[str, str]]()
     for item in node_requirements(pod):
         if item.operator == "In":
-            found.update((item.key, value) for value in item.values)
+            labels.update((item.key, value) for value in item.values)
         elif item.key == _OS and item.operator == "NotIn" and "linux" in item.values:
-            found.add((_OS, _WINDOWS))
-    return found
+            labels.add((_OS, _WINDOWS))
+    return labels

@@ -49,19 +49,19 @@ def read_archive(name: str, stream: IO[bytes]) -> Iterator[tuple[str, bytes]]:
         If the archive is damaged, encrypted, too large or without manifests.
     """
     limit = unpacked_limit(stream.seek(0, io.SEEK_END))
-    left = min(limit, MAX_UNPACKED)
-    found: dict[PurePosixPath, bytes] = {}
+    remaining = min(limit, MAX_UNPACKED)
+    contents: dict[PurePosixPath, bytes] = {}
     members = _zip_members(stream) if _head(stream).startswith(_ZIP) else _tar_members(stream, limit)
     try:
         for member, size, open_member in members:
             path = PurePosixPath(member.replace("\\", "/"))
             if not is_manifest_name(member) or any(p.startswith(".") and p != ".." for p in path.parts):
                 continue
-            if size > left:
+            if size > remaining:
                 raise OverflowError
             with open_member() or io.BytesIO() as file:
-                found[path] = unpack(f"{name}/{path}", file.read(size))
-            left -= len(found[path])
+                contents[path] = unpack(f"{name}/{path}", file.read(size))
+            remaining -= len(contents[path])
     except OverflowError:
         raise InputError(name, "", "", "unpacks to too much data; extract it and name the folder") from None
     except RuntimeError:
@@ -69,10 +69,10 @@ def read_archive(name: str, stream: IO[bytes]) -> Iterator[tuple[str, bytes]]:
         raise InputError(name, "", "", message) from None
     except _DAMAGED:
         raise InputError(name, "", "", "is a damaged or truncated archive; copy or create it again") from None
-    if not found:
+    if not contents:
         raise InputError(name, "", "", "the archive holds no .yaml, .yml or .json file")
-    for path in sorted(found):
-        yield f"{name}/{path}", found.pop(path)
+    for path in sorted(contents):
+        yield f"{name}/{path}", contents.pop(path)
 
 
 def _head(stream: IO[bytes]) -> bytes:
@@ -111,12 +111,12 @@ class _LimitedReader:
     """Raises OverflowError once more than `limit` bytes have been read."""
 
     def __init__(self, read: Callable[[int], bytes], limit: int) -> None:
-        self._read, self._left = read, limit
+        self._read, self._remaining = read, limit
 
     def read(self, size: int) -> bytes:
         """Return the next bytes."""
         data = self._read(size)
-        self._left -= len(data)
-        if self._left < 0:
+        self._remaining -= len(data)
+        if self._remaining < 0:
             raise OverflowError
         return data

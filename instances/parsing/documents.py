@@ -7,16 +7,16 @@ from pathlib import Path
 from typing import Any
 
 from ...models.errors import InputError
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from .files import read_file
 from .json_text import read_json_documents
 from .yaml_text import read_yaml
 
 
 def read_documents(
-    file: str, content: bytes, watch: ProgressListener = unwatched, *, in_slices: bool = False
+    file: str, content: bytes, listener: ProgressListener = ignore_progress, *, in_slices: bool = False
 ) -> Iterator[Any]:
-    """Yield the documents of a file, None for an empty one; `watch` receives progress in YAML bytes.
+    """Yield the documents of a file, None for an empty one; `listener` receives progress in YAML bytes.
 
     Parameters
     ----------
@@ -31,30 +31,30 @@ def read_documents(
     content = as_utf8(file, content)
     start = content[:_START].lstrip()
     if start[:1] not in (b"{", b"["):
-        yield from read_yaml(file, content, watch)
+        yield from read_yaml(file, content, listener)
         return
     try:
         documents = read_json_documents(file, content, in_slices=in_slices)
-    except InputError as no_json:
+    except InputError as json_error:
         if file.lower().removesuffix(".gz").endswith(".json") and not _SEPARATOR.search(content):
             raise
         try:
-            documents = list(read_yaml(file, content, watch))
+            documents = list(read_yaml(file, content, listener))
         except InputError:
             # YAML's short form begins as JSON does, but seldom with quotation marks.
             if _JSON.match(start):
-                raise no_json from None
+                raise json_error from None
             raise
     yield from documents
 
 
-def load_document(path: str | Path, wanted: str, single: str = "") -> tuple[str, Any]:
-    """Return a file's name and its only document. Errors call it `wanted`, or `single` for a folder."""
-    file, content = read_file(path, single or wanted)
-    return file, the_document(file, content, wanted)
+def load_document(path: str | Path, expected: str, single: str = "") -> tuple[str, Any]:
+    """Return a file's name and its only document. Errors call it `expected`, or `single` for a folder."""
+    file, content = read_file(path, single or expected)
+    return file, single_document(file, content, expected)
 
 
-def the_document(file: str, content: bytes, what: str) -> Any:
+def single_document(file: str, content: bytes, expected: str) -> Any:
     """Return the one document that a file holds.
 
     Raises
@@ -64,14 +64,14 @@ def the_document(file: str, content: bytes, what: str) -> Any:
     """
     documents = [item for item in read_documents(file, content) if item is not None]
     if not documents:
-        raise InputError(file, "", "", f"is empty; expected {what}")
+        raise InputError(file, "", "", f"is empty; expected {expected}")
     if len(documents) > 1:
-        raise InputError(file, "", "", f"must hold one document, {what}, not {len(documents)}")
+        raise InputError(file, "", "", f"must hold one document, {expected}, not {len(documents)}")
     return documents[0]
 
 
 _START = 4096
-_PIECE = 1 << 20
+_CHUNK = 1 << 20
 _SEPARATOR = re.compile(rb"^---[ \t]*\r?$", re.MULTILINE)
 _LOG_START = re.compile(rb"\n==== START logs for ([^\r\n]+ ====)")
 _UTF16 = re.compile(rb"\0?(?:[\t-~]\0){4}")
@@ -120,8 +120,8 @@ def _is_utf8(content: bytes) -> bool:
         return True
     decoder = codecs.getincrementaldecoder("utf-8")()
     try:
-        for start in range(0, len(content), _PIECE):
-            decoder.decode(content[start : start + _PIECE])
+        for start in range(0, len(content), _CHUNK):
+            decoder.decode(content[start : start + _CHUNK])
         decoder.decode(b"", final=True)
     except UnicodeDecodeError:
         return False

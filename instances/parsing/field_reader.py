@@ -52,53 +52,53 @@ class Section:
         self.file = file
         self._path = path
         if not isinstance(raw, dict):
-            raise self.fault("", "must be a map")
+            raise self.error("", "must be a map")
         self._raw: dict[Any, Any] = raw
         self._read: set[str] = set()
         if not path and "formatVersion" in self._raw:
-            self.given("formatVersion", supported_version, 1)
+            self.parsed("formatVersion", supported_version, 1)
 
-    def fault(self, field: str, message: str) -> InputError:
+    def error(self, field: str, message: str) -> InputError:
         """Return an error in a field."""
-        return InputError(self.file, "", self._below(field), message)
+        return InputError(self.file, "", self._field_path(field), message)
 
-    def _below(self, field: str) -> str:
+    def _field_path(self, field: str) -> str:
         return f"{self._path}.{field}" if self._path and field else self._path or field
 
     def close(self) -> None:
         """Refuse fields that were not read: a misspelt one would be ignored silently."""
         for name in self._raw:
             if name not in self._read:
-                known = ", ".join(sorted(self._read))
-                raise self.fault(str(name), f"unknown field; choose from {known}")
+                choices = ", ".join(sorted(self._read))
+                raise self.error(str(name), f"unknown field; choose from {choices}")
 
     def has(self, field: str) -> bool:
         """Whether a field is present."""
         return self._raw.get(field) is not None
 
-    def given(self, field: str, parse: Callable[[Any], T], usual: T | Required | None) -> Any:
+    def parsed(self, field: str, parse: Callable[[Any], T], default: T | Required | None) -> Any:
         """Return a field's value, as read by a function that raises `ValueError`, or a default."""
         self._read.add(field)
         value = self._raw.get(field)
         if value is None:
-            if isinstance(usual, Required):
-                raise self.fault(field, "required")
-            return usual
+            if isinstance(default, Required):
+                raise self.error(field, "required")
+            return default
         try:
             return parse(value)
         except ValueError as error:
-            raise self.fault(field, str(error)) from None
+            raise self.error(field, str(error)) from None
 
-    def text(self, field: str, usual: str | Required = REQUIRED) -> str:
+    def text(self, field: str, default: str | Required = REQUIRED) -> str:
         """Return a string."""
-        return self._typed(field, str, "a string", usual)
+        return self._typed(field, str, "a string", default)
 
-    def whole(self, field: str, usual: int | Required = REQUIRED) -> int:
+    def integer(self, field: str, default: int | Required = REQUIRED) -> int:
         """Return a non-negative integer."""
-        found: int = self.given(field, non_negative_integer, usual)
-        return found
+        result: int = self.parsed(field, non_negative_integer, default)
+        return result
 
-    def number(self, field: str, usual: float | Required = REQUIRED) -> float:
+    def number(self, field: str, default: float | Required = REQUIRED) -> float:
         """Return a number from 0 on."""
 
         def parse(value: Any) -> float:
@@ -106,10 +106,10 @@ class Section:
                 raise ValueError(f"must be a non-negative number, not {value!r}")
             return float(value)
 
-        found: float = self.given(field, parse, usual)
-        return found
+        result: float = self.parsed(field, parse, default)
+        return result
 
-    def time(self, field: str, usual: int | Required = REQUIRED) -> int:
+    def duration(self, field: str, default: int | Required = REQUIRED) -> int:
         """Return a time from 0s on, in nanoseconds."""
 
         def parse(value: Any) -> int:
@@ -118,8 +118,8 @@ class Section:
                 raise ValueError("must be a non-negative duration")
             return round(seconds * SECOND)
 
-        found: int = self.given(field, parse, usual)
-        return found
+        result: int = self.parsed(field, parse, default)
+        return result
 
     def flag(self, field: str, *, default: bool = False) -> bool:
         """Return true or false; `default` where the field is absent."""
@@ -131,11 +131,11 @@ class Section:
 
     def strings(self, field: str) -> dict[str, str]:
         """Return a map of strings."""
-        found = self.mapping(field)
-        for name, value in found.items():
+        result = self.mapping(field)
+        for name, value in result.items():
             if not isinstance(name, str) or not isinstance(value, str):
-                raise self.fault(f"{field}.{name}", f"must be a string, not {value!r}")
-        return dict(found)
+                raise self.error(f"{field}.{name}", f"must be a string, not {value!r}")
+        return dict(result)
 
     def list_of(self, field: str) -> list[Any]:
         """Return a list as it is; empty if the field is absent."""
@@ -143,11 +143,11 @@ class Section:
 
     def texts(self, field: str) -> list[str]:
         """Return a list of strings."""
-        found = self.list_of(field)
-        for index, value in enumerate(found):
+        result = self.list_of(field)
+        for index, value in enumerate(result):
             if not isinstance(value, str):
-                raise self.fault(f"{field}[{index}]", f"must be a string, not {value!r}")
-        return found
+                raise self.error(f"{field}[{index}]", f"must be a string, not {value!r}")
+        return result
 
     def section(self, field: str, *, required: bool = False) -> "Section":
         """Return a nested section; an empty one if the field is absent and not required."""
@@ -155,22 +155,22 @@ class Section:
         value = self._raw.get(field)
         if value is None:
             if required:
-                raise self.fault(field, "required")
+                raise self.error(field, "required")
             value = {}
-        return Section(self.file, self._below(field), value)
+        return Section(self.file, self._field_path(field), value)
 
     def sections(self, field: str) -> Sequence["Section"]:
         """Return a list of nested sections."""
         return [
-            Section(self.file, self._below(f"{field}[{index}]"), raw)
+            Section(self.file, self._field_path(f"{field}[{index}]"), raw)
             for index, raw in enumerate(self.list_of(field))
         ]
 
-    def _typed(self, field: str, kind: type[T], what: str, usual: T | Required) -> T:
+    def _typed(self, field: str, kind: type[T], expected: str, default: T | Required) -> T:
         def parse(value: Any) -> T:
             if not isinstance(value, kind):
-                raise ValueError(f"must be {what}, not {value!r}")
+                raise ValueError(f"must be {expected}, not {value!r}")
             return value
 
-        found: T = self.given(field, parse, usual)
-        return found
+        result: T = self.parsed(field, parse, default)
+        return result

@@ -13,13 +13,13 @@ from pathlib import Path
 from typing import IO, Final, NoReturn
 
 from ...models.errors import InputError, KubestowError
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from .archives import is_archive, is_manifest_name, read_archive
 from .compression import unpack
 
 STANDARD_INPUT = "-"
-_TO_NOTHING: Final = "is a link to a file or folder that does not exist"
-_PORTION: Final = 4 << 20
+_BROKEN_LINK: Final = "is a link to a file or folder that does not exist"
+_CHUNK: Final = 4 << 20
 
 
 class MemberName(str):
@@ -29,11 +29,11 @@ class MemberName(str):
 
 
 def read_files(
-    paths: Sequence[str | Path], watch: ProgressListener = unwatched
+    paths: Sequence[str | Path], listener: ProgressListener = ignore_progress
 ) -> Iterator[tuple[str, bytes]]:
     """Yield name and content of every file, unpacked: files as given, folders in sorted order, `-` for stdin.
 
-    `watch` receives progress in bytes for each file.
+    `listener` receives progress in bytes for each file.
 
     Raises
     ------
@@ -44,23 +44,23 @@ def read_files(
         if not str(path):
             raise KubestowError("an empty argument names no file or folder; the current folder is '.'")
         if str(path) == STANDARD_INPUT:
-            yield from _contents(STANDARD_INPUT, sys.stdin.buffer, 0, watch)
+            yield from _contents(STANDARD_INPUT, sys.stdin.buffer, 0, listener)
             continue
         for file in _expand(Path(path)):
             name = str(file) if file == Path(path) else MemberName(file)
             try:
                 with file.open("rb") as stream:
-                    yield from _contents(name, stream, os.fstat(stream.fileno()).st_size, watch)
+                    yield from _contents(name, stream, os.fstat(stream.fileno()).st_size, listener)
             except OSError as error:
                 raise InputError(name, "", "", f"cannot be read: {_reason(error)}") from None
 
 
 def _contents(
-    name: str, stream: IO[bytes], size: int, watch: ProgressListener
+    name: str, stream: IO[bytes], size: int, listener: ProgressListener
 ) -> Iterator[tuple[str, bytes]]:
     """Yield the file itself, or the members of an archive."""
     if not (size and stream.seekable() and is_archive(stream)):
-        content = _read(stream, name, size, watch)
+        content = _read(stream, name, size, listener)
         if size:  # a file, which would otherwise stay open if the caller raises
             stream.close()
         stream = io.BytesIO(content)
@@ -71,21 +71,21 @@ def _contents(
         yield MemberName(member), content
 
 
-def _read(stream: IO[bytes], name: str, size: int, watch: ProgressListener) -> bytes:
+def _read(stream: IO[bytes], name: str, size: int, listener: ProgressListener) -> bytes:
     """Read a stream to its end, a piece at a time; `size` is 0 if it is not known."""
     content = bytearray()
-    while piece := stream.read(_PORTION):
-        content += piece
-        watch(reading(name), len(content), size)
+    while chunk := stream.read(_CHUNK):
+        content += chunk
+        listener(reading_phase(name), len(content), size)
     return bytes(content)
 
 
-def reading(name: str) -> str:
+def reading_phase(name: str) -> str:
     """Return the phase in which the bytes of a file are read."""
     return f"reading {'standard input' if name == STANDARD_INPUT else name}: bytes"
 
 
-def read_file(path: str | Path, what: str) -> tuple[str, bytes]:
+def read_file(path: str | Path, expected: str) -> tuple[str, bytes]:
     """Return the name and content of the single file at a path; otherwise as `read_files`.
 
     Raises
@@ -95,7 +95,7 @@ def read_file(path: str | Path, what: str) -> tuple[str, bytes]:
     """
     files = list(read_files([path]))
     if len(files) > 1:
-        raise InputError(str(path), "", "", f"is a folder of {len(files)} files; expected {what}")
+        raise InputError(str(path), "", "", f"is a folder of {len(files)} files; expected {expected}")
     return files[0]
 
 
@@ -105,7 +105,7 @@ def _reason(error: OSError) -> str:
 
 def _expand(path: Path) -> list[Path]:
     if not path.exists():
-        raise InputError(str(path), "", "", _TO_NOTHING if path.is_symlink() else "no such file or folder")
+        raise InputError(str(path), "", "", _BROKEN_LINK if path.is_symlink() else "no such file or folder")
     if not path.is_dir():
         return [path]
     files = sorted(_manifests(path))
@@ -119,25 +119,25 @@ def _expand(path: Path) -> list[Path]:
 def _manifests(folder: Path) -> Iterator[Path]:
     """Yield the manifests in a folder and below, in no order; a folder that links lead back to comes once."""
 
-    def refuse(error: OSError) -> NoReturn:
+    def raise_unreadable(error: OSError) -> NoReturn:
         raise InputError(str(error.filename), "", "", f"cannot be read: {_reason(error)}") from None
 
     seen: set[tuple[int, int]] = set()
-    for here, folders, files in os.walk(folder, onerror=refuse, followlinks=True):
-        status = os.stat(here)
+    for parent, folders, files in os.walk(folder, onerror=raise_unreadable, followlinks=True):
+        status = os.stat(parent)
         if (status.st_dev, status.st_ino) in seen:
             folders.clear()
             continue
         seen.add((status.st_dev, status.st_ino))
         folders[:] = [name for name in folders if not name.startswith(".")]
         for path in (
-            Path(here, name) for name in files if not name.startswith(".") and not name.endswith(".log")
+            Path(parent, name) for name in files if not name.startswith(".") and not name.endswith(".log")
         ):
             try:
                 status = path.stat()
             except FileNotFoundError:
-                raise InputError(str(path), "", "", _TO_NOTHING) from None
+                raise InputError(str(path), "", "", _BROKEN_LINK) from None
             except OSError as error:
-                refuse(error)
+                raise_unreadable(error)
             if is_manifest_name(path.name) and stat.S_ISREG(status.st_mode):
                 yield path

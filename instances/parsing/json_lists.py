@@ -14,7 +14,7 @@ import orjson
 
 from .json_keys import may_have_lost_a_key, repeated_key
 
-LONG: Final = 1 << 20
+MIN_SLICED_BYTES: Final = 1 << 20
 """From how many bytes on a list is read in slices."""
 
 _SLICE: Final = 1 << 14
@@ -24,7 +24,7 @@ _HEAD: Final = re.compile(rb'\s*\{\s*(?:"[^"\\]*"\s*:\s*' + _VALUE + rb'\s*,\s*)
 _OPENING: Final = re.compile(rb'(\s*)\{(\s*)("[^"\\]*")')
 
 
-class Items:
+class LazyItems:
     """The items of a long list, parsed from their text on each iteration.
 
     Parameters
@@ -58,7 +58,7 @@ class Items:
 
 
 def read_long_list(content: bytes, start: int, end: int) -> dict[str, Any] | None:
-    """Read a list whose text begins and ends there, with `Items` as its items.
+    """Read a list whose text begins and ends there, with `LazyItems` as its items.
 
     Returns
     -------
@@ -76,7 +76,7 @@ def read_long_list(content: bytes, start: int, end: int) -> dict[str, Any] | Non
     return {**shell, "items": items}
 
 
-def _sliced(content: bytes, start: int, end: int) -> Items | None:
+def _sliced(content: bytes, start: int, end: int) -> LazyItems | None:
     """Divide the inside of a list into slices that are JSON by themselves; None if that does not work."""
     opening = _OPENING.match(content, start, end)
     if opening is None:
@@ -88,17 +88,17 @@ def _sliced(content: bytes, start: int, end: int) -> Items | None:
     number = 0
     length = _SLICE
     while True:
-        found = boundary.search(content, start + length, end)
-        stop = end if found is None else found.start() + 1
+        match = boundary.search(content, start + length, end)
+        stop = end if match is None else match.start() + 1
         # As deep as it is in the file, since nesting has a limit.
-        read = _parsed(b"[[%b]]" % content[start:stop])
-        if read is not None:
+        parsed = _parsed(b"[[%b]]" % content[start:stop])
+        if parsed is not None:
             slices.append((start, stop))
-            number += len(read[0])
+            number += len(parsed[0])
             start = stop + 1
             length = _SLICE
             if stop == end:
-                return Items(content, slices, number)
+                return LazyItems(content, slices, number)
         elif stop == end:
             return None
         else:

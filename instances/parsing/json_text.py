@@ -12,7 +12,7 @@ import orjson
 
 from ...models.errors import InputError
 from .json_keys import may_have_lost_a_key, repeated_key
-from .json_lists import LONG, read_long_list
+from .json_lists import MIN_SLICED_BYTES, read_long_list
 
 _WORD: Final = re.compile(r"-?(?:NaN|Infinity|nan|inf)\b")
 _NUMBER: Final = re.compile(r"-?[0-9][0-9.eE+-]*")
@@ -38,7 +38,7 @@ def read_json_documents(file: str, content: bytes, *, in_slices: bool = False) -
         If one is not JSON, or a map in it holds a key twice.
     """
     try:
-        return [_read_part(file, content, start, end, in_slices) for start, end in _lines_apart(content)]
+        return [_read_part(file, content, start, end, in_slices) for start, end in _document_spans(content)]
     except InputError:
         pass  # errors give positions in the whole file
     try:
@@ -55,20 +55,20 @@ def read_json_documents(file: str, content: bytes, *, in_slices: bool = False) -
     ]
 
 
-def _lines_apart(content: bytes) -> Iterator[tuple[int, int]]:
+def _document_spans(content: bytes) -> Iterator[tuple[int, int]]:
     """Yield where documents begin and end that begin on lines of their own.
 
     In JSON a comma separates a closing brace from an opening one, and no string contains a line break.
     """
     start = 0
-    for found in re.finditer(rb"\}[\r\n]+\{", content):
-        yield start, found.start() + 1
-        start = found.end() - 1
+    for match in re.finditer(rb"\}[\r\n]+\{", content):
+        yield start, match.start() + 1
+        start = match.end() - 1
     yield start, len(content)
 
 
 def _read_part(file: str, content: bytes, start: int, end: int, in_slices: bool) -> Any:
-    if in_slices and end - start >= LONG:
+    if in_slices and end - start >= MIN_SLICED_BYTES:
         document = read_long_list(content, start, end)
         if document is not None:
             return document
@@ -88,8 +88,8 @@ def _ends(text: str) -> Iterator[int]:
 
 
 def _after_space(text: str, start: int) -> int:
-    found = _SPACE.match(text, start)
-    return found.end() if found else start
+    match = _SPACE.match(text, start)
+    return match.end() if match else start
 
 
 def read_json(file: str, content: bytes, place: str = "") -> Any:
@@ -112,28 +112,28 @@ def read_json(file: str, content: bytes, place: str = "") -> Any:
     return _read(file, place, None, 0, content)
 
 
-def _read(file: str, place: str, whole: str | None, start: int, content: bytes) -> Any:
+def _read(file: str, place: str, full_text: str | None, start: int, content: bytes) -> Any:
     """Read the document at an offset in the whole text; without a whole text, the document is all of it."""
     try:
         value = orjson.loads(content)
     except orjson.JSONDecodeError as error:
-        text = error.doc if whole is None else whole
-        raise _fault(file, place, text, start + error.pos, f"is not JSON: {_reason(error)}") from None
+        text = error.doc if full_text is None else full_text
+        raise _error_at(file, place, text, start + error.pos, f"is not JSON: {_reason(error)}") from None
     if may_have_lost_a_key(content, value):
         text = content.decode()
         repeated = repeated_key(text)
         if repeated is not None:
             key, where = repeated
-            words = f"key {key!r} appears twice in its map"
-            raise _fault(file, place, text if whole is None else whole, start + where, words)
+            message = f"key {key!r} appears twice in its map"
+            raise _error_at(file, place, text if full_text is None else full_text, start + where, message)
     return value
 
 
-def _fault(file: str, place: str, text: str, position: int, words: str) -> InputError:
+def _error_at(file: str, place: str, text: str, position: int, message: str) -> InputError:
     line = text.count("\n", 0, position) + 1
     column = position - text.rfind("\n", 0, position)
     where = f"column {column}" if place else f"line {line}, column {column}"
-    return InputError(file, place, "", f"{where}: {words}")
+    return InputError(file, place, "", f"{where}: {message}")
 
 
 def _reason(error: orjson.JSONDecodeError) -> str:

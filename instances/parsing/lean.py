@@ -28,14 +28,14 @@ _ALSO_READ: Final = frozenset(("basic", "generateName"))
 _EARLY_REFERENCES: Final = ("podGroupTemplateRef", "workload")
 
 
-def lean(
+def pruned(
     model: type[BaseModel],
     raw: Mapping[str, Any],
     drop: FieldFilter | None = None,
     annotations: Collection[str] = (),
 ) -> dict[str, Any]:
     """Return a copy of a raw object with the fields that its model reads, except those `drop` selects."""
-    return keep_stored(raw, _lean(model, raw, drop, annotations))
+    return keep_stored(raw, _prune(model, raw, drop, annotations))
 
 
 def keep_stored(raw: Mapping[str, Any], reduced: dict[str, Any]) -> dict[str, Any]:
@@ -45,52 +45,54 @@ def keep_stored(raw: Mapping[str, Any], reduced: dict[str, Any]) -> dict[str, An
     return reduced
 
 
-def _lean(
+def _prune(
     model: type[BaseModel], raw: Any, drop: FieldFilter | None, annotations: Collection[str] = ()
 ) -> Any:
     if isinstance(raw, list):
-        return [_lean(model, item, drop, annotations) for item in raw]
+        return [_prune(model, item, drop, annotations) for item in raw]
     if not isinstance(raw, dict):
         return raw
     shape, unread = shape_of(model), UNREAD_FIELDS.get(model.__name__, ())
-    kept: dict[str, Any] = {}
+    result: dict[str, Any] = {}
     for field, value in raw.items():
         if field not in shape.known:
             if not shape.partial or shape.nearest(str(field)):
-                kept[field] = [] if field in unread and value in ([], {}) else None
+                result[field] = [] if field in unread and value in ([], {}) else None
         elif field in unread and field not in _ALSO_READ:
-            kept |= _unread(model, field, value, drop)
+            result |= _unread(model, field, value, drop)
         elif drop and drop(model, field):
             continue
         elif field == "volumeMounts":
             if mounts := mounts_with_options(value):
-                kept[field] = _lean(VolumeMount, mounts, drop)
+                result[field] = _prune(VolumeMount, mounts, drop)
         elif part := shape.parts.get(field):
             if part.is_map and isinstance(value, dict):
-                kept[field] = {
-                    key: _lean(part.shape.model, item, drop, annotations) for key, item in value.items()
+                result[field] = {
+                    key: _prune(part.shape.model, item, drop, annotations) for key, item in value.items()
                 }
             else:
-                kept[field] = _lean(part.shape.model, value, drop, annotations)
+                result[field] = _prune(part.shape.model, value, drop, annotations)
         elif model is PluginConfig and field == "args":
             arguments = ARGUMENTS.get(str(raw.get("name")))
-            kept[field] = _lean(arguments, value, drop) if arguments else {}
+            result[field] = _prune(arguments, value, drop) if arguments else {}
         elif model is ObjectMeta and field == "annotations" and isinstance(value, dict):
-            kept[field] = {
+            result[field] = {
                 key: text for key, text in value.items() if key in READ_ANNOTATIONS or key in annotations
             }
         elif isinstance(value, dict):
-            kept[field] = {key: {} if isinstance(item, (dict, list)) else item for key, item in value.items()}
+            result[field] = {
+                key: {} if isinstance(item, (dict, list)) else item for key, item in value.items()
+            }
         else:
-            kept[field] = value
-    return kept
+            result[field] = value
+    return result
 
 
 def _unread(model: type[BaseModel], field: str, value: Any, drop: FieldFilter | None) -> Any:
     """Return the retained part of an unmodelled field: an earlier API's spelling, or a source's name."""
     if model is DeviceRequest:
-        return _lean(ExactDeviceRequest, {field: value}, drop)
+        return _prune(ExactDeviceRequest, {field: value}, drop)
     if field in _EARLY_REFERENCES:
-        return {field: _lean(WorkloadTemplateReference, value, drop)}
+        return {field: _prune(WorkloadTemplateReference, value, drop)}
     is_source = model in (Volume, PersistentVolumeSpec) and field in VOLUME_SOURCES
     return {field: {}} if is_source and value is not None else {}

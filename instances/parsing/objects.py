@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final, TypeVar
 
 from ...models.errors import InputError
-from ...models.kubernetes.base import Kept
+from ...models.kubernetes.base import ParseCache
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.custom import CustomResource
 from ...models.kubernetes.custom_workloads import CustomWorkload, reduced
@@ -15,9 +15,9 @@ from ...models.kubernetes.kinds import CUSTOM_KINDS, KINDS, find_kind, qualified
 from ...models.kubernetes.meta import KubeObject, generated_name
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.workload_kinds import KindTable, WorkloadKind, WorkloadKindSpec
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from ...models.validation import check, check_new, read, title
-from ..clock import Clock
+from ..clock import NewestTimestamp
 from .documents import read_documents
 from .files import MemberName
 from .pod_specs import ValidSpecs, spec_key
@@ -39,7 +39,7 @@ AnyObject = KubeObject | KubeSchedulerConfiguration
 T = TypeVar("T", bound=AnyObject)
 
 # Objects of a list between two reports of how many are done.
-OBJECTS_UNHEARD: Final = 256
+PROGRESS_INTERVAL: Final = 256
 
 
 class Objects:
@@ -68,7 +68,7 @@ class Objects:
 
     def __init__(
         self,
-        watch: ProgressListener = unwatched,
+        listener: ProgressListener = ignore_progress,
         on_object: Callable[[AnyObject, dict[str, Any]], object] | None = None,
         *,
         resubmit: bool = False,
@@ -77,18 +77,18 @@ class Objects:
         self._job_templates: dict[str, dict[str, Any]] = {}
         self._flows: list[tuple[str, str, dict[str, Any]]] = []
         self._submitters: list[str] = []
-        self._watch = watch
+        self._listener = listener
         self._on_object = on_object
         self.ignored: Counter[str] = Counter()
         self.unknown = UnknownFields()
-        self.clock = Clock()
-        self._kept = Kept()
-        self._specs = ValidSpecs(self._kept)
+        self.timestamps = NewestTimestamp()
+        self._parse_cache = ParseCache()
+        self._specs = ValidSpecs(self._parse_cache)
         self._items: dict[type, dict[str, tuple[str, Any]]] = {}
         self._versions: dict[tuple[str, str], int] = {}
         self._changed: set[tuple[str, str]] = set()
         self.skipped: list[str] = []
-        self._known: dict[tuple[str, str], tuple[str, str, Any]] = {}
+        self._by_key: dict[tuple[str, str], tuple[str, str, Any]] = {}
         self._generated: Counter[tuple[str, str]] = Counter()
         self._table = KindTable()
         self._undeclared: dict[tuple[str, str], list[tuple[str, str, dict[str, Any]]]] = {}
@@ -103,27 +103,29 @@ class Objects:
         InputError
             If a manifest is damaged; see `add`.
         """
-        member, found = isinstance(file, MemberName), False
+        member, has_manifests = isinstance(file, MemberName), False
         foreign: tuple[Any, str] | None = None
         try:
-            for number, document in enumerate(read_documents(file, content, self._watch, in_slices=True), 1):
+            for number, document in enumerate(
+                read_documents(file, content, self._listener, in_slices=True), 1
+            ):
                 if document is None or (member and untyped_items(document) == []):
                     continue
                 if member and not is_manifest(as_list(file, document)):
                     foreign = foreign or (document, f"document {number}")
                 else:
-                    found = True
+                    has_manifests = True
                     self.add(file, document, f"document {number}")
         except InputError:
-            if found or not member or resembles_manifest(file, content):
+            if has_manifests or not member or resembles_manifest(file, content):
                 raise
             self.skipped.append(file)
             return False
-        if foreign and found:
+        if foreign and has_manifests:
             self.add(file, *foreign)  # next to real objects it is damage, which `add` reports
         elif foreign:
             self.skipped.append(file)
-        return found
+        return has_manifests
 
     def notes(self) -> list[str]:
         """Describe the ignored input: files, outdated copies of objects, unknown fields."""
@@ -163,8 +165,8 @@ class Objects:
         try:
             for number, (where, kind, version, raw) in enumerate(unroll(file, document, place), 1):
                 self._add(file, where, kind, version, raw)
-                if number % OBJECTS_UNHEARD == 0:
-                    self._watch(
+                if number % PROGRESS_INTERVAL == 0:
+                    self._listener(
                         "validating: objects", number, len(untyped_items(document) or document["items"])
                     )
         except RecursionError:
@@ -196,10 +198,10 @@ class Objects:
         key = spec_key(raw, stored=stored) if model is Pod else None
         if (pod := self._specs.read(key, raw, stored=stored)) is not None:
             self._inspect(file, pod, {**raw, "spec": None})
-            self._keep(file, place, pod, raw)
+            self._store(file, place, pod, raw)
             return
         try:
-            item = read(model, raw, file, self._kept)
+            item = read(model, raw, file, self._parse_cache)
         except InputError as error:
             # A file that was copied out of a bundle is recognised only by "null" in a field of another type.
             if stored and (restored := restore_nulls(model, raw, strings=False)) != raw:
@@ -214,7 +216,7 @@ class Objects:
         # Unknown fields are counted in every object.
         if not self._inspect(file, item, raw) and key is not None and isinstance(item, Pod):
             self._specs.add(key, item.spec)
-        self._keep(file, place, item, raw)
+        self._store(file, place, item, raw)
         if isinstance(item, WorkloadKind):
             self._read_declared()
 
@@ -253,10 +255,10 @@ class Objects:
 
     def _inspect(self, file: str, item: AnyObject, raw: dict[str, Any]) -> bool:
         """Note the timestamps and unknown fields of a raw object; return whether it has such a field."""
-        self.clock.look_at(raw)
-        return self.unknown.look_at(type(item), raw, lambda: f"{file}: {title(item)}")
+        self.timestamps.scan(raw)
+        return self.unknown.scan(type(item), raw, lambda: f"{file}: {title(item)}")
 
-    def _keep(self, file: str, place: str, item: AnyObject, raw: dict[str, Any]) -> None:
+    def _store(self, file: str, place: str, item: AnyObject, raw: dict[str, Any]) -> None:
         if self._is_newest(file, place, item, raw):
             self.include(file, item, place)
             if self._on_object is not None:
@@ -269,11 +271,11 @@ class Objects:
         before = self._versions.get(key, 0)
         if version > before:
             self._versions[key] = version
-        known = self._known.get(key)
-        if known is None or known[2] == item:
-            return known is None
+        previous = self._by_key.get(key)
+        if previous is None or previous[2] == item:
+            return previous is None
         if not version or not before or version == before:
-            earlier = " ".join(part for part in known[:2] if part)
+            earlier = " ".join(part for part in previous[:2] if part)
             raise InputError(
                 file, title(item), "", f"conflicting definitions at {place} and in {earlier}; remove one"
             )
@@ -294,12 +296,12 @@ class Objects:
 
     def include(self, file: str, item: AnyObject, place: str = "") -> None:
         """Add an object that is known to be right and new."""
-        self._known[qualified_kind(item), item.key] = (file, place, item)
+        self._by_key[qualified_kind(item), item.key] = (file, place, item)
         self._items.setdefault(type(item), {})[f"{item.kind} {item.key}"] = (file, item)
 
     def has(self, kind: str, key: str) -> bool:
         """Whether there is an object of this kind and key."""
-        return (kind, key) in self._known
+        return (kind, key) in self._by_key
 
     def of(self, model: type[T]) -> tuple[T, ...]:
         """Return the objects of a kind."""
@@ -307,8 +309,8 @@ class Objects:
 
     def custom_resources(self) -> tuple[CustomResource, ...]:
         """Return the custom resources, kind by kind."""
-        known = (item for model in CUSTOM_KINDS.values() for item in self.of(model))
-        return (*known, *self.of(CustomWorkload))
+        resources = (item for model in CUSTOM_KINDS.values() for item in self.of(model))
+        return (*resources, *self.of(CustomWorkload))
 
     def with_files(self, model: type[T]) -> list[tuple[str, T]]:
         """Return the objects of a kind, each after its file."""
@@ -366,7 +368,7 @@ def unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, str
     inherited = {} if kind == "List" else {"kind": kind.removesuffix("List"), "apiVersion": version}
     for index, item in enumerate(items if items is not None else ()):
         if inherited and isinstance(item, dict):
-            whole = item | {field: item.get(field) or value for field, value in inherited.items()}
+            typed_item = item | {field: item.get(field) or value for field, value in inherited.items()}
         else:
-            whole = with_kind(item)
-        yield from unroll(file, whole, f"{place} items[{index}]")
+            typed_item = with_kind(item)
+        yield from unroll(file, typed_item, f"{place} items[{index}]")

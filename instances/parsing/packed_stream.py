@@ -42,9 +42,9 @@ class PackedStream:
                 f"{name}: reading it needs the extra: pip install 'kubestow[traces]'"
             ) from None
         self._name = name
-        self._early = msgpack.OutOfData
+        self._truncation_error = msgpack.OutOfData
         # TypeError: a map has a map or a list as a key
-        self._wrong = (ValueError, TypeError, msgpack.UnpackException)
+        self._format_errors = (ValueError, TypeError, msgpack.UnpackException)
         # 0: as large a value as there is memory for, not 100 MB
         self._unpacker = msgpack.Unpacker(file, strict_map_key=False, max_buffer_size=0)
 
@@ -68,8 +68,8 @@ class PackedStream:
     def _read(self, read: Callable[[], Any]) -> Any:
         try:
             return read()
-        except self._early:
+        except self._truncation_error:
             raise InputError(self._name, "", "", "is not a SimKube trace: it ends too early") from None
-        except self._wrong:
-            words = "is not a SimKube trace: it is not MessagePack as SimKube writes it"
-            raise InputError(self._name, "", "", words) from None
+        except self._format_errors:
+            message = "is not a SimKube trace: it is not MessagePack as SimKube writes it"
+            raise InputError(self._name, "", "", message) from None

@@ -11,7 +11,7 @@ from typing import Any
 import orjson
 from pydantic import ValidationError
 
-from ...models.kubernetes.base import Kept
+from ...models.kubernetes.base import ParseCache
 from ...models.kubernetes.pod import Pod, PodSpec
 from ...models.validation.common import metadata_faults
 from ...models.validation.creation.metadata import new_metadata_faults
@@ -21,8 +21,8 @@ from ...models.validation.creation.names import object_name
 class ValidSpecs:
     """Pod specs that are valid and have their defaults filled in, by the key of their raw form."""
 
-    def __init__(self, kept: Kept) -> None:
-        self._kept = kept
+    def __init__(self, parse_cache: ParseCache) -> None:
+        self._parse_cache = parse_cache
         self._specs: dict[Hashable, PodSpec] = {}
 
     def add(self, key: Hashable, spec: PodSpec) -> None:
@@ -40,7 +40,7 @@ class ValidSpecs:
                 return None
             spec = spec.model_copy(update={"node_name": node_name})
         try:
-            pod = Pod.model_validate({**raw, "spec": spec}, context=self._kept)
+            pod = Pod.model_validate({**raw, "spec": spec}, context=self._parse_cache)
         except ValidationError:
             return None
         if any(metadata_faults(pod.metadata)):

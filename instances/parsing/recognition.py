@@ -5,9 +5,9 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from ...models.kubernetes.kinds import API_GROUPS, KINDS
-from .json_lists import Items
+from .json_lists import LazyItems
 
-SEQUENCES: Final = (list, tuple, Items)
+SEQUENCES: Final = (list, tuple, LazyItems)
 
 _TEMPLATE: Final = "spec.template.spec.containers"
 _SELECTOR: Final = "spec.selector.matchLabels|spec.selector.matchExpressions"
@@ -110,8 +110,8 @@ def _is_object(raw: Any) -> bool:
         return False
     if raw.get("apiVersion"):
         return bool(raw.keys() & {"kind", "metadata", "spec"})
-    known = raw.get("kind") == "List" or str(raw.get("kind")).removesuffix("List") in KINDS
-    return known and bool(raw.keys() & {"metadata", "spec", "items"})
+    is_known_kind = raw.get("kind") == "List" or str(raw.get("kind")).removesuffix("List") in KINDS
+    return is_known_kind and bool(raw.keys() & {"metadata", "spec", "items"})
 
 
 def _get(value: Any, path: str) -> Any:

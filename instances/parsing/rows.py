@@ -13,7 +13,7 @@ _DIGITS = 18
 _HEADING_WITHIN = 20
 
 
-class Row:
+class CsvRow:
     """A row of a file by column; complaints name file, row and column."""
 
     def __init__(self, file: str, number: int, cells: Mapping[str, str]) -> None:
@@ -29,15 +29,15 @@ class Row:
         """Return a cell as a non-negative integer."""
         value = self.text(column).removesuffix(".0")  # pandas writes 8.0
         if not value.isascii() or not value.isdigit() or len(value) > _DIGITS:
-            self.refuse(column, f"must be an integer, not {value[:40]!r}")
+            self.fail(column, f"must be an integer, not {value[:40]!r}")
         return int(value)
 
-    def refuse(self, column: str, message: str) -> NoReturn:
+    def fail(self, column: str, message: str) -> NoReturn:
         """Complain about a cell, or with no column about the whole row."""
         raise InputError(self._file, f"row {self._number}", column, message)
 
 
-def rows_of(path: str, content: bytes, columns: Sequence[str], name: str) -> Iterator[Row]:
+def rows_of(path: str, content: bytes, columns: Sequence[str], name: str) -> Iterator[CsvRow]:
     """Yield the rows below the heading of a file separated by commas, semicolons or tabs.
 
     Parameters
@@ -65,14 +65,14 @@ def rows_of(path: str, content: bytes, columns: Sequence[str], name: str) -> Ite
         for cells in reader:
             if "".join(cells).strip() in ("", "```"):  # or the end of a Markdown code block
                 continue
-            row = Row(path, reader.line_num, dict(zip(heading, cells, strict=False)))
+            row = CsvRow(path, reader.line_num, dict(zip(heading, cells, strict=False)))
             if len(cells) != len(heading):
-                row.refuse("", f"has {len(cells)} cells but the header has {len(heading)}")
+                row.fail("", f"has {len(cells)} cells but the header has {len(heading)}")
             key = row.text(name) if name else str(reader.line_num)
             if not key:
-                row.refuse(name, "required")
+                row.fail(name, "required")
             if key in seen:
-                row.refuse(name, f"{key!r} already appears in row {seen[key]}")
+                row.fail(name, f"{key!r} already appears in row {seen[key]}")
             seen[key] = reader.line_num
             yield row
     except csv.Error as error:

@@ -21,7 +21,7 @@ from ...models.kubernetes.quantity import SpelledFloat
 
 # That library reads a lone y or n as a Boolean, but they are strings here: most other libraries write such
 # strings unquoted, and kubectl never does.
-_WORDS: Final[Mapping[str, Any]] = {
+_KEYWORDS: Final[Mapping[str, Any]] = {
     **dict.fromkeys(("yes", "Yes", "YES", "true", "True", "TRUE", "on", "On", "ON"), True),
     **dict.fromkeys(("no", "No", "NO", "false", "False", "FALSE", "off", "Off", "OFF"), False),
     **dict.fromkeys(("", "~", "null", "Null", "NULL"), None),
@@ -31,7 +31,7 @@ _WORDS: Final[Mapping[str, Any]] = {
 }
 _NOT_TEXT: Final = frozenset("yYnNtTfFoO~.+-0123456789")
 # The library looks for binary numbers twice, and the second time finds a sign behind the prefix, too.
-_WHOLE: Final = re.compile(
+_INTEGER: Final = re.compile(
     r"(?P<sign>[-+]?)(?:0[bB](?P<binary>[01]+)|0(?P<octal>[0-7]+)|0[oO](?P<marked>[0-7]+)"
     r"|0[xX](?P<hexadecimal>[0-9a-fA-F]+)|(?P<decimal>0|[1-9][0-9]*))"
     r"|0b(?P<inner>[-+])(?P<late>[01]+)"
@@ -39,12 +39,12 @@ _WHOLE: Final = re.compile(
 _BASES: Final = {"decimal": 10, "binary": 2, "late": 2, "octal": 8, "marked": 8, "hexadecimal": 16}
 _FLOAT: Final = re.compile(r"[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?")
 _POINT_FIRST: Final = re.compile(r"\.[0-9]+(?:_[0-9]+)*(?:[eE][-+]?[0-9]+(?:_[0-9]+)*)?")
-_MOST: Final = {"": 2**64 - 1, "+": 2**63 - 1, "-": 2**63}
+_MAX_BY_SIGN: Final = {"": 2**64 - 1, "+": 2**63 - 1, "-": 2**63}
 # More digits are out of range in every base; Python would refuse to count some of them.
 _LONGEST: Final = 2048
 _EXACT_FLOAT: Final = 2**53
 _LARGEST_SINGLE: Final = (2 - 2**-23) * 2.0**127
-_LEAST_EXPONENT: Final = 6
+_MIN_EXPONENT: Final = 6
 _SHOWN: Final = 40
 _TAG: Final = "tag:yaml.org,2002:"
 _TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
@@ -58,7 +58,7 @@ _TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
 
 def plain(text: str) -> Any:
     """Return the JSON value of an unquoted scalar; a string if it has no other type."""
-    return _meaning(text) if not text or text[0] in _NOT_TEXT else text
+    return _json_value(text) if not text or text[0] in _NOT_TEXT else text
 
 
 def tagged(tag: str, text: str) -> Any:
@@ -77,10 +77,10 @@ def tagged(tag: str, text: str) -> Any:
             raise ValueError("is not base64 text, which !!binary requires") from None
     if kind not in _TYPES:
         return text
-    what, types = _TYPES[kind]
+    expected, types = _TYPES[kind]
     value = plain(text)
     if not isinstance(value, types) or (isinstance(value, bool) and kind != "bool"):
-        raise ValueError(f"{text[:_SHOWN]!r} is not {what}, which !!{kind} requires")
+        raise ValueError(f"{text[:_SHOWN]!r} is not {expected}, which !!{kind} requires")
     return value
 
 
@@ -105,7 +105,7 @@ def key(text: str) -> str:
 
 
 @lru_cache(maxsize=1 << 16)
-def _meaning(text: str) -> Any:
+def _json_value(text: str) -> Any:
     value = _resolve(text)
     if not isinstance(value, float):
         return value
@@ -116,29 +116,29 @@ def _meaning(text: str) -> Any:
 
 def _resolve(text: str) -> Any:
     """Resolve a scalar as the library does: None, a bool, an int, a float, or the string itself."""
-    if text in _WORDS:
-        return _WORDS[text]
+    if text in _KEYWORDS:
+        return _KEYWORDS[text]
     if text[0] not in ".+-0123456789":
         return text
     digits = text if text[0] == "." else text.replace("_", "")
-    whole = _whole(digits)
-    if whole is not None:
-        return whole
+    integer = _parse_integer(digits)
+    if integer is not None:
+        return integer
     if not (_POINT_FIRST if text[0] == "." else _FLOAT).fullmatch(digits):
         return text
     number = SpelledFloat(digits.replace("_", "").lower())
     return number if isfinite(number) else text
 
 
-def _whole(text: str) -> int | None:
+def _parse_integer(text: str) -> int | None:
     """Parse a 64-bit integer in Go's spellings; None if the text is not one."""
-    match = _WHOLE.fullmatch(text)
+    match = _INTEGER.fullmatch(text)
     if match is None or len(text) > _LONGEST:
         return None
     sign = match["sign"] or match["inner"] or ""
     base, digits = next((base, match[name]) for name, base in _BASES.items() if match[name])
     number = int(digits, base)
-    if number > _MOST[sign]:
+    if number > _MAX_BY_SIGN[sign]:
         return None
     return -number if sign == "-" else number
 
@@ -148,14 +148,14 @@ def _shortest(value: float) -> str:
     if value != value or abs(value) > _LARGEST_SINGLE:
         return ".nan" if value != value else ".inf" if value > 0 else "-.inf"
     single = _single(value)
-    spellings = (f"{single:.{digits}e}" for digits in range(9))
-    mantissa, exponent = next(text for text in spellings if _single(float(text)) == single).split("e")
-    if not -4 <= int(exponent) < _LEAST_EXPONENT:
+    candidates = (f"{single:.{digits}e}" for digits in range(9))
+    mantissa, exponent = next(text for text in candidates if _single(float(text)) == single).split("e")
+    if not -4 <= int(exponent) < _MIN_EXPONENT:
         return f"{mantissa}e{exponent}"
     decimals = len(mantissa.lstrip("-").replace(".", "")) - 1 - int(exponent)
     return f"{float(f'{mantissa}e{exponent}'):.{max(0, decimals)}f}"
 
 
 def _single(value: float) -> float:
-    found: float = struct.unpack("f", struct.pack("f", value))[0]
-    return found
+    rounded: float = struct.unpack("f", struct.pack("f", value))[0]
+    return rounded

@@ -93,8 +93,8 @@ class _Workflow:
         ]
         for step in steps:
             for _ in range(_copies(step)):
-                given = _parameters(step, "arguments.parameters", "inputs.parameters")
-                yield from self.first_objects(value_at(step, "template"), given, depth + 1)
+                step_arguments = _parameters(step, "arguments.parameters", "inputs.parameters")
+                yield from self.first_objects(value_at(step, "template"), step_arguments, depth + 1)
         if value_at(template, "container|script"):
             pod = self._pod(template)
             yield from () if "{{" in str(pod) else (pod,)

@@ -11,7 +11,7 @@ from typing import Annotated, Any, Final, Union, get_args, get_origin
 
 from pydantic import BaseModel
 
-from .unknown_fields import shape_of, spellings
+from .unknown_fields import field_aliases, shape_of
 
 _NULL: Final = "null"
 # The second form is a bundle that is read from inside its `yamls` folder.
@@ -67,10 +67,10 @@ def _restore_empty_strings(value: Any) -> Any:
 @cache
 def _string_fields(model: type[BaseModel]) -> frozenset[str]:
     return frozenset(
-        spelling
+        alias
         for name, field in model.model_fields.items()
         if _accepts_any_string(field.annotation)
-        for spelling in spellings(name, field)
+        for alias in field_aliases(name, field)
     )
 
 

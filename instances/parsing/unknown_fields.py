@@ -18,7 +18,7 @@ from ...models.kubernetes.custom import CustomPart
 from ...models.kubernetes.resource_api import Device
 from ...models.kubernetes.upstream_fields import UNMODELLED_FIELDS, UNREAD_FIELDS
 
-_MOST_NOTES: Final = 5
+_MAX_NOTES: Final = 5
 _MISSPELT: Final = 0.85  # similarity from which an unread field of a custom resource is reported
 # Parts of earlier versions, which the models read in the shape of the newest one.
 _EARLIER: Final[Mapping[tuple[str, str], type[BaseModel]]] = {("Device", "basic"): Device}
@@ -28,7 +28,7 @@ _MOUNTS: Final = "volumeMounts"  # numerous and almost unread, so not checked
 _INDEX: Final = re.compile(r"\[[^]]*\]")
 
 
-class Unknown(NamedTuple):
+class UnknownField(NamedTuple):
     """A field that is unknown: its path in the object, and the known one that is nearest (empty for none)."""
 
     path: str
@@ -40,37 +40,37 @@ class UnknownFields:
 
     def __init__(self) -> None:
         self._count: Counter[tuple[str, str]] = Counter()
-        self._first: dict[tuple[str, str], tuple[str, Unknown]] = {}
+        self._first: dict[tuple[str, str], tuple[str, UnknownField]] = {}
         self.unmodelled: dict[tuple[str, str], set[str]] = {}
         """By kind and field, the objects that use one of `UNMODELLED_FIELDS`."""
 
-    def look_at(self, model: type[BaseModel], raw: Mapping[str, Any], title: Callable[[], str]) -> bool:
+    def scan(self, model: type[BaseModel], raw: Mapping[str, Any], title: Callable[[], str]) -> bool:
         """Check an object that a model reads, and return whether it has unknown fields; `title` names it."""
         unknown = list(unknown_fields(model, raw))
-        for found in unknown:
-            if (field := found.path.rpartition(".")[2]) in UNMODELLED_FIELDS:
+        for unknown_field in unknown:
+            if (field := unknown_field.path.rpartition(".")[2]) in UNMODELLED_FIELDS:
                 self.unmodelled.setdefault((model.model_fields["kind"].default, field), set()).add(title())
                 continue
-            kind = (model.__name__, _INDEX.sub("", found.path))
+            kind = (model.__name__, _INDEX.sub("", unknown_field.path))
             self._count[kind] += 1
             if self._count[kind] == 1:
-                self._first[kind] = (title(), found)
+                self._first[kind] = (title(), unknown_field)
         return bool(unknown)
 
     def notes(self) -> list[str]:
         """Return a line for each unknown field, the most frequent first, and how many more there are."""
         lines = []
-        for kind, number in self._count.most_common(_MOST_NOTES):
-            where, found = self._first[kind]
+        for kind, number in self._count.most_common(_MAX_NOTES):
+            where, unknown_field = self._first[kind]
             repeats = "" if number == 1 else f" (and {number - 1} more like it)"
-            hint = f"; did you mean {found.nearest}?" if found.nearest else ""
-            lines.append(f"{where}: {found.path}: unknown field ignored{repeats}{hint}")
-        if len(self._count) > _MOST_NOTES:
-            lines.append(f"{len(self._count) - _MOST_NOTES} other unknown fields are ignored, too")
+            hint = f"; did you mean {unknown_field.nearest}?" if unknown_field.nearest else ""
+            lines.append(f"{where}: {unknown_field.path}: unknown field ignored{repeats}{hint}")
+        if len(self._count) > _MAX_NOTES:
+            lines.append(f"{len(self._count) - _MAX_NOTES} other unknown fields are ignored, too")
         return lines
 
 
-def unknown_fields(model: type[BaseModel], raw: Mapping[str, Any]) -> Iterator[Unknown]:
+def unknown_fields(model: type[BaseModel], raw: Mapping[str, Any]) -> Iterator[UnknownField]:
     """Yield the unknown fields of a raw object that a model reads."""
     return _unknown(shape_of(model), raw, "")
 
@@ -80,15 +80,15 @@ def explained(error: InputError, model: type[BaseModel], raw: Mapping[str, Any])
     if error.message != "required":
         return error
     where = error.field.rpartition(".")
-    for found in unknown_fields(model, raw):
-        at = found.path.rpartition(".")
-        if at[0] == where[0] and found.nearest == where[2]:
-            message = f"required; found the unknown field {at[2]}"
+    for unknown_field in unknown_fields(model, raw):
+        path_parts = unknown_field.path.rpartition(".")
+        if path_parts[0] == where[0] and unknown_field.nearest == where[2]:
+            message = f"required; found the unknown field {path_parts[2]}"
             return InputError(error.file, error.object, error.field, message)
     return error
 
 
-def _unknown(shape: "Shape", raw: Mapping[str, Any], path: str) -> Iterator[Unknown]:
+def _unknown(shape: "Shape", raw: Mapping[str, Any], path: str) -> Iterator[UnknownField]:
     names = tuple(raw)
     nested = shape.checked.get(names)
     if nested is None:
@@ -96,7 +96,7 @@ def _unknown(shape: "Shape", raw: Mapping[str, Any], path: str) -> Iterator[Unkn
             if isinstance(name, str) and name not in shape.known:
                 near = shape.nearest(name)
                 if (near or not shape.partial) and not (name in UNMODELLED_FIELDS and raw[name] in ([], {})):
-                    yield Unknown(f"{path}{name}", near)
+                    yield UnknownField(f"{path}{name}", near)
         nested = tuple((name, shape.parts[name]) for name in names if name in shape.parts and name != _MOUNTS)
         if shape.known.issuperset(names):
             shape.checked[names] = nested
@@ -149,15 +149,17 @@ class Shape:
     def fill(self) -> None:
         """Find the fields, those of parts included; a shape may hold itself."""
         fields = self.model.model_fields
-        held = {
-            spelled: field.annotation for name, field in fields.items() for spelled in spellings(name, field)
+        annotations = {
+            alias: field.annotation for name, field in fields.items() for alias in field_aliases(name, field)
         }
-        self.known |= frozenset(held)
-        held.update({name: part for (model, name), part in _EARLIER.items() if model == self.model.__name__})
-        for name, annotation in held.items():
-            found = next(_models(annotation), None)
-            if found is not None and (self.model.__name__, name) not in _OPEN:
-                self.parts[name] = Part(shape_of(found), _is_map(annotation))
+        self.known |= frozenset(annotations)
+        annotations.update(
+            {name: part for (model, name), part in _EARLIER.items() if model == self.model.__name__}
+        )
+        for name, annotation in annotations.items():
+            part_model = next(_models(annotation), None)
+            if part_model is not None and (self.model.__name__, name) not in _OPEN:
+                self.parts[name] = Part(shape_of(part_model), _is_map(annotation))
 
 
 class Part(NamedTuple):
@@ -179,7 +181,7 @@ def shape_of(model: type[BaseModel]) -> Shape:
     return shape
 
 
-def spellings(name: str, field: FieldInfo) -> Iterator[str]:
+def field_aliases(name: str, field: FieldInfo) -> Iterator[str]:
     """Yield the names that a field of a model has in documents, the current one first."""
     yield field.alias or name
     if isinstance(field.validation_alias, AliasChoices):

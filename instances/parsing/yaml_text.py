@@ -14,20 +14,20 @@ from typing import Any, Final
 import yaml
 
 from ...models.errors import InputError
-from ...models.progress import ProgressListener, unwatched
-from .files import reading
+from ...models.progress import ProgressListener, ignore_progress
+from .files import reading_phase
 from .scalars import key, plain, tagged
 
 # Events between two reports of how far the text is read.
-_EVENTS_UNHEARD: Final = 1 << 14
-_FEW: Final = 400_000
-_MANY: Final = 4_000_000
-_MOST_OF_FEW: Final = 0.99
-_MOST_OF_MANY: Final = 0.10
+_PROGRESS_INTERVAL: Final = 1 << 14
+_SMALL_DOCUMENT: Final = 400_000
+_LARGE_DOCUMENT: Final = 4_000_000
+_SMALL_ALIAS_RATIO: Final = 0.99
+_LARGE_ALIAS_RATIO: Final = 0.10
 
 
-def read_yaml(file: str, content: bytes, watch: ProgressListener = unwatched) -> Iterator[Any]:
-    """Yield the documents of a UTF-8 file, None for an empty one; `watch` receives progress in bytes.
+def read_yaml(file: str, content: bytes, listener: ProgressListener = ignore_progress) -> Iterator[Any]:
+    """Yield the documents of a UTF-8 file, None for an empty one; `listener` receives progress in bytes.
 
     Raises
     ------
@@ -35,31 +35,31 @@ def read_yaml(file: str, content: bytes, watch: ProgressListener = unwatched) ->
         If it is not YAML, a map holds a key twice, or aliases repeat too much.
     """
     parser = yaml.CSafeLoader(content)
-    phase, total = reading(file), len(content)
+    phase, total = reading_phase(file), len(content)
     try:
         while True:
             event = parser.get_event()
             if isinstance(event, yaml.StreamEndEvent):
                 return
             if isinstance(event, yaml.DocumentStartEvent):
-                yield _Document(parser, lambda place: watch(phase, place, total)).value()
+                yield _DocumentBuilder(parser, lambda place: listener(phase, place, total)).value()
     except yaml.YAMLError as error:
-        raise InputError(file, "", "", _complaint(error)) from None
+        raise InputError(file, "", "", _error_message(error)) from None
     except RecursionError:
         raise InputError(file, "", "", "is nested too deeply") from None
     finally:
         parser.dispose()
 
 
-class _Fault(yaml.MarkedYAMLError):
+class _RejectedYaml(yaml.MarkedYAMLError):
     """YAML that kubectl would read as YAML, and that is refused all the same."""
 
 
-def _complaint(error: yaml.YAMLError) -> str:
+def _error_message(error: yaml.YAMLError) -> str:
     mark = getattr(error, "problem_mark", None)
     problem = getattr(error, "problem", None) or getattr(error, "reason", None) or str(error)
     where = f"line {mark.line + 1}: " if mark is not None else ""
-    return f"{where}{'' if isinstance(error, _Fault) else 'is not YAML: '}{problem}"
+    return f"{where}{'' if isinstance(error, _RejectedYaml) else 'is not YAML: '}{problem}"
 
 
 class _Open:
@@ -69,12 +69,12 @@ class _Open:
 _OPEN: Final = _Open()
 
 
-class _Document:
+class _DocumentBuilder:
     """Builds one document; the event that starts it has been read."""
 
-    def __init__(self, parser: yaml.CSafeLoader, at: Callable[[int], None]) -> None:
+    def __init__(self, parser: yaml.CSafeLoader, report_position: Callable[[int], None]) -> None:
         self._event: Callable[[], Any] = parser.get_event
-        self._at = at
+        self._report_position = report_position
         self._anchors: dict[str, Any] = {}
         self._sizes: dict[str, int] = {}
         self._read = 0
@@ -86,8 +86,8 @@ class _Document:
 
     def _value(self, event: Any) -> Any:
         self._read += 1
-        if self._read % _EVENTS_UNHEARD == 0:
-            self._at(event.start_mark.index)
+        if self._read % _PROGRESS_INTERVAL == 0:
+            self._report_position(event.start_mark.index)
         kind = type(event)
         if kind is yaml.ScalarEvent:
             value = self._scalar(event)
@@ -123,9 +123,9 @@ class _Document:
         if value is _OPEN:
             raise yaml.MarkedYAMLError(problem="a recursive alias", problem_mark=event.start_mark)
         self._repeated += self._sizes[event.anchor]
-        if not _is_moderate(self._repeated, self._read + self._repeated):
+        if not _alias_ratio_allowed(self._repeated, self._read + self._repeated):
             problem = f"excessive alias expansion: {self._repeated} values from {self._read} in the file"
-            raise _Fault(problem=problem, problem_mark=event.start_mark)
+            raise _RejectedYaml(problem=problem, problem_mark=event.start_mark)
         return value
 
     def _sequence(self) -> list[Any]:
@@ -138,19 +138,21 @@ class _Document:
 
     def _mapping(self) -> dict[str, Any]:
         merged: dict[str, Any] = {}
-        own: dict[str, Any] = {}
+        explicit: dict[str, Any] = {}
         while True:
             event = self._event()
             if type(event) is yaml.MappingEndEvent:
-                return {**merged, **own} if merged else own
+                return {**merged, **explicit} if merged else explicit
             if _is_merge(event):
                 for part in self._parts():
                     merged = {**part, **merged}
                 continue
             name = self._key(event)
-            if name in own:
-                raise _Fault(problem=f"key {name!r} appears twice in its map", problem_mark=event.start_mark)
-            own[name] = self._value(self._event())
+            if name in explicit:
+                raise _RejectedYaml(
+                    problem=f"key {name!r} appears twice in its map", problem_mark=event.start_mark
+                )
+            explicit[name] = self._value(self._event())
 
     def _key(self, event: Any) -> str:
         mark = event.start_mark
@@ -178,9 +180,9 @@ def _is_merge(event: Any) -> bool:
     return type(event) is yaml.ScalarEvent and event.value == "<<" and event.tag is None and event.implicit[0]
 
 
-def _is_moderate(repeated: int, whole: int) -> bool:
+def _alias_ratio_allowed(repeated: int, total: int) -> bool:
     """Whether the share of a document that comes from aliases is allowed; less for long documents."""
-    if repeated <= 100 or whole <= 1000:
+    if repeated <= 100 or total <= 1000:
         return True
-    of_range = min(1.0, max(0.0, (whole - _FEW) / (_MANY - _FEW)))
-    return repeated <= whole * (_MOST_OF_FEW - (_MOST_OF_FEW - _MOST_OF_MANY) * of_range)
+    fraction = min(1.0, max(0.0, (total - _SMALL_DOCUMENT) / (_LARGE_DOCUMENT - _SMALL_DOCUMENT)))
+    return repeated <= total * (_SMALL_ALIAS_RATIO - (_SMALL_ALIAS_RATIO - _LARGE_ALIAS_RATIO) * fraction)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, get_args
 
 from ...models.inputs.scenario import Autoscaler, Expander, NodeGroup
 from ...models.kubernetes.node import ZONE, Node
-from ..crowds import MOST_NODES
+from ..crowds import MAX_NODES
 from ..one_object import object_in
 
 if TYPE_CHECKING:
@@ -15,32 +15,32 @@ if TYPE_CHECKING:
 
 def read_autoscaler(section: Section) -> Autoscaler:
     """Read the section `autoscaler`."""
-    usual = Autoscaler(())
-    expander: Any = section.text("expander", usual.expander)
+    defaults = Autoscaler(())
+    expander: Any = section.text("expander", defaults.expander)
     if expander not in get_args(Expander):
-        raise section.fault("expander", f"must be one of {', '.join(get_args(Expander))}, not {expander!r}")
+        raise section.error("expander", f"must be one of {', '.join(get_args(Expander))}, not {expander!r}")
     groups = tuple(_group(each) for each in section.sections("groups"))
     names = [group.name for group in groups]
     for name in names:
         if names.count(name) > 1:
-            raise section.fault("groups", f"two node groups are called {name!r}")
-    found = Autoscaler(
+            raise section.error("groups", f"two node groups are called {name!r}")
+    autoscaler = Autoscaler(
         groups=groups,
-        scan=section.time("scanInterval", usual.scan),
+        scan=section.duration("scanInterval", defaults.scan),
         expander=expander,
-        backoff=section.time("backoff", usual.backoff),
-        longest_backoff=section.time("longestBackoff", usual.longest_backoff),
-        unneeded=section.time("unneeded", usual.unneeded),
-        seed=section.whole("seed", 0),
+        backoff=section.duration("backoff", defaults.backoff),
+        longest_backoff=section.duration("longestBackoff", defaults.longest_backoff),
+        unneeded=section.duration("unneeded", defaults.unneeded),
+        seed=section.integer("seed", 0),
     )
     section.close()
-    if found.scan <= 0:
-        raise section.fault("scanInterval", "must be longer than 0s")
-    return found
+    if autoscaler.scan <= 0:
+        raise section.error("scanInterval", "must be longer than 0s")
+    return autoscaler
 
 
 def _group(section: Section) -> NodeGroup:
-    usual = NodeGroup("", Node())
+    defaults = NodeGroup("", Node())
     name = section.text("name")
     template = section.section("template", required=True)
     labels, allocatable = template.strings("labels"), template.mapping("allocatable")
@@ -48,7 +48,7 @@ def _group(section: Section) -> NodeGroup:
     taints = template.list_of("taints")
     template.close()
     if not allocatable:
-        raise template.fault("allocatable", "required")
+        raise template.error("allocatable", "required")
     raw = {
         "apiVersion": "v1",
         "kind": "Node",
@@ -61,16 +61,16 @@ def _group(section: Section) -> NodeGroup:
     group = NodeGroup(
         name=name,
         template=node,
-        least=section.whole("min", usual.least),
-        most=section.whole("max", usual.most),
-        price=section.number("price", usual.price),
-        provisioning=section.time("provisioning", usual.provisioning),
+        min_size=section.integer("min", defaults.min_size),
+        max_size=section.integer("max", defaults.max_size),
+        price=section.number("price", defaults.price),
+        provisioning=section.duration("provisioning", defaults.provisioning),
         sold_out=section.flag("soldOut"),
-        refusal=section.time("refusal", usual.refusal),
+        stockout_delay=section.duration("refusal", defaults.stockout_delay),
     )
     section.close()
-    if not 0 <= group.least <= group.most:
-        raise section.fault("min", f"must be between 0 and max, not {group.least}")
-    if group.least > MOST_NODES:
-        raise section.fault("min", f"must be at most {MOST_NODES}, not {group.least}")
+    if not 0 <= group.min_size <= group.max_size:
+        raise section.error("min", f"must be between 0 and max, not {group.min_size}")
+    if group.min_size > MAX_NODES:
+        raise section.error("min", f"must be at most {MAX_NODES}, not {group.min_size}")
     return group

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.kubernetes.node import ZONE
-from ..crowds import MOST_PODS
+from ..crowds import MAX_PODS
 from ..manifests import parse_snapshot
 from ..parsing.files import read_files
 
@@ -38,7 +38,7 @@ class ClusterSource:
 
     paths: tuple[str, ...]
     objects: tuple[Mapping[str, Any], ...] = ()
-    whole: bool = False
+    is_instance: bool = False
 
     def snapshot(
         self,
@@ -55,7 +55,7 @@ class ClusterSource:
         return parse_snapshot(
             read_files(self.paths) if contents is None else contents,
             name=name,
-            more=None if self.whole and not raw else raw,
+            more=None if self.is_instance and not raw else raw,
             now=now,
             expand=expand,
             feature_gates=feature_gates,
@@ -75,38 +75,38 @@ def read_cluster(section: Section, folder: Path, locate: Callable[[str], str]) -
     instance, files = section.text("instance", ""), section.texts("files")
     objects = section.list_of("objects")
     if "" in files:
-        raise section.fault(
+        raise section.error(
             f"files[{files.index('')}]", "is not a file or folder; use '.' for the scenario's folder"
         )
     if instance and (files or objects):
-        raise section.fault("instance", "cannot be combined with files or objects")
+        raise section.error("instance", "cannot be combined with files or objects")
     nodes = [node for each in section.sections("nodes") for node in _equal_nodes(each)]
     section.close()
     if instance and nodes:
-        raise section.fault("nodes", "cannot be added to an instance")
+        raise section.error("nodes", "cannot be added to an instance")
     if instance:
-        return ClusterSource((locate(instance),), whole=True)
+        return ClusterSource((locate(instance),), is_instance=True)
     for index, item in enumerate(objects):
         if not isinstance(item, dict):
-            raise section.fault(f"objects[{index}]", "is not a Kubernetes object (a map)")
+            raise section.error(f"objects[{index}]", "is not a Kubernetes object (a map)")
     return ClusterSource(tuple(str(folder / path) for path in files), (*objects, *nodes))
 
 
 def _equal_nodes(section: Section) -> list[dict[str, Any]]:
     """Expand a set of equal nodes, distributed round-robin over zones."""
-    number, prefix = section.whole("count", 1), section.text("name", "node")
-    if number > MOST_PODS:
-        raise section.fault("count", f"must be at most {MOST_PODS}, not {number}")
+    number, prefix = section.integer("count", 1), section.text("name", "node")
+    if number > MAX_PODS:
+        raise section.error("count", f"must be at most {MAX_PODS}, not {number}")
     zones, labels = section.texts("zones"), section.strings("labels")
     allocatable, taints = section.mapping("allocatable"), section.list_of("taints")
     section.close()
     if not allocatable:
-        raise section.fault("allocatable", "required")
-    found = []
+        raise section.error("allocatable", "required")
+    nodes = []
     for k in range(number):
         name = f"{prefix}-{k}"
         zone = {ZONE: zones[k % len(zones)]} if zones else {}
-        found.append(
+        nodes.append(
             {
                 "apiVersion": "v1",
                 "kind": "Node",
@@ -115,4 +115,4 @@ def _equal_nodes(section: Section) -> list[dict[str, Any]]:
                 "status": {"allocatable": {"pods": "110", **allocatable}},
             }
         )
-    return found
+    return nodes

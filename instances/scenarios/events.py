@@ -8,10 +8,10 @@ from ...models.inputs.scenario import (
     SECOND,
     Action,
     Arrivals,
+    ArrivalType,
     Cordon,
     Delete,
     Drain,
-    Kind,
     Put,
     Scale,
     Stock,
@@ -22,7 +22,7 @@ from ...models.kubernetes.kinds import KINDS
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.node import ZONE
 from ...models.kubernetes.pod import Pod
-from ..crowds import MOST_PODS, pods_of
+from ..crowds import MAX_PODS, desired_pods
 from ..one_object import object_in
 
 if TYPE_CHECKING:
@@ -35,28 +35,30 @@ _SCALABLE: Final = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
 
 def read_event(section: Section, groups: set[str]) -> TimedEvent:
     """Read an event; `groups` are the names of the autoscaler's groups."""
-    at = section.time("at")
-    found = [name for name in _ACTIONS if section.has(name)]
-    if len(found) != 1:
-        known = ", ".join(_ACTIONS)
-        raise section.fault("", f"must specify exactly one event of {known}; found {len(found)}")
-    action = _ACTIONS[found[0]](section, groups)
+    at = section.duration("at")
+    actions = [name for name in _ACTIONS if section.has(name)]
+    if len(actions) != 1:
+        choices = ", ".join(_ACTIONS)
+        raise section.error("", f"must specify exactly one event of {choices}; found {len(actions)}")
+    action = _ACTIONS[actions[0]](section, groups)
     section.close()
     return TimedEvent(at, action)
 
 
 def _put(section: Section, groups: set[str]) -> Action:
-    found: list[KubeObject] = []
+    objects: list[KubeObject] = []
     for index, raw in enumerate(section.list_of("add")):
         item = object_in(section, raw, f"add[{index}]")
         if not isinstance(item, KubeObject):
-            raise section.fault(
+            raise section.error(
                 f"add[{index}]", "the scheduler configuration cannot change during a simulation"
             )
-        if pods_of(item) > MOST_PODS:
-            raise section.fault(f"add[{index}]", f"would have {pods_of(item)} pods; the limit is {MOST_PODS}")
-        found.append(item)
-    return Put(tuple(found))
+        if desired_pods(item) > MAX_PODS:
+            raise section.error(
+                f"add[{index}]", f"would have {desired_pods(item)} pods; the limit is {MAX_PODS}"
+            )
+        objects.append(item)
+    return Put(tuple(objects))
 
 
 def _delete(section: Section, groups: set[str]) -> Action:
@@ -66,9 +68,9 @@ def _delete(section: Section, groups: set[str]) -> Action:
 
 def _scale(section: Section, groups: set[str]) -> Action:
     kind, key = _reference(section, "scale", _SCALABLE)
-    replicas = section.whole("replicas")
-    if replicas > MOST_PODS:
-        raise section.fault("replicas", f"must be at most {MOST_PODS}, not {replicas}")
+    replicas = section.integer("replicas")
+    if replicas > MAX_PODS:
+        raise section.error("replicas", f"must be at most {MAX_PODS}, not {replicas}")
     return Scale(kind, key, replicas)
 
 
@@ -89,7 +91,7 @@ def _zone_down(section: Section, groups: set[str]) -> Action:
 
 
 def _zone_up(section: Section, groups: set[str]) -> Action:
-    return Zone(section.text("key", ZONE), section.text("zoneUp"), dark=False)
+    return Zone(section.text("key", ZONE), section.text("zoneUp"), unreachable=False)
 
 
 def _sold_out(section: Section, groups: set[str]) -> Action:
@@ -103,8 +105,8 @@ def _in_stock(section: Section, groups: set[str]) -> Action:
 def _stock(section: Section, field: str, groups: set[str], *, out: bool) -> Action:
     name = section.text(field)
     if name not in groups:
-        known = ", ".join(sorted(groups)) or "none"
-        raise section.fault(field, f"there is no node group {name!r}; available: {known}")
+        choices = ", ".join(sorted(groups)) or "none"
+        raise section.error(field, f"there is no node group {name!r}; available: {choices}")
     return Stock(name, out=out)
 
 
@@ -116,26 +118,26 @@ def _arrivals(section: Section, groups: set[str]) -> Action:
         raw = {"apiVersion": "v1", "kind": "Pod", **raw}
         item = object_in(each, raw, "pod")
         if not isinstance(item, Pod):
-            raise each.fault("pod", "must be a Pod")
-        kinds.append(Kind(item, each.number("weight", 1.0), each.time("runsFor", 0)))
+            raise each.error("pod", "must be a Pod")
+        kinds.append(ArrivalType(item, each.number("weight", 1.0), each.duration("runsFor", 0)))
         if kinds[-1].weight <= 0:
-            raise each.fault("weight", "must be more than 0")
+            raise each.error("weight", "must be more than 0")
         each.close()
-    found = Arrivals(
+    arrivals = Arrivals(
         rate=inner.number("rate"),
-        lasts=inner.time("for"),
+        duration=inner.duration("for"),
         kinds=tuple(kinds),
-        seed=inner.whole("seed", 0),
+        seed=inner.integer("seed", 0),
     )
     inner.close()
-    if not found.rate > 0:
-        raise inner.fault("rate", "must be more than 0 (pods a second)")
-    expected = found.rate * (found.lasts / SECOND)
-    if not expected <= MOST_PODS:
-        raise inner.fault("rate", f"would create {expected:.4g} pods; the limit is {MOST_PODS}")
+    if not arrivals.rate > 0:
+        raise inner.error("rate", "must be more than 0 (pods a second)")
+    expected = arrivals.rate * (arrivals.duration / SECOND)
+    if not expected <= MAX_PODS:
+        raise inner.error("rate", f"would create {expected:.4g} pods; the limit is {MAX_PODS}")
     if not kinds:
-        raise inner.fault("pods", "required")
-    return found
+        raise inner.error("pods", "required")
+    return arrivals
 
 
 def _reference(section: Section, field: str, kinds: Sequence[str]) -> tuple[str, str]:
@@ -143,10 +145,10 @@ def _reference(section: Section, field: str, kinds: Sequence[str]) -> tuple[str,
     kind, _, key = text.partition(" ")
     key = key.strip()
     if kind in KINDS and kind not in kinds:
-        raise section.fault(field, f"is for {', '.join(kinds)}, not for a {kind}")
+        raise section.error(field, f"is for {', '.join(kinds)}, not for a {kind}")
     model = KINDS.get(kind)
     if model is None or not issubclass(model, KubeObject) or not key:
-        raise section.fault(field, f"must name an object (such as {kinds[0]} default/web), not {text!r}")
+        raise section.error(field, f"must name an object (such as {kinds[0]} default/web), not {text!r}")
     if model.namespaced and "/" not in key:
         key = f"default/{key}"
     return kind, key

@@ -7,13 +7,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
-from ...models.inputs.scenario import SECOND, Pace, Scenario
+from ...models.inputs.scenario import SECOND, Delays, Scenario
 from ...models.kubernetes.base import parse_timestamp
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.features import FeatureGates
 from ...models.validation import check, read
 from ..clock import DEFAULT_START, EPOCH
-from ..crowds import refuse_crowds
+from ..crowds import check_pod_limit
 from ..expand import EXPAND_HINT
 from ..parsing.documents import load_document
 from ..parsing.field_reader import REQUIRED, Section
@@ -21,7 +21,7 @@ from .autoscaler import read_autoscaler
 from .cluster import read_cluster
 from .events import read_event
 from .gangs import with_gangs
-from .nodes import refuse_unknown_nodes
+from .nodes import check_event_targets
 from .trace import Trace, load_sktrace
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from ...models.snapshot import Snapshot
 
-    Cluster = Callable[[FeatureGates], Snapshot]
+    ClusterLoader = Callable[[FeatureGates], Snapshot]
     """Reads a cluster for a scheduler with these gates off."""
 
 _AFTER_A_TRACE: Final = 60 * SECOND
@@ -40,7 +40,7 @@ def load_scenario(
     path: str | Path,
     locate: Callable[[str], str] = str,
     feature_gates: FeatureGates | None = None,
-    cluster: Cluster | None = None,
+    cluster: ClusterLoader | None = None,
 ) -> Scenario:
     """Read a scenario.
 
@@ -73,7 +73,7 @@ class _Loader:
         folder: Path,
         locate: Callable[[str], str],
         feature_gates: FeatureGates,
-        cluster: Cluster | None,
+        cluster: ClusterLoader | None,
     ) -> None:
         self._file = file
         self._folder = folder
@@ -86,47 +86,49 @@ class _Loader:
         top = Section(self._file, "", raw)
         kind = top.text("kind", "Scenario")
         if kind != "Scenario":
-            raise top.fault("kind", f"must be Scenario, not {kind!r}")
+            raise top.error("kind", f"must be Scenario, not {kind!r}")
         top.text("apiVersion", "")
         name = top.text("name", "") or Path(self._file).name.split(".")[0]
-        start = top.given("start", parse_timestamp, None)
+        start = top.parsed("start", parse_timestamp, None)
         trace = self._trace(top)
-        duration = top.time("duration", REQUIRED if trace is None else trace.end + _AFTER_A_TRACE)
+        duration = top.duration("duration", REQUIRED if trace is None else trace.end + _AFTER_A_TRACE)
         if duration <= 0:
-            raise top.fault("duration", "must be longer than 0s")
+            raise top.error("duration", "must be longer than 0s")
         scheduler = top.section("scheduler")
         gates = self._feature_gates(scheduler)
-        own = top.section("cluster", required=self._other_cluster is None)
+        cluster_section = top.section("cluster", required=self._other_cluster is None)
         if self._other_cluster is None:
-            snapshot = self._cluster(own, start, gates)
+            snapshot = self._cluster(cluster_section, start, gates)
         else:
             snapshot = self._other_cluster(gates)
         # Simulated controllers create their own pods.
         snapshot = replace(snapshot, notes=tuple(n for n in snapshot.notes if not n.endswith(EXPAND_HINT)))
-        refuse_crowds(snapshot, self._file)
+        check_pod_limit(snapshot, self._file)
         configuration = _configuration(scheduler)
         if configuration is not None:
             snapshot = replace(snapshot, configuration=configuration)
         optimal = scheduler.section("optimal")
-        pace = _pace(scheduler, optimal, top.section("pace"))
+        delays = _delays(scheduler, optimal, top.section("pace"))
         autoscaler = read_autoscaler(top.section("autoscaler")) if top.has("autoscaler") else None
         groups = {group.name for group in autoscaler.groups} if autoscaler is not None else set()
         sections = top.sections("events")
         events = [read_event(section, groups) for section in sections]
-        refuse_unknown_nodes(sections, events, snapshot, autoscaler)
+        check_event_targets(sections, events, snapshot, autoscaler)
         if trace is not None:
             if not (self._other_cluster or snapshot.nodes or autoscaler or sections):
-                raise own.fault("nodes", "no nodes: a trace has no nodes of its own, so specify them here")
+                raise cluster_section.error(
+                    "nodes", "no nodes: a trace has no nodes of its own, so specify them here"
+                )
             events += trace.events
             snapshot = replace(snapshot, notes=(*snapshot.notes, *trace.notes))
         scenario = Scenario(
             name=name,
             snapshot=replace(snapshot, name=name),
             duration=duration,
-            seed=top.whole("seed", 0),
+            seed=top.integer("seed", 0),
             events=tuple(sorted(events, key=lambda event: event.at)),
             autoscaler=autoscaler,
-            pace=pace,
+            delays=delays,
             title=top.text("title", ""),
             story=top.text("story", ""),
             source=top.text("source", ""),
@@ -143,43 +145,43 @@ class _Loader:
     def _feature_gates(self, section: Section) -> FeatureGates:
         text = section.text("featureGates", "")
         try:
-            given = FeatureGates.parse(text)
+            scenario_gates = FeatureGates.parse(text)
         except KubestowError as error:
-            raise section.fault("featureGates", str(error).removeprefix("--feature-gates: ")) from None
-        return FeatureGates(given.off | self._gates.off, on=given.on | self._gates.on)
+            raise section.error("featureGates", str(error).removeprefix("--feature-gates: ")) from None
+        return FeatureGates(scenario_gates.off | self._gates.off, on=scenario_gates.on | self._gates.on)
 
     def _cluster(self, section: Section, start: datetime | None, gates: FeatureGates) -> Snapshot:
         source = read_cluster(section, self._folder, self._locate)
-        found = source.snapshot(name=self._file, now=start, feature_gates=gates)
-        no_time = start is None and found.now == EPOCH
-        return replace(found, now=DEFAULT_START) if no_time else found
+        snapshot = source.snapshot(name=self._file, now=start, feature_gates=gates)
+        no_time = start is None and snapshot.now == EPOCH
+        return replace(snapshot, now=DEFAULT_START) if no_time else snapshot
 
 
 def _configuration(section: Section) -> KubeSchedulerConfiguration | None:
     raw = section.mapping("configuration")
     if not raw:
         return None
-    found = read(KubeSchedulerConfiguration, dict(raw), section.file)
-    check(found, section.file)
-    return found
+    configuration = read(KubeSchedulerConfiguration, dict(raw), section.file)
+    check(configuration, section.file)
+    return configuration
 
 
-def _pace(scheduler: Section, optimal: Section, section: Section) -> Pace:
-    usual = Pace()
-    pace = Pace(
-        cycle=scheduler.time("cycle", usual.cycle),
-        api=scheduler.time("preemptionDelay", usual.api),
-        start=section.time("start", usual.start),
-        stop=section.time("stop", usual.stop),
-        retry=section.time("drainRetry", usual.retry),
-        dark=section.time("evictAfter", usual.dark),
-        driver=section.time("driver", usual.driver),
-        optimal=optimal.time("every", usual.optimal),
-        budget=optimal.time("budget", round(usual.budget * SECOND)) / SECOND,
+def _delays(scheduler: Section, optimal: Section, section: Section) -> Delays:
+    defaults = Delays()
+    delays = Delays(
+        cycle=scheduler.duration("cycle", defaults.cycle),
+        api=scheduler.duration("preemptionDelay", defaults.api),
+        start=section.duration("start", defaults.start),
+        stop=section.duration("stop", defaults.stop),
+        retry=section.duration("drainRetry", defaults.retry),
+        unreachable_toleration=section.duration("evictAfter", defaults.unreachable_toleration),
+        driver=section.duration("driver", defaults.driver),
+        optimal=optimal.duration("every", defaults.optimal),
+        budget=optimal.duration("budget", round(defaults.budget * SECOND)) / SECOND,
     )
     section.close()
-    if pace.optimal <= 0:
-        raise optimal.fault("every", "must be longer than 0s")
-    if pace.budget <= 0:
-        raise optimal.fault("budget", "must be longer than 0s")
-    return pace
+    if delays.optimal <= 0:
+        raise optimal.error("every", "must be longer than 0s")
+    if delays.budget <= 0:
+        raise optimal.error("budget", "must be longer than 0s")
+    return delays

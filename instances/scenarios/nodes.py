@@ -9,7 +9,7 @@ from ...models.snapshot import Snapshot
 from ..parsing.field_reader import Section
 
 
-def refuse_unknown_nodes(
+def check_event_targets(
     sections: Sequence[Section],
     events: Sequence[TimedEvent],
     snapshot: Snapshot,
@@ -35,19 +35,19 @@ def refuse_unknown_nodes(
     puts = [event.action for event in events if isinstance(event.action, Put)]
     groups = {group.name: group.template for group in autoscaler.groups} if autoscaler is not None else {}
     nodes = [*snapshot.nodes, *(item for put in puts for item in put.objects if isinstance(item, Node))]
-    known = {node.name for node in nodes}
+    node_names = {node.name for node in nodes}
     labels = {pair for node in (*nodes, *groups.values()) for pair in node.metadata.labels.items()}
     for section, event in zip(sections, events, strict=True):
         action = event.action
         if isinstance(action, Zone) and (action.key, action.value) not in labels:
-            field = "zoneDown" if action.dark else "zoneUp"
+            field = "zoneDown" if action.unreachable else "zoneUp"
             label = f"{action.key}={action.value}"
-            raise section.fault(field, f"no initial or added node has the label {label}")
-        if not isinstance(action, (Cordon, Drain)) or action.node in known:
+            raise section.error(field, f"no initial or added node has the label {label}")
+        if not isinstance(action, (Cordon, Drain)) or action.node in node_names:
             continue
         ordered = re.fullmatch(r"(.+)-\d+", action.node)
         if ordered is None or ordered[1] not in groups:
             field = "drain" if isinstance(action, Drain) else "cordon" if action.on else "uncordon"
-            raise section.fault(
+            raise section.error(
                 field, f"there is no node {action.node!r} in the cluster, and no event adds it"
             )

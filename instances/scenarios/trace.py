@@ -15,7 +15,7 @@ from ...models.kubernetes.annotations import RUNS_FOR
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
 from ...models.validation import title
-from ..crowds import MOST_PODS, pods_of
+from ..crowds import MAX_PODS, desired_pods
 from ..one_object import one_object
 from ..traces.sktrace import TraceReader, opened
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
     from pathlib import Path
 
-    from ..traces.sktrace import Item
+    from ..traces.sktrace import TraceObject
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,40 +60,40 @@ def load_sktrace(path: Path) -> Trace:
         reader = TraceReader(str(path), file)
         for moment in reader.moments():
             if put := tuple(_objects(moment.applied, str(path))):
-                events.append(TimedEvent(moment.at, Put(put)))
+                events.append(TimedEvent(moment.offset, Put(put)))
             for item in _objects(moment.deleted, str(path)):
-                events.append(TimedEvent(moment.at, Delete(item.kind, item.key)))
+                events.append(TimedEvent(moment.offset, Delete(item.kind, item.key)))
     times = dict(_run_times(reader))
-    return Trace(tuple(_lived(event, times) for event in events), reader.end, reader.notes())
+    return Trace(tuple(_with_run_times(event, times) for event in events), reader.end, reader.notes())
 
 
-def _objects(items: Iterable[Item], file: str) -> Iterator[KubeObject]:
+def _objects(items: Iterable[TraceObject], file: str) -> Iterator[KubeObject]:
     for model, raw in items:
         item = one_object(model, raw, file)
         assert isinstance(item, KubeObject)
-        if pods_of(item) > MOST_PODS:
-            words = f"would have {pods_of(item)} pods; the limit is {MOST_PODS}"
-            raise InputError(file, title(item), "spec", words)
+        if desired_pods(item) > MAX_PODS:
+            message = f"would have {desired_pods(item)} pods; the limit is {MAX_PODS}"
+            raise InputError(file, title(item), "spec", message)
         yield item
 
 
 def _run_times(reader: TraceReader) -> Iterator[tuple[str, int]]:
     """Yield the duration of each pod whose last lifetime has ended, in nanoseconds."""
-    for key, lives in reader.lives.items():
-        for life in lives:
-            match life:
+    for key, lifecycles in reader.lifecycles.items():
+        for lifecycle in lifecycles:
+            match lifecycle:
                 case [*_, {"Finished": [int(begin), int(end)]}]:
                     yield key, max(0, end - begin) * SECOND
 
 
-def _lived(event: TimedEvent, times: Mapping[str, int]) -> TimedEvent:
+def _with_run_times(event: TimedEvent, times: Mapping[str, int]) -> TimedEvent:
     """Return an event whose pods are annotated with their durations."""
     if not isinstance(event.action, Put):
         return event
-    return replace(event, action=Put(tuple(_running(item, times) for item in event.action.objects)))
+    return replace(event, action=Put(tuple(_with_run_time(item, times) for item in event.action.objects)))
 
 
-def _running(item: KubeObject, times: Mapping[str, int]) -> KubeObject:
+def _with_run_time(item: KubeObject, times: Mapping[str, int]) -> KubeObject:
     if not isinstance(item, Pod) or item.key not in times:
         return item
     annotations = {**item.metadata.annotations, RUNS_FOR: str(times[item.key])}

@@ -38,8 +38,8 @@ def new_suite(
     KubestowError
         If either file already exists, or an instance is standard input.
     """
-    path, known = files_of(argument)
-    for each in (path, known):
+    path, best_known_path = files_of(argument)
+    for each in (path, best_known_path):
         if each.exists():
             raise KubestowError(f"{argument}: {each} already exists; use `kubestow regress run`")
     if "-" in instances:
@@ -51,7 +51,7 @@ def new_suite(
         document["featureGates"] = gates
     document |= {name: value for name, value in effort.items() if value is not None}
     document["instances"] = [_named(each, path.parent) for each in instances]
-    return path, known, document
+    return path, best_known_path, document
 
 
 def _named(instance: str, folder: Path) -> str:

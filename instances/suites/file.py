@@ -38,8 +38,10 @@ def files_of(argument: str) -> tuple[Path, Path]:
         path = Path(__file__).with_name(f"{CATALOGUE}.yaml")
     if path.is_dir() or (not path.exists() and path.suffix not in (".yaml", ".yml")):
         path /= SUITE_FILE
-    known = KNOWN_FILE if path.name == SUITE_FILE else f"{path.name.removesuffix(path.suffix)}.{KNOWN_FILE}"
-    return path, path.with_name(known)
+    best_known = (
+        KNOWN_FILE if path.name == SUITE_FILE else f"{path.name.removesuffix(path.suffix)}.{KNOWN_FILE}"
+    )
+    return path, path.with_name(best_known)
 
 
 def load_suite(argument: str) -> Suite:
@@ -52,7 +54,7 @@ def load_suite(argument: str) -> Suite:
     """
     if not argument:
         raise KubestowError("an empty argument names no suite; the current folder is '.'")
-    path, known = files_of(argument)
+    path, best_known = files_of(argument)
     if not path.exists():
         raise InputError(
             argument,
@@ -61,7 +63,7 @@ def load_suite(argument: str) -> Suite:
             f"is not a suite: there is no {path}; `kubestow regress init {argument}` creates one",
         )
     file, document = load_document(path, "a suite", "one suite")
-    return read_suite(file, str(known), document)
+    return read_suite(file, str(best_known), document)
 
 
 def read_suite(file: str, known_file: str, document: Any) -> Suite:
@@ -69,21 +71,21 @@ def read_suite(file: str, known_file: str, document: Any) -> Suite:
     top = Section(file, "", plain(document))
     kind = top.text("kind", KIND)
     if kind != KIND:
-        raise top.fault("kind", f"must be {KIND}, not {kind!r}")
+        raise top.error("kind", f"must be {KIND}, not {kind!r}")
     version, gates = _version(top, None), _gates(top)
-    given = enumerate(top.list_of("instances"))
-    found = [_instance(raw, file, index, version, gates) for index, raw in given]
+    entries = enumerate(top.list_of("instances"))
+    instances = [_instance(raw, file, index, version, gates) for index, raw in entries]
     if top.flag("catalogue"):
-        found += [_bundled(name, version, gates) for name in catalogue.names()]
+        instances += [_bundled(name, version, gates) for name in catalogue.names()]
     suite = Suite(
         file=file,
         known_file=known_file,
-        instances=tuple(found),
-        time_limit=top.given("timeLimit", _seconds, 60.0),
-        work_limit=top.given("workLimit", _seconds, None),
-        workers=top.given("workers", _workers, None),
-        seed=top.whole("seed", 0),
-        prefer=top.given("prefer", _preference, "none"),
+        instances=tuple(instances),
+        time_limit=top.parsed("timeLimit", _seconds, 60.0),
+        work_limit=top.parsed("workLimit", _seconds, None),
+        workers=top.parsed("workers", _workers, None),
+        seed=top.integer("seed", 0),
+        prefer=top.parsed("prefer", _preference, "none"),
         scheduler=_scheduler(top, file),
     )
     top.close()
@@ -99,11 +101,11 @@ def _scheduler(top: Section, file: str) -> SuiteScheduler | None:
         command=section.text("command", ""),
         python=section.text("python", ""),
         folder=os.path.normpath(Path(file).parent.resolve() / section.text("folder", ".")),
-        timeout=section.given("timeout", _seconds, 60.0),
+        timeout=section.parsed("timeout", _seconds, 60.0),
     )
     section.close()
     if bool(scheduler.command.strip()) == bool(scheduler.python):
-        raise top.fault("scheduler", "must have either command or python")
+        raise top.error("scheduler", "must have either command or python")
     return scheduler
 
 
@@ -115,7 +117,7 @@ def _instance(
     section = Section(file, where, {"source": raw} if isinstance(raw, str) else raw)
     source = section.text("source")
     if not source or source == "-":
-        raise section.fault("source", "must be a path or the name of a bundled instance")
+        raise section.error("source", "must be a path or the name of a bundled instance")
     name = section.text("name", source)
     version, gates = _version(section, version), {**gates, **_gates(section)}
     section.close()
@@ -146,7 +148,7 @@ def _bundled(
     )
 
 
-def _version(section: Section, usual: KubeVersion | None) -> KubeVersion | None:
+def _version(section: Section, default: KubeVersion | None) -> KubeVersion | None:
     def parse(value: Any) -> KubeVersion:
         # 1.36 without quotation marks is a number in YAML
         try:
@@ -154,8 +156,8 @@ def _version(section: Section, usual: KubeVersion | None) -> KubeVersion | None:
         except KubestowError as error:
             raise ValueError(str(error).removeprefix("kubeVersion: ")) from None
 
-    found: KubeVersion | None = section.given("kubeVersion", parse, usual)
-    return found
+    version: KubeVersion | None = section.parsed("kubeVersion", parse, default)
+    return version
 
 
 def _off(gates: Mapping[str, bool]) -> tuple[str, ...]:
@@ -164,16 +166,16 @@ def _off(gates: Mapping[str, bool]) -> tuple[str, ...]:
 
 def _gates(section: Section) -> Mapping[str, bool]:
     """Read which gates are on or off: a map, as the configuration of a component has it."""
-    given = section.mapping("featureGates")
-    for name, value in given.items():
+    gates = section.mapping("featureGates")
+    for name, value in gates.items():
         if not isinstance(value, bool):
-            raise section.fault(f"featureGates.{name}", f"must be true or false, not {value!r}")
-    spelt = ",".join(f"{name}={str(value).lower()}" for name, value in given.items())
+            raise section.error(f"featureGates.{name}", f"must be true or false, not {value!r}")
+    flag_value = ",".join(f"{name}={str(value).lower()}" for name, value in gates.items())
     try:
-        FeatureGates.parse(spelt)
+        FeatureGates.parse(flag_value)
     except KubestowError as error:
-        raise section.fault("featureGates", str(error).removeprefix("--feature-gates: ")) from None
-    return given
+        raise section.error("featureGates", str(error).removeprefix("--feature-gates: ")) from None
+    return gates
 
 
 def _seconds(value: Any) -> float:
@@ -198,9 +200,9 @@ def _preference(value: Any) -> str:
 
 def _require_names(top: Section, instances: Sequence[SuiteInstance]) -> None:
     if not instances:
-        raise top.fault("instances", "required: at least one, or `catalogue: true`")
+        raise top.error("instances", "required: at least one, or `catalogue: true`")
     seen: set[str] = set()
     for instance in instances:
         if instance.name in seen:
-            raise top.fault("instances", f"two have the name {instance.name!r}; set a unique `name`")
+            raise top.error("instances", f"two have the name {instance.name!r}; set a unique `name`")
         seen.add(instance.name)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ...models.errors import KubestowError
 from ...models.inputs.suite import SuiteRound, rules_of
 from ...models.kubernetes.features import FeatureGates
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from ..manifests import parse_snapshot
 from ..parsing.files import read_files
 
@@ -20,13 +20,15 @@ if TYPE_CHECKING:
     from ...models.inputs.suite import Suite, SuiteInstance
 
 
-def load_round(suite: Suite, instance: SuiteInstance, watch: ProgressListener = unwatched) -> SuiteRound:
+def load_round(
+    suite: Suite, instance: SuiteInstance, listener: ProgressListener = ignore_progress
+) -> SuiteRound:
     """Read a round of a suite; an unreadable input gives a round that carries the error."""
     rules = rules_of(suite, instance)
     try:
-        contents = list(read_files([instance.source], watch))
+        contents = list(read_files([instance.source], listener))
         snapshot = parse_snapshot(
-            contents, name=instance.name, feature_gates=FeatureGates.parse(instance.gates), watch=watch
+            contents, name=instance.name, feature_gates=FeatureGates.parse(instance.gates), listener=listener
         )
     except KubestowError as error:
         missing = not Path(instance.source).exists()

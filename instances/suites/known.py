@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from ...models.inputs.suite import KnownInstance, KnownTier, is_beyond
+from ...models.inputs.suite import KnownInstance, KnownTier, violates_bound
 from ...models.tiers import sense_of
 from ..parsing.documents import load_document
 from ..parsing.field_reader import REQUIRED, Section
@@ -27,16 +27,16 @@ def load_known(path: str) -> dict[str, KnownInstance]:
     file, document = load_document(path, "best known values")
     top = Section(file, "", plain(document))
     instances = top.section("instances", required=True)
-    found = {name: _instance(instances.section(name)) for name in top.mapping("instances")}
+    result = {name: _instance(instances.section(name)) for name in top.mapping("instances")}
     top.close()
-    return found
+    return result
 
 
 def _instance(section: Section) -> KnownInstance:
     for scheduler in SCHEDULERS:
         if not section.has(scheduler):
-            raise section.fault(scheduler, "required")
-    found = KnownInstance(
+            raise section.error(scheduler, "required")
+    result = KnownInstance(
         input=section.text("input"),
         rules=section.text("rules"),
         tiers={
@@ -46,27 +46,27 @@ def _instance(section: Section) -> KnownInstance:
         },
     )
     section.close()
-    return found
+    return result
 
 
 def _tier(section: Section) -> KnownTier:
-    bound = section.given("bound", _integer, None)
+    bound = section.parsed("bound", _integer, None)
     by = section.text("by")
     tier = KnownTier(
         name=section.text("tier"),
-        sense=section.given("sense", _sense, REQUIRED),
-        value=section.given("value", _integer, REQUIRED),
+        sense=section.parsed("sense", _sense, REQUIRED),
+        value=section.parsed("value", _integer, REQUIRED),
         by=by,
         bound=bound,
         bound_by="" if bound is None else section.text("boundBy", by),
     )
     section.close()
     if not tier.name:
-        raise section.fault("tier", "must name a tier, like scheduled[priority=0]")
-    if (right := sense_of(tier.name)) not in (None, tier.sense):
-        raise section.fault("sense", f"must be {right} for the tier {tier.name}, not {tier.sense!r}")
-    if tier.bound is not None and is_beyond(tier.sense, tier.value, tier.bound):
-        raise section.fault("bound", f"the value {tier.value} violates this bound")
+        raise section.error("tier", "must name a tier, like scheduled[priority=0]")
+    if (expected := sense_of(tier.name)) not in (None, tier.sense):
+        raise section.error("sense", f"must be {expected} for the tier {tier.name}, not {tier.sense!r}")
+    if tier.bound is not None and violates_bound(tier.sense, tier.value, tier.bound):
+        raise section.error("bound", f"the value {tier.value} violates this bound")
     return tier
 
 

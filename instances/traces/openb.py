@@ -26,12 +26,12 @@ from typing import Any
 
 from ...models.errors import InputError
 from ...models.kubernetes.features import FeatureGates
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
 from ..device_objects import device_claim, device_class, resource_slice
 from ..manifests import snapshot_of
 from ..parsing.files import read_file
-from ..parsing.rows import Row, rows_of
+from ..parsing.rows import CsvRow, rows_of
 from .openb_options import OpenbOptions
 
 DRIVER = "gpu.openb.example.com"
@@ -41,7 +41,7 @@ WHOLE_GPU = 1000
 PRIORITY_OF_QOS: Mapping[str, int] = {"Guaranteed": 1000, "LS": 1000, "Burstable": 0, "BE": 0}
 
 _POD_SLOTS = "1000"
-_MOST_GPUS = 128
+_MAX_GPUS = 128
 _NODE_COLUMNS = ("sn", "cpu_milli", "memory_mib", "gpu", "model")
 _POD_COLUMNS = ("name", "cpu_milli", "memory_mib", "num_gpu", "gpu_milli")
 
@@ -60,8 +60,8 @@ def read_openb(nodes_file: str | Path, pods_file: str | Path) -> tuple[Table, Ta
     InputError
         If one cannot be read, or is a folder of several files.
     """
-    wanted = "one table of the openb trace"
-    return read_file(nodes_file, wanted), read_file(pods_file, wanted)
+    expected = "one table of the openb trace"
+    return read_file(nodes_file, expected), read_file(pods_file, expected)
 
 
 def load_openb(
@@ -71,9 +71,9 @@ def load_openb(
     *,
     now: datetime | None = None,
     feature_gates: FeatureGates | None = None,
-    watch: ProgressListener = unwatched,
+    listener: ProgressListener = ignore_progress,
 ) -> Snapshot:
-    """Read the trace's two files into a snapshot; `watch` receives progress in objects.
+    """Read the trace's two files into a snapshot; `listener` receives progress in objects.
 
     Raises
     ------
@@ -85,7 +85,7 @@ def load_openb(
         name=f"{nodes_file} {pods_file}",
         now=now,
         feature_gates=feature_gates,
-        watch=watch,
+        listener=listener,
     )
 
 
@@ -106,14 +106,14 @@ def openb_objects(node_table: Table, pod_table: Table, options: OpenbOptions) ->
         raise InputError(node_table[0], "", "", f"has {len(nodes)} nodes, not the {options.nodes} requested")
     if options.pods and not pods:
         raise InputError(pod_table[0], "", "", "has no pods to repeat")
-    taken = [pods[k % len(pods)].again(k // len(pods)) for k in range(options.pods or len(pods))]
+    selected = [pods[k % len(pods)].repeated(k // len(pods)) for k in range(options.pods or len(pods))]
     objects: list[Manifest] = [device_class(DRIVER, DRIVER)] if options.gpus == "devices" else []
     for node in nodes[: options.nodes]:
         objects += node.objects(options)
     if options.gpus == "devices" and not any(node.gpus for node in nodes[: options.nodes]):
         # An empty slice distinguishes a cluster without GPUs from a dump that omits ResourceSlices.
         objects += [resource_slice("no-gpus", node.name, DRIVER, devices=[]) for node in nodes[:1]]
-    for pod in taken:
+    for pod in selected:
         objects += pod.objects(options)
     return objects
 
@@ -129,11 +129,11 @@ class _Node:
     model: str
 
     @classmethod
-    def read(cls, row: Row) -> "_Node":
+    def read(cls, row: CsvRow) -> "_Node":
         gpus = row.count("gpu")
         # the most devices in a ResourceSlice; a node's GPUs are one slice
-        if gpus > _MOST_GPUS:
-            row.refuse("gpu", f"must be at most {_MOST_GPUS}, not {gpus}")
+        if gpus > _MAX_GPUS:
+            row.fail("gpu", f"must be at most {_MAX_GPUS}, not {gpus}")
         return cls(row.text("sn"), row.count("cpu_milli"), row.count("memory_mib"), gpus, row.text("model"))
 
     def objects(self, options: OpenbOptions) -> Iterator[Manifest]:
@@ -175,22 +175,22 @@ class _Pod:
     qos: str
 
     @classmethod
-    def read(cls, row: Row) -> "_Pod":
+    def read(cls, row: CsvRow) -> "_Pod":
         gpus, milli = row.count("num_gpu"), row.count("gpu_milli")
         if gpus == 0 and milli:
-            row.refuse("gpu_milli", f"must be 0 if num_gpu is 0, not {milli}")
+            row.fail("gpu_milli", f"must be 0 if num_gpu is 0, not {milli}")
         if gpus == 1 and not 1 <= milli <= WHOLE_GPU:
-            row.refuse("gpu_milli", f"must be from 1 to {WHOLE_GPU}, a share of one GPU, not {milli}")
+            row.fail("gpu_milli", f"must be from 1 to {WHOLE_GPU}, a share of one GPU, not {milli}")
         if gpus > 1 and milli != WHOLE_GPU:
-            row.refuse("gpu_milli", f"must be {WHOLE_GPU} if num_gpu is more than 1, not {milli}")
+            row.fail("gpu_milli", f"must be {WHOLE_GPU} if num_gpu is more than 1, not {milli}")
         qos = row.text("qos")
         if qos and qos not in PRIORITY_OF_QOS:
-            row.refuse("qos", f"must be one of {', '.join(PRIORITY_OF_QOS)}, not {qos!r}")
+            row.fail("qos", f"must be one of {', '.join(PRIORITY_OF_QOS)}, not {qos!r}")
         models = tuple(dict.fromkeys(filter(None, row.text("gpu_spec").split("|"))))
         cpu, memory = row.count("cpu_milli"), row.count("memory_mib")
         return cls(row.text("name"), cpu, memory, gpus, milli, models, qos)
 
-    def again(self, time: int) -> "_Pod":
+    def repeated(self, time: int) -> "_Pod":
         """Return the pod for the list's first copy (0), its second (1), and so on."""
         if not time:
             return self
@@ -249,6 +249,6 @@ def _cel_text(text: str) -> str:
 
 
 def _one_of(models: Sequence[str]) -> Manifest:
-    chosen = {"key": MODEL_LABEL, "operator": "In", "values": list(models)}
-    terms = {"nodeSelectorTerms": [{"matchExpressions": [chosen]}]}
+    requirement = {"key": MODEL_LABEL, "operator": "In", "values": list(models)}
+    terms = {"nodeSelectorTerms": [{"matchExpressions": [requirement]}]}
     return {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}

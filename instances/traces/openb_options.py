@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 from ...models.errors import KubestowError
-from ..crowds import MOST_PODS
+from ..crowds import MAX_PODS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -56,21 +56,21 @@ class OpenbOptions:
     @classmethod
     def of(cls, pairs: Iterable[tuple[str, str]]) -> OpenbOptions:
         """Build options from names and string values; otherwise as `parse`."""
-        chosen: dict[str, Any] = {}
+        options: dict[str, Any] = {}
         for name, value in pairs:
             if name in ("nodes", "pods", "shuffle"):
-                chosen[name] = _count(name, value, least=0 if name == "shuffle" else 1)
-                if name == "pods" and chosen[name] > MOST_PODS:
-                    raise KubestowError(f"{name}={value}: the limit is {MOST_PODS}")
+                options[name] = _count(name, value, minimum=0 if name == "shuffle" else 1)
+                if name == "pods" and options[name] > MAX_PODS:
+                    raise KubestowError(f"{name}={value}: the limit is {MAX_PODS}")
             elif name in _CHOICES:
                 if value not in _CHOICES[name]:
-                    wanted = " or ".join(_CHOICES[name])
-                    raise KubestowError(f"{name}={value}: the value must be {wanted}")
-                chosen[name] = _CHOICES[name][value]
+                    expected = " or ".join(_CHOICES[name])
+                    raise KubestowError(f"{name}={value}: the value must be {expected}")
+                options[name] = _CHOICES[name][value]
             else:
-                known = ", ".join(("nodes", "pods", "shuffle", *_CHOICES))
-                raise KubestowError(f"unknown option '{name}'; choose from {known}")
-        return cls(**chosen)
+                choices = ", ".join(("nodes", "pods", "shuffle", *_CHOICES))
+                raise KubestowError(f"unknown option '{name}'; choose from {choices}")
+        return cls(**options)
 
 
 _CHOICES: Final[Mapping[str, Mapping[str, Any]]] = {
@@ -79,7 +79,7 @@ _CHOICES: Final[Mapping[str, Mapping[str, Any]]] = {
 }
 
 
-def _count(name: str, value: str, least: int) -> int:
-    if not value.isascii() or not value.isdigit() or len(value) > 9 or int(value) < least:
-        raise KubestowError(f"{name}={value[:40]}: the value must be an integer of at least {least}")
+def _count(name: str, value: str, minimum: int) -> int:
+    if not value.isascii() or not value.isdigit() or len(value) > 9 or int(value) < minimum:
+        raise KubestowError(f"{name}={value[:40]}: the value must be an integer of at least {minimum}")
     return int(value)

@@ -32,12 +32,12 @@ if TYPE_CHECKING:
 
 _VERSION: Final = 2
 
-Item = tuple[type[KubeObject], dict[str, Any]]
+TraceObject = tuple[type[KubeObject], dict[str, Any]]
 """An object as it was posted, after its model."""
 
 
 @dataclass(frozen=True, slots=True)
-class Moment:
+class TraceEvent:
     """The changes at one time.
 
     Attributes
@@ -47,9 +47,9 @@ class Moment:
     applied, deleted : tuple of Item
     """
 
-    at: int
-    applied: tuple[Item, ...]
-    deleted: tuple[Item, ...]
+    offset: int
+    applied: tuple[TraceObject, ...]
+    deleted: tuple[TraceObject, ...]
 
 
 class TraceReader:
@@ -87,10 +87,10 @@ class TraceReader:
         self._begun = False
         self.start = 0
         self.end = 0
-        self.lives: dict[str, list[Any]] = {}
+        self.lifecycles: dict[str, list[Any]] = {}
         self.ignored: Counter[str] = Counter()
 
-    def moments(self) -> Iterator[Moment]:
+    def moments(self) -> Iterator[TraceEvent]:
         """Yield the events in time order, then read the rest of the file."""
         stream, version = self._stream, None
         for _ in range(stream.map_length()):
@@ -98,41 +98,41 @@ class TraceReader:
             if field == "version":
                 version = stream.value()
             elif field == "events":
-                self._refuse_version(version)
+                self._check_version(version)
                 for number in range(stream.list_length()):
                     yield self._moment(stream.value(), f"events[{number}]")
             elif field == "pod_lifecycles":
-                self._lifecycles()
+                self._read_lifecycles()
             else:
                 stream.value()
         stream.end()
-        self._refuse_version(version)
+        self._check_version(version)
 
     def notes(self) -> tuple[str, ...]:
         """Return a note on the kinds that do not affect scheduling, if there are any."""
         kinds = ", ".join(f"{number} {kind}" for kind, number in sorted(self.ignored.items()))
         return (f"the trace has kinds that play no part: {kinds}",) if kinds else ()
 
-    def _refuse_version(self, version: object) -> None:
+    def _check_version(self, version: object) -> None:
         if version != _VERSION:
-            words = f"version {version}" if isinstance(version, int) else "a trace without a version"
-            raise InputError(self._name, "", "version", f"must be {_VERSION}, not {words}")
+            message = f"version {version}" if isinstance(version, int) else "a trace without a version"
+            raise InputError(self._name, "", "version", f"must be {_VERSION}, not {message}")
 
-    def _moment(self, raw: Any, place: str) -> Moment:
+    def _moment(self, raw: Any, place: str) -> TraceEvent:
         if not isinstance(raw, dict) or not isinstance(raw.get("ts"), int):
             raise InputError(self._name, "", f"{place}.ts", "must be a time in whole seconds")
         if not self._begun:
             self._begun, self.start = True, raw["ts"]
-        at = (raw["ts"] - self.start) * SECOND
-        if at < self.end:
+        offset = (raw["ts"] - self.start) * SECOND
+        if offset < self.end:
             raise InputError(self._name, "", f"{place}.ts", "must not be earlier than the previous event")
-        self.end = at
+        self.end = offset
         applied, deleted = (
             tuple(self._items(raw, field, place)) for field in ("applied_objs", "deleted_objs")
         )
-        return Moment(at, applied, deleted)
+        return TraceEvent(offset, applied, deleted)
 
-    def _items(self, event: dict[str, Any], field: str, place: str) -> Iterator[Item]:
+    def _items(self, event: dict[str, Any], field: str, place: str) -> Iterator[TraceObject]:
         listed = event.get(field, [])
         if not isinstance(listed, list):
             raise InputError(self._name, "", f"{place}.{field}", "must be a list")
@@ -140,8 +140,8 @@ class TraceReader:
             named = raw if isinstance(raw, dict) else {}
             kind, version = named.get("kind"), named.get("apiVersion")
             if not isinstance(kind, str) or not isinstance(version, str):
-                words = "is not a Kubernetes object (a map with apiVersion, kind and metadata)"
-                raise InputError(self._name, "", f"{place}.{field}[{number}]", words)
+                message = "is not a Kubernetes object (a map with apiVersion, kind and metadata)"
+                raise InputError(self._name, "", f"{place}.{field}[{number}]", message)
             model = find_kind(kind, version)
             if model is None or not issubclass(model, KubeObject):
                 self.ignored[kind] += field == "applied_objs"
@@ -150,14 +150,14 @@ class TraceReader:
                 raw = {**raw, "spec": {**raw["spec"], "nodeName": None}, "status": None}
             yield model, raw
 
-    def _lifecycles(self) -> None:
+    def _read_lifecycles(self) -> None:
         """Read how long pods ran that belong to no workload: [kind, key] to {hash: [lifecycle]}."""
         stream = self._stream
         for _ in range(stream.map_length()):
             owner = [stream.value() for _ in range(stream.list_length())]
             match owner, stream.value():
                 case [["v1.Pod", str(key)], {**lives}]:
-                    self.lives[key] = list(lives.values())
+                    self.lifecycles[key] = list(lives.values())
 
 
 @contextmanager

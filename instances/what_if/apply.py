@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ...models.errors import KubestowError
 from ...models.inputs import changes
-from ...models.inputs.changes import Change, Changed, ChangeSet
+from ...models.inputs.changes import Change, ChangedCluster, ChangeSet
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.validation import check, read
 from ..gangs.gpu_cards import with_cards
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
 
 
-def changed_by(snapshot: Snapshot, change_set: ChangeSet) -> Changed:
+def apply_changes(snapshot: Snapshot, change_set: ChangeSet) -> ChangedCluster:
     """Make changes, one after the other.
 
     DaemonSets' pods of new nodes and the status of budgets are left to the caller: they follow rules of the
@@ -37,10 +37,10 @@ def changed_by(snapshot: Snapshot, change_set: ChangeSet) -> Changed:
         If a change cannot be made, with the change's place.
     """
     groups = _groups(snapshot, change_set)
-    changed = Changed(change_set=change_set, snapshot=snapshot)
+    changed = ChangedCluster(change_set=change_set, snapshot=snapshot)
     for number, change in enumerate(change_set.changes):
         try:
-            changed = _made(changed, change, snapshot, groups)
+            changed = _apply_change(changed, change, snapshot, groups)
         except KubestowError as error:
             action = next(iter(change.document()))
             raise KubestowError(f"{change_set.name}: changes[{number}]: {action}: {error}") from None
@@ -60,7 +60,9 @@ def _groups(snapshot: Snapshot, change_set: ChangeSet) -> Snapshot | None:
     return snapshot_of(change_set.node_groups, name=name, feature_gates=snapshot.feature_gates)
 
 
-def _made(changed: Changed, change: Change, original: Snapshot, groups: Snapshot | None) -> Changed:
+def _apply_change(
+    changed: ChangedCluster, change: Change, original: Snapshot, groups: Snapshot | None
+) -> ChangedCluster:
     match change:
         case changes.AddNodes():
             return add(changed, change, original, groups)
@@ -84,7 +86,7 @@ def _made(changed: Changed, change: Change, original: Snapshot, groups: Snapshot
             return _profile(changed, change)
 
 
-def _profile(changed: Changed, change: changes.UseProfile) -> Changed:
+def _profile(changed: ChangedCluster, change: changes.UseProfile) -> ChangedCluster:
     configuration = read(KubeSchedulerConfiguration, change.configuration, "")
     check(configuration, "")
     return replace(changed, snapshot=replace(changed.snapshot, configuration=configuration))

@@ -22,7 +22,7 @@ from .references import find, with_object
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ...models.inputs.changes import Changed, Patch, SetField
+    from ...models.inputs.changes import ChangedCluster, Patch, SetField
 
 _PART: Final = re.compile(r"((?:\\.|[^.\[\]\\])+)((?:\[\d+\])*)(?:\.|$)")
 _TEMPLATED: Final = ("ReplicaSet", "Deployment", "StatefulSet", "Job", "DaemonSet")
@@ -37,22 +37,22 @@ def path_of(text: str) -> list[str | int]:
         Where it is none.
     """
     path: list[str | int] = []
-    at = 0
-    while at < len(text):
-        match = _PART.match(text, at)
+    position = 0
+    while position < len(text):
+        match = _PART.match(text, position)
         if match is None:
             break
         path.append(re.sub(r"\\(.)", r"\1", match[1]))
         path += [int(index) for index in re.findall(r"\d+", match[2])]
-        at = match.end()
-    if at < len(text) or not path or text.endswith("."):
+        position = match.end()
+    if position < len(text) or not path or text.endswith("."):
         raise KubestowError(
             f"{text!r} is not a field path (such as spec.priority or spec.tolerations[0].key)"
         )
     return path
 
 
-def set_field(changed: Changed, change: SetField) -> Changed:
+def set_field(changed: ChangedCluster, change: SetField) -> ChangedCluster:
     """Give one field of an object a value."""
     old = find(changed.snapshot, change.target)
     raw = old.to_manifest()
@@ -60,7 +60,7 @@ def set_field(changed: Changed, change: SetField) -> Changed:
     return _replaced(changed, old, raw)
 
 
-def patch(changed: Changed, change: Patch) -> Changed:
+def patch(changed: ChangedCluster, change: Patch) -> ChangedCluster:
     """Patch an object."""
     old = find(changed.snapshot, change.target)
     return _replaced(changed, old, _merged(old.to_manifest(), change.merge))
@@ -68,52 +68,52 @@ def patch(changed: Changed, change: Patch) -> Changed:
 
 def _put(raw: Any, path: list[str | int], value: Any, label: str) -> None:
     """Set a value at a path, creating maps as needed; null deletes the existing value."""
-    here = raw
+    container = raw
     for step, after in itertools.pairwise(path):
-        here = _child(here, step, [] if isinstance(after, int) else {}, label)
+        container = _child(container, step, [] if isinstance(after, int) else {}, label)
     last = path[-1]
     if isinstance(last, int):
-        _child(here, last, None, label)
+        _child(container, last, None, label)
         if value is None:
-            del here[last]
+            del container[last]
         else:
-            here[last] = value
-    elif not isinstance(here, dict):
+            container[last] = value
+    elif not isinstance(container, dict):
         raise KubestowError(f"{label}: {last!r} is not inside a map")
     elif value is None:
-        here.pop(last, None)
+        container.pop(last, None)
     else:
-        here[last] = value
+        container[last] = value
 
 
-def _child(here: Any, step: str | int, empty: Any, label: str) -> Any:
+def _child(container: Any, step: str | int, empty: Any, label: str) -> Any:
     if isinstance(step, int):
-        if not isinstance(here, list) or step > len(here):
+        if not isinstance(container, list) or step > len(container):
             raise KubestowError(f"{label}: there is no item [{step}]")
-        if step == len(here):
-            here.append(empty)
-        return here[step]
-    if not isinstance(here, dict):
+        if step == len(container):
+            container.append(empty)
+        return container[step]
+    if not isinstance(container, dict):
         raise KubestowError(f"{label}: {step!r} is not inside a map")
-    if here.get(step) is None:
-        here[step] = empty
-    return here[step]
+    if container.get(step) is None:
+        container[step] = empty
+    return container[step]
 
 
 def _merged(raw: Any, merge: Any) -> Any:
     """Apply a JSON merge patch."""
     if not isinstance(merge, dict):
         return merge
-    found = dict(raw) if isinstance(raw, dict) else {}
+    merged = dict(raw) if isinstance(raw, dict) else {}
     for key, value in merge.items():
         if value is None:
-            found.pop(key, None)
+            merged.pop(key, None)
         else:
-            found[key] = _merged(found.get(key), value)
-    return found
+            merged[key] = _merged(merged.get(key), value)
+    return merged
 
 
-def _replaced(changed: Changed, old: Any, raw: Mapping[str, Any]) -> Changed:
+def _replaced(changed: ChangedCluster, old: Any, raw: Mapping[str, Any]) -> ChangedCluster:
     """Replace an object with the one parsed from a raw manifest."""
     for unknown in unknown_fields(type(old), raw):
         hint = f"; did you mean {unknown.nearest}?" if unknown.nearest else ""
@@ -140,7 +140,7 @@ def _template(raw: Mapping[str, Any]) -> Any:
     return (raw.get("spec") or {}).get("template")
 
 
-def _admitted(changed: Changed, old: Any, new: Any) -> Any:
+def _admitted(changed: ChangedCluster, old: Any, new: Any) -> Any:
     """Resolve the priority of a pod or group whose class has changed."""
     spec = new.spec
     if spec.priority_class_name != old.spec.priority_class_name:

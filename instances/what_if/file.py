@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ...models.inputs import changes
 from ...models.inputs.changes import Change, ChangeSet
 from ...models.kubernetes.node import ZONE
-from ..parsing.documents import load_document, the_document
+from ..parsing.documents import load_document, single_document
 from ..parsing.field_reader import Section
 from ..parsing.files import read_file
 from ..raw_objects import plain
@@ -36,18 +36,18 @@ def read_changes(file: str, raw: Any) -> ChangeSet:
     top = Section(file, "", plain(raw))
     kind = top.text("kind", _KIND)
     if kind != _KIND:
-        raise top.fault("kind", f"must be {_KIND}, not {kind!r}")
+        raise top.error("kind", f"must be {_KIND}, not {kind!r}")
     top.text("apiVersion", "")
-    found = ChangeSet(
+    change_set = ChangeSet(
         name=top.text("name", "") or Path(file).name.split(".")[0],
         title=top.text("title", ""),
         node_groups=tuple(_objects(top, "nodeGroups")),
         changes=tuple(_change(each) for each in top.sections("changes")),
     )
     top.close()
-    if not found.changes:
-        raise top.fault("changes", "required")
-    return found
+    if not change_set.changes:
+        raise top.error("changes", "required")
+    return change_set
 
 
 def load_profile(path: str) -> dict[str, Any]:
@@ -63,46 +63,46 @@ def load_profile(path: str) -> dict[str, Any]:
 
 def parse_profile(file: str, content: bytes) -> dict[str, Any]:
     """Parse the content of a file as `load_profile` does."""
-    raw = plain(the_document(file, content, "a KubeSchedulerConfiguration"))
+    raw = plain(single_document(file, content, "a KubeSchedulerConfiguration"))
     section = Section(file, "", raw)
     if section.text("kind", "") != "KubeSchedulerConfiguration":
-        raise section.fault("kind", "must be KubeSchedulerConfiguration")
+        raise section.error("kind", "must be KubeSchedulerConfiguration")
     return dict(raw)
 
 
 def _objects(section: Section, field: str) -> list[dict[str, Any]]:
-    found = section.list_of(field)
-    for index, item in enumerate(found):
+    objects = section.list_of(field)
+    for index, item in enumerate(objects):
         if not isinstance(item, dict):
-            raise section.fault(f"{field}[{index}]", "is not a Kubernetes object (a map)")
-    return found
+            raise section.error(f"{field}[{index}]", "is not a Kubernetes object (a map)")
+    return objects
 
 
 def _change(section: Section) -> Change:
-    found = [name for name in _ACTIONS if section.has(name)]
-    if len(found) != 1:
-        known = ", ".join(_ACTIONS)
-        raise section.fault("", f"must specify exactly one change of {known}; found {len(found)}")
-    change = _ACTIONS[found[0]](section)
+    actions = [name for name in _ACTIONS if section.has(name)]
+    if len(actions) != 1:
+        choices = ", ".join(_ACTIONS)
+        raise section.error("", f"must specify exactly one change of {choices}; found {len(actions)}")
+    change = _ACTIONS[actions[0]](section)
     section.close()
     return change
 
 
 def _set(section: Section) -> Change:
     return changes.SetField(
-        section.text("set"), section.text("field"), section.given("value", lambda value: value, None)
+        section.text("set"), section.text("field"), section.parsed("value", lambda value: value, None)
     )
 
 
 _ACTIONS: Final[dict[str, Callable[[Section], Change]]] = {
-    "addNodes": lambda section: changes.AddNodes(section.text("addNodes"), section.whole("count", 1)),
+    "addNodes": lambda section: changes.AddNodes(section.text("addNodes"), section.integer("count", 1)),
     "remove": lambda section: changes.RemoveNode(section.text("remove")),
     "cordon": lambda section: changes.CordonNode(section.text("cordon")),
     "uncordon": lambda section: changes.CordonNode(section.text("uncordon"), on=False),
     "delete": lambda section: changes.DeletePod(section.text("delete")),
     "zoneDown": lambda section: changes.ZoneDown(section.text("zoneDown"), section.text("key", ZONE)),
     "outage": lambda section: changes.Outage(section.text("outage"), section.text("key", ZONE)),
-    "scale": lambda section: changes.ScaleWorkload(section.text("scale"), section.whole("replicas")),
+    "scale": lambda section: changes.ScaleWorkload(section.text("scale"), section.integer("replicas")),
     "set": _set,
     "patch": lambda section: changes.Patch(section.text("patch"), section.mapping("with")),
     "profile": lambda section: changes.UseProfile(section.mapping("profile")),

@@ -12,8 +12,8 @@ from itertools import count, islice
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
-from ...models.inputs.changes import LIKE, AddNodes, Changed, CordonNode, Outage, RemoveNode, ZoneDown
-from ...models.lifecycle.daemons import is_daemon, node_meant
+from ...models.inputs.changes import LIKE, AddNodes, ChangedCluster, CordonNode, Outage, RemoveNode, ZoneDown
+from ...models.lifecycle.daemons import is_daemon, target_node
 from ...models.lifecycle.leaving import fate_of, not_replaced, without_pods
 from ...models.lifecycle.node_factory import NodeFactory, cordoned
 from ..parsing.objects import first_few
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ...models.kubernetes.resource_api import ResourceSlice
     from ...models.snapshot import Snapshot
 
-MOST_NODES: Final = 10_000
+MAX_NEW_NODES: Final = 10_000
 """Nodes that one change may bring; Kubernetes is made for 5,000."""
 
 
@@ -40,7 +40,7 @@ def _node(snapshot: Snapshot, name: str) -> Node:
 # -- cordons ------------------------------------------------------------
 
 
-def cordon(changed: Changed, change: CordonNode) -> Changed:
+def cordon(changed: ChangedCluster, change: CordonNode) -> ChangedCluster:
     """Make a node unschedulable, or schedulable again."""
     snapshot = changed.snapshot
     old = _node(snapshot, change.node)
@@ -52,32 +52,32 @@ def cordon(changed: Changed, change: CordonNode) -> Changed:
 # -- nodes that go ------------------------------------------------------------
 
 
-def zone_down(changed: Changed, change: ZoneDown) -> Changed:
+def zone_down(changed: ChangedCluster, change: ZoneDown) -> ChangedCluster:
     """Take all nodes of a zone away."""
     return _without(changed, nodes_of_zone(changed, change))
 
 
-def nodes_of_zone(changed: Changed, change: ZoneDown | Outage) -> KeysView[str]:
+def nodes_of_zone(changed: ChangedCluster, change: ZoneDown | Outage) -> KeysView[str]:
     """Return the names of the nodes that a change selects; raise KubestowError if there are none."""
     nodes = [node for node in changed.snapshot.nodes if node.metadata.labels.get(change.key) == change.value]
     if not nodes:
         values = sorted({node.metadata.labels.get(change.key, "") for node in changed.snapshot.nodes} - {""})
-        known = ", ".join(values) or "none"
-        raise KubestowError(f"no node has the label {change.key}={change.value}; available: {known}")
+        choices = ", ".join(values) or "none"
+        raise KubestowError(f"no node has the label {change.key}={change.value}; available: {choices}")
     return dict.fromkeys(node.name for node in nodes).keys()
 
 
-def remove(changed: Changed, change: RemoveNode) -> Changed:
+def remove(changed: ChangedCluster, change: RemoveNode) -> ChangedCluster:
     """Take a node away."""
     return _without(changed, {_node(changed.snapshot, change.node).name})
 
 
-def _without(changed: Changed, names: Collection[str]) -> Changed:
+def _without(changed: ChangedCluster, names: Collection[str]) -> ChangedCluster:
     """Remove nodes and their dependent objects; pods that have a controller are recreated."""
     pods = [
         pod
         for pod in changed.snapshot.pods
-        if (node_meant(pod) if is_daemon(pod) else pod.spec.node_name) in names
+        if (target_node(pod) if is_daemon(pod) else pod.spec.node_name) in names
     ]
     changed = lose_pods(changed, pods, names)
     snapshot = changed.snapshot
@@ -98,13 +98,13 @@ def _without(changed: Changed, names: Collection[str]) -> Changed:
     )
 
 
-def lose_pods(changed: Changed, pods: Collection[Pod], nodes: Collection[str]) -> Changed:
+def lose_pods(changed: ChangedCluster, pods: Collection[Pod], nodes: Collection[str]) -> ChangedCluster:
     """Delete pods of failed nodes; their controllers replace those that they can."""
     fates = {pod.key: "removed" if is_daemon(pod) else fate_of(pod) for pod in pods}
     reasons = not_replaced(changed.snapshot, [pod for pod in pods if fates[pod.key] == "again"], nodes)
     fates.update(dict.fromkeys(reasons, "lost"))
-    again = {pod.key: pod.spec.node_name or "" for pod in pods if fates[pod.key] == "again"}
-    snapshot = without_pods(changed.snapshot, fates.keys() - again.keys(), again)
+    recreated = {pod.key: pod.spec.node_name or "" for pod in pods if fates[pod.key] == "again"}
+    snapshot = without_pods(changed.snapshot, fates.keys() - recreated.keys(), recreated)
     notes = (
         f"{first_few([key for key in reasons if reasons[key] == reason])}: lost, because {reason}"
         for reason in dict.fromkeys(reasons.values())
@@ -112,7 +112,7 @@ def lose_pods(changed: Changed, pods: Collection[Pod], nodes: Collection[str]) -
     return replace(
         changed,
         snapshot=replace(snapshot, pods=tuple(_not_nominated(pod, nodes) for pod in snapshot.pods)),
-        made_again={**changed.made_again, **again},
+        recreated={**changed.recreated, **recreated},
         lost=(*changed.lost, *(key for key, fate in fates.items() if fate == "lost")),
         removed=(*changed.removed, *(key for key, fate in fates.items() if fate == "removed")),
         notes=(*changed.notes, *notes),
@@ -129,7 +129,7 @@ def _not_nominated(pod: Pod, names: Collection[str]) -> Pod:
 
 
 @dataclass(frozen=True)
-class _Copy:
+class _NodeCopy:
     """One new node, made of another."""
 
     template: Snapshot
@@ -157,25 +157,27 @@ class _Copy:
         return self.name if name == self.source.name else f"{name}-{self.name}"
 
 
-def add(changed: Changed, change: AddNodes, original: Snapshot, groups: Snapshot | None) -> Changed:
+def add(
+    changed: ChangedCluster, change: AddNodes, original: Snapshot, groups: Snapshot | None
+) -> ChangedCluster:
     """Add copies of a node group's template, or of a node of the input as it was before all changes."""
     group = change.source.removeprefix(LIKE)
     if change.source.startswith(LIKE):
         template, source = original, _node(original, group)
     else:
-        known = {node.name: node for node in groups.nodes} if groups is not None else {}
-        if groups is None or group not in known:
-            names = ", ".join(sorted(known)) or "none"
-            words = f"available: {names} (or {LIKE}NODE, to copy a node)"
-            raise KubestowError(f"there is no node group {group!r}; {words}")
-        template, source = groups, known[group]
-    if not 1 <= change.count <= MOST_NODES:
-        raise KubestowError(f"cannot add {change.count} nodes; the count must be from 1 to {MOST_NODES}")
+        templates = {node.name: node for node in groups.nodes} if groups is not None else {}
+        if groups is None or group not in templates:
+            names = ", ".join(sorted(templates)) or "none"
+            choices = f"available: {names} (or {LIKE}NODE, to copy a node)"
+            raise KubestowError(f"there is no node group {group!r}; {choices}")
+        template, source = groups, templates[group]
+    if not 1 <= change.count <= MAX_NEW_NODES:
+        raise KubestowError(f"cannot add {change.count} nodes; the count must be from 1 to {MAX_NEW_NODES}")
     snapshot = changed.snapshot
-    taken = {*changed.lost_nodes, *(node.name for node in snapshot.nodes)}
-    free = (name for k in count(1) if (name := f"{group}-new-{k}") not in taken)
+    used_names = {*changed.lost_nodes, *(node.name for node in snapshot.nodes)}
+    free = (name for k in count(1) if (name := f"{group}-new-{k}") not in used_names)
     factory = NodeFactory(source, original.nodes)
-    copies = [_Copy(template, source, name) for name in islice(free, change.count)]
+    copies = [_NodeCopy(template, source, name) for name in islice(free, change.count)]
     return replace(
         changed,
         snapshot=replace(

@@ -35,7 +35,7 @@ NAME = "options"
 """The default name of the changes given as options."""
 
 
-def changes_of(given: Mapping[str, Sequence[str]], name: str = NAME) -> ChangeSet | None:
+def changes_of(options: Mapping[str, Sequence[str]], name: str = NAME) -> ChangeSet | None:
     """Return the changes of a command line; None if there are none.
 
     Parameters
@@ -50,18 +50,21 @@ def changes_of(given: Mapping[str, Sequence[str]], name: str = NAME) -> ChangeSe
         If an option is malformed, naming the option.
     """
     changes: list[Change] = [
-        *(UseProfile(load_profile(path)) for path in given["profile"]),
-        *(_set(text) for text in given["set"]),
-        *(ScaleWorkload(*_counted("--scale", text, "deploy/web=20")) for text in given["scale"]),
-        *(CordonNode(_bare("--cordon", text)) for text in given["cordon"]),
-        *(CordonNode(_bare("--uncordon", text), on=False) for text in given["uncordon"]),
-        *(DeletePod(text if "/" in text else f"pod/{text}") for text in given["delete"]),
-        *(Outage(*_zone("--outage", text)) for text in given.get("outage", ())),
-        *(ZoneDown(*_zone("--zone-down", text)) for text in given["zone-down"]),
-        *(RemoveNode(_bare("--remove", text)) for text in given["remove"]),
-        *(AddNodes(*_counted("--add-nodes", text, "GROUP=3 or like:NODE=3")) for text in given["add-nodes"]),
+        *(UseProfile(load_profile(path)) for path in options["profile"]),
+        *(_set(text) for text in options["set"]),
+        *(ScaleWorkload(*_name_and_count("--scale", text, "deploy/web=20")) for text in options["scale"]),
+        *(CordonNode(_node_name("--cordon", text)) for text in options["cordon"]),
+        *(CordonNode(_node_name("--uncordon", text), on=False) for text in options["uncordon"]),
+        *(DeletePod(text if "/" in text else f"pod/{text}") for text in options["delete"]),
+        *(Outage(*_zone("--outage", text)) for text in options.get("outage", ())),
+        *(ZoneDown(*_zone("--zone-down", text)) for text in options["zone-down"]),
+        *(RemoveNode(_node_name("--remove", text)) for text in options["remove"]),
+        *(
+            AddNodes(*_name_and_count("--add-nodes", text, "GROUP=3 or like:NODE=3"))
+            for text in options["add-nodes"]
+        ),
     ]
-    groups = tuple(item for path in given["node-groups"] for item in load_templates(path))
+    groups = tuple(item for path in options["node-groups"] for item in load_templates(path))
     if not changes:
         if groups:
             raise KubestowError("--node-groups requires --add-nodes GROUP=3")
@@ -69,7 +72,7 @@ def changes_of(given: Mapping[str, Sequence[str]], name: str = NAME) -> ChangeSe
     return ChangeSet(name=name, node_groups=groups, changes=tuple(changes))
 
 
-def _bare(option: str, text: str) -> str:
+def _node_name(option: str, text: str) -> str:
     """Return the name of a node, also if it is spelled `node/NAME`."""
     name = text.removeprefix("node/")
     if not name:
@@ -77,7 +80,7 @@ def _bare(option: str, text: str) -> str:
     return name
 
 
-def _counted(option: str, text: str, example: str) -> tuple[str, int]:
+def _name_and_count(option: str, text: str, example: str) -> tuple[str, int]:
     name, equals, number = text.rpartition("=")
     if not equals or not name or not (number.isascii() and number.isdecimal()):
         raise KubestowError(f"{option}: {text!r} is not of the form {example}")
@@ -101,10 +104,10 @@ def _set(text: str) -> Change:
 
 def _split(text: str) -> tuple[str, str, str]:
     r"""Split at the first equals sign that no backslash stands before."""
-    at = text.find("=")
-    while at > 0 and text[at - 1] == "\\":
-        at = text.find("=", at + 1)
-    return (text[:at], "=", text[at + 1 :]) if at >= 0 else (text, "", "")
+    position = text.find("=")
+    while position > 0 and text[position - 1] == "\\":
+        position = text.find("=", position + 1)
+    return (text[:position], "=", text[position + 1 :]) if position >= 0 else (text, "", "")
 
 
 def _value(text: str) -> Any:

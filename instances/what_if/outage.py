@@ -21,28 +21,30 @@ from .nodes import lose_pods, nodes_of_zone
 if TYPE_CHECKING:
     from datetime import datetime
 
-    from ...models.inputs.changes import Changed, Outage
+    from ...models.inputs.changes import ChangedCluster, Outage
     from ...models.kubernetes.pod import Pod
 
 _UNREACHABLE: Final = "node.kubernetes.io/unreachable"
 _TAINTS: Final = (Taint(key=_UNREACHABLE, effect="NoSchedule"), Taint(key=_UNREACHABLE, effect="NoExecute"))
 
 
-def outage(changed: Changed, change: Outage) -> Changed:
+def outage(changed: ChangedCluster, change: Outage) -> ChangedCluster:
     """Make the nodes of a zone unreachable."""
     names, before = nodes_of_zone(changed, change), changed.snapshot
     owners = Owners(before)
-    hit = [pod for pod in before.pods if pod.spec.node_name in names and not pod.is_terminal]
-    stuck = {pod.key: pod for pod in hit if _never_evicted(pod) or _blocks_replacement(pod, owners)}
-    changed = lose_pods(changed, [pod for pod in hit if pod.key not in stuck], names)
+    affected = [pod for pod in before.pods if pod.spec.node_name in names and not pod.is_terminal]
+    stuck = {pod.key: pod for pod in affected if _never_evicted(pod) or _blocks_replacement(pod, owners)}
+    changed = lose_pods(changed, [pod for pod in affected if pod.key not in stuck], names)
     # The replacement takes over the name; the old pod still counts for affinity and holds its volumes.
-    remains = (pod if pod.key in stuck else renamed_pod(pod, f"{pod.name}-terminating") for pod in hit)
-    down = {pod.key: _not_ready(pod, before.now) for pod in remains}
+    old_pods = (pod if pod.key in stuck else renamed_pod(pod, f"{pod.name}-terminating") for pod in affected)
+    down = {pod.key: _not_ready(pod, before.now) for pod in old_pods}
     pods = {pod.key: pod for pod in changed.snapshot.pods} | down
     nodes = tuple(_tainted(node) if node.name in names else node for node in before.nodes)
     notes = [f"unreachable nodes stay and count as spread domains: {first_few(list(names))}"]
-    if waiting := [key for key, pod in stuck.items() if not _never_evicted(pod)]:
-        notes.append(f"Terminating, and not replaced until the node is back or deleted: {first_few(waiting)}")
+    if unreplaced := [key for key, pod in stuck.items() if not _never_evicted(pod)]:
+        notes.append(
+            f"Terminating, and not replaced until the node is back or deleted: {first_few(unreplaced)}"
+        )
     return replace(
         changed,
         snapshot=replace(changed.snapshot, nodes=nodes, pods=tuple(pods.values())),

@@ -9,22 +9,22 @@ from ...models.lifecycle.leaving import fate_of, not_replaced, without_pods
 from .references import find
 
 if TYPE_CHECKING:
-    from ...models.inputs.changes import Changed, DeletePod
+    from ...models.inputs.changes import ChangedCluster, DeletePod
     from ...models.kubernetes.pod import Pod
 
 
-def delete(changed: Changed, change: DeletePod) -> Changed:
+def delete(changed: ChangedCluster, change: DeletePod) -> ChangedCluster:
     """Delete a pod; it is recreated if it has a controller."""
     pod: Pod = find(changed.snapshot, change.pod, ("Pod",))
-    fate, again = fate_of(pod), frozenset({pod.key})
+    fate, keys = fate_of(pod), frozenset({pod.key})
     if fate == "again" and (reason := not_replaced(changed.snapshot, [pod]).get(pod.key)):
         fate, changed = "lost", replace(changed, notes=(*changed.notes, f"{pod.key} is lost: {reason}"))
-    gone = frozenset[str]() if fate == "again" else again
-    new = tuple(key for key in changed.new_pods if key not in gone)
-    changed = replace(changed, snapshot=without_pods(changed.snapshot, gone, again - gone), new_pods=new)
+    removed = frozenset[str]() if fate == "again" else keys
+    new = tuple(key for key in changed.new_pods if key not in removed)
+    changed = replace(changed, snapshot=without_pods(changed.snapshot, removed, keys - removed), new_pods=new)
     match fate:
         case "again":
-            return replace(changed, made_again={**changed.made_again, pod.key: pod.spec.node_name or ""})
+            return replace(changed, recreated={**changed.recreated, pod.key: pod.spec.node_name or ""})
         case "lost":
             return replace(changed, lost=(*changed.lost, pod.key))
         case "removed":

@@ -33,30 +33,30 @@ _SHORT: Final = {
 
 
 @cache
-def _places() -> dict[str, tuple[type[KubeObject], str]]:
+def _kinds_by_name() -> dict[str, tuple[type[KubeObject], str]]:
     """Return class and field of a snapshot by each name of a kind, in small letters."""
     hints = get_type_hints(Snapshot)
-    found: dict[str, tuple[type[KubeObject], str]] = {}
+    kinds: dict[str, tuple[type[KubeObject], str]] = {}
     for item in fields(Snapshot):
         model = next(iter(get_args(hints[item.name])), None)
         if isinstance(model, type) and issubclass(model, KubeObject):
             kind = model.model_fields["kind"].default
             for name in (kind, item.name.replace("_", "")):
-                found[name.lower()] = (model, item.name)
+                kinds[name.lower()] = (model, item.name)
     for queue in (ClusterQueue, Cohort, KaiQueue):  # Volcano's Queue has the same kind
         kind = queue.model_fields["kind"].default.lower()
-        found[kind] = found[f"{kind}s"] = (queue, "custom_resources")
-    return found | {short: found[kind.lower()] for short, kind in _SHORT.items() if kind.lower() in found}
+        kinds[kind] = kinds[f"{kind}s"] = (queue, "custom_resources")
+    return kinds | {short: kinds[kind.lower()] for short, kind in _SHORT.items() if kind.lower() in kinds}
 
 
 def names_kind(reference: str) -> bool:
     """Whether a reference has the form `KIND/NAME`."""
-    return "/" in reference and reference.partition("/")[0].lower() in _places()
+    return "/" in reference and reference.partition("/")[0].lower() in _kinds_by_name()
 
 
 def field_of(item: KubeObject) -> str:
     """Return the field of a snapshot that holds an object's kind."""
-    return _places()[item.kind.lower()][1]
+    return _kinds_by_name()[item.kind.lower()][1]
 
 
 def find(snapshot: Snapshot, reference: str, kinds: tuple[str, ...] = ()) -> Any:
@@ -78,23 +78,23 @@ def find(snapshot: Snapshot, reference: str, kinds: tuple[str, ...] = ()) -> Any
         If there is none, or more than one.
     """
     kind, _, key = reference.strip().replace(" ", "/", 1).partition("/")
-    place = _places().get(kind.lower())
+    place = _kinds_by_name().get(kind.lower())
     if place is None or not key.strip("/"):
         raise KubestowError(f"{reference!r} is not an object reference, such as deploy/web or pod/shop/web-0")
     model, field = place
-    own = model.model_fields["kind"].default
-    if kinds and own not in kinds:
+    kind_name = model.model_fields["kind"].default
+    if kinds and kind_name not in kinds:
         raise KubestowError(f"{reference!r} must be a {' or '.join(kinds)}")
     items: tuple[KubeObject, ...] = getattr(snapshot, field)
     exact = "/" in key or not model.namespaced
-    found = [item for item in items if (item.key if exact else item.name) == key and item.kind == own]
-    if len(found) > 1:
-        found = [item for item in found if item.namespace == "default"] or found
-    if not found:
-        raise KubestowError(f"there is no {own} {key} in the input")
-    if len(found) > 1:
-        raise KubestowError(f"{reference!r} is ambiguous: {' or '.join(title(item) for item in found)}")
-    return found[0]
+    matches = [item for item in items if (item.key if exact else item.name) == key and item.kind == kind_name]
+    if len(matches) > 1:
+        matches = [item for item in matches if item.namespace == "default"] or matches
+    if not matches:
+        raise KubestowError(f"there is no {kind_name} {key} in the input")
+    if len(matches) > 1:
+        raise KubestowError(f"{reference!r} is ambiguous: {' or '.join(title(item) for item in matches)}")
+    return matches[0]
 
 
 def with_object(snapshot: Snapshot, old: KubeObject, new: Any) -> Snapshot:

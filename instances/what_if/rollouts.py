@@ -13,12 +13,12 @@ from ...models.validation import title
 from .workloads import active_pods
 
 if TYPE_CHECKING:
-    from ...models.inputs.changes import Changed
+    from ...models.inputs.changes import ChangedCluster
     from ...models.lifecycle.rollouts import RollingWorkload
     from ...models.snapshot import Snapshot
 
 
-def with_started_rollouts(before: Snapshot, changed: Changed) -> Changed:
+def with_started_rollouts(before: Snapshot, changed: ChangedCluster) -> ChangedCluster:
     """Record the rollouts to play, and note the edits that start none."""
     after, notes = changed.snapshot, list(changed.notes)
     originals = {(item.kind, item.key): item for item in rolling_workloads(before)}

@@ -19,46 +19,46 @@ from ...models.lifecycle.leaving import without_pods
 from ...models.lifecycle.pod_factory import with_new_pods
 from ...models.lifecycle.surplus import deletion_rank, ordinal_of
 from ...models.validation import title
-from ..crowds import MOST_PODS
+from ..crowds import MAX_PODS
 from ..expand import expand_workload
 from ..parsing.objects import Objects
 from .references import find, with_object
 
 if TYPE_CHECKING:
-    from ...models.inputs.changes import Changed, ScaleWorkload
+    from ...models.inputs.changes import ChangedCluster, ScaleWorkload
     from ...models.snapshot import Snapshot
 
 _SCALABLE: Final = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
 
 
-def scale(changed: Changed, change: ScaleWorkload) -> Changed:
+def scale(changed: ChangedCluster, change: ScaleWorkload) -> ChangedCluster:
     """Give a workload another number of copies."""
     snapshot = changed.snapshot
-    if not 0 <= change.replicas <= MOST_PODS:
+    if not 0 <= change.replicas <= MAX_PODS:
         raise KubestowError(
-            f"cannot scale to {change.replicas} replicas; the count must be from 0 to {MOST_PODS}"
+            f"cannot scale to {change.replicas} replicas; the count must be from 0 to {MAX_PODS}"
         )
     old = find(snapshot, change.workload, _SCALABLE)
-    _refuse_owned(snapshot, old)
+    _require_unmanaged(snapshot, old)
     field = "parallelism" if isinstance(old, Job) else "replicas"
     new = old.model_copy(update={"spec": old.spec.model_copy(update={field: change.replicas})})
     snapshot = with_object(snapshot, old, new)
     surplus = _surplus(snapshot, new)
     snapshot = without_pods(snapshot, surplus, ())
     existing = len(snapshot.pods)
-    snapshot, notes = _filled(snapshot, new)
-    made = [pod.key for pod in snapshot.pods[existing:]]
+    snapshot, notes = _with_missing_pods(snapshot, new)
+    created = [pod.key for pod in snapshot.pods[existing:]]
     return replace(
         changed,
         snapshot=snapshot,
         notes=(*changed.notes, *notes),
         removed=(*changed.removed, *surplus),
-        new_pods=(*(key for key in changed.new_pods if key not in surplus), *made),
-        made_again={key: node for key, node in changed.made_again.items() if key not in surplus},
+        new_pods=(*(key for key in changed.new_pods if key not in surplus), *created),
+        recreated={key: node for key, node in changed.recreated.items() if key not in surplus},
     )
 
 
-def _refuse_owned(snapshot: Snapshot, item: KubeObject) -> None:
+def _require_unmanaged(snapshot: Snapshot, item: KubeObject) -> None:
     """Refuse to scale a workload that a Deployment of the input would scale back."""
     owner = item.metadata.controller
     if owner is not None and owner.kind == "Deployment":
@@ -69,8 +69,8 @@ def _refuse_owned(snapshot: Snapshot, item: KubeObject) -> None:
 
 def active_pods(snapshot: Snapshot, item: KubeObject) -> list[Pod]:
     """Return a workload's pods that have not finished and are not terminating."""
-    family = _Family(snapshot, item)
-    return [pod for pod in snapshot.pods if not pod.is_terminal and not pod.is_terminating and pod in family]
+    members = _WorkloadMembers(snapshot, item)
+    return [pod for pod in snapshot.pods if not pod.is_terminal and not pod.is_terminating and pod in members]
 
 
 def _surplus(snapshot: Snapshot, item: Any) -> list[str]:
@@ -80,11 +80,11 @@ def _surplus(snapshot: Snapshot, item: Any) -> list[str]:
         start = item.spec.ordinals.start if item.spec.ordinals is not None else 0
         last = start + item.spec.replicas
         return [pod.key for pod in sorted(active, key=ordinal_of, reverse=True) if ordinal_of(pod) >= last]
-    wanted: int = (item.spec.parallelism if isinstance(item, Job) else item.spec.replicas) or 0
-    return [pod.key for pod in sorted(active, key=deletion_rank)[: max(0, len(active) - wanted)]]
+    desired: int = (item.spec.parallelism if isinstance(item, Job) else item.spec.replicas) or 0
+    return [pod.key for pod in sorted(active, key=deletion_rank)[: max(0, len(active) - desired)]]
 
 
-class _Family:
+class _WorkloadMembers:
     """Whether pods count for a workload: its own, or those of a Deployment's ReplicaSets, known or not."""
 
     def __init__(self, snapshot: Snapshot, item: KubeObject) -> None:
@@ -106,11 +106,11 @@ class _Family:
         if not self._deployment or owner.kind != "ReplicaSet":
             return False
         prefix = f"{item.name}-"
-        lost = owner.name.startswith(prefix) and "-" not in owner.name.removeprefix(prefix)
-        return self._sets.get(owner.name, lost)
+        name_matches = owner.name.startswith(prefix) and "-" not in owner.name.removeprefix(prefix)
+        return self._sets.get(owner.name, name_matches)
 
 
-def _filled(snapshot: Snapshot, item: KubeObject) -> tuple[Snapshot, list[str]]:
+def _with_missing_pods(snapshot: Snapshot, item: KubeObject) -> tuple[Snapshot, list[str]]:
     """Return a snapshot in which a workload has the copies that it lacked, and admission's rejections."""
     objects = Objects()
     for field in fields(snapshot):

@@ -180,7 +180,7 @@ class ChangeSet:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Changed:
+class ChangedCluster:
     """A changed cluster, after the API server and controllers have reacted.
 
     Attributes
@@ -212,7 +212,7 @@ class Changed:
     snapshot: Snapshot
     new_nodes: tuple[str, ...] = ()
     lost_nodes: tuple[str, ...] = ()
-    made_again: Mapping[str, str] = field(default_factory=dict)
+    recreated: Mapping[str, str] = field(default_factory=dict)
     lost: tuple[str, ...] = ()
     removed: tuple[str, ...] = ()
     new_pods: tuple[str, ...] = ()

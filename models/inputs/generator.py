@@ -12,7 +12,7 @@ Value: TypeAlias = int | float | str
 
 
 @dataclass(frozen=True, kw_only=True)
-class Knob:
+class Parameter:
     """A generator parameter.
 
     Attributes
@@ -33,10 +33,10 @@ class Knob:
 
     name: str
     default: Value
-    about: str
+    description: str
     unit: str = ""
-    least: float = 0
-    most: float = 1
+    minimum: float = 0
+    maximum: float = 1
     choices: tuple[str, ...] = ()
 
     @property
@@ -44,7 +44,7 @@ class Knob:
         """A description of the accepted values."""
         if self.choices:
             return ", ".join(self.choices)
-        return f"{self.least:,g} to {self.most:,g}"
+        return f"{self.minimum:,g} to {self.maximum:,g}"
 
     def parse(self, text: str) -> Value:
         """Read a value as a command line spells it.
@@ -59,7 +59,7 @@ class Knob:
         try:
             return self.check(int(text) if isinstance(self.default, int) else float(text))
         except ValueError:
-            raise self._refusal(text) from None
+            raise self._range_error(text) from None
 
     def check(self, value: Value) -> Value:
         """Return a value that is in range.
@@ -70,23 +70,23 @@ class Knob:
             If it has the wrong type for the parameter, or is out of range.
         """
         if self.choices:
-            right = value in self.choices
+            valid = value in self.choices
         elif isinstance(value, bool) or not isinstance(value, int | type(self.default)):
-            right = False
+            valid = False
         else:
-            right = self.least <= float(value) <= self.most
-        if not right:
-            raise self._refusal(value)
+            valid = self.minimum <= float(value) <= self.maximum
+        if not valid:
+            raise self._range_error(value)
         return float(value) if isinstance(self.default, float) else value
 
-    def _refusal(self, value: object) -> KubestowError:
+    def _range_error(self, value: object) -> KubestowError:
         number = "an integer" if isinstance(self.default, int) else "a number"
-        right = "one of" if self.choices else f"{number} from"
-        return KubestowError(f"{self.name}={str(value)[:40]}: the value must be {right} {self.values}")
+        expected = "one of" if self.choices else f"{number} from"
+        return KubestowError(f"{self.name}={str(value)[:40]}: the value must be {expected} {self.values}")
 
 
 @dataclass(frozen=True, kw_only=True)
-class Family:
+class GeneratorFamily:
     """A family of rounds.
 
     Attributes
@@ -101,10 +101,10 @@ class Family:
 
     name: str
     title: str
-    knobs: tuple[Knob, ...]
+    parameters: tuple[Parameter, ...]
     make: Callable[..., list[dict[str, Any]]]
 
-    def knob(self, name: str) -> Knob:
+    def parameter(self, name: str) -> Parameter:
         """Return the parameter with this name.
 
         Raises
@@ -112,8 +112,8 @@ class Family:
         KubestowError
             If there is none.
         """
-        for knob in self.knobs:
-            if knob.name == name:
-                return knob
-        known = ", ".join(knob.name for knob in self.knobs)
-        raise KubestowError(f"{self.name} has no parameter '{name}'; it has {known}")
+        for parameter in self.parameters:
+            if parameter.name == name:
+                return parameter
+        names = ", ".join(parameter.name for parameter in self.parameters)
+        raise KubestowError(f"{self.name} has no parameter '{name}'; it has {names}")

@@ -53,21 +53,21 @@ class GroupLimits:
     """The minimum and maximum new nodes of a group, across zones; None means no limit."""
 
     name: str
-    least: int = 0
-    most: int | None = None
+    minimum: int = 0
+    maximum: int | None = None
 
 
 @dataclass(frozen=True, eq=False)
 class SharedLimit:
-    """A limit across groups: the weighted number of new nodes, by offer index, is at most `most`."""
+    """A limit across groups: the weighted number of new nodes, by offer index, is at most `maximum`."""
 
     name: str
     weights: Mapping[int, int]
-    most: int
+    maximum: int
 
-    def left(self, counts: Sequence[int]) -> int:
+    def remaining(self, counts: Sequence[int]) -> int:
         """Return the remainder after a purchase; negative if it exceeds the limit."""
-        return self.most - sum(weight * counts[k] for k, weight in self.weights.items())
+        return self.maximum - sum(weight * counts[k] for k, weight in self.weights.items())
 
 
 @dataclass(frozen=True)
@@ -84,10 +84,10 @@ class Catalogue:
 
     @cached_property
     def _by_group(self) -> dict[str, tuple[int, ...]]:
-        found: dict[str, tuple[int, ...]] = {}
+        offers: dict[str, tuple[int, ...]] = {}
         for k, offer in enumerate(self.offers):
-            found[offer.group] = (*found.get(offer.group, ()), k)
-        return found
+            offers[offer.group] = (*offers.get(offer.group, ()), k)
+        return offers
 
     def of_group(self, name: str) -> tuple[int, ...]:
         """Return which offers are of a group."""
@@ -104,49 +104,49 @@ class Catalogue:
         ):
             return False
         for limits in self.limits:
-            bought = sum(counts[k] for k in self.of_group(limits.name))
-            if bought < limits.least or (limits.most is not None and bought > limits.most):
+            new_nodes = sum(counts[k] for k in self.of_group(limits.name))
+            if new_nodes < limits.minimum or (limits.maximum is not None and new_nodes > limits.maximum):
                 return False
-        return all(limit.left(counts) >= 0 for limit in self.shared)
+        return all(limit.remaining(counts) >= 0 for limit in self.shared)
 
     def change_set(self, counts: tuple[int, ...]) -> ChangeSet:
         """Return a purchase as changes of a cluster, for `kubestow what-if`."""
-        bought = [(offer, n) for offer, n in zip(self.offers, counts, strict=True) if n]
+        new_nodes = [(offer, n) for offer, n in zip(self.offers, counts, strict=True) if n]
         return ChangeSet(
             name="purchase",
             title="Add the purchased nodes",
-            node_groups=tuple(item for offer, _ in bought if not offer.copies for item in offer.objects),
+            node_groups=tuple(item for offer, _ in new_nodes if not offer.copies for item in offer.objects),
             changes=tuple(
-                AddNodes(f"like:{offer.name}" if offer.copies else offer.name, n) for offer, n in bought
+                AddNodes(f"like:{offer.name}" if offer.copies else offer.name, n) for offer, n in new_nodes
             ),
         )
 
 
 #: The highest prices of a node and of a purchase for which sums remain exact integers.
-MOST_OF_A_NODE: Final = 10**6
-MOST_OF_ALL: Final = 10**11
+MAX_NODE_PRICE: Final = 10**6
+MAX_TOTAL_PRICE: Final = 10**11
 
 
-def in_millionths(price: float | str, most: int = MOST_OF_A_NODE) -> int:
+def in_millionths(price: float | str, maximum: int = MAX_NODE_PRICE) -> int:
     """Read a price; it counts to the sixth decimal.
 
     Raises
     ------
     ValueError
-        If the value is not a number, is negative, or exceeds `most`.
+        If the value is not a number, is negative, or exceeds `maximum`.
     """
     try:
-        found = Decimal(str(price))
+        amount = Decimal(str(price))
     except ArithmeticError:
         raise ValueError(f"must be a number, not {price!r}") from None
-    if not found.is_finite() or found < 0:
+    if not amount.is_finite() or amount < 0:
         raise ValueError(f"must be a non-negative number, not {price!r}")
-    if found > most:
-        raise ValueError(f"must be at most {most:,}, not {price!r}")
-    return int((found * MILLION).to_integral_value(rounding=ROUND_HALF_EVEN))
+    if amount > maximum:
+        raise ValueError(f"must be at most {maximum:,}, not {price!r}")
+    return int((amount * MILLION).to_integral_value(rounding=ROUND_HALF_EVEN))
 
 
-def money(millionths: int) -> str:
+def format_price(millionths: int) -> str:
     """Return a price for people, without zeros at its end."""
-    whole, part = divmod(millionths, MILLION)
-    return f"{whole}.{part:06}".rstrip("0").rstrip(".")
+    units, fraction = divmod(millionths, MILLION)
+    return f"{units}.{fraction:06}".rstrip("0").rstrip(".")

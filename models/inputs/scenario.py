@@ -62,7 +62,7 @@ class Zone:
 
     key: str
     value: str
-    dark: bool = True
+    unreachable: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +74,7 @@ class Stock:
 
 
 @dataclass(frozen=True, slots=True)
-class Kind:
+class ArrivalType:
     """A kind of arriving pod: its template, relative frequency and run time.
 
     Attributes
@@ -106,8 +106,8 @@ class Arrivals:
     """
 
     rate: float
-    lasts: int
-    kinds: tuple[Kind, ...]
+    duration: int
+    kinds: tuple[ArrivalType, ...]
     seed: int = 0
 
 
@@ -145,12 +145,12 @@ class NodeGroup:
 
     name: str
     template: Node
-    least: int = 0
-    most: int = 10
+    min_size: int = 0
+    max_size: int = 10
     price: float = 1.0
     provisioning: int = 60 * SECOND
     sold_out: bool = False
-    refusal: int = 30 * SECOND
+    stockout_delay: int = 30 * SECOND
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,7 +182,7 @@ class Autoscaler:
 
 
 @dataclass(frozen=True, slots=True)
-class Pace:
+class Delays:
     """Delays in the simulated cluster, in nanoseconds.
 
     Attributes
@@ -212,7 +212,7 @@ class Pace:
     start: int = SECOND
     stop: int = 30 * SECOND
     retry: int = 5 * SECOND
-    dark: int = 300 * SECOND
+    unreachable_toleration: int = 300 * SECOND
     driver: int = 0
     optimal: int = 5 * SECOND
     budget: float = 10.0
@@ -241,7 +241,7 @@ class Scenario:
     seed: int = 0
     events: tuple[TimedEvent, ...] = ()
     autoscaler: Autoscaler | None = None
-    pace: Pace = Pace()
+    delays: Delays = Delays()
     title: str = ""
     story: str = ""
     source: str = ""

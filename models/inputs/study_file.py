@@ -25,19 +25,19 @@ from ..kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 Scheduler = Literal["optimal", "greedy"]
 
 
-MOST_RUNS: Final = 100_000
+MAX_RUNS: Final = 100_000
 
 
-def _counted(value: Any) -> Any:
+def _expand_seed_count(value: Any) -> Any:
     """A count of seeds means that many seeds, starting at 0."""
-    if isinstance(value, int) and value > MOST_RUNS:
-        raise ValueError(f"must be at most {MOST_RUNS}, not {value}")
+    if isinstance(value, int) and value > MAX_RUNS:
+        raise ValueError(f"must be at most {MAX_RUNS}, not {value}")
     return tuple(range(value)) if isinstance(value, int) and not isinstance(value, bool) else value
 
 
 Seeds = Annotated[
     tuple[Annotated[int, Field(ge=0, lt=2**31, strict=True)], ...],
-    BeforeValidator(_counted),
+    BeforeValidator(_expand_seed_count),
     Field(min_length=1),
 ]
 """A list of seeds, or their number."""
@@ -126,7 +126,7 @@ class OpenbFiles(StudyPart):
 
 
 _ORIGINS: Final = ("path", "generate", "openb", "trace")
-_GOES_WITH: Final = {
+_ORIGINS_BY_FIELD: Final = {
     "seeds": ("generate", "openb"),
     "with": ("generate", "openb"),
     "cluster": ("trace",),
@@ -188,17 +188,17 @@ class Source(StudyPart):
 
     @model_validator(mode="after")
     def _one_origin(self) -> Self:
-        said = [name for name in _ORIGINS if getattr(self, name) is not None]
-        if len(said) != 1:
+        specified = [name for name in _ORIGINS if getattr(self, name) is not None]
+        if len(specified) != 1:
             raise ValueError(
-                f"must specify one of {', '.join(_ORIGINS)}; found {' and '.join(said) or 'none'}"
+                f"must specify one of {', '.join(_ORIGINS)}; found {' and '.join(specified) or 'none'}"
             )
         fields = type(self).model_fields
         for name in self.model_fields_set:
-            word = fields[name].alias or name
-            origins = _GOES_WITH.get(word, said)
-            if said[0] not in origins:
-                raise ValueError(f"{word} applies only to {' and '.join(origins)}")
+            alias = fields[name].alias or name
+            origins = _ORIGINS_BY_FIELD.get(alias, specified)
+            if specified[0] not in origins:
+                raise ValueError(f"{alias} applies only to {' and '.join(origins)}")
         if self.trace is not None and self.cluster is None:
             raise ValueError("a trace has no nodes of its own: set cluster to supply them")
         if self.at and self.every is not None:
@@ -298,8 +298,8 @@ class StudyFile(StudyPart):
         """Refuse counts that are too large together, before any is expanded."""
         sources = data.get("instances") if isinstance(data, dict) else None
         counts = [s.get("seeds") for s in sources if isinstance(s, dict)] if isinstance(sources, list) else []
-        if (total := sum(count for count in counts if isinstance(count, int))) > MOST_RUNS:
-            raise ValueError(f"instances: must have at most {MOST_RUNS} seeds in total, not {total}")
+        if (total := sum(count for count in counts if isinstance(count, int))) > MAX_RUNS:
+            raise ValueError(f"instances: must have at most {MAX_RUNS} seeds in total, not {total}")
         return data
 
     @property
@@ -309,11 +309,11 @@ class StudyFile(StudyPart):
 
     @model_validator(mode="after")
     def _each_once(self) -> Self:
-        for what, names in (
+        for noun, names in (
             ("schedulers", tuple(s if isinstance(s, str) else s.name for s in self.schedulers)),
             ("seeds", self.seeds),
             ("variant names", tuple(variant.name for variant in self.variants)),
         ):
             if len(set(names)) < len(names):
-                raise ValueError(f"{what} must be unique")
+                raise ValueError(f"{noun} must be unique")
         return self

@@ -175,15 +175,15 @@ class KnownInstance:
     tiers: Mapping[str, tuple[KnownTier, ...]]
 
 
-def is_beyond(sense: Sense, value: int, bound: int) -> bool:
+def violates_bound(sense: Sense, value: int, bound: int) -> bool:
     """Whether a bound rules out a value."""
     return value > bound if sense == "max" else value < bound
 
 
 def rules_of(suite: Suite, instance: SuiteInstance) -> str:
     """Return the release whose rules apply to a round, in the form of `KnownInstance.rules`."""
-    words = [f"kube-scheduler {instance.kube_version.value}"]
-    words += [f"{gate}=false" for gate in instance.gates_off]
-    words += [f"{gate}=true" for gate in instance.gates_on if SINCE[gate] > instance.kube_version]
-    words += [f"prefer {suite.prefer}"] if suite.prefer != "none" else []
-    return ", ".join(words)
+    parts = [f"kube-scheduler {instance.kube_version.value}"]
+    parts += [f"{gate}=false" for gate in instance.gates_off]
+    parts += [f"{gate}=true" for gate in instance.gates_on if SINCE[gate] > instance.kube_version]
+    parts += [f"prefer {suite.prefer}"] if suite.prefer != "none" else []
+    return ", ".join(parts)

@@ -69,7 +69,7 @@ class Template:
         """The priority of the copies in the round that `beside` makes; no other pod has it."""
         return 2 * self.pod.priority - 1
 
-    def beside(self, snapshot: Snapshot, copies: int) -> Round:
+    def add_copies(self, snapshot: Snapshot, copies: int) -> RoundWithCopies:
         """Return a round with copies added to a snapshot.
 
         In the queue they follow pods of their own priority and precede those of a lower one. All priorities
@@ -84,9 +84,9 @@ class Template:
             composite_pod_groups=tuple(map(_doubled, snapshot.composite_pod_groups)),
         )
         factory = self._factory(doubled)
-        made = islice(self._copies(snapshot, factory), copies)
-        keys = tuple(tuple(item.key for item in objects if isinstance(item, Pod)) for objects in made)
-        return Round(factory.result(), keys)
+        created = islice(self._copies(snapshot, factory), copies)
+        keys = tuple(tuple(item.key for item in objects if isinstance(item, Pod)) for objects in created)
+        return RoundWithCopies(factory.result(), keys)
 
     def headroom(self, snapshot: Snapshot) -> tuple[int, str]:
         """Return how many copies admission accepts, and why it rejects the next."""
@@ -109,8 +109,8 @@ class Template:
             )
             for pod in self.members or [self.pod] * self.size
         ]
-        pod_names = _unused(self.pod, snapshot.pods, snapshot.now)
-        group_names = _unused(
+        pod_names = _unused_metadata(self.pod, snapshot.pods, snapshot.now)
+        group_names = _unused_metadata(
             (*groups, self.pod)[0], (*snapshot.pod_groups, *snapshot.composite_pod_groups), snapshot.now
         )
         while True:
@@ -132,17 +132,17 @@ class Template:
                     update={"metadata": meta.model_copy(update={"labels": pod.metadata.labels})}
                 )
                 if groups:
-                    own = pod.spec.scheduling_group if self.tree else None
-                    name = renamed[own.pod_group_name if own else groups[0].name]
+                    reference = pod.spec.scheduling_group if self.tree else None
+                    name = renamed[reference.pod_group_name if reference else groups[0].name]
                     copy = with_spec(copy, scheduling_group=PodSchedulingGroup(pod_group_name=name))
-                made = factory.with_claims(copy, self.owner)
-                factory.store(made)
-                objects += made
+                created = factory.with_claims(copy, self.owner)
+                factory.store(created)
+                objects += created
             yield objects
 
 
 @dataclass(frozen=True)
-class Round:
+class RoundWithCopies:
     """A snapshot with copies, and the pods of each copy."""
 
     snapshot: Snapshot
@@ -165,11 +165,11 @@ def _doubled(item: _Ranked) -> _Ranked:
     return item.model_copy(update={"spec": item.spec.model_copy(update=change)}) if change else item
 
 
-def _unused(item: KubeObject, existing: Iterable[KubeObject], now: datetime) -> Iterator[ObjectMeta]:
+def _unused_metadata(item: KubeObject, existing: Iterable[KubeObject], now: datetime) -> Iterator[ObjectMeta]:
     """Yield metadata for copies of an object, skipping the names that exist."""
-    taken = {other.name for other in existing if other.namespace == item.namespace}
+    used_names = {other.name for other in existing if other.namespace == item.namespace}
     for name in (f"{item.name}-{number}" for number in count()):
-        if name not in taken:
+        if name not in used_names:
             uid = stable_uid(item.kind, item.namespace, name)
             yield item.metadata.model_copy(
                 update={"name": name, "uid": uid, "creation_timestamp": now, "deletion_timestamp": None}

@@ -27,10 +27,10 @@ class PriorityClasses:
     """
 
     def __init__(self, classes: Iterable[PriorityClass]) -> None:
-        given = tuple(classes)
-        self._by_name = {item.name: item for item in (*SYSTEM_CLASSES, *given)}
+        declared = tuple(classes)
+        self._by_name = {item.name: item for item in (*SYSTEM_CLASSES, *declared)}
         self.default = min(
-            (item for item in given if item.global_default), key=lambda item: item.value, default=None
+            (item for item in declared if item.global_default), key=lambda item: item.value, default=None
         )
 
     def get(self, name: str) -> PriorityClass | None:
@@ -48,15 +48,15 @@ class PriorityClasses:
         name = item.spec.priority_class_name
         if not name:
             return self.default if item.spec.priority is None else None
-        found = self.get(name)
-        if found is None and item.spec.priority is None:
+        priority_class = self.get(name)
+        if priority_class is None and item.spec.priority is None:
             raise InputError(
                 file,
                 f"{item.kind} {item.key}",
                 "spec.priorityClassName",
                 f"there is no PriorityClass {name!r} in the input",
             )
-        return found
+        return priority_class
 
 
 _AnyItem = TypeVar("_AnyItem", Pod, PodGroup, CompositePodGroup)
@@ -76,18 +76,20 @@ def admit(item: _AnyItem, classes: PriorityClasses, file: str = "") -> _AnyItem:
         If a class is named that does not exist, and the priority is not set either.
     """
     spec = item.spec
-    found = classes.of(item, file)
+    priority_class = classes.of(item, file)
     change: dict[str, Any] = {}
-    if found is not None and spec.priority is None:
-        change["priority"] = found.value
+    if priority_class is not None and spec.priority is None:
+        change["priority"] = priority_class.value
     elif spec.priority is None and isinstance(item, Pod):
         change["priority"] = 0
-    if found is not None and not spec.priority_class_name:
-        change["priority_class_name"] = found.name
+    if priority_class is not None and not spec.priority_class_name:
+        change["priority_class_name"] = priority_class.name
     if spec.preemption_policy is None:
-        change["preemption_policy"] = found.preemption_policy if found else "PreemptLowerPriority"
-    if isinstance(item, Pod) and found is not None:
-        guard = found.allow_disruption_by_priority_greater_than_or_equal
+        change["preemption_policy"] = (
+            priority_class.preemption_policy if priority_class else "PreemptLowerPriority"
+        )
+    if isinstance(item, Pod) and priority_class is not None:
+        guard = priority_class.allow_disruption_by_priority_greater_than_or_equal
         if item.spec.allow_disruption_by_priority_greater_than_or_equal is None and guard is not None:
             change["allow_disruption_by_priority_greater_than_or_equal"] = guard
     return item.model_copy(update={"spec": spec.model_copy(update=change)}) if change else item
@@ -98,11 +100,11 @@ def admit_pods(pods: Iterable[tuple[str, Pod]], classes: PriorityClasses) -> tup
     first: dict[int, tuple[Pod, Pod]] = {}
     admitted = []
     for file, pod in pods:
-        known = first.get(id(pod.spec))
-        if known is None:
-            first[id(pod.spec)] = known = pod, admit(pod, classes, file)
-            admitted.append(known[1])
+        cached = first.get(id(pod.spec))
+        if cached is None:
+            first[id(pod.spec)] = cached = pod, admit(pod, classes, file)
+            admitted.append(cached[1])
         else:
-            spec = known[1].spec
+            spec = cached[1].spec
             admitted.append(pod if spec is pod.spec else pod.model_copy(update={"spec": spec}))
     return tuple(admitted)

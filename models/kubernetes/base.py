@@ -110,11 +110,11 @@ Texts = Annotated[tuple[str, ...], BeforeValidator(_null_items_are_empty)]
 """A list of strings; a null item is the empty string, as in the API server."""
 
 
-class Kept(dict[object, dict[bytes, Any]]):
+class ParseCache(dict[object, dict[bytes, Any]]):
     """A cache of parsed values by field and text, passed as pydantic's `context`."""
 
 
-def kept_once(trim: Callable[[Any], Any] = lambda value: value) -> WrapValidator:
+def interned(trim: Callable[[Any], Any] = lambda value: value) -> WrapValidator:
     """Return a validator that parses equal values of a field once and shares them, given a cache.
 
     Parameters
@@ -130,13 +130,13 @@ def kept_once(trim: Callable[[Any], Any] = lambda value: value) -> WrapValidator
             text = orjson.dumps(trim(value))
         except orjson.JSONEncodeError:
             return handler(value)
-        kept: dict[bytes, Any] = info.context.setdefault(read, {})
-        found = kept.get(text)
-        if found is None:
-            found = handler(value)
+        by_text: dict[bytes, Any] = info.context.setdefault(read, {})
+        parsed = by_text.get(text)
+        if parsed is None:
+            parsed = handler(value)
             if b"null" not in text:  # may also represent a non-JSON value
-                kept[text] = found
-        return found
+                by_text[text] = parsed
+        return parsed
 
     return WrapValidator(read)
 
@@ -197,12 +197,12 @@ class KubeModel(BaseModel):
                 fields_set = fields_set.union(update)
         else:
             values = values.copy()
-        made = object.__new__(cls)
-        _set_values(made, values)
-        _set_fields_set(made, fields_set)
-        _set_extra(made, None)
-        _set_private(made, None)
-        return made
+        result = object.__new__(cls)
+        _set_values(result, values)
+        _set_fields_set(result, fields_set)
+        _set_extra(result, None)
+        _set_private(result, None)
+        return result
 
 
 # A frozen model rejects assignments, and `object.__setattr__` repeats the lookup for each name.

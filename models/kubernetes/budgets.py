@@ -150,17 +150,17 @@ def _expectation(budget: PodDisruptionBudget, matching: Sequence[Pod], scales: S
 
 
 def _expected(matching: Sequence[Pod], scales: Scales) -> int:
-    wanted: dict[tuple[str, str, str], int] = {}
-    alone = 0
+    replicas: dict[tuple[str, str, str], int] = {}
+    unmanaged = 0
     for pod in matching:
         scale = scales.scale_of(pod)
         if scale is None:
-            alone += 1
+            unmanaged += 1
         else:
-            wanted[scale[0]] = scale[1]
-    return sum(wanted.values()) + alone
+            replicas[scale[0]] = scale[1]
+    return sum(replicas.values()) + unmanaged
 
 
-def _share(value: int | str, whole: int) -> int:
+def _share(value: int | str, total: int) -> int:
     """Return a number, or a percentage of the whole rounded up."""
-    return value if isinstance(value, int) else -(-int(value.rstrip("%")) * whole // 100)
+    return value if isinstance(value, int) else -(-int(value.rstrip("%")) * total // 100)

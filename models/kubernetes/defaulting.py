@@ -78,11 +78,11 @@ def _pod_level(pod: Pod, spec: PodSpec) -> ResourceRequirements | None:
     resources = spec.resources
     if resources is None or not resources.limits:
         return resources
-    together = aggregate_containers(
+    totals = aggregate_containers(
         pod.model_copy(update={"spec": spec}), lambda container: container.resources.requests
     )
     requests: dict[str, Fraction] = dict(resources.requests)
-    for name, quantity in together.items():
+    for name, quantity in totals.items():
         if name in ("cpu", "memory"):
             requests.setdefault(name, quantity)
     for name, quantity in resources.limits.items():
@@ -120,13 +120,13 @@ def _merge_term(term: PodAffinityTerm, labels: dict[str, str]) -> PodAffinityTer
     selector = term.label_selector
     if selector is None or not (term.match_label_keys or term.mismatch_label_keys):
         return term
-    more = (
+    requirements = (
         *_label_conditions(selector, term.match_label_keys, "In", labels),
         *_label_conditions(selector, term.mismatch_label_keys, "NotIn", labels),
     )
-    if not more:
+    if not requirements:
         return term
-    merged = selector.model_copy(update={"match_expressions": (*selector.match_expressions, *more)})
+    merged = selector.model_copy(update={"match_expressions": (*selector.match_expressions, *requirements)})
     return term.model_copy(update={"label_selector": merged})
 
 
@@ -134,9 +134,9 @@ def _label_conditions(
     selector: LabelSelector, keys: Sequence[str], operator: Literal["In", "NotIn"], labels: dict[str, str]
 ) -> tuple[LabelSelectorRequirement, ...]:
     """Return a condition for each key that the pod has, unless the selector holds one already."""
-    there = {item.key for item in selector.match_expressions if item.operator == operator}
+    existing_keys = {item.key for item in selector.match_expressions if item.operator == operator}
     return tuple(
         LabelSelectorRequirement(key=key, operator=operator, values=(labels[key],))
         for key in keys
-        if key in labels and key not in there
+        if key in labels and key not in existing_keys
     )

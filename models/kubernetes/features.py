@@ -139,8 +139,8 @@ class FeatureGates:
             if name in UNMODELLED_GATES:
                 unmodelled.add(name)
             elif name not in KNOWN_GATES:
-                known = ", ".join(sorted(KNOWN_GATES))
-                raise KubestowError(f"--feature-gates: unknown gate '{name}'; choose from {known}")
+                choices = ", ".join(sorted(KNOWN_GATES))
+                raise KubestowError(f"--feature-gates: unknown gate '{name}'; choose from {choices}")
             if not sep or value.lower() not in ("true", "false"):
                 raise KubestowError(f"--feature-gates: {name}={value}: the value must be true or false")
             values[name] = value.lower() == "true"

@@ -101,5 +101,5 @@ def find_kind(kind: str, api_version: str) -> type[KubeObject] | type[KubeSchedu
     model = KINDS.get(kind)
     if model is None:
         return None
-    own: str = model.model_fields["api_version"].default
-    return model if own.rpartition("/")[0] == api_version.rpartition("/")[0] else None
+    model_version: str = model.model_fields["api_version"].default
+    return model if model_version.rpartition("/")[0] == api_version.rpartition("/")[0] else None

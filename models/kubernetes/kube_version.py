@@ -8,7 +8,7 @@ from enum import StrEnum
 
 from ..errors import KubestowError
 
-_SPELT = re.compile(r"v?(\d+\.\d+)(\.\d+([-+][\w.+-]+)?)?", re.ASCII)
+_VERSION = re.compile(r"v?(\d+\.\d+)(\.\d+([-+][\w.+-]+)?)?", re.ASCII)
 
 
 class KubeVersion(StrEnum):
@@ -31,12 +31,12 @@ class KubeVersion(StrEnum):
         KubestowError
             For anything else, and for a release that is not known.
         """
-        spelt = _SPELT.fullmatch(text.strip())
+        match = _VERSION.fullmatch(text.strip())
         for version in cls:
-            if spelt is not None and spelt[1] == version.value:
+            if match is not None and match[1] == version.value:
                 return version
-        known = ", ".join(version.value for version in cls)
-        raise KubestowError(f"{option}: {text!r} is not a supported release; choose from {known}")
+        choices = ", ".join(version.value for version in cls)
+        raise KubestowError(f"{option}: {text!r} is not a supported release; choose from {choices}")
 
 
 DEFAULT_KUBE_VERSION = KubeVersion.V1_36

@@ -57,10 +57,10 @@ class Requirement:
             case "Gt" | "Lt":
                 if value is None or len(self.values) != 1:
                     return False
-                have, want = int64(value), int64(self.values[0])
-                if have is None or want is None:
+                actual, threshold = int64(value), int64(self.values[0])
+                if actual is None or threshold is None:
                     return False
-                return have > want if self.operator == "Gt" else have < want
+                return actual > threshold if self.operator == "Gt" else actual < threshold
 
 
 @lru_cache(maxsize=1 << 16)

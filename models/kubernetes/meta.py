@@ -5,11 +5,11 @@ from typing import Annotated, ClassVar
 
 from pydantic import Field, field_validator
 
-from .base import Bool, Int64, KubeModel, StringMap, Timestamp, kept_once, shared
+from .base import Bool, Int64, KubeModel, StringMap, Timestamp, interned, shared
 
 _SUFFIX_LETTERS = "bcdfghjklmnpqrstvwxz2456789"
 _SUFFIX_LENGTH = 5
-_MOST_BASE = 58
+_MAX_BASE_LENGTH = 58
 
 
 def generated_name(base: str, number: int) -> str:
@@ -22,7 +22,7 @@ def generated_name(base: str, number: int) -> str:
     for _ in range(_SUFFIX_LENGTH):
         number, digit = divmod(number, len(_SUFFIX_LETTERS))
         suffix = _SUFFIX_LETTERS[digit] + suffix
-    return base[:_MOST_BASE] + suffix
+    return base[:_MAX_BASE_LENGTH] + suffix
 
 
 class OwnerReference(KubeModel):
@@ -42,11 +42,11 @@ class ObjectMeta(KubeModel):
     namespace: str = ""
     uid: str = ""
     generation: Int64 | None = None
-    labels: Annotated[StringMap, kept_once()] = Field(default_factory=dict)
+    labels: Annotated[StringMap, interned()] = Field(default_factory=dict)
     annotations: StringMap = Field(default_factory=dict)
     creation_timestamp: Timestamp | None = None
     deletion_timestamp: Timestamp | None = None
-    owner_references: Annotated[tuple[OwnerReference, ...], kept_once()] = ()
+    owner_references: Annotated[tuple[OwnerReference, ...], interned()] = ()
 
     @cached_property
     def key(self) -> str:

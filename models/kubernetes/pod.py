@@ -6,7 +6,7 @@ from typing import Annotated, Any, ClassVar, Literal
 from pydantic import BeforeValidator, Field
 
 from .affinity import Affinity
-from .base import Bool, Int32, Int64, KubeModel, StringMap, Texts, Timestamp, kept_once, shared
+from .base import Bool, Int32, Int64, KubeModel, StringMap, Texts, Timestamp, interned, shared
 from .label_selectors import LabelSelector
 from .meta import Condition, KubeObject, ObjectMeta
 from .quantity import AmountField
@@ -107,7 +107,7 @@ def _trim(containers: Any) -> Any:
     ]
 
 
-Containers = Annotated[tuple[Container, ...], kept_once(_trim)]
+Containers = Annotated[tuple[Container, ...], interned(_trim)]
 
 
 class Toleration(KubeModel):
@@ -177,10 +177,10 @@ class PodSpec(KubeModel):
     containers: Containers = ()
     init_containers: Containers = ()
     node_name: str | None = None
-    node_selector: Annotated[StringMap, kept_once()] = Field(default_factory=dict)
-    affinity: Annotated[Affinity | None, kept_once()] = None
-    tolerations: Annotated[tuple[Toleration, ...], kept_once()] = ()
-    topology_spread_constraints: Annotated[tuple[TopologySpreadConstraint, ...], kept_once()] = ()
+    node_selector: Annotated[StringMap, interned()] = Field(default_factory=dict)
+    affinity: Annotated[Affinity | None, interned()] = None
+    tolerations: Annotated[tuple[Toleration, ...], interned()] = ()
+    topology_spread_constraints: Annotated[tuple[TopologySpreadConstraint, ...], interned()] = ()
     scheduler_name: str = "default-scheduler"
     priority: Int32 | None = None
     priority_class_name: str | None = None
@@ -207,8 +207,8 @@ class ContainerStatus(KubeModel):
 
     name: str = ""
     ready: Bool = False
-    resources: Annotated[ResourceRequirements | None, kept_once()] = None
-    allocated_resources: Annotated[dict[str, AmountField], kept_once()] = Field(default_factory=dict)
+    resources: Annotated[ResourceRequirements | None, interned()] = None
+    allocated_resources: Annotated[dict[str, AmountField], interned()] = Field(default_factory=dict)
 
 
 class PodResourceClaimStatus(KubeModel):

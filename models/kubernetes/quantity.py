@@ -181,12 +181,12 @@ def format_quantity(quantity: Fraction) -> str:
         If the number has no finite decimal spelling (no quantity is such a number).
     """
     if quantity.denominator == 1:
-        whole = quantity.numerator
+        integer = quantity.numerator
         for suffix in ("Ei", "Pi", "Ti", "Gi", "Mi", "Ki"):
             size = _SUFFIXES[suffix].numerator
-            if whole and whole % size == 0 and abs(whole) <= _LARGEST_BINARY:
-                return f"{whole // size}{suffix}"
-        return str(whole)
+            if integer and integer % size == 0 and abs(integer) <= _LARGEST_BINARY:
+                return f"{integer // size}{suffix}"
+        return str(integer)
     for suffix in ("m", "u", "n"):
         scaled = quantity / _SUFFIXES[suffix]
         if scaled.denominator == 1:

@@ -74,7 +74,7 @@ def _raise_to(into: Amounts, other: Mapping[str, Fraction]) -> None:
             into[name] = quantity
 
 
-def aggregate_containers(pod: Pod, of: Callable[[Container], Mapping[str, Fraction]]) -> Amounts:
+def aggregate_containers(pod: Pod, amounts_of: Callable[[Container], Mapping[str, Fraction]]) -> Amounts:
     """Combine per-container amounts by the rule above, without pod-level ones and without overhead.
 
     Parameters
@@ -86,21 +86,21 @@ def aggregate_containers(pod: Pod, of: Callable[[Container], Mapping[str, Fracti
     """
     total: Amounts = {}
     for container in pod.spec.containers:
-        _add(total, of(container))
+        _add(total, amounts_of(container))
     if not pod.spec.init_containers:
         return total
     sidecars: Amounts = {}
     peak: Amounts = {}
     for container in pod.spec.init_containers:
-        wanted = of(container)
+        requests = amounts_of(container)
         if container.is_sidecar:
-            _add(total, wanted)
-            _add(sidecars, wanted)
+            _add(total, requests)
+            _add(sidecars, requests)
             _raise_to(peak, sidecars)
         else:
-            need = dict(wanted)
-            _add(need, sidecars)
-            _raise_to(peak, need)
+            demand = dict(requests)
+            _add(demand, sidecars)
+            _raise_to(peak, demand)
     _raise_to(total, peak)
     return total
 
@@ -119,9 +119,9 @@ def _spec(container: Container) -> Mapping[str, Fraction]:
 
 
 def _with_defaults(
-    of: Callable[[Container], Mapping[str, Fraction]], defaults: Mapping[str, Fraction]
+    amounts_of: Callable[[Container], Mapping[str, Fraction]], defaults: Mapping[str, Fraction]
 ) -> Callable[[Container], Mapping[str, Fraction]]:
-    return lambda container: {**defaults, **of(container)}
+    return lambda container: {**defaults, **amounts_of(container)}
 
 
 def _running(pod: Pod) -> Callable[[Container], Mapping[str, Fraction]]:
@@ -135,7 +135,7 @@ def _running(pod: Pod) -> Callable[[Container], Mapping[str, Fraction]]:
     infeasible = _resize_infeasible(pod)
     plain_init = {item.name for item in pod.spec.init_containers if not item.is_sidecar}
 
-    def of(container: Container) -> Mapping[str, Fraction]:
+    def amounts_of(container: Container) -> Mapping[str, Fraction]:
         status = statuses.get(container.name)
         if status is None or status.resources is None or container.name in plain_init:
             return container.resources.requests
@@ -144,7 +144,7 @@ def _running(pod: Pod) -> Callable[[Container], Mapping[str, Fraction]]:
         _raise_to(largest, status.allocated_resources)
         return largest
 
-    return of
+    return amounts_of
 
 
 def _resize_infeasible(pod: Pod) -> bool:
@@ -164,9 +164,9 @@ def _running_pod_level(pod: Pod) -> Mapping[str, Fraction]:
 
 
 def _total(
-    pod: Pod, of: Callable[[Container], Mapping[str, Fraction]], pod_level: Mapping[str, Fraction]
+    pod: Pod, amounts_of: Callable[[Container], Mapping[str, Fraction]], pod_level: Mapping[str, Fraction]
 ) -> Amounts:
-    total = aggregate_containers(pod, of)
+    total = aggregate_containers(pod, amounts_of)
     total.update(pod_level)
     _add(total, pod.spec.overhead)
     return total
@@ -207,18 +207,29 @@ def _largest_sum(pod: Pod, defaults: Mapping[str, Fraction], *, pod_level_resize
     statuses = {item.name: item for item in (*status.container_statuses, *status.init_container_statuses)}
 
     def allocated(container: Container) -> Mapping[str, Fraction]:
-        own = statuses.get(container.name)
-        return own.allocated_resources if own and own.allocated_resources else _spec(container)
+        container_status = statuses.get(container.name)
+        return (
+            container_status.allocated_resources
+            if container_status and container_status.allocated_resources
+            else _spec(container)
+        )
 
     def actual(container: Container) -> Mapping[str, Fraction]:
-        own = statuses.get(container.name)
-        return own.resources.requests if own and own.resources else allocated(container)
+        container_status = statuses.get(container.name)
+        return (
+            container_status.resources.requests
+            if container_status and container_status.resources
+            else allocated(container)
+        )
 
-    sums = [aggregate_containers(pod, _with_defaults(of, defaults)) for of in (_spec, allocated, actual)]
+    totals = [
+        aggregate_containers(pod, _with_defaults(amounts_of, defaults))
+        for amounts_of in (_spec, allocated, actual)
+    ]
     if pod_level_resize and status.allocated_resources and status.resources and status.resources.requests:
-        sums[1:] = status.allocated_resources, status.resources.requests
+        totals[1:] = status.allocated_resources, status.resources.requests
     total: Amounts = {}
-    for amounts in sums[1:] if infeasible else sums:
+    for amounts in totals[1:] if infeasible else totals:
         _raise_to(total, amounts)
     total.update(_running_pod_level(pod) if pod_level_resize else pod_level_requests(pod))
     _add(total, pod.spec.overhead)
@@ -240,11 +251,11 @@ def running_scoring_requests(pod: Pod, *, by_sums: bool = False) -> dict[str, in
     Here pod-level requests count, and beside them a container gets a default only for a resource that neither
     the pod nor any of its containers requests.
     """
-    of = _running(pod)
+    amounts_of = _running(pod)
     defaults = DEFAULT_REQUESTS
     if pod_level := _running_pod_level(pod):
-        total = _total(pod, of, pod_level)
+        total = _total(pod, amounts_of, pod_level)
         defaults = {name: quantity for name, quantity in DEFAULT_REQUESTS.items() if name not in total}
     if by_sums:
         return _largest_sum(pod, defaults, pod_level_resize=True)
-    return _requested(_total(pod, _with_defaults(of, defaults), pod_level))
+    return _requested(_total(pod, _with_defaults(amounts_of, defaults), pod_level))

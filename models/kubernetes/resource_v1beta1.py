@@ -31,6 +31,6 @@ def lower_flat_requests(spec: Any) -> Any:
 def _lowered(request: Any) -> Any:
     if not isinstance(request, dict):
         return request
-    kept = {name: value for name, value in request.items() if name in _COMMON}
+    common = {name: value for name, value in request.items() if name in _COMMON}
     flat = {name: value for name, value in request.items() if name not in (*_COMMON, "exactly")}
-    return {**kept, "exactly": flat} if any(value not in _ZERO for value in flat.values()) else kept
+    return {**common, "exactly": flat} if any(value not in _ZERO for value in flat.values()) else common

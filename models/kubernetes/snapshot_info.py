@@ -25,9 +25,9 @@ class SnapshotInfo(KubeObject):
     server_version: str = ""
 
     @classmethod
-    def raw(cls, taken: datetime, notes: Sequence[str] = (), server_version: str = "") -> dict[str, Any]:
+    def raw(cls, timestamp: datetime, notes: Sequence[str] = (), server_version: str = "") -> dict[str, Any]:
         """Return one as it is written in a file."""
-        time = taken.astimezone(UTC).isoformat().replace("+00:00", "Z")
+        time = timestamp.astimezone(UTC).isoformat().replace("+00:00", "Z")
         name = "taken-" + "".join(letter if letter.isalnum() else "-" for letter in time.lower())
         info: dict[str, Any] = {
             "apiVersion": cls.model_fields["api_version"].default,

@@ -25,17 +25,24 @@ def with_pod_templates(raw: Mapping[str, Any]) -> dict[str, Any]:
 
 def _template(raw: Mapping[str, Any], role: str) -> dict[str, Any]:
     path = f"spec.{role}"
-    own = map_at(raw, path)
-    requests = {"cpu": own.get("coreRequest") or own.get("cores") or 1, "memory": f"{_memory(raw, path)}Mi"}
+    role_spec = map_at(raw, path)
+    requests = {
+        "cpu": role_spec.get("coreRequest") or role_spec.get("cores") or 1,
+        "memory": f"{_memory(raw, path)}Mi",
+    }
     gpu = map_at(raw, f"{path}.gpu")
     limits = {str(gpu["name"]): gpu["quantity"]} if gpu.get("name") and gpu.get("quantity") else {}
     container = {"name": role, "image": "spark", "resources": {"requests": requests, "limits": limits}}
-    sidecars = own.get("sidecars") or []
+    sidecars = role_spec.get("sidecars") or []
     if not isinstance(sidecars, list):
         raise PathError(f"{path}.sidecars", "must be a list")
     spec = {
         "nodeSelector": map_at(raw, "spec.nodeSelector"),
-        **{name: value for name in _POD_FIELDS if (value := value_at(own, f"{name}|template.spec.{name}"))},
+        **{
+            name: value
+            for name in _POD_FIELDS
+            if (value := value_at(role_spec, f"{name}|template.spec.{name}"))
+        },
         "containers": [container, *sidecars],
     }
     metadata = {

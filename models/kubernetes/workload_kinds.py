@@ -200,8 +200,8 @@ class KindTable:
     """The built-in rows, and those among some objects, which take precedence."""
 
     def __init__(self, objects: Iterable[object] = ()) -> None:
-        own = (item.spec for item in objects if isinstance(item, WorkloadKind))
-        self._rows = {(row.group, row.kind): row for row in (*WORKLOAD_KINDS, *own)}
+        user_rows = (item.spec for item in objects if isinstance(item, WorkloadKind))
+        self._rows = {(row.group, row.kind): row for row in (*WORKLOAD_KINDS, *user_rows)}
         self._labelled = [row for row in self._rows.values() if row.name_label]
 
     def row(self, kind: str, api_version: str) -> WorkloadKindSpec | None:

@@ -23,13 +23,13 @@ def is_mirror(pod: Pod) -> bool:
     return MIRROR in pod.metadata.annotations or (owner is not None and owner.kind == "Node")
 
 
-def node_meant(pod: Pod) -> str:
+def target_node(pod: Pod) -> str:
     """Return the node that a daemon is on, or is intended for; empty if unspecified."""
     if pod.spec.node_name:
         return pod.spec.node_name
     affinity = pod.spec.affinity
-    of_node = affinity.node_affinity if affinity is not None else None
-    required = of_node.required if of_node is not None else None
+    node_affinity = affinity.node_affinity if affinity is not None else None
+    required = node_affinity.required if node_affinity is not None else None
     named = (
         value
         for term in (required.node_selector_terms if required is not None else ())
@@ -45,7 +45,7 @@ def pinned_to(pod: Pod, node: str) -> Pod:
     affinity = pod.spec.affinity or Affinity()
     name = NodeSelectorRequirement(key=_NAME, operator="In", values=(node,))
     required = NodeSelector(node_selector_terms=(NodeSelectorTerm(match_fields=(name,)),))
-    of_node = (affinity.node_affinity or NodeAffinity()).model_copy(
+    node_affinity = (affinity.node_affinity or NodeAffinity()).model_copy(
         update={"required_during_scheduling_ignored_during_execution": required}
     )
-    return with_spec(pod, affinity=affinity.model_copy(update={"node_affinity": of_node}))
+    return with_spec(pod, affinity=affinity.model_copy(update={"node_affinity": node_affinity}))

@@ -24,20 +24,22 @@ _UNSET: Final = PodSpec()
 
 def with_injected(pod: Pod, sibling: Pod, base: PodSpec) -> Pod:
     """Apply to a new pod the differences between `sibling` and its template `base`."""
-    spec, seen = pod.spec, sibling.spec
+    spec, observed = pod.spec, sibling.spec
     fields = {
-        name: getattr(seen, name)
+        name: getattr(observed, name)
         for name in _OPTIONAL
         if getattr(spec, name) == getattr(base, name) == getattr(_UNSET, name)
     }
-    selector = {key: value for key, value in seen.node_selector.items() if key not in base.node_selector}
-    tolerations = [item for item in seen.tolerations if item not in (*base.tolerations, *spec.tolerations)]
+    selector = {key: value for key, value in observed.node_selector.items() if key not in base.node_selector}
+    tolerations = [
+        item for item in observed.tolerations if item not in (*base.tolerations, *spec.tolerations)
+    ]
     return with_spec(
         pod,
         **fields,
-        containers=_containers(spec.containers, seen.containers, base.containers, sibling),
+        containers=_containers(spec.containers, observed.containers, base.containers, sibling),
         init_containers=_containers(
-            spec.init_containers, seen.init_containers, base.init_containers, sibling
+            spec.init_containers, observed.init_containers, base.init_containers, sibling
         ),
         node_selector=selector | spec.node_selector,
         tolerations=(*spec.tolerations, *tolerations),
@@ -45,35 +47,35 @@ def with_injected(pod: Pod, sibling: Pod, base: PodSpec) -> Pod:
         scheduling_gates=tuple(
             gate
             for gate in spec.scheduling_gates
-            if gate in seen.scheduling_gates or gate not in base.scheduling_gates
+            if gate in observed.scheduling_gates or gate not in base.scheduling_gates
         ),
     )
 
 
 def _containers(
-    wanted: tuple[Container, ...], seen: tuple[Container, ...], base: tuple[Container, ...], sibling: Pod
+    desired: tuple[Container, ...], observed: tuple[Container, ...], base: tuple[Container, ...], sibling: Pod
 ) -> tuple[Container, ...]:
-    new, running, original = ({item.name: item for item in items} for items in (wanted, seen, base))
+    new, running, original = ({item.name: item for item in items} for items in (desired, observed, base))
     if original.keys() - running.keys():  # the sibling is from another revision
-        return wanted
+        return desired
     for name in new.keys() & original.keys():
-        own, actual, stated = (items[name].resources for items in (new, running, original))
+        current, actual, stated = (items[name].resources for items in (new, running, original))
         resources = {
-            "requests": _amounts(own.requests, actual.requests, stated.limits | stated.requests, sibling),
-            "limits": _amounts(own.limits, actual.limits, stated.limits, sibling),
+            "requests": _amounts(current.requests, actual.requests, stated.limits | stated.requests, sibling),
+            "limits": _amounts(current.limits, actual.limits, stated.limits, sibling),
         }
-        new[name] = new[name].model_copy(update={"resources": own.model_copy(update=resources)})
+        new[name] = new[name].model_copy(update={"resources": current.model_copy(update=resources)})
     return tuple(item for name, item in (running | new).items() if name in new or name not in original)
 
 
 def _amounts(
-    own: dict[str, Fraction], actual: dict[str, Fraction], stated: dict[str, Fraction], sibling: Pod
+    current: dict[str, Fraction], actual: dict[str, Fraction], stated: dict[str, Fraction], sibling: Pod
 ) -> dict[str, Fraction]:
     """Merge amounts. The template's usually wins, because the sibling may have been resized in place."""
     autoscaled = VPA_UPDATES in sibling.metadata.annotations
-    return own | {
+    return current | {
         name: amount
         for name, amount in actual.items()
-        if own.get(name) == stated.get(name)
-        and (name not in own or autoscaled or (is_daemon(sibling) and amount > own[name]))
+        if current.get(name) == stated.get(name)
+        and (name not in current or autoscaled or (is_daemon(sibling) and amount > current[name]))
     }

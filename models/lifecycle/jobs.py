@@ -37,12 +37,12 @@ def retries_left(job: Job, pod: Pod) -> int | None:
 
 def failing_jobs(owners: Owners, evicted: Iterable[Pod]) -> set[str]:
     """Return the keys of the evicted pods whose Job does not survive these evictions."""
-    of_jobs = [(job, pod) for pod in evicted if isinstance(job := owners.of(pod), Job)]
-    counts = Counter(job.key for job, _ in of_jobs)
+    job_pods = [(job, pod) for pod in evicted if isinstance(job := owners.of(pod), Job)]
+    counts = Counter(job.key for job, _ in job_pods)
     return {
         pod.key
-        for job, pod in of_jobs
-        if (left := retries_left(job, pod)) is not None and counts[job.key] > left
+        for job, pod in job_pods
+        if (retries := retries_left(job, pod)) is not None and counts[job.key] > retries
     }
 
 

@@ -27,25 +27,25 @@ if TYPE_CHECKING:
     from ..kubernetes.pod import Pod
     from ..snapshot import Snapshot
 
-_OF_BOUND: Final = frozenset((BIND_COMPLETED, SELECTED_NODE))
+_BINDING_ANNOTATIONS: Final = frozenset((BIND_COMPLETED, SELECTED_NODE))
 
 
-def without_pods(snapshot: Snapshot, gone: Collection[str], again: Collection[str]) -> Snapshot:
-    """Return a snapshot in which the pods in `gone` (keys) have left and those in `again` are pending."""
-    if not gone and not again:
+def without_pods(snapshot: Snapshot, removed: Collection[str], recreated: Collection[str]) -> Snapshot:
+    """Return a snapshot in which the pods in `removed` (keys) have left and those in `recreated` are pending."""
+    if not removed and not recreated:
         return snapshot
-    leaving = {pod.key: pod for pod in snapshot.pods if pod.key in gone or pod.key in again}
-    owners = {(pod.namespace, pod.name, pod.metadata.uid): key in again for key, pod in leaving.items()}
+    deleted = {pod.key: pod for pod in snapshot.pods if pod.key in removed or pod.key in recreated}
+    owners = {(pod.namespace, pod.name, pod.metadata.uid): key in recreated for key, pod in deleted.items()}
     volumes = _Volumes(snapshot, owners)
     factory = PodFactory(snapshot)
-    new = {key: _replacement(factory, pod) for key, pod in leaving.items() if key in again}
-    factory.quotas.charge(leaving.values(), -1)
+    new = {key: _replacement(factory, pod) for key, pod in deleted.items() if key in recreated}
+    factory.quotas.charge(deleted.values(), -1)
     factory.quotas.charge(new.values())
     after = replace(
         snapshot,
-        pods=tuple(new.get(pod.key, pod) for pod in snapshot.pods if pod.key not in gone),
+        pods=tuple(new.get(pod.key, pod) for pod in snapshot.pods if pod.key not in removed),
         resource_quotas=factory.quotas.updated(),
-        resource_claims=_claims(snapshot, leaving, owners),
+        resource_claims=_claims(snapshot, deleted, owners),
         persistent_volume_claims=volumes.claims,
         persistent_volumes=tuple(
             item for item in snapshot.persistent_volumes if item.name not in volumes.released
@@ -74,11 +74,11 @@ def not_replaced(
         finished_queue_workers(snapshot, factory.owners),
         unready_predecessors(snapshot, factory.owners),
     )
-    leaving = {pod.key for pod in pods}
+    deleted = {pod.key for pod in pods}
     for pod in pods:
         if pod.key in workers:
             reasons[pod.key] = "its work-queue Job starts no more pods"
-        elif pod.key in predecessors and predecessors[pod.key] not in leaving:
+        elif pod.key in predecessors and predecessors[pod.key] not in deleted:
             reasons[pod.key] = f"its StatefulSet waits until {predecessors[pod.key]} is ready"
         elif (template := factory.owners.template(pod)) and template.spec.node_name in lost_nodes:
             reasons[pod.key] = "its template names the lost node"
@@ -109,31 +109,31 @@ def _owner(item: KubeObject, owners: _Owners) -> bool | None:
     return owners.get((item.namespace, owner.name, owner.uid))
 
 
-def _claims(snapshot: Snapshot, leaving: dict[str, Pod], owners: _Owners) -> tuple[ResourceClaim, ...]:
+def _claims(snapshot: Snapshot, deleted: dict[str, Pod], owners: _Owners) -> tuple[ResourceClaim, ...]:
     """Release the ResourceClaims; those that the scheduler created for a pod are deleted with it."""
-    users = {(pod.namespace, pod.metadata.uid or pod.name) for pod in leaving.values()}
-    special = {
+    users = {(pod.namespace, pod.metadata.uid or pod.name) for pod in deleted.values()}
+    scheduler_created = {
         f"{pod.namespace}/{status.resource_claim_name}"
-        for pod in leaving.values()
+        for pod in deleted.values()
         if (status := pod.status.extended_resource_claim_status) is not None
     }
-    kept: list[ResourceClaim] = []
+    retained: list[ResourceClaim] = []
     for claim in snapshot.resource_claims:
-        again = _owner(claim, owners)
-        if claim.key in special or again is False:
+        recreated = _owner(claim, owners)
+        if claim.key in scheduler_created or recreated is False:
             continue
         reserved = tuple(
-            each
-            for each in claim.status.reserved_for
-            if each.resource != "pods" or (claim.namespace, each.uid or each.name) not in users
+            consumer
+            for consumer in claim.status.reserved_for
+            if consumer.resource != "pods" or (claim.namespace, consumer.uid or consumer.name) not in users
         )
-        if again:
+        if recreated:
             claim = claim.model_copy(update={"status": ResourceClaimStatus()})
         elif len(reserved) < len(claim.status.reserved_for):
             update = {"reserved_for": reserved, **({} if reserved else {"allocation": None})}
             claim = claim.model_copy(update={"status": claim.status.model_copy(update=update)})
-        kept.append(claim)
-    return tuple(kept)
+        retained.append(claim)
+    return tuple(retained)
 
 
 class _Volumes:
@@ -141,21 +141,23 @@ class _Volumes:
 
     def __init__(self, snapshot: Snapshot, owners: _Owners) -> None:
         self.released: set[str] = set()
-        kept: list[PersistentVolumeClaim] = []
+        retained: list[PersistentVolumeClaim] = []
         for claim in snapshot.persistent_volume_claims:
-            again = _owner(claim, owners)
-            if again is not None and claim.spec.volume_name:
+            recreated = _owner(claim, owners)
+            if recreated is not None and claim.spec.volume_name:
                 self.released.add(claim.spec.volume_name)
-            if again is not False:
-                kept.append(_unbound(claim) if again else claim)
-        self.claims = tuple(kept)
+            if recreated is not False:
+                retained.append(_unbound(claim) if recreated else claim)
+        self.claims = tuple(retained)
 
 
 def _unbound(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
-    left = {name: text for name, text in claim.metadata.annotations.items() if name not in _OF_BOUND}
+    annotations = {
+        name: text for name, text in claim.metadata.annotations.items() if name not in _BINDING_ANNOTATIONS
+    }
     return claim.model_copy(
         update={
-            "metadata": claim.metadata.model_copy(update={"annotations": left}),
+            "metadata": claim.metadata.model_copy(update={"annotations": annotations}),
             "spec": claim.spec.model_copy(update={"volume_name": None}),
             "status": PersistentVolumeClaimStatus(phase="Pending"),
         }

@@ -20,16 +20,21 @@ def with_default_resources(pod: Pod, ranges: Sequence[LimitRange]) -> Pod:
     """Fill in the requests and limits that a pod's containers omit."""
     requests: dict[str, Fraction] = {}
     limits: dict[str, Fraction] = {}
-    for item in (item for each in reversed(ranges) for item in each.spec.limits if item.type == "Container"):
+    for item in (
+        item
+        for limit_range in reversed(ranges)
+        for item in limit_range.spec.limits
+        if item.type == "Container"
+    ):
         limits |= item.max | item.default
         requests |= item.min | item.max | item.default | item.default_request
     if not requests:
         return pod
 
     def filled(container: Container) -> Container:
-        own = container.resources
-        resources = own.model_copy(
-            update={"requests": requests | own.requests, "limits": limits | own.limits}
+        declared = container.resources
+        resources = declared.model_copy(
+            update={"requests": requests | declared.requests, "limits": limits | declared.limits}
         )
         return container.model_copy(update={"resources": resources})
 
@@ -42,10 +47,12 @@ def with_default_resources(pod: Pod, ranges: Sequence[LimitRange]) -> Pod:
 
 def pod_resources(pod: Pod) -> ResourceRequirements:
     """Return a pod's total requests and limits, without overhead."""
-    own = pod.spec.resources or ResourceRequirements()
+    declared = pod.spec.resources or ResourceRequirements()
     requests = aggregate_containers(pod, lambda container: container.resources.requests)
     limits = aggregate_containers(pod, lambda container: container.resources.limits)
-    return own.model_copy(update={"requests": requests | own.requests, "limits": limits | own.limits})
+    return declared.model_copy(
+        update={"requests": requests | declared.requests, "limits": limits | declared.limits}
+    )
 
 
 def range_violations(pod: Pod, ranges: Sequence[LimitRange]) -> Iterator[str]:
@@ -55,7 +62,7 @@ def range_violations(pod: Pod, ranges: Sequence[LimitRange]) -> Iterator[str]:
         subjects = {"Container": containers, "Pod": [pod_resources(pod)]}
         for item in limit_range.spec.limits:
             for resources in subjects.get(item.type, ()):
-                for rule, name, bound in _broken(item, resources.requests, resources.limits):
+                for rule, name, bound in _violated_bounds(item, resources.requests, resources.limits):
                     amount = format_quantity(bound)
                     yield f"LimitRange {limit_range.key}: the {rule} for {name} per {item.type} is {amount}"
 
@@ -65,12 +72,12 @@ def claim_violations(claim: PersistentVolumeClaim, ranges: Sequence[LimitRange])
     requests = claim.spec.resources.requests
     for limit_range in ranges:
         for item in (item for item in limit_range.spec.limits if item.type == "PersistentVolumeClaim"):
-            for rule, name, bound in _broken(item, requests, requests):
+            for rule, name, bound in _violated_bounds(item, requests, requests):
                 amount = format_quantity(bound)
                 yield f"LimitRange {limit_range.key}: the {rule} for {name} per {item.type} is {amount}"
 
 
-def _broken(
+def _violated_bounds(
     item: LimitRangeItem, requests: Mapping[str, Fraction], limits: Mapping[str, Fraction]
 ) -> Iterator[tuple[str, str, Fraction]]:
     for name, bound in item.min.items():

@@ -14,7 +14,7 @@ from ..snapshot import Snapshot
 from .owners import with_spec
 
 _Group = TypeVar("_Group", PodGroup, CompositePodGroup)
-_MOST_CONSUMERS: Final = 256
+_MAX_CONSUMERS: Final = 256
 
 
 def with_movable_groups(snapshot: Snapshot) -> Snapshot:
@@ -35,13 +35,13 @@ def with_movable_groups(snapshot: Snapshot) -> Snapshot:
     groups = []
     for group in snapshot.pod_groups:
         generated = {item.name: item.resource_claim_name for item in group.status.resource_claim_statuses}
-        kept = []
+        group_entries = []
         for entry in group.spec.resource_claims:
             claim = claims.get(f"{group.namespace}/{entry.resource_claim_name or generated.get(entry.name)}")
             users = [pods[key] for key in members[group.key] if entry in pods[key].spec.resource_claims]
             running = [pod for pod in users if pod.spec.node_name]
-            if claim is None or not 0 < len(running) <= _MOST_CONSUMERS:
-                kept.append(entry)
+            if claim is None or not 0 < len(running) <= _MAX_CONSUMERS:
+                group_entries.append(entry)
                 continue
             claims[claim.key] = _reserved_for(claim, group, running)
             named = PodResourceClaim(name=entry.name, resource_claim_name=claim.name)
@@ -52,7 +52,7 @@ def with_movable_groups(snapshot: Snapshot) -> Snapshot:
                         named if item == entry else item for item in pod.spec.resource_claims
                     ),
                 )
-        groups.append(_restated(group, resource_claims=tuple(kept)))
+        groups.append(_restated(group, resource_claims=tuple(group_entries)))
     return replace(
         snapshot,
         pods=tuple(pods.values()),
@@ -72,8 +72,8 @@ def _reserved_for(claim: ResourceClaim, group: PodGroup, pods: Iterable[Pod]) ->
     others = (
         item for item in claim.status.reserved_for if (item.resource, item.name) != ("podgroups", group.name)
     )
-    own = (
+    members = (
         ResourceClaimConsumerReference(resource="pods", name=pod.name, uid=pod.metadata.uid) for pod in pods
     )
-    status = claim.status.model_copy(update={"reserved_for": tuple(dict.fromkeys((*others, *own)))})
+    status = claim.status.model_copy(update={"reserved_for": tuple(dict.fromkeys((*others, *members)))})
     return claim.model_copy(update={"status": status})

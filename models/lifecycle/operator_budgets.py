@@ -99,15 +99,15 @@ def with_opened_budgets(snapshot: Snapshot, takes_over: Callable[[Pod], bool]) -
     changed: dict[str, PodDisruptionBudget | None] = {}
     for pods in owned.values():
         row = operator_row(table, pods[0])
-        own = [budget for budget in budgets[pods[0].namespace] if _belongs_to(budget, pods)]
+        owned_budgets = [budget for budget in budgets[pods[0].namespace] if _belongs_to(budget, pods)]
         healthy = [pod for pod in pods if is_healthy(pod, {}, snapshot.now)]
-        if not own or row is None or row.stops_with_node:
+        if not owned_budgets or row is None or row.stops_with_node:
             continue
         if not row.switches_over:
-            changed.update(dict.fromkeys(budget.key for budget in own))
+            changed.update(dict.fromkeys(budget.key for budget in owned_budgets))
         elif len({pod.spec.node_name for pod in healthy}) > 1 and any(map(takes_over, healthy)):
-            changed.update(dict.fromkeys(budget.key for budget in own))
-            changed[own[0].key] = _one_at_a_time(own[0], pods, len(healthy))
+            changed.update(dict.fromkeys(budget.key for budget in owned_budgets))
+            changed[owned_budgets[0].key] = _one_at_a_time(owned_budgets[0], pods, len(healthy))
     remaining = (changed.get(budget.key, budget) for budget in snapshot.pod_disruption_budgets)
     return replace(snapshot, pod_disruption_budgets=tuple(filter(None, remaining)))
 

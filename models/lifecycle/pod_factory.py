@@ -26,7 +26,7 @@ from .limit_ranges import claim_violations, range_violations, with_default_resou
 from .new_claims import device_claim, with_volume_claims
 from .owners import Owners, owned_by, owner_key, renamed_pod, with_spec
 from .quotas import Quotas
-from .remade import made_again
+from .remade import as_recreated
 
 _Claimant = TypeVar("_Claimant", Pod, PodGroup)
 _PENDING: Final = PodStatus(phase="Pending")
@@ -98,13 +98,13 @@ class PodFactory:
     @cached_property
     def _siblings(self) -> dict[tuple[str, str], Pod]:
         """The newest running pod of each workload."""
-        found = {}
+        newest = {}
         running = (pod for pod in self._snapshot.pods if pod.spec.node_name and not pod.is_terminal)
         for pod in sorted(running, key=lambda pod: pod.metadata.creation_timestamp or self._snapshot.now):
             if owner := self.owners.of(pod):
-                found[owner.kind, owner.key] = found[owner_key(owner)] = pod
-        found.pop(("", ""), None)
-        return found
+                newest[owner.kind, owner.key] = newest[owner_key(owner)] = pod
+        newest.pop(("", ""), None)
+        return newest
 
     def mutated(self, pod: Pod, sibling: Pod | None = None) -> Pod:
         """Apply LimitRange defaults, the webhook additions seen on a sibling, and the RuntimeClass."""
@@ -115,8 +115,8 @@ class PodFactory:
             base = self._snapshot.original_templates.get((owner.kind, owner.key), template)
             pod = with_injected(pod, sibling, base.spec)
             name = pod.spec.priority_class_name
-            known = self._priorities.get(name) if name else None
-            if known is None and name == base.spec.priority_class_name and sibling.spec.priority:
+            priority_class = self._priorities.get(name) if name else None
+            if priority_class is None and name == base.spec.priority_class_name and sibling.spec.priority:
                 pod = with_spec(pod, **{field: getattr(sibling.spec, field) for field in _PRIORITY})
         if runtime := self._runtimes.get(pod.spec.runtime_class_name or ""):
             pod = with_spec(
@@ -133,7 +133,7 @@ class PodFactory:
 
     def replacement(self, old: Pod) -> Pod:
         """Return the pod that replaces `old`, under the same name and without its generated claims."""
-        pod = made_again(old, self._snapshot.now).model_copy(update={"status": _PENDING})
+        pod = as_recreated(old, self._snapshot.now).model_copy(update={"status": _PENDING})
         template, spec = self.owners.template(old), old.spec
         if template is None or is_daemon(old):
             return self.mutated(pod)

@@ -176,10 +176,10 @@ def _in_scope(pod: Pod, scope: ScopeRequirement) -> bool:
             total = pod_resources(pod)
             return any(total.requests.get(name) or total.limits.get(name) for name in _COMPUTE) == negated
         case "PriorityClass":
-            found = (
+            matches = (
                 spec.priority_class_name in scope.values if scope.values else bool(spec.priority_class_name)
             )
-            return found == (scope.operator in ("In", "Exists"))
+            return matches == (scope.operator in ("In", "Exists"))
         case "CrossNamespacePodAffinity" if spec.affinity:
             return any(
                 term.namespaces or term.namespace_selector is not None

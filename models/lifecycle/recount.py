@@ -19,12 +19,12 @@ def with_recounted_budgets(before: Snapshot, after: Snapshot) -> Snapshot:
     """Return the later snapshot, with the budgets affected by the change recomputed."""
     if _same_budget_inputs(before, after):
         return after
-    known = {budget.key: budget for budget in before.pod_disruption_budgets}
-    was = {budget.key: budget.status for budget in _counted(before)}
+    old_budgets = {budget.key: budget for budget in before.pod_disruption_budgets}
+    old_statuses = {budget.key: budget.status for budget in _counted(before)}
     budgets = []
     for budget, counted in zip(after.pod_disruption_budgets, _counted(after), strict=True):
-        old = known.get(budget.key)
-        touched = old is None or (budget.status == old.status and counted.status != was[budget.key])
+        old = old_budgets.get(budget.key)
+        touched = old is None or (budget.status == old.status and counted.status != old_statuses[budget.key])
         budgets.append(counted if touched else budget)
     return replace(after, pod_disruption_budgets=tuple(budgets))
 
@@ -55,7 +55,7 @@ def _counts_as(one: Pod, other: Pod) -> bool:
 
 
 def _counted(snapshot: Snapshot) -> tuple[PodDisruptionBudget, ...]:
-    bare = [
+    without_status = [
         budget.model_copy(
             update={"status": PodDisruptionBudgetStatus(disrupted_pods=budget.status.disrupted_pods)}
         )
@@ -67,4 +67,4 @@ def _counted(snapshot: Snapshot) -> tuple[PodDisruptionBudget, ...]:
         stateful_sets=snapshot.stateful_sets,
         replication_controllers=snapshot.replication_controllers,
     )
-    return fill_status(bare, snapshot.pods, scales, snapshot.now)
+    return fill_status(without_status, snapshot.pods, scales, snapshot.now)

@@ -35,22 +35,22 @@ class WithReplacements:
 
 def with_replacements(snapshot: Snapshot, pods: Iterable[str]) -> WithReplacements:
     """Return a snapshot with the replacement of each of some pods (keys), in the order of the input."""
-    wanted = frozenset(pods)
-    taken = {pod.key for pod in snapshot.pods}
+    selected = frozenset(pods)
+    used_keys = {pod.key for pod in snapshot.pods}
     factory = PodFactory(snapshot)
     replacement: dict[str, str] = {}
     for pod in snapshot.pods:
-        if pod.key in wanted:
-            new = renamed_pod(factory.replacement(pod), _free_name(pod, taken))
-            taken.add(new.key)
+        if pod.key in selected:
+            new = renamed_pod(factory.replacement(pod), _free_name(pod, used_keys))
+            used_keys.add(new.key)
             factory.store(factory.with_claims(new, old=pod))
             replacement[pod.key] = new.key
     return WithReplacements(factory.result(), replacement)
 
 
-def _free_name(pod: Pod, taken: set[str]) -> str:
+def _free_name(pod: Pod, used_keys: set[str]) -> str:
     name, number = f"{pod.name}{_SUFFIX}", 1
-    while f"{pod.namespace}/{name}" in taken:
+    while f"{pod.namespace}/{name}" in used_keys:
         number += 1
         name = f"{pod.name}{_SUFFIX}-{number}"
     return name

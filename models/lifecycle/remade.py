@@ -5,7 +5,7 @@ from datetime import datetime
 from ..kubernetes.pod import Pod, PodStatus
 
 
-def made_again(pod: Pod, now: datetime) -> Pod:
+def as_recreated(pod: Pod, now: datetime) -> Pod:
     """Return a pod as its controller recreates it: pending, without a node."""
     meta = pod.metadata.model_copy(update={"creation_timestamp": now, "deletion_timestamp": None})
     claims = pod.status.resource_claim_statuses

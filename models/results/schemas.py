@@ -79,5 +79,9 @@ def schema(name: str) -> dict[str, Any]:
         If no document has this name (`DOCUMENTS`).
     """
     document = DOCUMENTS[name]
-    found = document.model.model_json_schema(by_alias=True)
-    return {"$schema": "https://json-schema.org/draft/2020-12/schema", **found, "title": document.title}
+    model_schema = document.model.model_json_schema(by_alias=True)
+    return {
+        "$schema": "https://json-schema.org/draft/2020-12/schema",
+        **model_schema,
+        "title": document.title,
+    }

@@ -27,7 +27,7 @@ from .faults import Fault, Faults
 from .node import node_faults
 from .pod import pod_faults
 from .policy import budget_faults
-from .reading import describe, read, respell
+from .reading import describe, read, versioned_path
 from .resource_api import (
     claim_faults,
     claim_template_faults,
@@ -107,7 +107,7 @@ def check_new(item: KubeObject | KubeSchedulerConfiguration, file: str) -> None:
     """
     if isinstance(item, KubeObject):
         for fault in creation_faults(item):
-            raise InputError(file, title(item), respell(item, fault.field), fault.message)
+            raise InputError(file, title(item), versioned_path(item, fault.field), fault.message)
 
 
 def check(item: KubeObject | KubeSchedulerConfiguration, file: str, *, stored: bool = False) -> None:
@@ -122,4 +122,4 @@ def check(item: KubeObject | KubeSchedulerConfiguration, file: str, *, stored: b
         # Older API servers store a StatefulSet without validating its pod spec, and reject its pods instead.
         if stored and item.kind == "StatefulSet" and fault.field.startswith("spec.template.spec."):
             continue
-        raise InputError(file, title(item), respell(item, fault.field), fault.message)
+        raise InputError(file, title(item), versioned_path(item, fault.field), fault.message)

@@ -14,7 +14,7 @@ from ..kubernetes.controllers import (
 from ..kubernetes.label_selectors import LabelSelector
 from ..kubernetes.pod import PodTemplateSpec
 from .common import label_selector_faults
-from .faults import Fault, Faults, at_least, known, number_or_share
+from .faults import Fault, Faults, at_least, in_enum, number_or_share
 from .pod import template_faults
 
 
@@ -35,7 +35,7 @@ def replicas_faults(item: Deployment | ReplicaSet) -> Faults:
     if isinstance(item, Deployment):
         rolling, path = item.spec.strategy.rolling_update, "spec.strategy.rollingUpdate"
         yield from number_or_share(rolling.max_surge, f"{path}.maxSurge")
-        yield from number_or_share(rolling.max_unavailable, f"{path}.maxUnavailable", most=100)
+        yield from number_or_share(rolling.max_unavailable, f"{path}.maxUnavailable", maximum=100)
     yield from _selector_and_template(item.spec.selector, item.spec.template)
 
 
@@ -44,7 +44,7 @@ def stateful_set_faults(item: StatefulSet) -> Faults:
     yield from at_least(item.spec.replicas, 0, "spec.replicas")
     if item.spec.ordinals is not None:
         yield from at_least(item.spec.ordinals.start, 0, "spec.ordinals.start")
-    yield from known(
+    yield from in_enum(
         item.spec.pod_management_policy, ("OrderedReady", "Parallel"), "spec.podManagementPolicy"
     )
     yield from _selector_and_template(item.spec.selector, item.spec.template)
@@ -53,8 +53,8 @@ def stateful_set_faults(item: StatefulSet) -> Faults:
 def daemon_set_faults(item: DaemonSet) -> Faults:
     """Find faults of a DaemonSet."""
     rolling, path = item.spec.update_strategy.rolling_update, "spec.updateStrategy.rollingUpdate"
-    yield from number_or_share(rolling.max_surge, f"{path}.maxSurge", most=100)
-    yield from number_or_share(rolling.max_unavailable, f"{path}.maxUnavailable", most=100)
+    yield from number_or_share(rolling.max_surge, f"{path}.maxSurge", maximum=100)
+    yield from number_or_share(rolling.max_unavailable, f"{path}.maxUnavailable", maximum=100)
     yield from _selector_and_template(item.spec.selector, item.spec.template)
 
 
@@ -73,7 +73,7 @@ def job_faults(item: Job) -> Faults:
     """Find faults of a Job."""
     yield from at_least(item.spec.parallelism, 0, "spec.parallelism")
     yield from at_least(item.spec.completions, 0, "spec.completions")
-    yield from known(item.spec.completion_mode, ("NonIndexed", "Indexed"), "spec.completionMode")
+    yield from in_enum(item.spec.completion_mode, ("NonIndexed", "Indexed"), "spec.completionMode")
     if item.spec.completion_mode == "Indexed" and item.spec.completions is None:
         yield Fault("spec.completions", "required with completionMode Indexed")
     yield from label_selector_faults(item.spec.selector, "spec.selector")

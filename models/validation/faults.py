@@ -23,7 +23,7 @@ class Fault(NamedTuple):
 Faults = Iterator[Fault]
 
 
-def below(path: str, name: str) -> str:
+def child_path(path: str, name: str) -> str:
     """Return the path of a named part: `limits.cpu`, but `limits[nvidia.com/gpu]`."""
     if not path:
         return name
@@ -32,8 +32,8 @@ def below(path: str, name: str) -> str:
 
 def one_of(values: Iterable[str]) -> str:
     """Return the allowed values as a phrase: `A, B or C`."""
-    *most, last = values
-    return f"{', '.join(most)} or {last}" if most else last
+    *others, last = values
+    return f"{', '.join(others)} or {last}" if others else last
 
 
 def required_text(value: str | None, path: str) -> Faults:
@@ -42,33 +42,33 @@ def required_text(value: str | None, path: str) -> Faults:
         yield Fault(path, "required")
 
 
-def known(value: str | None, allowed: Iterable[str], path: str) -> Faults:
+def in_enum(value: str | None, allowed: Iterable[str], path: str) -> Faults:
     """Find a value outside an enumeration; None is unset."""
     allowed = tuple(allowed)
     if value is not None and value not in allowed:
         yield Fault(path, f"must be {one_of(allowed)}, not {value!r}")
 
 
-def at_least(value: int | None, least: int, path: str) -> Faults:
+def at_least(value: int | None, minimum: int, path: str) -> Faults:
     """Find a number below its minimum; None is unset."""
-    if value is not None and value < least:
-        yield Fault(path, f"must be at least {least}, not {value}")
+    if value is not None and value < minimum:
+        yield Fault(path, f"must be at least {minimum}, not {value}")
 
 
-def within(value: int | None, least: int, most: int, path: str) -> Faults:
+def within(value: int | None, minimum: int, maximum: int, path: str) -> Faults:
     """Find a number outside its range; None is unset."""
-    if value is not None and not least <= value <= most:
-        yield Fault(path, f"must be between {least} and {most}, not {value}")
+    if value is not None and not minimum <= value <= maximum:
+        yield Fault(path, f"must be between {minimum} and {maximum}, not {value}")
 
 
-def number_or_share(value: int | str | None, path: str, most: int | None = None) -> Faults:
+def number_or_share(value: int | str | None, path: str, maximum: int | None = None) -> Faults:
     """Check for a non-negative number, or a percentage up to the maximum, if any; None is unset."""
     if isinstance(value, int):
         yield from at_least(value, 0, path)
     elif value is not None and not (
-        _PERCENTAGE.fullmatch(value) and (most is None or int(value[:-1]) <= most)
+        _PERCENTAGE.fullmatch(value) and (maximum is None or int(value[:-1]) <= maximum)
     ):
-        allowed = "a percentage" if most is None else f"a percentage from 0% to {most}%"
+        allowed = "a percentage" if maximum is None else f"a percentage from 0% to {maximum}%"
         yield Fault(path, f"must be a number or {allowed}, not {value!r}")
 
 
@@ -83,14 +83,16 @@ def unique(values: Iterable[str | None], path: str, name: str) -> Faults:
         seen.add(value)
 
 
-def at_most_items(count: int, most: int, path: str) -> Faults:
+def at_most_items(count: int, maximum: int, path: str) -> Faults:
     """Find a list that is too long."""
-    if count > most:
-        yield Fault(path, f"must have at most {most} {'entry' if most == 1 else 'entries'}, not {count}")
+    if count > maximum:
+        yield Fault(
+            path, f"must have at most {maximum} {'entry' if maximum == 1 else 'entries'}, not {count}"
+        )
 
 
 def not_negative(amounts: Mapping[str, Fraction], path: str) -> Faults:
     """Find negative quantities of a map."""
     for name, quantity in amounts.items():
         if quantity.numerator < 0:
-            yield Fault(below(path, name), f"must not be negative, but is {format_quantity(quantity)}")
+            yield Fault(child_path(path, name), f"must not be negative, but is {format_quantity(quantity)}")

@@ -65,15 +65,15 @@ def guard_faults(guard: int | None, path: str) -> Faults:
 
 
 def _container_faults(spec: PodSpec, claims: Collection[str], path: str) -> Faults:
-    taken: set[str] = set()
+    names: set[str] = set()
     for part, containers in (("containers", spec.containers), ("initContainers", spec.init_containers)):
         for index, container in enumerate(containers):
             where = f"{path}.{part}[{index}]"
             if not container.name:
                 yield Fault(f"{where}.name", "required")
-            elif container.name in taken:
+            elif container.name in names:
                 yield Fault(f"{where}.name", f"duplicate {container.name!r}")
-            taken.add(container.name)
+            names.add(container.name)
             yield from container_resource_faults(container.resources, claims, f"{where}.resources")
             if container.ports:
                 yield from _port_faults(container.ports, f"{where}.ports")

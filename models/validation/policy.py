@@ -5,7 +5,7 @@ Source: kubernetes pkg/apis/policy/validation.
 
 from ..kubernetes.policy import PodDisruptionBudget
 from .common import label_selector_faults
-from .faults import Fault, Faults, known, number_or_share
+from .faults import Fault, Faults, in_enum, number_or_share
 
 
 def budget_faults(budget: PodDisruptionBudget) -> Faults:
@@ -14,9 +14,9 @@ def budget_faults(budget: PodDisruptionBudget) -> Faults:
     if spec.min_available is not None and spec.max_unavailable is not None:
         yield Fault("spec.maxUnavailable", "cannot be set together with minAvailable; remove one")
     for name, value in (("minAvailable", spec.min_available), ("maxUnavailable", spec.max_unavailable)):
-        yield from number_or_share(value, f"spec.{name}", most=100)
+        yield from number_or_share(value, f"spec.{name}", maximum=100)
     yield from label_selector_faults(spec.selector, "spec.selector")
-    yield from known(
+    yield from in_enum(
         spec.unhealthy_pod_eviction_policy,
         ("IfHealthyBudget", "AlwaysAllow"),
         "spec.unhealthyPodEvictionPolicy",

@@ -8,10 +8,10 @@ from pydantic import ValidationError
 from pydantic_core import ErrorDetails
 
 from ..errors import InputError
-from ..kubernetes.base import Kept
+from ..kubernetes.base import ParseCache
 from ..kubernetes.config import KubeSchedulerConfiguration
 from ..kubernetes.meta import KubeObject
-from .faults import below, one_of
+from .faults import child_path, one_of
 
 AnyObject = KubeObject | KubeSchedulerConfiguration
 T = TypeVar("T", bound=AnyObject)
@@ -44,7 +44,7 @@ def describe(raw: Mapping[str, Any], namespaced: bool = True) -> str:
 def _path(location: tuple[int | str, ...]) -> str:
     path = ""
     for part in location:
-        path = f"{path}[{part}]" if isinstance(part, int) else below(path, part)
+        path = f"{path}[{part}]" if isinstance(part, int) else child_path(path, part)
     return path
 
 
@@ -53,7 +53,7 @@ def _short(value: object) -> str:
     return text if len(text) <= 60 else f"{text[:57]}..."
 
 
-def _words(error: ErrorDetails) -> str:
+def _message(error: ErrorDetails) -> str:
     kind, value, context = error["type"], error["input"], error.get("ctx", {})
     if kind == "missing":
         return "required"
@@ -73,26 +73,26 @@ def _words(error: ErrorDetails) -> str:
     return error["msg"]
 
 
-def first_fault(invalid: ValidationError) -> tuple[str, str]:
+def first_error(invalid: ValidationError) -> tuple[str, str]:
     """Return the path of the first invalid field, and its problem."""
     error = invalid.errors(include_url=False)[0]
-    return _path(error["loc"]), _words(error)
+    return _path(error["loc"]), _message(error)
 
 
 _EXACTLY = re.compile(r"(\.requests\[\d+\])\.exactly\b")
 _DEVICE = re.compile(r"(\.devices\[\d+\])\.(?!name\b)")
 
 
-def respell(item: AnyObject, field: str) -> str:
+def versioned_path(item: AnyObject, field: str) -> str:
     """Return a field's path as the object's own version spells it.
 
     Objects are stored in one shape for all versions, but an error must name the field in the file.
     """
     version = item.api_version.rpartition("/")[2]
-    return _respell(item.kind, version, field)
+    return _versioned_path(item.kind, version, field)
 
 
-def _respell(kind: str, version: str, field: str) -> str:
+def _versioned_path(kind: str, version: str, field: str) -> str:
     if version in ("v1beta1", "v1alpha3") and kind in ("ResourceClaim", "ResourceClaimTemplate"):
         return _EXACTLY.sub(r"\1", field)
     if version in ("v1beta1", "v1alpha3") and kind == "ResourceSlice":
@@ -102,7 +102,7 @@ def _respell(kind: str, version: str, field: str) -> str:
     return field
 
 
-def read(model: type[T], raw: Mapping[str, Any], file: str, kept: Kept | None = None) -> T:
+def read(model: type[T], raw: Mapping[str, Any], file: str, kept: ParseCache | None = None) -> T:
     """Make a model of a raw object.
 
     Parameters
@@ -118,8 +118,8 @@ def read(model: type[T], raw: Mapping[str, Any], file: str, kept: Kept | None = 
     try:
         return cast("T", model.model_validate(raw, context=kept))
     except ValidationError as invalid:
-        place, words = first_fault(invalid)
+        place, message = first_error(invalid)
         namespaced = issubclass(model, KubeObject) and model.namespaced
         version = str(raw.get("apiVersion", "")).rpartition("/")[2]
-        field = _respell(str(raw.get("kind", "")), version, place)
-        raise InputError(file, describe(raw, namespaced), field, words) from None
+        field = _versioned_path(str(raw.get("kind", "")), version, place)
+        raise InputError(file, describe(raw, namespaced), field, message) from None

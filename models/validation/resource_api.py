@@ -25,7 +25,7 @@ from ..kubernetes.resource_api import (
 )
 from ..kubernetes.semver import parse_version
 from .common import node_selector_faults
-from .faults import Fault, Faults, at_least, at_most_items, below, not_negative, required_text, unique
+from .faults import Fault, Faults, at_least, at_most_items, child_path, not_negative, required_text, unique
 
 
 def _selector_faults(selectors: Sequence[DeviceSelector], path: str) -> Faults:
@@ -144,8 +144,8 @@ def device_taint_rule_faults(rule: DeviceTaintRule) -> Faults:
 def _version_faults(text: str, path: str) -> Faults:
     try:
         parse_version(text)
-    except ValueError as wrong:
-        yield Fault(f"{path}.version", str(wrong))
+    except ValueError as error:
+        yield Fault(f"{path}.version", str(error))
 
 
 def _policy_faults(policy: CapacityRequestPolicy, path: str) -> Faults:
@@ -171,14 +171,17 @@ def _device_faults(device: Device, path: str) -> Faults:
         )
         if sum(value is not None for value in values) != 1:
             yield Fault(
-                below(f"{path}.attributes", name), "must have exactly one of int, bool, string and version"
+                child_path(f"{path}.attributes", name),
+                "must have exactly one of int, bool, string and version",
             )
-        given = () if attribute.version_value is None else (attribute.version_value,)
-        for version in (*given, *(attribute.versions or ())):
-            yield from _version_faults(version, below(f"{path}.attributes", name))
+        single = () if attribute.version_value is None else (attribute.version_value,)
+        for version in (*single, *(attribute.versions or ())):
+            yield from _version_faults(version, child_path(f"{path}.attributes", name))
     for name, item in device.capacity.items():
         if item.request_policy is not None:
-            yield from _policy_faults(item.request_policy, f"{below(f'{path}.capacity', name)}.requestPolicy")
+            yield from _policy_faults(
+                item.request_policy, f"{child_path(f'{path}.capacity', name)}.requestPolicy"
+            )
     for index, consumption in enumerate(device.consumes_counters):
         where = f"{path}.consumesCounters[{index}]"
         yield from required_text(consumption.counter_set, f"{where}.counterSet")
@@ -198,14 +201,16 @@ def slice_faults(item: ResourceSlice) -> Faults:
     yield from required_text(spec.pool.name, "spec.pool.name")
     yield from at_least(spec.pool.generation, 0, "spec.pool.generation")
     yield from at_least(spec.pool.resource_slice_count, 1, "spec.pool.resourceSliceCount")
-    reach = (
+    node_selection = (
         spec.node_name,
         spec.node_selector,
         spec.all_nodes or None,
         spec.per_device_node_selection or None,
     )
     # A slice that holds only counters may leave the nodes to the slices with the devices.
-    if sum(value is not None for value in reach) != 1 and not (spec.shared_counters and not spec.devices):
+    if sum(value is not None for value in node_selection) != 1 and not (
+        spec.shared_counters and not spec.devices
+    ):
         yield Fault(
             "spec",
             "must have exactly one of nodeName, nodeSelector, allNodes and perDeviceNodeSelection",

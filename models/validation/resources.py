@@ -12,7 +12,7 @@ from fractions import Fraction
 from ..kubernetes.pod import ResourceRequirements
 from ..kubernetes.quantity import format_quantity
 from ..kubernetes.requests import extended_resource, pod_level_resource
-from .faults import Fault, Faults, below, not_negative
+from .faults import Fault, Faults, child_path, not_negative
 
 
 def amount_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
@@ -20,7 +20,7 @@ def amount_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
     yield from not_negative(amounts, path)
     for name, quantity in amounts.items():
         if quantity.denominator != 1 and (name == "pods" or extended_resource(name)):
-            yield Fault(below(path, name), f"must be an integer, not {format_quantity(quantity)}")
+            yield Fault(child_path(path, name), f"must be an integer, not {format_quantity(quantity)}")
 
 
 def name_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
@@ -30,24 +30,24 @@ def name_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
             continue
         if "/" not in name or not (extended_resource(name) or "kubernetes.io/" in name):
             yield Fault(
-                below(path, name),
+                child_path(path, name),
                 "is not a container resource; use cpu, memory, ephemeral-storage, hugepages-<size> "
                 "or <domain>/<name>",
             )
 
 
 def _limit_faults(resources: ResourceRequirements, path: str) -> Faults:
-    for name, wanted in resources.requests.items():
+    for name, request in resources.requests.items():
         limit = resources.limits.get(name)
-        if limit is None or wanted is limit or wanted == limit:
+        if limit is None or request is limit or request == limit:
             continue
-        if wanted > limit:
-            message = f"must be at most the limit of {format_quantity(limit)}, not {format_quantity(wanted)}"
+        if request > limit:
+            message = f"must be at most the limit of {format_quantity(limit)}, not {format_quantity(request)}"
         elif extended_resource(name) or name.startswith("hugepages-"):
-            message = f"must equal the limit of {format_quantity(limit)}, not {format_quantity(wanted)}"
+            message = f"must equal the limit of {format_quantity(limit)}, not {format_quantity(request)}"
         else:
             continue
-        yield Fault(below(f"{path}.requests", name), message)
+        yield Fault(child_path(f"{path}.requests", name), message)
 
 
 def container_resource_faults(resources: ResourceRequirements, claims: Collection[str], path: str) -> Faults:
@@ -76,7 +76,7 @@ def pod_resource_faults(resources: ResourceRequirements | None, path: str) -> Fa
         for name in amounts:
             if not pod_level_resource(name):
                 yield Fault(
-                    below(f"{path}.{part}", name),
+                    child_path(f"{path}.{part}", name),
                     "is not a pod-level resource; use cpu, memory or hugepages-<size>",
                 )
         yield from amount_faults(amounts, f"{path}.{part}")

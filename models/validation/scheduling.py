@@ -25,9 +25,9 @@ from .pod import guard_faults, pod_claim_faults
 HIGHEST_USER_PRIORITY = 1_000_000_000
 SYSTEM_PRIORITIES = {"system-cluster-critical": 2_000_000_000, "system-node-critical": 2_000_001_000}
 """The classes that every cluster has."""
-MOST_LEVELS = 4
+MAX_LEVELS = 4
 """How deep a tree of groups may be, its pod groups included (KEP-6012)."""
-_MOST_TEMPLATES = 8
+_MAX_TEMPLATES = 8
 
 
 def _user_priority_faults(priority: int | None, path: str) -> Faults:
@@ -102,7 +102,7 @@ def workload_faults(item: Workload) -> Faults:
         yield Fault("spec", text)
     if not templates and not composites:
         yield Fault("spec.podGroupTemplates", "must have at least one entry")
-    yield from at_most_items(len(templates), _MOST_TEMPLATES, "spec.podGroupTemplates")
+    yield from at_most_items(len(templates), _MAX_TEMPLATES, "spec.podGroupTemplates")
     for index, template in enumerate(templates):
         yield from _template_faults(item, template, f"spec.podGroupTemplates[{index}]")
     yield from _tree_faults(item, composites, "spec.compositePodGroupTemplates", 1)
@@ -122,16 +122,16 @@ def _tree_faults(
     item: Workload, templates: tuple[CompositePodGroupTemplate, ...], path: str, level: int
 ) -> Faults:
     """Find faults of the templates of a level, 1 for the roots, and of those below them."""
-    yield from at_most_items(len(templates), _MOST_TEMPLATES, path)
+    yield from at_most_items(len(templates), _MAX_TEMPLATES, path)
     for index, template in enumerate(templates):
         where = f"{path}[{index}]"
         yield from required_text(template.name, f"{where}.name")
         yield from _group_faults(template, where, composite=True)
         pod_groups, composites = template.pod_group_templates, template.composite_pod_group_templates
-        if level == MOST_LEVELS and (pod_groups or composites):
-            yield Fault(where, f"must not have children: a tree has at most {MOST_LEVELS} levels")
+        if level == MAX_LEVELS and (pod_groups or composites):
+            yield Fault(where, f"must not have children: a tree has at most {MAX_LEVELS} levels")
             continue
-        yield from at_most_items(len(pod_groups), _MOST_TEMPLATES, f"{where}.podGroupTemplates")
+        yield from at_most_items(len(pod_groups), _MAX_TEMPLATES, f"{where}.podGroupTemplates")
         for number, leaf in enumerate(pod_groups):
             yield from _template_faults(item, leaf, f"{where}.podGroupTemplates[{number}]")
         yield from _tree_faults(item, composites, f"{where}.compositePodGroupTemplates", level + 1)

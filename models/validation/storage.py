@@ -13,7 +13,7 @@ from ..kubernetes.storage import (
 )
 from ..kubernetes.volumes import PersistentVolumeClaimSpec
 from .common import label_selector_faults, node_selector_faults
-from .faults import Fault, Faults, at_least, known, not_negative, required_text, unique
+from .faults import Fault, Faults, at_least, in_enum, not_negative, required_text, unique
 
 _ACCESS_MODES = ("ReadWriteOnce", "ReadOnlyMany", "ReadWriteMany", "ReadWriteOncePod")
 _VOLUME_MODES = ("Filesystem", "Block")
@@ -23,7 +23,7 @@ def _access_mode_faults(modes: tuple[str, ...], path: str) -> Faults:
     if not modes:
         yield Fault(path, "must have at least one access mode")
     for index, mode in enumerate(modes):
-        yield from known(mode, _ACCESS_MODES, f"{path}[{index}]")
+        yield from in_enum(mode, _ACCESS_MODES, f"{path}[{index}]")
 
 
 def claim_spec_faults(spec: PersistentVolumeClaimSpec, path: str) -> Faults:
@@ -33,7 +33,7 @@ def claim_spec_faults(spec: PersistentVolumeClaimSpec, path: str) -> Faults:
         yield Fault(f"{path}.resources.requests.storage", "required")
     yield from not_negative(spec.resources.requests, f"{path}.resources.requests")
     yield from not_negative(spec.resources.limits, f"{path}.resources.limits")
-    yield from known(spec.volume_mode, _VOLUME_MODES, f"{path}.volumeMode")
+    yield from in_enum(spec.volume_mode, _VOLUME_MODES, f"{path}.volumeMode")
     yield from label_selector_faults(spec.selector, f"{path}.selector")
 
 
@@ -49,7 +49,7 @@ def persistent_volume_faults(volume: PersistentVolume) -> Faults:
     if "storage" not in spec.capacity:
         yield Fault("spec.capacity.storage", "required")
     yield from not_negative(spec.capacity, "spec.capacity")
-    yield from known(spec.volume_mode, _VOLUME_MODES, "spec.volumeMode")
+    yield from in_enum(spec.volume_mode, _VOLUME_MODES, "spec.volumeMode")
     if spec.node_affinity is not None:
         if spec.node_affinity.required is None:
             yield Fault("spec.nodeAffinity.required", "required")
@@ -59,9 +59,9 @@ def persistent_volume_faults(volume: PersistentVolume) -> Faults:
 def storage_class_faults(item: StorageClass) -> Faults:
     """Find faults of a storage class."""
     yield from required_text(item.provisioner, "provisioner")
-    yield from known(item.volume_binding_mode, ("Immediate", "WaitForFirstConsumer"), "volumeBindingMode")
+    yield from in_enum(item.volume_binding_mode, ("Immediate", "WaitForFirstConsumer"), "volumeBindingMode")
     # An empty policy is stored as it is.
-    yield from known(item.reclaim_policy or None, ("Delete", "Retain"), "reclaimPolicy")
+    yield from in_enum(item.reclaim_policy or None, ("Delete", "Retain"), "reclaimPolicy")
     for index, term in enumerate(item.allowed_topologies):
         for number, condition in enumerate(term.match_label_expressions):
             where = f"allowedTopologies[{index}].matchLabelExpressions[{number}]"

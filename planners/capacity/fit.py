@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 from ...framework.build import build_cluster
 from ...framework.runs.quota_causes import quotas_after
 from ...models import tiers
-from ...models.progress import unwatched
+from ...models.progress import ignore_progress
 from ...models.results.fit import Fit, FitNode, Fitting
 from ...solver.api import solve_both, solve_greedy_round
 from ...solver.deadline import Deadline, monotonic
@@ -23,7 +23,7 @@ from .fit_gangs import are_plain, plain_pods_first
 
 if TYPE_CHECKING:
     from ...models.eviction_limits import EvictionLimits
-    from ...models.inputs.template import Round, Template
+    from ...models.inputs.template import RoundWithCopies, Template
     from ...models.plan import Plan
     from ...models.progress import ProgressListener
     from ...models.snapshot import Snapshot
@@ -76,7 +76,7 @@ def fit(
     search: SolveOptions,
     progress: ProgressCallback | None = None,
     *,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
 ) -> Fit:
     """Find the most copies of a template that fit in addition to a snapshot's pods.
@@ -112,7 +112,7 @@ def fit(
 
     while True:
         round_start = monotonic()
-        round_ = template.beside(snapshot, number)
+        round_ = template.add_copies(snapshot, number)
         if plain is None and are_plain(template, search):
             plain = plain_pods_first(snapshot, template, round_, timed(_PLAIN_SHARE), progress, watch)
         warm_start = None if plain is None else plain.gang_outcome
@@ -156,7 +156,7 @@ def fit(
     )
 
 
-def _quotas(plan: Plan, round_: Round, fitting: Fitting) -> tuple[str, ...]:
+def _quotas(plan: Plan, round_: RoundWithCopies, fitting: Fitting) -> tuple[str, ...]:
     if fitting.next is None or not round_.snapshot.quotas:
         return ()
     evicted = [item.pod for item in plan.evictions]
@@ -176,7 +176,7 @@ def _beyond_greedy(
     number = min(limit, FIRST_COPIES)
     while number < limit:
         round_start = monotonic()
-        round_ = template.beside(replace(snapshot, limits=limits), number)
+        round_ = template.add_copies(replace(snapshot, limits=limits), number)
         if _copies(solve_greedy_round(round_.snapshot, watch=listener).plan, round_) < number:
             break
         # Twice the copies must be tried here and then solved by both schedulers.
@@ -186,13 +186,18 @@ def _beyond_greedy(
     return number
 
 
-def _copies(plan: Plan, round_: Round) -> int:
+def _copies(plan: Plan, round_: RoundWithCopies) -> int:
     """Count the copies that a plan places; of a gang the whole copy is placed or nothing of it."""
     return len({round_.copy_of[pod] for pod in plan.placed() if pod in round_.copy_of})
 
 
 def _fitting(
-    plan: Plan, round_: Round, template: Template, plain: PlainPods | None = None, *, open_ended: bool
+    plan: Plan,
+    round_: RoundWithCopies,
+    template: Template,
+    plain: PlainPods | None = None,
+    *,
+    open_ended: bool,
 ) -> Fitting:
     copies, queued = _copies(plan, round_), len(round_.copies)
     bound = None

@@ -21,7 +21,7 @@ from ...solver.plans.replay import follow, inadmissible
 
 if TYPE_CHECKING:
     from ...framework.state.moves import Move
-    from ...models.inputs.template import Round, Template
+    from ...models.inputs.template import RoundWithCopies, Template
     from ...models.plan import Plan
     from ...models.progress import ProgressListener
     from ...models.snapshot import Snapshot
@@ -69,7 +69,7 @@ def are_plain(template: Template, search: SolveOptions) -> bool:
 def plain_pods_first(
     snapshot: Snapshot,
     template: Template,
-    gangs: Round,
+    gangs: RoundWithCopies,
     search: SolveOptions,
     progress: ProgressCallback | None,
     listener: ProgressListener,
@@ -77,13 +77,17 @@ def plain_pods_first(
     """Solve the round of some gangs (`Template.beside`) with plain pods in their place."""
     spec = template.pod.spec.model_copy(update={"scheduling_group": None})
     ungrouped = replace(template, pod=template.pod.model_copy(update={"spec": spec}), group=None)
-    round_ = ungrouped.beside(snapshot, len(gangs.copies) * template.size)
+    round_ = ungrouped.add_copies(snapshot, len(gangs.copies) * template.size)
     solved = solve_round(round_.snapshot, search, progress, watch=listener)
     return PlainPods(solved.plan, _with_gangs(solved, round_, template, gangs, search))
 
 
 def _with_gangs(
-    solved: SolvedRound, round_: Round, template: Template, gangs: Round, search: SolveOptions
+    solved: SolvedRound,
+    round_: RoundWithCopies,
+    template: Template,
+    gangs: RoundWithCopies,
+    search: SolveOptions,
 ) -> Outcome | None:
     """Form whole gangs from the copies placed first; None if the result is not a valid plan."""
     cluster = build_cluster(replace(gangs.snapshot, limits=search.limits))

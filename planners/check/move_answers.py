@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ...framework.build import build_cluster
-from ...instances.what_if.apply import changed_by
+from ...instances.what_if.apply import apply_changes
 from ...instances.what_if.file import read_changes
 from ...models.eviction_limits import EvictionLimits
 from ...models.inputs.changes import ChangeSet, CordonNode, RemoveNode
@@ -52,7 +52,7 @@ def with_purchases(snapshot: Snapshot, answer: Consolidation) -> Snapshot:
         return snapshot
     changes = read_changes("changes", answer.changes)
     additions = tuple(change for change in changes.changes if not isinstance(change, RemoveNode))
-    changed = changed_by(snapshot, replace(changes, changes=additions))
+    changed = apply_changes(snapshot, replace(changes, changes=additions))
     after, pods = changed.snapshot, NodePods(snapshot, changed.snapshot)
     new = (node for node in after.nodes if node.name in changed.new_nodes)
     daemons = (pod for node in new for pod in pods.of(node, changed.peers.get(node.name, ())))
@@ -65,7 +65,7 @@ def moving_of(snapshot: Snapshot, steps: Sequence[MoveStep], *, drain: bool = Fa
     shut = [node.name for node in snapshot.nodes if node.name in returning and node.spec.unschedulable]
     if shut:
         changes = ChangeSet(name="uncordon", changes=tuple(CordonNode(name, on=False) for name in shut))
-        snapshot = replace(snapshot, nodes=changed_by(snapshot, changes).snapshot.nodes)
+        snapshot = replace(snapshot, nodes=apply_changes(snapshot, changes).snapshot.nodes)
     options = MoveOptions(ignore_annotations=True, delete_emptydir_data=True, ignore_host_path=True)
     cluster = build_cluster(replace(snapshot, limits=EvictionLimits(evictions=0)))
     return moving_in(cluster, options, lambda pod, _: pod in leaving, drain=drain, rolling=any(returning))

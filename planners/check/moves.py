@@ -12,7 +12,7 @@ from ...models.kubernetes.workload_kinds import KindTable
 from ...models.lifecycle.daemons import is_daemon, is_mirror
 from ...models.lifecycle.operator_budgets import stops_with_node
 from ...models.moves import MoveOptions
-from ...models.progress import unwatched
+from ...models.progress import ignore_progress
 from ...models.results.drain import Drain
 from ...models.results.rebalance import Rebalance
 from ...solver.plans.replay import ReplayFailure
@@ -117,11 +117,15 @@ def _drain(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
     options = _letting(reasons)
     evicted = {step.mark for step in document.steps if step.mark}
     task = task_of(
-        snapshot, document.nodes, DrainOptions(rolling=document.rolling, moves=options), unwatched, evicted
+        snapshot,
+        document.nodes,
+        DrainOptions(rolling=document.rolling, moves=options),
+        ignore_progress,
+        evicted,
     )
     try:
         changes: list[Change] = [*changes_of(task.moving, document.steps)]  # type: ignore[list-item]
-        check_drained(task, changes, unwatched)
+        check_drained(task, changes, ignore_progress)
     except ReplayFailure as error:
         yield Finding(_EVERY_STEP, False, str(error))
         return

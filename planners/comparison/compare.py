@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ...models.plan import ComparedPod, ComparedTier, Comparison, Plan, ReliantPod, Tier, WithoutEvictions
-from ...models.progress import unwatched
+from ...models.progress import ignore_progress
 from ...models.tiers import importance
 from ...solver.api import SolveOptions, solve, solve_both_rounds
 from .given import score_given
@@ -29,7 +29,7 @@ def compare(
     options: SolveOptions | None = None,
     progress: ProgressCallback | None = None,
     *,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
     without_evictions: bool = False,
     without_violations: bool = False,

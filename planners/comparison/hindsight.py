@@ -15,7 +15,7 @@ from ...models.kubernetes.annotations import SAFE_TO_EVICT
 from ...models.lifecycle.leaving import without_pods
 from ...models.moves import MoveOptions
 from ...models.plan import Comparison, Hindsight
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from ...solver.deadline import Deadline
 from ...solver.plans.device_allocations import read_allocations
 from ..disruption.rebalance.api import rebalance
@@ -38,7 +38,7 @@ def hindsight(
     options: SolveOptions,
     progress: ProgressCallback | None = None,
     *,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
 ) -> Comparison:
     """Treat the selected movable pods as pending. Other running pods stay, and none is evicted."""

@@ -21,7 +21,7 @@ from ...framework.state.state import State
 from ...instances.what_if.workloads import active_pods
 from ...models.kubernetes.budgets import is_healthy
 from ...models.kubernetes.controllers import DaemonSet, Deployment, ReplicaSet, StatefulSet
-from ...models.lifecycle.daemons import node_meant
+from ...models.lifecycle.daemons import target_node
 from ...models.lifecycle.leaving import without_pods
 from ...models.lifecycle.owners import Owners, renamed_pod
 from ...models.lifecycle.pod_factory import PodFactory, from_template
@@ -40,14 +40,14 @@ from ...simulation.daemons import daemons_on
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
-    from ...models.inputs.changes import Changed
+    from ...models.inputs.changes import ChangedCluster
     from ...models.kubernetes.meta import KubeObject
     from ...models.kubernetes.pod import Pod
     from ...models.lifecycle.rollouts import RollingWorkload
     from ...models.snapshot import Snapshot
 
 
-def with_rollouts(changed: Changed) -> tuple[Changed, tuple[Rollout, ...]]:
+def with_rollouts(changed: ChangedCluster) -> tuple[ChangedCluster, tuple[Rollout, ...]]:
     """Play the rollouts; return the cluster in which they end or hang, with their new pods pending."""
     snapshot = changed.snapshot
     if not changed.rollouts:
@@ -77,9 +77,9 @@ def with_rollouts(changed: Changed) -> tuple[Changed, tuple[Rollout, ...]]:
         snapshot=after,
         removed=(*changed.removed, *(key for key in gone if key not in short_lived)),
         new_pods=(*(key for key in changed.new_pods if key not in short_lived), *created),
-        made_again={
+        recreated={
             k: v
-            for k, v in {**changed.made_again, **recreated}.items()
+            for k, v in {**changed.recreated, **recreated}.items()
             if k not in player.deleted or k in again
         },
     ), rollouts
@@ -104,7 +104,7 @@ class _Revision:
         return (self.replaces[key].key for key in created if self.keeps_names and key in self.replaces)
 
 
-def _revision(changed: Changed, item: RollingWorkload, up_to_date: Collection[str]) -> _Revision:
+def _revision(changed: ChangedCluster, item: RollingWorkload, up_to_date: Collection[str]) -> _Revision:
     revision = _Revision(item, [], [])
     for pod in active_pods(changed.snapshot, item):
         (revision.current if pod.key in up_to_date and updates_pod(item, pod) else revision.old).append(pod)
@@ -176,8 +176,8 @@ class _Player:
                 if updates_pod(item, old):
                     add([factory.replacement(old)], f"{old.name}-new", old)
         else:
-            by_node = {node_meant(pod): pod for pod in revision.old}
-            updated = set(map(node_meant, revision.current))
+            by_node = {target_node(pod): pod for pod in revision.old}
+            updated = set(map(target_node, revision.current))
             for node in (node for node in snapshot.nodes if node.name not in updated):
                 daemons = map(factory.admitted, daemons_on(node, [item], snapshot.feature_gates))
                 add(daemons, f"{item.name}-{node.name}", by_node.get(node.name))

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ...models.plan import ChangedPod, ChangedTier, PodChange, Upgrade
-from ...models.progress import unwatched
+from ...models.progress import ignore_progress
 from ...solver.api import solve_greedy_round
 
 if TYPE_CHECKING:
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
 
 
-def upgrade(snapshot: Snapshot, against: KubeVersion, watch: ProgressListener = unwatched) -> Upgrade:
+def upgrade(snapshot: Snapshot, against: KubeVersion, watch: ProgressListener = ignore_progress) -> Upgrade:
     """Run greedy as the snapshot's release and as another one.
 
     Parameters

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 from ...framework.build import build_cluster
 from ...framework.rules.spread import fallen_back_constraints
 from ...instances.parsing.objects import first_few
-from ...instances.what_if.apply import changed_by
+from ...instances.what_if.apply import apply_changes
 from ...models.errors import KubestowError, is_interrupt
 from ...models.inputs.changes import Outage, ZoneDown
 from ...models.lifecycle.pod_factory import after_failed_attempt
 from ...models.lifecycle.recount import with_recounted_budgets
-from ...models.progress import unwatched
+from ...models.progress import ignore_progress
 from ...models.results.what_if import (
     MadeAgain,
     Round,
@@ -32,7 +32,7 @@ from .rollouts import with_rollouts
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
-    from ...models.inputs.changes import Changed
+    from ...models.inputs.changes import ChangedCluster
     from ...models.kubernetes.pod import Pod
     from ...models.plan import Plan, Tier
     from ...models.progress import ProgressListener
@@ -43,12 +43,12 @@ if TYPE_CHECKING:
 
 def what_if(
     snapshot: Snapshot,
-    scenarios: Sequence[Changed],
+    scenarios: Sequence[ChangedCluster],
     options: SolveOptions | None = None,
     progress: ProgressCallback | None = None,
     *,
     begin: Callable[[str], None] = lambda name: None,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
 ) -> WhatIf:
     """Solve a round, and solve it again after each set of changes.
@@ -121,11 +121,11 @@ def _solved(
     return Round(optimal=optimal, greedy=greedy)
 
 
-def _with_fallbacks(snapshot: Snapshot, changed: Changed, *plans: Plan) -> Snapshot | None:
+def _with_fallbacks(snapshot: Snapshot, changed: ChangedCluster, *plans: Plan) -> Snapshot | None:
     """Mark the new pods that stayed pending as tried; None if no fallback criterion holds as a result."""
     failed = {item.pod for plan in plans for item in plan.unschedulable} & {
         *changed.new_pods,
-        *changed.made_again,
+        *changed.recreated,
     }
     if not failed or any(plan.stats.interrupted for plan in plans):
         return None
@@ -137,7 +137,10 @@ def _with_fallbacks(snapshot: Snapshot, changed: Changed, *plans: Plan) -> Snaps
 
 
 def _outage_notes(
-    snapshot: Snapshot, changed: Changed, places: Mapping[str, str | None], options: SolveOptions | None
+    snapshot: Snapshot,
+    changed: ChangedCluster,
+    places: Mapping[str, str | None],
+    options: SolveOptions | None,
 ) -> Iterator[str]:
     """Say if kube-scheduler runs other pods when a lost zone's nodes are not deleted."""
     changes = tuple(
@@ -146,7 +149,7 @@ def _outage_notes(
     if changes == changed.change_set.changes:
         return
     try:
-        other = changed_by(snapshot, replace(changed.change_set, changes=changes))
+        other = apply_changes(snapshot, replace(changed.change_set, changes=changes))
     except KubestowError:  # a later change depends on the deletion
         return
     other, _ = with_rollouts(replace(other, snapshot=settled(snapshot, other)[0]))
@@ -172,7 +175,7 @@ def _was_interrupted(solved: Round) -> bool:
 # -- what controllers add ------------------------------------------------------------
 
 
-def settled(before: Snapshot, changed: Changed) -> tuple[Snapshot, tuple[str, ...]]:
+def settled(before: Snapshot, changed: ChangedCluster) -> tuple[Snapshot, tuple[str, ...]]:
     """Return a changed cluster with the DaemonSets' pods of its new nodes, and budgets that know of it all.
 
     Returns
@@ -198,7 +201,7 @@ def settled(before: Snapshot, changed: Changed) -> tuple[Snapshot, tuple[str, ..
 
 def _scenario(
     snapshot: Snapshot,
-    changed: Changed,
+    changed: ChangedCluster,
     cluster: Snapshot,
     daemons: tuple[str, ...],
     before: Round,
@@ -211,7 +214,7 @@ def _scenario(
         changes=changed.change_set.document(),
         new_nodes=changed.new_nodes,
         lost_nodes=changed.lost_nodes,
-        made_again=tuple(MadeAgain(pod=pod, node=node) for pod, node in changed.made_again.items()),
+        made_again=tuple(MadeAgain(pod=pod, node=node) for pod, node in changed.recreated.items()),
         lost=changed.lost,
         removed=changed.removed,
         new_pods=changed.new_pods,
@@ -253,7 +256,7 @@ def _differs(tier: WhatIfTier) -> bool:
 
 
 def _pods(
-    before: tuple[Snapshot, Plan], after: tuple[Snapshot, Plan], changed: Changed, daemons: set[str]
+    before: tuple[Snapshot, Plan], after: tuple[Snapshot, Plan], changed: ChangedCluster, daemons: set[str]
 ) -> Iterator[WhatIfPod]:
     """Yield the pods whose outcome changed, by name; new daemons are reported elsewhere."""
     old, new = _places(*before), _places(*after, changed.unreachable)
@@ -266,7 +269,7 @@ def _pods(
             change = "lost" if pod in lost else "removed"
         elif pod in made:
             change = "comes" if then is not None else "queues"
-        elif (pod in gone[0]) != (pod in gone[1]) and pod not in changed.made_again:
+        elif (pod in gone[0]) != (pod in gone[1]) and pod not in changed.recreated:
             change = "evicted" if pod in gone[1] else "spared"
         else:
             change = _change(there, then)

@@ -17,7 +17,7 @@ from ortools.sat.python import cp_model
 
 from ...encoders.linear import HIGHEST, LOWEST
 from ...models.errors import InternalError
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -28,7 +28,7 @@ from typing import TYPE_CHECKING
 
 from ...models.errors import InternalError
 from ...models.plan import MethodStats
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from ...models.tiers import FALLBACK
 from ..deadline import Deadline, OutOfTime, monotonic, peek
 from ..engines.base import Lost

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...encoders.build import build_problem
 from ...framework.state.state import State
-from ...models.progress import unwatched
+from ...models.progress import ignore_progress
 from ..deadline import Deadline, monotonic
 from ..plans.nominations import derive_nominations
 from ..plans.objective import evaluate_outcome

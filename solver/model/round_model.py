@@ -20,7 +20,7 @@ from ...encoders.devices.variables import device_variables
 from ...encoders.linear import HIGHEST, LOWEST, add_row
 from ...encoders.terms import Goal, Terms
 from ...models.errors import InternalError
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from ..backends import cpsat
 from ..backends.sparse_rows import Rows, rows_of
 from ..deadline import monotonic

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ...framework.runs.greedy import run_to_quiescence
 from ...framework.state.state import State
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from .apply import new_allocations
 from .objective import ObjectiveVector, evaluate_outcome
 from .outcome import Outcome

@@ -11,7 +11,7 @@ from ...framework.state.moves import Bind, Deallocate, bound_nodes
 from ...framework.volumes.pod_volumes import uses_of
 from ...framework.volumes.storage import storage_of
 from ...models.kubernetes.annotations import NEEDS_ADMISSION
-from ...models.plan import asked
+from ...models.plan import in_request_order
 from ...models.plan_objects import PlanObjects, Reservation, TouchedClaim, TouchedPod, TouchedVolumeClaim
 from .claim_status import ClaimStatuses, written_spec
 

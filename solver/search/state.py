@@ -15,7 +15,7 @@ from ...framework.planning.measures.weights import placed_weight
 from ...models import tiers
 from ...models.errors import InternalError
 from ...models.plan import MethodStats
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from ...models.tiers import PREFERENCES
 from ..deadline import Deadline, monotonic, peek
 from ..model.round_model import RoundModel

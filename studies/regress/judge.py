@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
-from ...models.inputs.suite import is_beyond
+from ...models.inputs.suite import violates_bound
 from ...models.results.regress import JudgedRound, JudgedTier, Verdict
 from ...planners.comparison.compare import is_worse
 
@@ -133,7 +133,7 @@ def is_tighter(sense: Sense, bound: int | None, other: int | None) -> bool:
     """Whether a bound is tighter than another; any bound is tighter than none."""
     if bound is None or other is None:
         return bound is not None
-    return is_beyond(sense, other, bound)
+    return violates_bound(sense, other, bound)
 
 
 def _contradictions(known: Sequence[KnownTier], shared: Sequence[Tier], version: str) -> Iterator[str]:
@@ -142,12 +142,12 @@ def _contradictions(known: Sequence[KnownTier], shared: Sequence[Tier], version:
         then = before.get(now.name)
         if then is None:
             continue
-        if then.bound is not None and is_beyond(now.sense, now.value, then.bound):
+        if then.bound is not None and violates_bound(now.sense, now.value, then.bound):
             yield (
                 f"{now.name} is {now.value} by {version}, "
                 f"beyond the bound {then.bound} that {then.bound_by} proved"
             )
-        if now.bound is not None and is_beyond(now.sense, then.value, now.bound):
+        if now.bound is not None and violates_bound(now.sense, then.value, now.bound):
             yield (
                 f"{now.name} was {then.value} by {then.by}, "
                 f"beyond the bound {now.bound} that {version} proves"
@@ -168,7 +168,7 @@ def _beyond(
             *above, name = limit.values
             value = values.get(name)
             same_prefix = all(values.get(tier) == limit.values[tier] for tier in above)
-            if value is not None and same_prefix and is_beyond(limit.sense, value, limit.bound):
+            if value is not None and same_prefix and violates_bound(limit.sense, value, limit.bound):
                 if (name, value, limit.bound) in reported:
                     continue
                 reported.add((name, value, limit.bound))

@@ -93,7 +93,9 @@ def test_generated_rounds_name_existing_families_and_parameters(gate):
     for gate_round in gate.rounds.ROUNDS:
         if gate_round.is_generated:
             family, *parameters = gate_round.instance.split()
-            assert {item.partition("=")[0] for item in parameters} <= {k.name for k in FAMILIES[family].knobs}
+            assert {item.partition("=")[0] for item in parameters} <= {
+                k.name for k in FAMILIES[family].parameters
+            }
 
 
 def test_stored_results_belong_to_existing_rounds_and_are_consistent(gate):

@@ -61,7 +61,7 @@ def test_the_draft_of_a_killed_writer_does_not_block_the_next(tmp_path):
     write_file(target, "new")
     remove_drafts(tmp_path)
     assert [(file.name, file.read_text()) for file in tmp_path.iterdir()] == [("out.txt", "new")]
-    killed.drop()
+    killed.discard()
 
 
 def test_a_link_and_the_permissions_survive_a_write(tmp_path):

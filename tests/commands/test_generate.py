@@ -27,7 +27,7 @@ def test_families_are_listed():
 
 def test_knobs_of_a_family_are_listed():
     listed = run("devices", "--list").stdout
-    assert all(f"\n  {knob.name} " in listed for knob in FAMILIES["devices"].knobs)
+    assert all(f"\n  {knob.name} " in listed for knob in FAMILIES["devices"].parameters)
     assert "whole, shared, partitioned" in listed
 
 

@@ -7,7 +7,7 @@ import pytest
 from kubestow.instances import catalogue
 from kubestow.instances.parsing.documents import read_documents
 from kubestow.instances.parsing.files import read_files
-from kubestow.instances.parsing.lean import lean
+from kubestow.instances.parsing.lean import pruned
 from kubestow.instances.parsing.unknown_fields import unknown_fields
 from kubestow.models.kubernetes.annotations import READ_ANNOTATIONS, UNMODELLED_MARKS
 from kubestow.models.kubernetes.kinds import find_kind
@@ -23,7 +23,7 @@ def test_what_is_read_of_a_bundled_instance_stays(name):
         for raw in read_documents(file, content):
             model = find_kind(raw["kind"], raw["apiVersion"])
             before = json.dumps(raw, default=str)
-            left = lean(model, raw)
+            left = pruned(model, raw)
             assert read(model, left, file) == read(model, raw, file)
             assert json.dumps(raw, default=str) == before
 
@@ -66,7 +66,7 @@ ROWS = [
 
 @pytest.mark.parametrize("raw, left", ROWS)
 def test_what_is_left(raw, left):
-    assert lean(Pod, raw) == left
+    assert pruned(Pod, raw) == left
     assert list(unknown_fields(Pod, left)) == list(unknown_fields(Pod, raw))
 
 

@@ -10,14 +10,14 @@ from kubestow.instances.anonymous.secrets import without_secrets
 from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
 from kubestow.instances.live.client import Response
 from kubestow.instances.live.cluster import Target
-from kubestow.instances.live.fetch import Fetch
+from kubestow.instances.live.fetch import ClusterReader
 from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.models.errors import InputError
 from kubestow.models.kubernetes.custom_workloads import reduced
 from kubestow.models.kubernetes.requests import pod_requests
 from kubestow.models.kubernetes.workload_kinds import KindTable
 from kubestow.models.kubernetes.workload_units import workload_units
-from kubestow.models.progress import unwatched
+from kubestow.models.progress import ignore_progress
 
 
 def job_set(meta=None, annotations=None, **spec):
@@ -177,7 +177,7 @@ def test_spark_pods_request_their_memory_overhead():
 def test_snapshot_keeps_user_defined_kinds(tmp_path, anonymise):
     source, saved = tmp_path / "in.json", tmp_path / "out.json"
     source.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": [RENDER, RENDER_KIND]}))
-    save_snapshot(str(source), str(saved), "", unwatched, anonymise=anonymise)
+    save_snapshot(str(source), str(saved), "", ignore_progress, anonymise=anonymise)
     snapshot = load_snapshot(saved)
     assert (len(snapshot.pods), len(snapshot.pod_groups)) == (3, 1)
     assert any(name in saved.read_text() for name in ("Render", "acme", "example.com")) != anonymise
@@ -199,5 +199,5 @@ class RenderCluster:
 def test_live_cluster_lists_user_defined_kinds(tmp_path):
     (tmp_path / "kinds.json").write_text(json.dumps(RENDER_KIND))
     kinds = Target(kinds=str(tmp_path / "kinds.json")).workload_kinds()
-    assert len(snapshot_of(without_secrets(Fetch(RenderCluster(), kinds=kinds).objects())).pods) == 3
-    assert not snapshot_of(Fetch(RenderCluster()).objects()).pods
+    assert len(snapshot_of(without_secrets(ClusterReader(RenderCluster(), kinds=kinds).objects())).pods) == 3
+    assert not snapshot_of(ClusterReader(RenderCluster()).objects()).pods

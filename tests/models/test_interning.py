@@ -3,7 +3,7 @@
 import pytest
 
 from kubestow.models.errors import InputError
-from kubestow.models.kubernetes.base import Kept
+from kubestow.models.kubernetes.base import ParseCache
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.validation import read
 
@@ -30,7 +30,7 @@ def pod(name="p", **spec):
 
 def both(first, second):
     """Read two pods in one reading, and the second by itself."""
-    kept = Kept()
+    kept = ParseCache()
     return read(Pod, first, "f", kept), read(Pod, second, "f", kept), read(Pod, second, "f")
 
 
@@ -115,7 +115,7 @@ def test_parts_that_differ_are_not_confused(earlier, later):
     ],
 )
 def test_a_wrong_part_is_refused_in_the_same_words_after_a_right_one(right, wrong):
-    kept = Kept()
+    kept = ParseCache()
     read(Pod, pod(**right), "f", kept)
     with pytest.raises(InputError) as among_others:
         read(Pod, pod(**wrong), "f", kept)

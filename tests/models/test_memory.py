@@ -2,7 +2,7 @@ import gc
 
 import pytest
 
-from kubestow.models.memory import collection_paused, no_collection
+from kubestow.models.memory import bulk_allocation, collection_paused
 
 
 def is_in(objects, wanted):
@@ -11,7 +11,7 @@ def is_in(objects, wanted):
 
 @pytest.mark.slow
 def test_what_is_made_without_collection_is_old_afterwards():
-    with no_collection():
+    with bulk_allocation():
         assert not gc.isenabled()
         made = [{}]
     assert gc.isenabled()
@@ -31,7 +31,7 @@ def test_what_is_made_while_collection_is_paused_is_young_afterwards():
 def test_what_is_frozen_stays_so():
     gc.freeze()
     try:
-        with no_collection():
+        with bulk_allocation():
             pass
         assert gc.get_freeze_count() > 0
     finally:
@@ -47,6 +47,6 @@ def _without_collection():
 
 @pytest.mark.usefixtures("_without_collection")
 def test_collection_that_was_off_stays_off():
-    with no_collection():
+    with bulk_allocation():
         pass
     assert not gc.isenabled()

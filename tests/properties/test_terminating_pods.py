@@ -13,7 +13,7 @@ import kubestow as ks
 from kubestow.framework.build import build_cluster
 from kubestow.framework.state.moves import Bind, Leave
 from kubestow.framework.state.state import State
-from kubestow.instances.clock import Clock
+from kubestow.instances.clock import NewestTimestamp
 from kubestow.models.kubernetes.meta import Condition
 from kubestow.planners.certificates.search import certificates_of
 from kubestow.planners.certificates.verifier import certifiable
@@ -89,8 +89,8 @@ def test_bounds_are_not_reused_after_a_pod_becomes_stuck():
 
 
 def test_grace_period_does_not_advance_the_time_of_the_round():
-    clock = Clock()
-    clock.look_at({"deletionTimestamp": "2026-03-01T09:00:00Z", "deletionGracePeriodSeconds": 3600})
+    clock = NewestTimestamp()
+    clock.scan({"deletionTimestamp": "2026-03-01T09:00:00Z", "deletionGracePeriodSeconds": 3600})
     assert clock.newest == datetime(2026, 3, 1, 8, tzinfo=UTC)
 
 

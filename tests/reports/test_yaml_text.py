@@ -5,7 +5,7 @@ from click.testing import CliRunner
 
 import kubestow as ks
 from kubestow.cli import main
-from kubestow.instances.parsing.documents import the_document
+from kubestow.instances.parsing.documents import single_document
 from kubestow.reports.document import as_yaml
 
 AMBIGUOUS = ["08", "1e3", "+1E3", "1.5e3", ".5e1", "0o17", "0X1F", "0b11", "1_0", "y", "N"]
@@ -15,7 +15,7 @@ AMBIGUOUS = ["08", "1e3", "+1E3", "1.5e3", ".5e1", "0o17", "0X1F", "0b11", "1_0"
 def test_strings_that_look_like_other_types_are_quoted(text):
     written = as_yaml({"value": text})
     assert f"'{text}'" in written
-    assert the_document("file", written.encode(), "a map") == {"value": text}
+    assert single_document("file", written.encode(), "a map") == {"value": text}
 
 
 def test_other_values_stay_plain():

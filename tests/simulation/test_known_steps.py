@@ -9,7 +9,15 @@ from support.builders.core import NOW, node, pod
 from support.runners.simulation import Run, bundled
 
 from kubestow.framework.queue.handlers import EventHandlers
-from kubestow.models.inputs.scenario import SECOND, Arrivals, Cordon, Delete, Kind, Scenario, TimedEvent
+from kubestow.models.inputs.scenario import (
+    SECOND,
+    Arrivals,
+    ArrivalType,
+    Cordon,
+    Delete,
+    Scenario,
+    TimedEvent,
+)
 from kubestow.models.snapshot import Snapshot
 from kubestow.simulation.follower import IndexUpdater, PodChange
 from kubestow.simulation.prometheus import prometheus
@@ -29,7 +37,9 @@ def all_found_out():
         patch.object(EventHandlers, "bound", EventHandlers.change),
         patch.object(EventHandlers, "ran", EventHandlers.change),
         patch.object(EventHandlers, "gone", lambda self, old: self.change(old, None)),
-        patch.object(IndexUpdater, "record_pod_change", lambda self, key, step: noted(self, key, PodChange.OTHER)),
+        patch.object(
+            IndexUpdater, "record_pod_change", lambda self, key, step: noted(self, key, PodChange.OTHER)
+        ),
         patch.object(World, "finish", finish),
     )
     with ExitStack() as stack:
@@ -53,7 +63,7 @@ def crowded(seed):
         spread,
         pod("here").req(cpu="1").on("n0"),
     )
-    arriving = tuple(Kind(kind.build(), 1.0, chance.choice((2, 9)) * SECOND) for kind in kinds)
+    arriving = tuple(ArrivalType(kind.build(), 1.0, chance.choice((2, 9)) * SECOND) for kind in kinds)
     events = [TimedEvent(0, Arrivals(1.5, 30 * SECOND, arriving))]
     for _ in range(6):
         name = f"n{chance.randrange(3)}"

@@ -4,7 +4,16 @@ import pytest
 from support.builders.core import NOW, node, pod
 from support.runners.simulation import Run
 
-from kubestow.models.inputs.scenario import SECOND, Arrivals, Cordon, Delete, Kind, Put, Scenario, TimedEvent
+from kubestow.models.inputs.scenario import (
+    SECOND,
+    Arrivals,
+    ArrivalType,
+    Cordon,
+    Delete,
+    Put,
+    Scenario,
+    TimedEvent,
+)
 from kubestow.models.snapshot import Snapshot
 from kubestow.simulation.seats import Slots
 
@@ -31,7 +40,7 @@ def test_a_shape_without_a_free_slot_gets_more_of_them():
 
 def test_a_fork_of_the_index_keeps_its_nodes_while_they_are_cordoned():
     nodes = tuple(node(name, cpu="4").build() for name in "ab")
-    arrivals = Arrivals(1.0, 10 * SECOND, (Kind(pod("p").req(cpu="1").build(), 1.0, 2 * SECOND),))
+    arrivals = Arrivals(1.0, 10 * SECOND, (ArrivalType(pod("p").req(cpu="1").build(), 1.0, 2 * SECOND),))
     events = (TimedEvent(0, arrivals), TimedEvent(5 * SECOND, Cordon("a", on=True)))
     run = Run(Scenario("s", Snapshot(name="s", now=NOW, nodes=nodes), 10 * SECOND, events=events))
     world = run.simulation.world

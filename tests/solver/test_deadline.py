@@ -195,7 +195,7 @@ def test_every_step_from_the_file_to_the_replay_is_told_in_its_order(tmp_path):
 
     file = tmp_path / "round.yaml"
     file.write_text(NODES)
-    solve(load_snapshot(file, watch=watch), OPTIONS, watch=watch)
+    solve(load_snapshot(file, listener=watch), OPTIONS, watch=watch)
     assert heard == [
         f"reading {file}: bytes",
         "indexing: pods",

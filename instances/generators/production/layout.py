@@ -211,7 +211,7 @@ class Layout:
         """Add workloads, with replicas in one zone after another, each on the emptier of two nodes."""
         rng, nodes = self.rng, self._nodes_of(role)
         by_zone = {zone: [node for node in nodes if node.zone == zone] for zone in ZONES}
-        left = sum(node.free_cpu - (1 - utilisation) * node.pool.cpu for node in nodes)
+        remaining = sum(node.free_cpu - (1 - utilisation) * node.pool.cpu for node in nodes)
         for number in range(20 * len(nodes)):
             app = self._service(role, kind, number)
             size = rng.choice((3, 3, 6, 9)) if role == "data" else 1 + int(rng.lognormvariate(2.3, 1.3))
@@ -220,13 +220,13 @@ class Layout:
                 zone = app.zones[(number + k) % len(app.zones)]
                 sample = rng.sample(by_zone[zone], min(_CANDIDATES, len(by_zone[zone])))
                 feasible = [node for node in sample if app.fits(node)][:2]
-                if not feasible or zone not in reachable or left <= 0:
+                if not feasible or zone not in reachable or remaining <= 0:
                     break
                 app.bind(max(feasible, key=lambda node: node.free_cpu / node.pool.cpu))
-                left -= app.cpu
+                remaining -= app.cpu
             if app.replicas:
                 self.apps.append(app)
-            if left <= 0:
+            if remaining <= 0:
                 return
 
     def _gpu_job(self, priorities: tuple[str, ...], gpus: int, features: set[str]) -> App:
@@ -235,8 +235,8 @@ class Layout:
 
     def _fill_gpus(self, utilisation: float) -> None:
         rng, nodes = self.rng, self._nodes_of("gpu")
-        left = utilisation * sum(node.pool.gpus for node in nodes)
-        while left > 0:
+        remaining = utilisation * sum(node.pool.gpus for node in nodes)
+        while remaining > 0:
             size, first = rng.choice((1, 1, 2)), rng.randrange(0, len(nodes), _NODES_PER_RACK)
             app = self._gpu_job(
                 ("batch", "normal"), rng.choice((1, 1, 2, 4)), {"gang"} if size > 1 else set()
@@ -246,7 +246,7 @@ class Layout:
                 for node in rng.sample(feasible, size):
                     app.bind(node)
                 self.apps.append(app)
-                left -= size * app.gpus
+                remaining -= size * app.gpus
 
     def _steady(self) -> None:
         services = [app for app in self.apps if app.role and not app.gpus]
@@ -257,17 +257,17 @@ class Layout:
 
     def _surge(self) -> None:
         for role in ("apps", "data"):
-            left = int(0.8 * sum(node.free_cpu for node in self._nodes_of(role)))
+            remaining = int(0.8 * sum(node.free_cpu for node in self._nodes_of(role)))
             growing = [app for app in self.apps if app.role == role and app.priority != "batch"]
             for app in self.rng.sample(growing, len(growing)):
-                count = min(len(app.replicas), left // app.cpu)
+                count = min(len(app.replicas), remaining // app.cpu)
                 app.scale_up(count)
-                left -= count * app.cpu
+                remaining -= count * app.cpu
 
     def _gpu_burst(self) -> None:
-        left = sum(node.pool.gpus for node in self.nodes) // 2
-        while left > 0:
+        remaining = sum(node.pool.gpus for node in self.nodes) // 2
+        while remaining > 0:
             size, gpus = self.rng.choice(((2, 1), (4, 1), (2, 2), (4, 2), (2, 4), (2, 8)))
             features = {"gang"} | self._draw(*_GPU_FEATURES, "composite")
             self.apps.append(self._gpu_job(("normal", "high"), gpus, features).scale_up(size))
-            left -= size * gpus
+            remaining -= size * gpus

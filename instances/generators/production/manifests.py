@@ -196,15 +196,15 @@ def _attach_disk(pod: Manifest, node: Node | None) -> Iterator[Manifest]:
 
 def _gpu_request(app: App, sharing: str) -> Manifest:
     half = "half-gpu" in app.features
-    wanted: Manifest = {"deviceClassName": "gpu", "count": app.gpus}
+    exact: Manifest = {"deviceClassName": "gpu", "count": app.gpus}
     if sharing == "shared" and half:
-        wanted["capacity"] = {"requests": {"milli": "500"}}
+        exact["capacity"] = {"requests": {"milli": "500"}}
     elif sharing == "partitioned":
         cut = "half" if half else "whole"
-        wanted["selectors"] = [{"cel": {"expression": f'device.attributes["{DRIVER}"].cut == "{cut}"'}}]
-    request: Manifest = {"exactly": wanted}
+        exact["selectors"] = [{"cel": {"expression": f'device.attributes["{DRIVER}"].cut == "{cut}"'}}]
+    request: Manifest = {"exactly": exact}
     if "first-available" in app.features:
-        request = {"firstAvailable": [{**wanted, "name": "all"}, {**wanted, "name": "one", "count": 1}]}
+        request = {"firstAvailable": [{**exact, "name": "all"}, {**exact, "name": "one", "count": 1}]}
     return {"devices": {"requests": [{"name": "gpu", **request}]}}
 
 
@@ -218,9 +218,9 @@ def _attach_gpus(pod: Manifest, app: App, replica: Replica, sharing: str) -> Man
         if sharing == "shared":
             result |= {"shareID": str(uuid5(NAMESPACE_URL, name)), "consumedCapacity": {"milli": "1000"}}
         results = [{**result, "device": f"card-{replica.first_gpu + k}"} for k in range(app.gpus)]
-        here = {"nodeSelectorTerms": [node_term("metadata.name", node)]}
+        node_selector = {"nodeSelectorTerms": [node_term("metadata.name", node)]}
         claim["status"] = {
-            "allocation": {"devices": {"results": results}, "nodeSelector": here},
+            "allocation": {"devices": {"results": results}, "nodeSelector": node_selector},
             "reservedFor": [{"resource": "pods", "name": name, "uid": pod["metadata"]["uid"]}],
         }
     return claim

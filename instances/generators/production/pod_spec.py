@@ -76,11 +76,11 @@ def _spread(app: App) -> Iterator[Manifest]:
 
 
 def _affinities(app: App) -> Iterator[tuple[str, str, object]]:
-    own = {"topologyKey": HOSTNAME, "labelSelector": selector(app)}
+    self_term = {"topologyKey": HOSTNAME, "labelSelector": selector(app)}
     if "anti-affinity" in app.features:
-        yield "podAntiAffinity", _REQUIRED, [own]
+        yield "podAntiAffinity", _REQUIRED, [self_term]
     elif "soft-anti-affinity" in app.features:
-        yield "podAntiAffinity", _PREFERRED, [{"weight": 100, "podAffinityTerm": own}]
+        yield "podAntiAffinity", _PREFERRED, [{"weight": 100, "podAffinityTerm": self_term}]
     if partner := app.partner:
         term = {"topologyKey": ZONE, "labelSelector": selector(partner), "namespaces": [partner.namespace]}
         yield "podAffinity", _REQUIRED, [term]

@@ -11,27 +11,27 @@ from ...kubernetes.controllers import (
     ReplicationController,
     StatefulSet,
 )
-from ..faults import Fault, Faults, known
+from ..faults import Fault, Faults, in_enum
 from .metadata import new_selector_faults
 from .names import label_faults
 from .pod import new_template_faults
 
 
-def _usual_faults(item: DaemonSet | Deployment | ReplicaSet | StatefulSet) -> Faults:
+def _common_faults(item: DaemonSet | Deployment | ReplicaSet | StatefulSet) -> Faults:
     yield from new_selector_faults(item.spec.selector, "spec.selector")
     yield from new_template_faults(item.spec.template, "spec.template")
 
 
-new_replica_set_faults = _usual_faults
-new_stateful_set_faults = _usual_faults
-new_daemon_set_faults = _usual_faults
+new_replica_set_faults = _common_faults
+new_stateful_set_faults = _common_faults
+new_daemon_set_faults = _common_faults
 
 
 def new_deployment_faults(item: Deployment) -> Faults:
     """Find faults of a new Deployment."""
-    yield from _usual_faults(item)
+    yield from _common_faults(item)
     strategy, path = item.spec.strategy, "spec.strategy"
-    yield from known(strategy.type, ("RollingUpdate", "Recreate"), f"{path}.type")
+    yield from in_enum(strategy.type, ("RollingUpdate", "Recreate"), f"{path}.type")
     if strategy.type == "Recreate" and "rolling_update" in strategy.model_fields_set:
         yield Fault(f"{path}.rollingUpdate", "cannot be set with type Recreate")
     rolling = strategy.rolling_update

@@ -11,18 +11,18 @@ from ...kubernetes.meta import ObjectMeta, OwnerReference
 from ..faults import Fault, Faults
 from .names import (
     Rule,
-    all_spelled,
     annotation_key,
     driver_name,
+    format_errors,
     label_faults,
     label_value,
+    list_format_errors,
     object_name,
     qualified_name,
     short_name,
-    spelled,
 )
 
-_MOST_ANNOTATIONS = 256 * 1024
+_MAX_ANNOTATION_BYTES = 256 * 1024
 
 _NAMES: dict[str, Rule] = {
     "Namespace": short_name,
@@ -34,8 +34,8 @@ _NAMES: dict[str, Rule] = {
 
 def new_metadata_faults(meta: ObjectMeta, kind: str) -> Faults:
     """Find faults of a new object's metadata."""
-    yield from spelled(meta.name, _NAMES.get(kind, object_name), "metadata.name")
-    yield from spelled(meta.namespace, short_name, "metadata.namespace")
+    yield from format_errors(meta.name, _NAMES.get(kind, object_name), "metadata.name")
+    yield from format_errors(meta.namespace, short_name, "metadata.namespace")
     yield from map_faults(meta, "metadata")
     yield from _owner_faults(meta.owner_references, "metadata.ownerReferences")
 
@@ -44,9 +44,9 @@ def map_faults(meta: ObjectMeta, path: str) -> Faults:
     """Find faults of labels and annotations, of an object or of a template of one."""
     yield from label_faults(meta.labels, f"{path}.labels")
     for key in meta.annotations:
-        if wrong := annotation_key(key):
-            yield Fault(f"{path}.annotations", wrong)
-    if sum(len(key) + len(value) for key, value in meta.annotations.items()) > _MOST_ANNOTATIONS:
+        if problem := annotation_key(key):
+            yield Fault(f"{path}.annotations", problem)
+    if sum(len(key) + len(value) for key, value in meta.annotations.items()) > _MAX_ANNOTATION_BYTES:
         yield Fault(f"{path}.annotations", "must have at most 256 KiB")
 
 
@@ -67,19 +67,19 @@ def new_selector_faults(selector: LabelSelector | None, path: str) -> Faults:
     yield from label_faults(selector.match_labels, f"{path}.matchLabels")
     for index, item in enumerate(selector.match_expressions):
         where = f"{path}.matchExpressions[{index}]"
-        yield from spelled(item.key, qualified_name, f"{where}.key")
-        yield from all_spelled(item.values, label_value, f"{where}.values")
+        yield from format_errors(item.key, qualified_name, f"{where}.key")
+        yield from list_format_errors(item.values, label_value, f"{where}.values")
 
 
 def new_node_term_faults(term: NodeSelectorTerm, path: str, *, values: bool) -> Faults:
     """Find labels and names in a term that no node can have; `values`: whether labels' values count."""
     for index, item in enumerate(term.match_expressions):
         where = f"{path}.matchExpressions[{index}]"
-        yield from spelled(item.key, qualified_name, f"{where}.key")
+        yield from format_errors(item.key, qualified_name, f"{where}.key")
         if values:
-            yield from all_spelled(item.values, label_value, f"{where}.values")
+            yield from list_format_errors(item.values, label_value, f"{where}.values")
     for index, item in enumerate(term.match_fields):
-        yield from all_spelled(item.values, object_name, f"{path}.matchFields[{index}].values")
+        yield from list_format_errors(item.values, object_name, f"{path}.matchFields[{index}].values")
 
 
 def new_node_selector_faults(selector: NodeSelector | None, path: str) -> Faults:

@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
 
-from ..faults import Fault, Faults, below
+from ..faults import Fault, Faults, child_path
 
 Rule = Callable[[str], str]
 
@@ -21,11 +21,11 @@ _IDENTIFIER = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _PORT = re.compile(r"(?=.*[a-z])[a-z0-9](?:-?[a-z0-9])*")
 _DECIMAL = re.compile(r"0|-?[1-9][0-9]*")
 
-_MOST = 63
-_MOST_SUBDOMAIN = 253
-_MOST_IDENTIFIER = 32
-_MOST_PORT = 15
-_MOST_DIGITS = len(str(-(2**63)))
+_MAX_LABEL = 63
+_MAX_SUBDOMAIN = 253
+_MAX_IDENTIFIER = 32
+_MAX_PORT_NAME = 15
+_MAX_DIGITS = len(str(-(2**63)))
 _ADDRESS_PARTS = 4
 _SHOWN = 70
 
@@ -37,10 +37,10 @@ def _not(text: str) -> str:
 @lru_cache(maxsize=1 << 16)
 def label_name(text: str) -> str:
     """Return why a string is not a DNS label."""
-    if len(text) <= _MOST and _LABEL.fullmatch(text):
+    if len(text) <= _MAX_LABEL and _LABEL.fullmatch(text):
         return ""
     return (
-        f"must be a DNS label (at most {_MOST} lower case letters, digits and hyphens, with a letter or "
+        f"must be a DNS label (at most {_MAX_LABEL} lower case letters, digits and hyphens, with a letter or "
         f"digit at either end){_not(text)}"
     )
 
@@ -48,10 +48,10 @@ def label_name(text: str) -> str:
 @lru_cache(maxsize=1 << 16)
 def subdomain(text: str) -> str:
     """Return why a string is not a DNS subdomain: labels of any length, joined by dots."""
-    if len(text) <= _MOST_SUBDOMAIN and _SUBDOMAIN.fullmatch(text):
+    if len(text) <= _MAX_SUBDOMAIN and _SUBDOMAIN.fullmatch(text):
         return ""
     return (
-        f"must be a DNS subdomain (at most {_MOST_SUBDOMAIN} lower case letters, digits, hyphens and dots, "
+        f"must be a DNS subdomain (at most {_MAX_SUBDOMAIN} lower case letters, digits, hyphens and dots, "
         f"with a letter or digit at either end){_not(text)}"
     )
 
@@ -69,19 +69,19 @@ def short_name(text: str) -> str:
 @lru_cache(maxsize=1 << 16)
 def driver_name(text: str) -> str:
     """Return why a string is not a driver name: a short subdomain, ignoring case."""
-    if len(text) <= _MOST and _SUBDOMAIN.fullmatch(text.lower()) and text.isascii():
+    if len(text) <= _MAX_LABEL and _SUBDOMAIN.fullmatch(text.lower()) and text.isascii():
         return ""
-    return f"must be a DNS subdomain of at most {_MOST} characters{_not(text)}"
+    return f"must be a DNS subdomain of at most {_MAX_LABEL} characters{_not(text)}"
 
 
 @lru_cache(maxsize=1 << 16)
 def qualified_name(text: str) -> str:
     """Return why a string is not a key: a name, optionally after a DNS subdomain and a slash."""
     prefix, slash, name = text.rpartition("/")
-    if len(name) <= _MOST and _NAME_PART.fullmatch(name) and not (slash and subdomain(prefix)):
+    if len(name) <= _MAX_LABEL and _NAME_PART.fullmatch(name) and not (slash and subdomain(prefix)):
         return ""
     return (
-        f"must be a name of at most {_MOST} letters, digits, '-', '_' and '.', with a letter or digit "
+        f"must be a name of at most {_MAX_LABEL} letters, digits, '-', '_' and '.', with a letter or digit "
         f"at either end, optionally after a DNS subdomain and a slash{_not(text)}"
     )
 
@@ -89,10 +89,10 @@ def qualified_name(text: str) -> str:
 @lru_cache(maxsize=1 << 16)
 def label_value(text: str) -> str:
     """Return why a string is not a label value."""
-    if not text or (len(text) <= _MOST and _NAME_PART.fullmatch(text)):
+    if not text or (len(text) <= _MAX_LABEL and _NAME_PART.fullmatch(text)):
         return ""
     return (
-        f"must be empty or at most {_MOST} letters, digits, '-', '_' and '.', with a letter or digit at "
+        f"must be empty or at most {_MAX_LABEL} letters, digits, '-', '_' and '.', with a letter or digit at "
         f"either end{_not(text)}"
     )
 
@@ -106,10 +106,10 @@ def annotation_key(text: str) -> str:
 def attribute_name(text: str) -> str:
     """Return why a string is not the name of a device attribute or capacity."""
     domain, slash, name = text.rpartition("/")
-    if len(name) <= _MOST_IDENTIFIER and _IDENTIFIER.fullmatch(name) and not (slash and driver_name(domain)):
+    if len(name) <= _MAX_IDENTIFIER and _IDENTIFIER.fullmatch(name) and not (slash and driver_name(domain)):
         return ""
     return (
-        f"must be at most {_MOST_IDENTIFIER} letters, digits and '_' with no leading digit, "
+        f"must be at most {_MAX_IDENTIFIER} letters, digits and '_' with no leading digit, "
         f"optionally after a domain and a slash{_not(text)}"
     )
 
@@ -122,25 +122,25 @@ def full_attribute_name(text: str) -> str:
 @lru_cache(maxsize=1 << 12)
 def pool_name(text: str) -> str:
     """Return why a string is not a pool name: DNS subdomains joined by slashes."""
-    if len(text) <= _MOST_SUBDOMAIN and not any(subdomain(part) for part in text.split("/")):
+    if len(text) <= _MAX_SUBDOMAIN and not any(subdomain(part) for part in text.split("/")):
         return ""
-    return f"must be DNS subdomains joined by slashes, of at most {_MOST_SUBDOMAIN} characters{_not(text)}"
+    return f"must be DNS subdomains joined by slashes, of at most {_MAX_SUBDOMAIN} characters{_not(text)}"
 
 
 @lru_cache(maxsize=1 << 12)
 def port_name(text: str) -> str:
     """Return why a string is not a container port name."""
-    if len(text) <= _MOST_PORT and _PORT.fullmatch(text):
+    if len(text) <= _MAX_PORT_NAME and _PORT.fullmatch(text):
         return ""
     return (
-        f"must be at most {_MOST_PORT} lower case letters, digits and single hyphens, with at least one "
+        f"must be at most {_MAX_PORT_NAME} lower case letters, digits and single hyphens, with at least one "
         f"letter, and a letter or digit at either end{_not(text)}"
     )
 
 
 def decimal_integer(text: str) -> str:
     """Return why a string is not a canonical 64-bit integer: no `+` sign, no leading zeros."""
-    if _DECIMAL.fullmatch(text) and len(text) <= _MOST_DIGITS and -(2**63) <= int(text) < 2**63:
+    if _DECIMAL.fullmatch(text) and len(text) <= _MAX_DIGITS and -(2**63) <= int(text) < 2**63:
         return ""
     return f"must be a 64-bit integer without '+' or leading zeros{_not(text)}"
 
@@ -165,23 +165,23 @@ def address(text: str) -> str:
     return f"must be an IP address{_not(text)}"
 
 
-def spelled(text: str | None, rule: Rule, path: str) -> Faults:
+def format_errors(text: str | None, rule: Rule, path: str) -> Faults:
     """Find a string that breaks a naming rule; None and the empty string are left to other rules."""
-    if text and (wrong := rule(text)):
-        yield Fault(path, wrong)
+    if text and (problem := rule(text)):
+        yield Fault(path, problem)
 
 
-def all_spelled(texts: Iterable[str], rule: Rule, path: str) -> Faults:
+def list_format_errors(texts: Iterable[str], rule: Rule, path: str) -> Faults:
     """Find the strings of a list that break a naming rule, including empty ones."""
     for index, text in enumerate(texts):
-        if wrong := rule(text):
-            yield Fault(f"{path}[{index}]", wrong)
+        if problem := rule(text):
+            yield Fault(f"{path}[{index}]", problem)
 
 
 def label_faults(labels: Mapping[str, str], path: str) -> Faults:
     """Find faults of labels, or of a map that is to equal labels."""
     for key, value in labels.items():
-        if wrong := qualified_name(key):
-            yield Fault(path, wrong)
-        if wrong := label_value(value):
-            yield Fault(below(path, key), wrong)
+        if problem := qualified_name(key):
+            yield Fault(path, problem)
+        if problem := label_value(value):
+            yield Fault(child_path(path, key), problem)

@@ -11,13 +11,13 @@ from ...kubernetes.pod import PodSpec, Toleration, TopologySpreadConstraint
 from ..faults import Fault, Faults
 from .metadata import new_node_selector_faults, new_node_term_faults, new_selector_faults
 from .names import (
-    all_spelled,
     decimal_integer,
+    format_errors,
     label_faults,
     label_value,
+    list_format_errors,
     qualified_name,
     short_name,
-    spelled,
 )
 
 _REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -48,27 +48,27 @@ def new_placement_faults(spec: PodSpec, labels: Mapping[str, str] | None, path: 
 def _toleration_faults(tolerations: Sequence[Toleration], path: str) -> Faults:
     for index, item in enumerate(tolerations):
         where = f"{path}[{index}]"
-        yield from spelled(item.key, qualified_name, f"{where}.key")
+        yield from format_errors(item.key, qualified_name, f"{where}.key")
         if item.operator == "Equal":
-            yield from spelled(item.value, label_value, f"{where}.value")
-        elif item.operator in ("Lt", "Gt") and (wrong := decimal_integer(item.value)):
-            yield Fault(f"{where}.value", wrong)
+            yield from format_errors(item.value, label_value, f"{where}.value")
+        elif item.operator in ("Lt", "Gt") and (problem := decimal_integer(item.value)):
+            yield Fault(f"{where}.value", problem)
 
 
 def _merged_key_faults(
     selector: LabelSelector | None, keys: Sequence[str], labels: Mapping[str, str] | None, path: str
 ) -> Faults:
     """Find keys that a selector has beside the condition made of `matchLabelKeys` (KEP-3243, KEP-3633)."""
-    yield from all_spelled(keys, qualified_name, path)
+    yield from list_format_errors(keys, qualified_name, path)
     if selector is None or not keys:
         return
-    there = [*selector.match_labels, *(item.key for item in selector.match_expressions)]
+    selector_keys = [*selector.match_labels, *(item.key for item in selector.match_expressions)]
     for index, key in enumerate(keys):
-        made = labels is not None and key in labels
-        if there.count(key) + made > 1:
+        is_merged = labels is not None and key in labels
+        if selector_keys.count(key) + is_merged > 1:
             yield Fault(f"{path}[{index}]", f"{key!r} is in the labelSelector too")
-        if made:
-            there.append(key)
+        if is_merged:
+            selector_keys.append(key)
 
 
 def _spread_faults(item: TopologySpreadConstraint, labels: Mapping[str, str] | None, path: str) -> Faults:
@@ -105,11 +105,11 @@ def _pod_affinity_faults(affinity: PodAffinity | None, labels: Mapping[str, str]
 
 
 def _pod_term_faults(term: PodAffinityTerm, labels: Mapping[str, str] | None, path: str) -> Faults:
-    yield from spelled(term.topology_key, qualified_name, f"{path}.topologyKey")
-    yield from all_spelled(term.namespaces, short_name, f"{path}.namespaces")
+    yield from format_errors(term.topology_key, qualified_name, f"{path}.topologyKey")
+    yield from list_format_errors(term.namespaces, short_name, f"{path}.namespaces")
     yield from new_selector_faults(term.label_selector, f"{path}.labelSelector")
     yield from new_selector_faults(term.namespace_selector, f"{path}.namespaceSelector")
     yield from _merged_key_faults(
         term.label_selector, term.match_label_keys, labels, f"{path}.matchLabelKeys"
     )
-    yield from all_spelled(term.mismatch_label_keys, qualified_name, f"{path}.mismatchLabelKeys")
+    yield from list_format_errors(term.mismatch_label_keys, qualified_name, f"{path}.mismatchLabelKeys")

@@ -9,10 +9,10 @@ Source: kubernetes pkg/apis/core/validation (ValidatePodSpec and its callees).
 from collections.abc import Iterable, Mapping, Sequence
 
 from ...kubernetes.pod import Container, Pod, PodResourceClaim, PodSpec, PodTemplateSpec
-from ..faults import Fault, Faults, known
+from ..faults import Fault, Faults, in_enum
 from ..resources import name_faults
 from .metadata import map_faults
-from .names import label_name, object_name, port_name, qualified_name, spelled
+from .names import format_errors, label_name, object_name, port_name, qualified_name
 from .placement import new_placement_faults
 from .resources import new_amount_faults, new_pod_level_faults, new_resource_faults
 from .volumes import new_volume_faults
@@ -34,13 +34,13 @@ def new_template_faults(
     yield from _spec_faults(template.spec, None, f"{path}.spec")
     # An omitted policy is accepted for hand-written input, since no scheduling rule reads it.
     if "restart_policy" in template.spec.model_fields_set:
-        yield from known(template.spec.restart_policy, policies, f"{path}.spec.restartPolicy")
+        yield from in_enum(template.spec.restart_policy, policies, f"{path}.spec.restartPolicy")
 
 
 def _spec_faults(spec: PodSpec, labels: Mapping[str, str] | None, path: str) -> Faults:
-    yield from known(spec.restart_policy, _POLICIES, f"{path}.restartPolicy")
-    yield from spelled(spec.node_name, object_name, f"{path}.nodeName")
-    yield from spelled(spec.priority_class_name, object_name, f"{path}.priorityClassName")
+    yield from in_enum(spec.restart_policy, _POLICIES, f"{path}.restartPolicy")
+    yield from format_errors(spec.node_name, object_name, f"{path}.nodeName")
+    yield from format_errors(spec.priority_class_name, object_name, f"{path}.priorityClassName")
     yield from _container_faults(spec, path)
     yield from _host_port_faults(spec, path)
     if spec.overhead:
@@ -51,15 +51,15 @@ def _spec_faults(spec: PodSpec, labels: Mapping[str, str] | None, path: str) -> 
         yield from new_pod_level_faults(spec, path)
     yield from new_placement_faults(spec, labels, path)
     for index, gate in enumerate(spec.scheduling_gates):
-        yield from spelled(gate.name, qualified_name, f"{path}.schedulingGates[{index}].name")
+        yield from format_errors(gate.name, qualified_name, f"{path}.schedulingGates[{index}].name")
     if spec.volumes:
         yield from new_volume_faults(spec.volumes, f"{path}.volumes")
     yield from new_pod_claim_faults(spec.resource_claims, f"{path}.resourceClaims")
     if spec.workload_ref is not None:
-        yield from spelled(spec.workload_ref.name, object_name, f"{path}.workloadRef.name")
-        yield from spelled(spec.workload_ref.pod_group, label_name, f"{path}.workloadRef.podGroup")
+        yield from format_errors(spec.workload_ref.name, object_name, f"{path}.workloadRef.name")
+        yield from format_errors(spec.workload_ref.pod_group, label_name, f"{path}.workloadRef.podGroup")
     if spec.scheduling_group is not None:
-        yield from spelled(
+        yield from format_errors(
             spec.scheduling_group.pod_group_name, object_name, f"{path}.schedulingGroup.podGroupName"
         )
 
@@ -68,20 +68,20 @@ def _container_faults(spec: PodSpec, path: str) -> Faults:
     for part, containers in (("containers", spec.containers), ("initContainers", spec.init_containers)):
         for index, container in enumerate(containers):
             where = f"{path}.{part}[{index}]"
-            yield from spelled(container.name, label_name, f"{where}.name")
-            yield from known(container.restart_policy, _POLICIES, f"{where}.restartPolicy")
+            yield from format_errors(container.name, label_name, f"{where}.name")
+            yield from in_enum(container.restart_policy, _POLICIES, f"{where}.restartPolicy")
             yield from new_resource_faults(container.resources, f"{where}.resources")
             for number, port in enumerate(container.ports):
-                yield from spelled(port.name, port_name, f"{where}.ports[{number}].name")
+                yield from format_errors(port.name, port_name, f"{where}.ports[{number}].name")
 
 
 def _host_port_faults(spec: PodSpec, path: str) -> Faults:
     """Find ports of the node that are taken twice, also by two containers; init containers run in turn."""
-    yield from _taken_twice(enumerate(spec.containers), spec, f"{path}.containers")
+    yield from _duplicate_port_faults(enumerate(spec.containers), spec, f"{path}.containers")
     if spec.host_network:
         yield from _other_port_faults(spec.containers, f"{path}.containers")
     for pair in enumerate(spec.init_containers):
-        yield from _taken_twice((pair,), spec, f"{path}.initContainers")
+        yield from _duplicate_port_faults((pair,), spec, f"{path}.initContainers")
 
 
 def _other_port_faults(containers: Sequence[Container], path: str) -> Faults:
@@ -94,28 +94,28 @@ def _other_port_faults(containers: Sequence[Container], path: str) -> Faults:
                 )
 
 
-def _taken_twice(containers: Iterable[tuple[int, Container]], spec: PodSpec, path: str) -> Faults:
-    taken: set[tuple[int, str | None, str]] = set()
+def _duplicate_port_faults(containers: Iterable[tuple[int, Container]], spec: PodSpec, path: str) -> Faults:
+    used: set[tuple[int, str | None, str]] = set()
     for index, container in containers:
         for number, port in enumerate(container.ports):
-            on_node = port.host_port or (port.container_port if spec.host_network else 0)
-            if not on_node:
+            host_port = port.host_port or (port.container_port if spec.host_network else 0)
+            if not host_port:
                 continue
             where = f"{path}[{index}].ports[{number}].hostPort"
-            key = (on_node, port.host_ip or None, port.protocol)
-            if key in taken:
-                yield Fault(where, f"duplicate {on_node}: the pod already uses this host port")
-            taken.add(key)
+            key = (host_port, port.host_ip or None, port.protocol)
+            if key in used:
+                yield Fault(where, f"duplicate {host_port}: the pod already uses this host port")
+            used.add(key)
 
 
 def new_pod_claim_faults(claims: Sequence[PodResourceClaim], path: str) -> Faults:
     """Find faults of the resource claims of a new pod or pod group."""
     for index, claim in enumerate(claims):
         where = f"{path}[{index}]"
-        yield from spelled(claim.name, label_name, f"{where}.name")
+        yield from format_errors(claim.name, label_name, f"{where}.name")
         for name, value in (
             ("resourceClaimName", claim.resource_claim_name),
             ("resourceClaimTemplateName", claim.resource_claim_template_name),
         ):
-            if value is not None and (wrong := object_name(value)):
-                yield Fault(f"{where}.{name}", wrong)
+            if value is not None and (problem := object_name(value)):
+                yield Fault(f"{where}.{name}", problem)

@@ -17,29 +17,29 @@ from ...kubernetes.resource_api import (
 )
 from ..faults import Fault, Faults
 from .metadata import map_faults
-from .names import full_attribute_name, label_name, label_value, object_name, qualified_name, spelled
+from .names import format_errors, full_attribute_name, label_name, label_value, object_name, qualified_name
 from .resources import resource_name
 
 
 def _toleration_faults(tolerations: Sequence[DeviceToleration], path: str) -> Faults:
     for index, item in enumerate(tolerations):
-        yield from spelled(item.key, qualified_name, f"{path}[{index}].key")
-        yield from spelled(item.value, label_value, f"{path}[{index}].value")
+        yield from format_errors(item.key, qualified_name, f"{path}[{index}].key")
+        yield from format_errors(item.value, label_value, f"{path}[{index}].value")
 
 
 def _request_faults(request: ExactDeviceRequest | DeviceSubRequest, path: str) -> Faults:
-    yield from spelled(request.device_class_name, object_name, f"{path}.deviceClassName")
+    yield from format_errors(request.device_class_name, object_name, f"{path}.deviceClassName")
     yield from _toleration_faults(request.tolerations, f"{path}.tolerations")
 
 
 def _claim_faults(claim: DeviceClaim, path: str) -> Faults:
     for index, request in enumerate(claim.requests):
         where = f"{path}.requests[{index}]"
-        yield from spelled(request.name, label_name, f"{where}.name")
+        yield from format_errors(request.name, label_name, f"{where}.name")
         if request.exactly is not None:
             yield from _request_faults(request.exactly, f"{where}.exactly")
         for number, alternative in enumerate(request.first_available):
-            yield from spelled(alternative.name, label_name, f"{where}.firstAvailable[{number}].name")
+            yield from format_errors(alternative.name, label_name, f"{where}.firstAvailable[{number}].name")
             yield from _request_faults(alternative, f"{where}.firstAvailable[{number}]")
     for index, constraint in enumerate(claim.constraints):
         for name, value in (
@@ -48,8 +48,8 @@ def _claim_faults(claim: DeviceClaim, path: str) -> Faults:
         ):
             # If both are set, the API server validates only the first.
             if value is not None:
-                if wrong := full_attribute_name(value):
-                    yield Fault(f"{path}.constraints[{index}].{name}", wrong)
+                if problem := full_attribute_name(value):
+                    yield Fault(f"{path}.constraints[{index}].{name}", problem)
                 break
 
 

@@ -12,8 +12,8 @@ from functools import lru_cache
 from ...kubernetes.pod import Container, Pod, PodSpec, ResourceRequirements
 from ...kubernetes.quantity import format_quantity, parse_quantity
 from ...kubernetes.requests import aggregate_containers, extended_resource
-from ..faults import Fault, Faults, below
-from .names import label_name, qualified_name, spelled
+from ..faults import Fault, Faults, child_path
+from .names import format_errors, label_name, qualified_name
 
 _HUGE_PAGES = "hugepages-"
 
@@ -21,8 +21,8 @@ _HUGE_PAGES = "hugepages-"
 @lru_cache(maxsize=4096)
 def resource_name(name: str) -> str:
     """Return why a string is not a container resource name."""
-    if extended_resource(name) and (wrong := qualified_name(f"requests.{name}")):
-        return wrong
+    if extended_resource(name) and (problem := qualified_name(f"requests.{name}")):
+        return problem
     return qualified_name(name)
 
 
@@ -39,15 +39,15 @@ def _page(name: str) -> Fraction:
 def new_amount_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
     """Find invalid resource names, and amounts that are not a multiple of the huge page size."""
     for name, quantity in amounts.items():
-        if wrong := resource_name(name):
-            yield Fault(below(path, name), wrong)
+        if problem := resource_name(name):
+            yield Fault(child_path(path, name), problem)
         elif name.startswith(_HUGE_PAGES):
             page = _page(name)
             if not page:
-                yield Fault(below(path, name), "must include a page size, such as hugepages-2Mi")
+                yield Fault(child_path(path, name), "must include a page size, such as hugepages-2Mi")
             elif quantity % page:
                 amount = format_quantity(quantity)
-                yield Fault(below(path, name), f"must be a multiple of the page size, not {amount}")
+                yield Fault(child_path(path, name), f"must be a multiple of the page size, not {amount}")
 
 
 def new_resource_faults(resources: ResourceRequirements, path: str) -> Faults:
@@ -66,30 +66,30 @@ def new_resource_faults(resources: ResourceRequirements, path: str) -> Faults:
 
 def new_pod_level_faults(spec: PodSpec, path: str) -> Faults:
     """Find containers that together request more than their pod, or have a higher limit (KEP-2837)."""
-    whole = spec.resources
-    if whole is None:
+    pod_level = spec.resources
+    if pod_level is None:
         return
-    together = aggregate_containers(Pod.model_construct(spec=spec), _wanted)
-    for name, quantity in together.items():
-        most = whole.requests.get(name)
-        if most is not None and quantity > most:
+    totals = aggregate_containers(Pod.model_construct(spec=spec), _effective_requests)
+    for name, quantity in totals.items():
+        pod_amount = pod_level.requests.get(name)
+        if pod_amount is not None and quantity > pod_amount:
             yield Fault(
-                below(f"{path}.resources.requests", name),
+                child_path(f"{path}.resources.requests", name),
                 f"must be at least what the containers request, {format_quantity(quantity)}, "
-                f"not {format_quantity(most)}",
+                f"not {format_quantity(pod_amount)}",
             )
     for index, container in enumerate(spec.containers):
         for name, quantity in container.resources.limits.items():
-            most = whole.limits.get(name)
-            if most is not None and quantity > most:
+            pod_amount = pod_level.limits.get(name)
+            if pod_amount is not None and quantity > pod_amount:
                 yield Fault(
-                    below(f"{path}.containers[{index}].resources.limits", name),
-                    f"must be at most the pod's limit of {format_quantity(most)}, "
+                    child_path(f"{path}.containers[{index}].resources.limits", name),
+                    f"must be at most the pod's limit of {format_quantity(pod_amount)}, "
                     f"not {format_quantity(quantity)}",
                 )
 
 
-def _wanted(container: Container) -> Mapping[str, Fraction]:
+def _effective_requests(container: Container) -> Mapping[str, Fraction]:
     return {**container.resources.limits, **container.resources.requests}
 
 
@@ -98,17 +98,17 @@ def _huge_page_faults(
 ) -> Faults:
     for name in huge:
         if name not in limits:
-            yield Fault(below(f"{path}.limits", name), "required with a request for huge pages")
+            yield Fault(child_path(f"{path}.limits", name), "required with a request for huge pages")
     if not {"cpu", "memory"} & (requests.keys() | limits.keys()):
         yield Fault(path, "must request cpu or memory along with huge pages")
 
 
 def _claim_faults(resources: ResourceRequirements, path: str) -> Faults:
     """Find a claim that is used whole and in part."""
-    whole: set[str] = set()
-    part: set[str] = set()
+    fully_used: set[str] = set()
+    partly_used: set[str] = set()
     for index, claim in enumerate(resources.claims):
-        if claim.name in whole or (not claim.request and claim.name in part):
+        if claim.name in fully_used or (not claim.request and claim.name in partly_used):
             yield Fault(f"{path}[{index}]", f"duplicate {claim.name!r}")
-        (part if claim.request else whole).add(claim.name)
-        yield from spelled(claim.request, label_name, f"{path}[{index}].request")
+        (partly_used if claim.request else fully_used).add(claim.name)
+        yield from format_errors(claim.request, label_name, f"{path}[{index}].request")

@@ -17,7 +17,7 @@ from ...kubernetes.scheduling import (
     Workload,
 )
 from ..faults import Fault, Faults, required_text
-from .names import label_name, object_name, qualified_name, spelled, subdomain
+from .names import format_errors, label_name, object_name, qualified_name, subdomain
 from .pod import new_pod_claim_faults
 
 
@@ -29,19 +29,21 @@ def new_priority_class_faults(item: PriorityClass) -> Faults:
 
 def _group_faults(spec: GroupSpec, path: str) -> Faults:
     for index, item in enumerate(spec.scheduling_constraints.topology):
-        yield from spelled(item.key, qualified_name, f"{path}.schedulingConstraints.topology[{index}].key")
+        yield from format_errors(
+            item.key, qualified_name, f"{path}.schedulingConstraints.topology[{index}].key"
+        )
     yield from new_pod_claim_faults(spec.resource_claims, f"{path}.resourceClaims")
-    yield from spelled(spec.priority_class_name, object_name, f"{path}.priorityClassName")
+    yield from format_errors(spec.priority_class_name, object_name, f"{path}.priorityClassName")
 
 
 def new_workload_faults(item: Workload) -> Faults:
     """Find faults of a new workload."""
     controller = item.spec.controller_ref
     if controller is not None:
-        yield from spelled(controller.api_group, subdomain, "spec.controllerRef.apiGroup")
+        yield from format_errors(controller.api_group, subdomain, "spec.controllerRef.apiGroup")
         for name, value in (("kind", controller.kind), ("name", controller.name)):
             yield from required_text(value, f"spec.controllerRef.{name}")
-            yield from spelled(value, _path_segment, f"spec.controllerRef.{name}")
+            yield from format_errors(value, _path_segment, f"spec.controllerRef.{name}")
     yield from _templates_faults(
         item.spec.pod_group_templates, item.spec.composite_pod_group_templates, "spec"
     )
@@ -52,11 +54,11 @@ def _templates_faults(
 ) -> Faults:
     for index, leaf in enumerate(pod_groups):
         where = f"{path}.podGroupTemplates[{index}]"
-        yield from spelled(leaf.name, label_name, f"{where}.name")
+        yield from format_errors(leaf.name, label_name, f"{where}.name")
         yield from _group_faults(leaf, where)
     for index, template in enumerate(composites):
         where = f"{path}.compositePodGroupTemplates[{index}]"
-        yield from spelled(template.name, label_name, f"{where}.name")
+        yield from format_errors(template.name, label_name, f"{where}.name")
         yield from _group_faults(template, where)
         yield from _templates_faults(
             template.pod_group_templates, template.composite_pod_group_templates, where
@@ -71,10 +73,12 @@ def _path_segment(text: str) -> str:
 
 def _place_faults(spec: PodGroupSpec) -> Faults:
     if spec.workload_ref is not None:
-        yield from spelled(spec.workload_ref.workload_name, object_name, "spec.workloadRef.workloadName")
-        yield from spelled(spec.workload_ref.template_name, label_name, "spec.workloadRef.templateName")
+        yield from format_errors(
+            spec.workload_ref.workload_name, object_name, "spec.workloadRef.workloadName"
+        )
+        yield from format_errors(spec.workload_ref.template_name, label_name, "spec.workloadRef.templateName")
     parent = spec.parent_composite_pod_group_name
-    yield from spelled(parent, object_name, "spec.parentCompositePodGroupName")
+    yield from format_errors(parent, object_name, "spec.parentCompositePodGroupName")
 
 
 def new_pod_group_faults(item: PodGroup | CompositePodGroup) -> Faults:

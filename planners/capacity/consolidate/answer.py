@@ -10,7 +10,7 @@ from ....models.inputs.changes import RemoveNode
 from ....models.inputs.purchases import MILLION
 from ....models.lifecycle.daemons import is_daemon
 from ....models.moves import MoveOptions
-from ....models.progress import unwatched
+from ....models.progress import ignore_progress
 from ....models.results.consolidation import Consolidation, ConsolidationPlan, ReturnedNode
 from ....models.results.provision import BoughtNodes, PurchaseTier
 from ....models.results.rebalance import Protected, Unmovable
@@ -49,7 +49,7 @@ def consolidate(
     options: SolveOptions | None = None,
     *,
     begin: Callable[[str], None] = lambda words: None,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
 ) -> Consolidation:
     """Find the nodes to add and remove so that all running and pending pods fit at the lowest price.
@@ -138,7 +138,7 @@ def build_request(
     moves: MoveOptions,
     group_label: str,
     options: SolveOptions,
-    listener: ProgressListener = unwatched,
+    listener: ProgressListener = ignore_progress,
 ) -> ConsolidationRequest:
     """Build the request. Pending DaemonSet pods are omitted, since they exist only with their node."""
     pods = tuple(pod for pod in snapshot.pods if pod.spec.node_name or not is_daemon(pod))
@@ -148,7 +148,7 @@ def build_request(
         replace(snapshot, pods=pods), remaining, options, change, listener=listener, probes=1
     )
     return ConsolidationRequest(
-        provisioning, owned, {item.name: item.least for item in catalogue.limits}, moves
+        provisioning, owned, {item.name: item.minimum for item in catalogue.limits}, moves
     )
 
 

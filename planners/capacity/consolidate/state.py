@@ -98,7 +98,7 @@ class ConsolidationState(BuyingState):
             len(provisioning.pending) + len(self.best.round.round.mobility.successors),
         )
         is_complete = not any(self.gaps()[: len(provisioning.levels)])
-        group_limits = {item.name: item.most for item in catalogue.limits}
+        group_limits = {item.name: item.maximum for item in catalogue.limits}
         max_nodes = []
         for offer, minimum in zip(catalogue.offers, PurchaseLimits(catalogue, None).minimum, strict=True):
             limits = [max(pods, self.request.minimum[offer.group])]

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ....models import tiers
 from ....models.inputs.purchases import MILLION
-from ....models.progress import unwatched
+from ....models.progress import ignore_progress
 from ....models.results.provision import (
     BoughtNodes,
     Heuristic,
@@ -44,7 +44,7 @@ def provision(
     progress: ProgressCallback | None = None,
     *,
     begin: Callable[[str], None] = lambda words: None,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
     group_label: str = "",
 ) -> Provision:

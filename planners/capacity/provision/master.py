@@ -117,12 +117,14 @@ def purchase_rows(
         total = Terms()
         for k in catalogue.of_group(limits.name):
             total.extend(offers[k])
-        if limits.most is not None and total.high > limits.most:
-            model.add(total.expression() <= limits.most)
-        if limits.least:
-            model.add(total.expression() >= limits.least)
+        if limits.maximum is not None and total.high > limits.maximum:
+            model.add(total.expression() <= limits.maximum)
+        if limits.minimum:
+            model.add(total.expression() >= limits.minimum)
     for shared in catalogue.shared:
-        model.add(sum(weight * offers[k].expression() for k, weight in shared.weights.items()) <= shared.most)
+        model.add(
+            sum(weight * offers[k].expression() for k, weight in shared.weights.items()) <= shared.maximum
+        )
     for counts in excluded:
         differs: list[cp_model.LiteralT] = []
         for copies, n in zip(nodes, counts, strict=True):

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ....models.errors import KubestowError
-from ....models.inputs.purchases import money
+from ....models.inputs.purchases import format_price
 
 if TYPE_CHECKING:
     import numpy.typing as npt
@@ -64,22 +64,26 @@ class PurchaseLimits:
         catalogue, budget = self.catalogue, self.budget
         counts = [0] * len(catalogue.offers)
         for limits in catalogue.limits:
-            missing = limits.least
+            missing = limits.minimum
             for k in sorted(catalogue.of_group(limits.name), key=lambda k: catalogue.offers[k].price):
                 stock = catalogue.offers[k].stock
                 counts[k] = missing if stock is None else min(missing, stock)
                 missing -= counts[k]
             if missing:
-                reason = f"its min is {limits.least}, but only {limits.least - missing} can be provisioned"
+                reason = (
+                    f"its min is {limits.minimum}, but only {limits.minimum - missing} can be provisioned"
+                )
                 raise KubestowError(f"node group {limits.name}: {reason}")
         purchase = tuple(counts)
         for shared in catalogue.shared:
-            if shared.left(purchase) < 0:
+            if shared.remaining(purchase) < 0:
                 raise KubestowError(
                     f"the node groups' min exceeds {shared.name}; lower it or raise the limit"
                 )
         if budget is not None and catalogue.price(purchase) > budget:
-            reason = f"{money(catalogue.price(purchase))}, but the price limit is {money(budget)}"
+            reason = (
+                f"{format_price(catalogue.price(purchase))}, but the price limit is {format_price(budget)}"
+            )
             raise KubestowError(f"the minimum sizes of the node groups (min) alone cost {reason}")
         return purchase
 
@@ -97,8 +101,8 @@ class PurchaseLimits:
 
     def reaches_minimum(self, counts: Counts) -> bool:
         """Whether a purchase has the minimum size of every group."""
-        groups = (item for item in self.catalogue.limits if item.least)
-        return all(sum(counts[k] for k in self.catalogue.of_group(g.name)) >= g.least for g in groups)
+        groups = (item for item in self.catalogue.limits if item.minimum)
+        return all(sum(counts[k] for k in self.catalogue.of_group(g.name)) >= g.minimum for g in groups)
 
     @cached_property
     def are_set(self) -> bool:
@@ -108,7 +112,7 @@ class PurchaseLimits:
             self.budget is not None
             or bool(self.catalogue.shared)
             or any(offer.stock is not None for offer in self.catalogue.offers)
-            or any(each.least or each.most is not None for each in limits)
+            or any(each.minimum or each.maximum is not None for each in limits)
         )
 
 

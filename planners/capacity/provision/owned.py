@@ -75,8 +75,8 @@ def remaining_offers(catalogue: Catalogue, owned: Mapping[str, int]) -> Catalogu
     limits = tuple(
         replace(
             each,
-            least=max(each.least - existing[each.name], 0),
-            most=None if each.most is None else max(each.most - existing[each.name], 0),
+            minimum=max(each.minimum - existing[each.name], 0),
+            maximum=None if each.maximum is None else max(each.maximum - existing[each.name], 0),
         )
         for each in catalogue.limits
     )

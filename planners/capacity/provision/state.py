@@ -83,10 +83,10 @@ class PurchaseState(BuyingState):
         catalogue, maxima, minima = supply.provisioning.catalogue, [], []
         groups = {item.name: item for item in catalogue.limits}
         for k, offer in enumerate(catalogue.offers):
-            limits = [n for n in (offer.stock, groups[offer.group].most) if n is not None]
-            limits += (item.most // item.weights[k] for item in catalogue.shared if k in item.weights)
+            limits = [n for n in (offer.stock, groups[offer.group].maximum) if n is not None]
+            limits += (item.maximum // item.weights[k] for item in catalogue.shared if k in item.weights)
             maxima.append(min((pods, *limits)))
-            minima.append(min((groups[offer.group].least, *limits)))
+            minima.append(min((groups[offer.group].minimum, *limits)))
         useful = tuple(map(max, supply.sample.useful(tuple(maxima)), minima))
         return self.nodes_within(supply.limits.budget, useful)
 

@@ -158,12 +158,12 @@ class Supply:
         catalogue, nodes = self.provisioning.catalogue, self.sample.nodes.tolist()
         for group in catalogue.limits:
             members = [nodes[k] for k in catalogue.of_group(group.name)]
-            if group.most is not None:
-                yield dict.fromkeys(members, 1), group.most
-            if group.least:
-                yield dict.fromkeys(members, -1), -group.least
+            if group.maximum is not None:
+                yield dict.fromkeys(members, 1), group.maximum
+            if group.minimum:
+                yield dict.fromkeys(members, -1), -group.minimum
         for shared in catalogue.shared:
-            yield {nodes[k]: weight for k, weight in shared.weights.items()}, shared.most
+            yield {nodes[k]: weight for k, weight in shared.weights.items()}, shared.maximum
         if self.limits.budget is not None:
             yield dict(zip(nodes, self.prices.tolist(), strict=True)), self.limits.budget
 

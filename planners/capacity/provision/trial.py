@@ -16,9 +16,9 @@ from ....encoders.build import build_problem
 from ....framework.build import build_cluster
 from ....framework.state.moves import Bind
 from ....models import tiers
-from ....models.lifecycle.daemons import is_daemon, is_mirror, node_meant
+from ....models.lifecycle.daemons import is_daemon, is_mirror, target_node
 from ....models.lifecycle.owners import owner_key
-from ....models.progress import unwatched
+from ....models.progress import ignore_progress
 from ....solver.api import solve_both, solve_greedy_round
 from ....solver.ordering.decoding import complete, salvage
 from ....solver.ordering.deferring import attempt
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from ....framework.index.cluster import Cluster
-    from ....models.inputs.changes import Changed, ChangeSet
+    from ....models.inputs.changes import ChangedCluster, ChangeSet
     from ....models.inputs.purchases import Catalogue
     from ....models.plan import Plan
     from ....models.progress import ProgressListener
@@ -123,7 +123,7 @@ class ProvisioningProblem:
         options: SolveOptions,
         change: Change,
         progress: ProgressCallback | None = None,
-        listener: ProgressListener = unwatched,
+        listener: ProgressListener = ignore_progress,
         *,
         probes: int = 2,
     ) -> None:
@@ -140,7 +140,7 @@ class ProvisioningProblem:
         if self.too_small:
             offers = (replace(o, stock=0) if o.name in self.too_small else o for o in catalogue.offers)
             usable = {offer.group for offer in catalogue.offers if offer.name not in self.too_small}
-            limits = (item if item.name in usable else replace(item, least=0) for item in catalogue.limits)
+            limits = (item if item.name in usable else replace(item, minimum=0) for item in catalogue.limits)
             self.catalogue = replace(catalogue, offers=tuple(offers), limits=tuple(limits))
 
     def _too_small(self, probes: int) -> dict[str, str]:
@@ -154,7 +154,7 @@ class ProvisioningProblem:
         offer_of = {name: offer.name for offer, names in pairs for name in names}
         return {
             offer_of[
-                node_meant(pod)
+                target_node(pod)
             ]: f"too small for {' '.join(owner_key(pod)) if is_daemon(pod) else 'its static pods'}"
             for pod in expanded.snapshot.pods[len(self.snapshot.pods) :]
             if not pod.spec.node_name
@@ -267,7 +267,7 @@ def _admissible_part(cluster: Cluster, nodes: Mapping[str, str]) -> Outcome:
     return complete(problem, salvage(problem, attempted.moves, {}), {}).outcome
 
 
-def _by_offer(changed: Changed, counts: Counts) -> tuple[tuple[str, ...], ...]:
+def _by_offer(changed: ChangedCluster, counts: Counts) -> tuple[tuple[str, ...], ...]:
     """Divide the new nodes of a purchase by offer."""
     names = iter(changed.new_nodes)
     return tuple(tuple(next(names) for _ in range(n)) for n in counts)

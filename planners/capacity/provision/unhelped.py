@@ -79,11 +79,11 @@ def _limit(provisioning: ProvisioningProblem, counts: Counts, k: int, max_price:
     catalogue, offer = provisioning.catalogue, provisioning.catalogue.offers[k]
     if offer.stock is not None and counts[k] >= offer.stock:
         return "out of stock"
-    max_nodes = next(item.most for item in catalogue.limits if item.name == offer.group)
+    max_nodes = next(item.maximum for item in catalogue.limits if item.name == offer.group)
     if max_nodes is not None and sum(counts[j] for j in catalogue.of_group(offer.group)) >= max_nodes:
         return "the node group is at its max"
     for shared in catalogue.shared:
-        if shared.weights.get(k, 0) > shared.left(counts):
+        if shared.weights.get(k, 0) > shared.remaining(counts):
             return f"exceeds {shared.name}"
     if max_price is not None and catalogue.price(counts) + offer.price > max_price:
         return "exceeds --max-price"

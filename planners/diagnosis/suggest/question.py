@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ....framework.rules.groups import group_of
 from ....models.errors import KubestowError, is_interrupt
 from ....models.eviction_limits import EvictionLimits
-from ....models.progress import unwatched
+from ....models.progress import ignore_progress
 from ....models.results.suggest import SuggestDocument, SuggestedStep, Suggestion, Suggestions
 from ....solver.api import solve_round
 from ....solver.deadline import NEVER, Deadline, monotonic
@@ -61,7 +61,7 @@ def suggest(
     make: Make,
     progress: ProgressCallback | None = None,
     *,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
 ) -> SuggestDocument:
     """Find the cheapest changes after which pods are placed.

@@ -31,13 +31,13 @@ if TYPE_CHECKING:
     from typing import Any
 
     from ....framework.index.cluster import Cluster
-    from ....models.inputs.changes import Changed, ChangeSet
+    from ....models.inputs.changes import ChangedCluster, ChangeSet
     from ....models.plan import Plan, Tier
     from ....models.snapshot import Snapshot
     from ....solver.options import SolveOptions
     from .step import Menu, Step
 
-    Make = Callable[[Snapshot, ChangeSet], Changed]
+    Make = Callable[[Snapshot, ChangeSet], ChangedCluster]
 
 _LEAST = 0.2
 """Seconds that a question gets although time is out: most are answered at once."""

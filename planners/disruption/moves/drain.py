@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....framework.rules.movable import DESCRIPTIONS, WITH_NODE
 from ....models.errors import is_interrupt
-from ....models.progress import unwatched
+from ....models.progress import ignore_progress
 from ....models.results.drain import Drain, DrainStats, InNameOrder, Refused, Staying, Stranded
 from ....solver.backends.interrupts import run_to_the_end
 from ....solver.deadline import Deadline, monotonic
@@ -57,7 +57,7 @@ def drain(
     search: SolveOptions | None = None,
     progress: ProgressCallback | None = None,
     *,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
 ) -> Drain:
     """Find an order in which nodes become empty, or prove that there is none.

@@ -14,8 +14,8 @@ from ....framework.rules.movable import Movable, atomic_units, movable, quota_li
 from ....models.lifecycle.moving_groups import with_movable_groups
 from ....models.lifecycle.operator_budgets import migrating_pods, with_opened_budgets
 from ....models.lifecycle.recreated import with_replacements
-from ....models.memory import no_collection
-from ....models.progress import ProgressListener, unwatched
+from ....models.memory import bulk_allocation
+from ....models.progress import ProgressListener, ignore_progress
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -69,7 +69,7 @@ def moving(
     snapshot: Snapshot,
     options: MoveOptions,
     among: Callable[[str, str], bool] = lambda pod, node: True,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
 ) -> Moving:
     """Number a cluster and the replacements of its movable pods.
 
@@ -81,12 +81,12 @@ def moving(
     return moving_in(build_cluster(snapshot, watch), options, among, watch)
 
 
-@no_collection()
+@bulk_allocation()
 def moving_in(
     before: Cluster,
     options: MoveOptions,
     among: Callable[[str, str], bool] = lambda pod, node: True,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     *,
     drain: bool = False,
     rolling: bool = False,

@@ -14,7 +14,7 @@ from ....framework.planning.measures.group_rules import faults_of_groups
 from ....framework.rules.movable import DESCRIPTIONS
 from ....framework.state.moves import Bind, Cordon, Deallocate, Leave, Mark, Uncordon
 from ....framework.state.state import State
-from ....models.progress import ProgressListener, unwatched
+from ....models.progress import ProgressListener, ignore_progress
 from ....solver.plans.apply import apply_moves
 from ....solver.plans.replay import ReplayFailure
 
@@ -37,7 +37,7 @@ def replay(
     moving: Moving,
     steps: Sequence[MoveStep],
     closed: Iterable[str] = (),
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     *,
     admit: bool = False,
 ) -> State:
@@ -104,7 +104,7 @@ def follow(
     moving: Moving,
     changes: Sequence[Change | Deallocate],
     closed: Collection[int] = (),
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     *,
     admit: bool = False,
 ) -> Run:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 from ....encoders.build import build_problem
 from ....models.errors import is_interrupt
 from ....models.plan import Stats, Tier
-from ....models.progress import ProgressListener, unwatched
+from ....models.progress import ProgressListener, ignore_progress
 from ....models.results.rebalance import FrontPoint, Protected, Rebalance, Unmovable
 from ....solver.backends.interrupts import run_to_the_end
 from ....solver.deadline import Deadline, monotonic
@@ -59,7 +59,7 @@ def rebalance(
     progress: ProgressCallback | None = None,
     *,
     frontier: bool = False,
-    watch: ProgressListener = unwatched,
+    watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
 ) -> Rebalance:
     """Find the moves of running pods that gain most, and of these the fewest.

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from ....framework.planning.packing import tightest
 from ....framework.state.moves import Bind, Leave
 from ....models import tiers
-from ....models.progress import ProgressListener, unwatched
+from ....models.progress import ProgressListener, ignore_progress
 from ....models.results.rebalance import FrontPoint
 from ....solver.deadline import Deadline
 from .decoding import outcome_of
@@ -49,7 +49,7 @@ def front(
     plans: list[Outcome],
     options: SolveOptions,
     deadline: Deadline,
-    listener: ProgressListener = unwatched,
+    listener: ProgressListener = ignore_progress,
 ) -> tuple[FrontPoint, ...]:
     """Search the best gain for each number of moves.
 

@@ -21,7 +21,7 @@ from ....models.errors import KubestowError
 from ....models.eviction_limits import EvictionLimits
 from ....models.lifecycle.owners import with_spec
 from ....models.moves import MoveOptions
-from ....models.progress import ProgressListener, unwatched
+from ....models.progress import ProgressListener, ignore_progress
 from ..moves.moving import Moving, moving_in
 
 if TYPE_CHECKING:
@@ -102,7 +102,9 @@ class MoveRound:
         return State.initial(self.cluster)
 
 
-def move_round(snapshot: Snapshot, request: MoveRequest, listener: ProgressListener = unwatched) -> MoveRound:
+def move_round(
+    snapshot: Snapshot, request: MoveRequest, listener: ProgressListener = ignore_progress
+) -> MoveRound:
     """Find the movable pods and create their replacements.
 
     Pending pods are part of the round only if they are to be admitted.

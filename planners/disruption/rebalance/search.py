@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ....models import tiers
-from ....models.progress import ProgressListener, unwatched
+from ....models.progress import ProgressListener, ignore_progress
 from ....models.tiers import PREFERENCES
 from ....solver.deadline import Deadline, monotonic
 from ....solver.search.exact import LinearRelaxation, Neighbourhoods, WholeModel
@@ -165,7 +165,7 @@ class MoveSearch:
         problem: Problem,
         options: SolveOptions,
         progress: ProgressCallback | None = None,
-        listener: ProgressListener = unwatched,
+        listener: ProgressListener = ignore_progress,
         start: float | None = None,
         params: SearchParams = DEFAULT,
     ) -> None:

@@ -5,7 +5,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubestow.framework.index.podinfo import RequestsIndex
-from kubestow.models.kubernetes.base import Kept
+from kubestow.models.kubernetes.base import ParseCache
 from kubestow.models.kubernetes.features import FeatureGates
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.validation import read
@@ -44,7 +44,7 @@ def pods(draw):
     off=st.sampled_from([frozenset(), frozenset({"InPlacePodVerticalScaling"})]),
 )
 def test_requests_of_many_are_those_of_each(raws, off):
-    kept, gates = Kept(), FeatureGates(off)
+    kept, gates = ParseCache(), FeatureGates(off)
     read_together = [(read(Pod, raw, "f", kept), on_node) for raw, on_node in raws]
     index = RequestsIndex(gates)
     for pod, on_node in read_together:
@@ -83,7 +83,7 @@ INFEASIBLE = {"type": "PodResizePending", "status": "True", "reason": "Infeasibl
     ],
 )
 def test_requests_are_shared_where_pods_are_alike(other, shared):
-    kept, index = Kept(), RequestsIndex(FeatureGates())
+    kept, index = ParseCache(), RequestsIndex(FeatureGates())
     first, second = (read(Pod, raw, "f", kept) for raw in (running(), other))
     found = index.of(first, on_node=True), index.of(second, on_node=True)
     assert (found[0] is found[1]) == shared

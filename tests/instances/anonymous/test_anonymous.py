@@ -19,7 +19,7 @@ from support.generators.volumes import tiny_volumes
 
 from kubestow.instances import catalogue
 from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
-from kubestow.instances.anonymous.words import CATEGORIES, Words
+from kubestow.instances.anonymous.words import CATEGORIES, Pseudonyms
 from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.instances.raw_objects import raw_objects
 from kubestow.models.lifecycle.daemons import is_mirror
@@ -173,11 +173,11 @@ def test_a_random_round_has_the_same_optimum(make, seed):
 @settings(max_examples=40)
 @given(st.dictionaries(st.text(min_size=1, max_size=8), st.sampled_from(sorted(CATEGORIES)), max_size=40))
 def test_words_are_one_for_each_text_and_sort_as_the_texts_do(category_of):
-    words = Words()
+    words = Pseudonyms()
     for text, category in category_of.items():
-        words.word(category, text)
-    words.settle()
-    found = {text: words.word(category, text) for text, category in category_of.items()}
+        words.get(category, text)
+    words.assign()
+    found = {text: words.get(category, text) for text, category in category_of.items()}
     assert len(set(found.values())) == len(found)
     for category in CATEGORIES:
         own = [text for text in sorted(category_of) if category_of[text] == category and found[text] != text]

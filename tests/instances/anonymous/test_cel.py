@@ -2,11 +2,11 @@
 
 import pytest
 
-from kubestow.instances.anonymous.cel import Selector
+from kubestow.instances.anonymous.cel import CelSelector
 
 
 def rewritten(expression):
-    selector = Selector(expression)
+    selector = CelSelector(expression)
     return None if selector.opaque else selector.rewritten(lambda text: f"D:{text}", lambda text: f"V:{text}")
 
 
@@ -81,5 +81,5 @@ def test_other_texts_in_a_selector(expression, expected):
 
 
 def test_an_opaque_selector_stays_but_for_its_comments():
-    selector = Selector('device.driver.startsWith("a") // acme')
+    selector = CelSelector('device.driver.startsWith("a") // acme')
     assert selector.rewritten(str.upper, str.upper) == 'device.driver.startsWith("a") '

@@ -33,7 +33,7 @@ def settings_of_knobs(draw):
         else st.integers(int(knob.least), int(knob.least) + FEW)
         if isinstance(knob.default, int)
         else st.floats(knob.least, knob.most)
-        for knob in family.knobs
+        for knob in family.parameters
     }
     return family.name, draw(st.fixed_dictionaries({}, optional=values))
 
@@ -219,7 +219,9 @@ def test_an_unknown_family_is_told():
 
 @pytest.mark.parametrize("family", FAMILIES.values(), ids=FAMILIES)
 def test_defaults_are_in_range(family):
-    assert [knob.check(knob.default) for knob in family.knobs] == [knob.default for knob in family.knobs]
+    assert [knob.check(knob.default) for knob in family.parameters] == [
+        knob.default for knob in family.parameters
+    ]
 
 
 def test_the_page_has_the_knobs_of_the_registry():

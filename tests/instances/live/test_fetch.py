@@ -23,9 +23,9 @@ from support.paths import ROOT
 
 from kubestow.instances import catalogue
 from kubestow.instances.live import pages, proxy
-from kubestow.instances.live.client import LONGEST_WAIT, TRIES, Client, Response
-from kubestow.instances.live.discovery import ASKED
-from kubestow.instances.live.fetch import Fetch
+from kubestow.instances.live.client import LONGEST_WAIT, MAX_ATTEMPTS, Client, Response
+from kubestow.instances.live.discovery import REQUESTED_KINDS
+from kubestow.instances.live.fetch import ClusterReader
 from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.models.errors import KubestowError
 from kubestow.models.kubernetes.kinds import KINDS
@@ -41,7 +41,7 @@ class Fetched:
         self.waits = []
         self.progress = []
         client = Client(cluster.connect, self.waits.append)
-        self.fetch = Fetch(client, namespace, lambda *told: self.progress.append(told))
+        self.fetch = ClusterReader(client, namespace, lambda *told: self.progress.append(told))
         try:
             self.objects = list(self.fetch.objects())
         finally:
@@ -97,7 +97,11 @@ def test_what_plays_no_part_is_not_kept():
 def test_every_page_is_told():
     with serving(bundled()) as cluster:
         fetched = Fetched(cluster)
-    lists = [(f"listing {item.resource}, page 1: objects",) for item in ASKED if item.model in KINDS.values()]
+    lists = [
+        (f"listing {item.resource}, page 1: objects",)
+        for item in REQUESTED_KINDS
+        if item.model in KINDS.values()
+    ]
     assert [told[:1] for told in fetched.progress] == [("discovering API resources",), *lists]
     assert sum(told[1] for told in fetched.progress[1:]) == len(fetched.names)
 
@@ -116,7 +120,7 @@ def test_nothing_is_asked_but_discovery_and_lists_of_what_is_read():
     with serving(bundled()) as cluster:
         Fetched(cluster)
         requests = cluster.requests
-    resources = {item.resource for item in ASKED if item.model in KINDS.values()}
+    resources = {item.resource for item in REQUESTED_KINDS if item.model in KINDS.values()}
     lists = [path for _, path, _ in requests if "?" in path]
     assert {method for method, _, _ in requests} == {"GET"}
     assert {path.partition("?")[0].rpartition("/")[2] for path in lists} == resources
@@ -200,8 +204,12 @@ def counting(handler):
 
 
 HOPELESS = [
-    pytest.param([busy("1")] * TRIES, "does not answer .* after 6 tries: too many", id="A server stays busy"),
-    pytest.param([cut] * TRIES, "does not answer .* the connection was lost", id="A page is always cut off"),
+    pytest.param(
+        [busy("1")] * MAX_ATTEMPTS, "does not answer .* after 6 tries: too many", id="A server stays busy"
+    ),
+    pytest.param(
+        [cut] * MAX_ATTEMPTS, "does not answer .* the connection was lost", id="A page is always cut off"
+    ),
     pytest.param([fine, *[forgotten()] * 5], "token expired 5 times", id="A list is always forgotten"),
     pytest.param(
         [sending(["x", 3])],
@@ -269,7 +277,7 @@ def test_the_role_of_the_docs_is_what_is_asked_for():
     granted = [
         (group, name) for rule in ROLE["rules"] for group in rule["apiGroups"] for name in rule["resources"]
     ]
-    assert sorted(granted) == sorted((item.group, item.resource) for item in ASKED)
+    assert sorted(granted) == sorted((item.group, item.resource) for item in REQUESTED_KINDS)
     assert all(rule["verbs"] == ["list"] for rule in ROLE["rules"])
 
 
@@ -346,7 +354,7 @@ def test_credentials_that_a_server_repeats_are_left_out(words, told, status):
         return True
 
     cluster = bundled()
-    cluster.faults[PODS] += [repeating] * TRIES
+    cluster.faults[PODS] += [repeating] * MAX_ATTEMPTS
     with serving(cluster), pytest.raises(KubestowError) as caught:
         Fetched(cluster)
     assert SECRET not in str(caught.value)
@@ -369,7 +377,7 @@ def test_credentials_that_a_server_repeats_are_left_out(words, told, status):
     ],
 )
 def test_what_kubectl_says_of_itself_is_not_passed_on(line, own):
-    assert bool(proxy._OWN_WORDS.match(line)) == own  # noqa: SLF001
+    assert bool(proxy._KUBECTL_MESSAGE.match(line)) == own  # noqa: SLF001
 
 
 class KueueDown:
@@ -395,6 +403,6 @@ class KueueDown:
 
 
 def test_failing_list_of_a_custom_kind_is_a_note():
-    snapshot = snapshot_of(Fetch(KueueDown()).objects())
+    snapshot = snapshot_of(ClusterReader(KueueDown()).objects())
     assert "may omit workloads.kueue.x-k8s.io: the conversion webhook has no endpoints" in snapshot.notes[0]
     assert len(snapshot.pods) == 2

@@ -12,7 +12,7 @@ from kubestow.instances.node_groups.bundled import NAMES
 from kubestow.instances.node_groups.file import load_catalogue, read_catalogue
 from kubestow.instances.node_groups.templates import load_templates
 from kubestow.models.errors import InputError
-from kubestow.models.inputs.purchases import in_millionths, money
+from kubestow.models.inputs.purchases import format_price, in_millionths
 
 KARPENTER = EXTERNAL_DATA / "karpenter" / "instance_types.json.gz"
 TEMPLATE = {"allocatable": {"cpu": "4"}}
@@ -131,7 +131,7 @@ def test_names_are_given_once_in_all_files(tmp_path):
 
 @pytest.mark.parametrize("price, shown", [("0.100", "0.1"), (3, "3"), ("1.2345678", "1.234568"), (0, "0")])
 def test_a_price_counts_to_the_sixth_decimal(price, shown):
-    assert money(in_millionths(price)) == shown
+    assert format_price(in_millionths(price)) == shown
 
 
 NODE = "{apiVersion: v1, kind: Node, metadata: {name: big}}"

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from kubestow.instances.manifests import parse_snapshot
 from kubestow.instances.parsing import json_lists, json_text, objects
-from kubestow.instances.parsing.json_lists import Items, read_long_list
+from kubestow.instances.parsing.json_lists import LazyItems, read_long_list
 from kubestow.models.errors import InputError
 
 PODS = [
@@ -44,7 +44,7 @@ def test_a_watch_hears_how_many_objects_there_are(monkeypatch):
     monkeypatch.setattr(objects, "OBJECTS_UNHEARD", 16)
     heard = []
     content = json.dumps(DUMP).encode()
-    parse_snapshot([("f.json", content)], name="f.json", watch=lambda *step: heard.append(step))
+    parse_snapshot([("f.json", content)], name="f.json", listener=lambda *step: heard.append(step))
     assert [step for step in heard if step[0] == "validating: objects"][:2] == [
         ("validating: objects", 16, 40),
         ("validating: objects", 32, 40),
@@ -143,7 +143,7 @@ def test_several_dumps_in_one_file_are_read_in_slices(monkeypatch):
         json_text, "read_long_list", lambda *given: lists.append(read_long_list(*given)) or lists[-1]
     )
     assert pods(f"{one}\n{other}\n") == whole
-    assert [type(each["items"]) for each in lists] == [Items, Items]
+    assert [type(each["items"]) for each in lists] == [LazyItems, LazyItems]
 
 
 @pytest.mark.parametrize(

@@ -3,7 +3,7 @@
 import pytest
 from support.paths import ROOT
 
-from kubestow.instances.parsing.documents import the_document
+from kubestow.instances.parsing.documents import single_document
 from kubestow.instances.what_if.file import load_changes, read_changes
 from kubestow.instances.what_if.options import changes_of
 from kubestow.models.errors import KubestowError
@@ -129,7 +129,7 @@ def test_a_file_without_a_name_is_called_as_the_file(tmp_path):
 def test_the_file_of_the_page_can_be_read():
     page = (ROOT / "docs" / "what-if.md").read_text(encoding="utf-8")
     text = page.partition("```yaml\n")[2].partition("```")[0]
-    found = read_changes("page.yaml", the_document("page.yaml", text.encode(), "changes"))
+    found = read_changes("page.yaml", single_document("page.yaml", text.encode(), "changes"))
     assert [next(iter(change.document())) for change in found.changes] == [
         "zoneDown",
         "addNodes",

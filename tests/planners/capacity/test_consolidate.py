@@ -9,7 +9,7 @@ from support.generators.consolidation import best_costs, costs_of, tiny_consolid
 from support.sweeps import few_or_all
 
 from kubestow.instances.node_groups.file import read_catalogue
-from kubestow.instances.what_if.apply import changed_by
+from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.inputs.purchases import MILLION
 from kubestow.models.moves import MoveOptions
 from kubestow.planners.capacity import joint_search
@@ -44,7 +44,7 @@ def stands(name, size, **room):
 
 
 def answer(objects, offered, **more):
-    return consolidate(cluster(*objects), groups(*offered), changed_by, options=OPTIONS, **more)
+    return consolidate(cluster(*objects), groups(*offered), apply_changes, options=OPTIONS, **more)
 
 
 @pytest.mark.parametrize(
@@ -196,7 +196,7 @@ def test_the_cheapest_nodes_are_left_by_proof(objects, offered, price, bought, r
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_answer_is_that_of_the_exhaustive_search(seed):
     snapshot, catalogue = tiny_consolidation(seed)
-    found = consolidate(snapshot, catalogue, changed_by, options=OPTIONS)
+    found = consolidate(snapshot, catalogue, apply_changes, options=OPTIONS)
     best = best_costs(snapshot, catalogue)
     assert costs_of(found.optimal) == best
     assert found.status == "OPTIMAL"
@@ -207,14 +207,14 @@ def test_the_answer_is_that_of_the_exhaustive_search(seed):
 def test_so_it_is_in_many_rounds():
     for seed in range(few_or_all(15, 200)):
         snapshot, catalogue = tiny_consolidation(seed)
-        found = consolidate(snapshot, catalogue, changed_by, options=OPTIONS)
+        found = consolidate(snapshot, catalogue, apply_changes, options=OPTIONS)
         assert costs_of(found.optimal) == best_costs(snapshot, catalogue), seed
 
 
 def test_out_of_time_the_answer_is_no_worse_than_the_heuristic_nor_than_what_stands():
     objects = [stands("a", "large"), stands("b", "large"), ONE.on("a"), ONE.named("q").on("b")]
     limits = replace(OPTIONS, time_limit=1e-6)
-    found = consolidate(cluster(*objects), groups(SMALL, LARGE), changed_by, options=limits)
+    found = consolidate(cluster(*objects), groups(SMALL, LARGE), apply_changes, options=limits)
     assert costs_of(found.optimal) <= costs_of(found.heuristic)
     assert found.optimal.price <= found.price_now
     assert all(tier.bound == 0 or tier.proven for tier in found.optimal.tiers)
@@ -283,7 +283,7 @@ def test_who_may_move_is_what_options_say():
 def test_aggregate_bounds_alone_respect_the_exhaustive_optimum(seed, monkeypatch):
     monkeypatch.setattr(joint_search, "_MAX_PAIRS", -1)
     snapshot, catalogue = tiny_consolidation(seed)
-    answer = consolidate(snapshot, catalogue, changed_by, options=OPTIONS)
+    answer = consolidate(snapshot, catalogue, apply_changes, options=OPTIONS)
     best = best_costs(snapshot, catalogue)
     assert best <= costs_of(answer.optimal) <= costs_of(answer.heuristic)
     bounds = [tier.model_copy(update={"value": tier.bound}) for tier in answer.optimal.tiers]

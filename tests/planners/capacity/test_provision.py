@@ -9,7 +9,7 @@ from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
 from kubestow.instances.node_groups.file import read_catalogue
-from kubestow.instances.what_if.apply import changed_by
+from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models import tiers
 from kubestow.models.errors import KubestowError
 from kubestow.models.inputs.purchases import MILLION
@@ -51,7 +51,7 @@ def spread(**more):
 
 
 def answer(snapshot, catalogue, price=None):
-    return provision(snapshot, catalogue, changed_by, price, OPTIONS)
+    return provision(snapshot, catalogue, apply_changes, price, OPTIONS)
 
 
 def order(found):
@@ -162,7 +162,7 @@ def test_least_numbers_beyond_the_stock_are_told():
 
 def searched(round_):
     """Search a tiny round; return what was found and the market."""
-    market = ProvisioningProblem(round_.snapshot, round_.catalogue, OPTIONS, changed_by)
+    market = ProvisioningProblem(round_.snapshot, round_.catalogue, OPTIONS, apply_changes)
     return search(market, round_.budget, Deadline.after(OPTIONS.time_limit), lambda words: None), market
 
 
@@ -267,7 +267,7 @@ def orders(market, budget, expander, monkeypatch):
 @pytest.mark.parametrize("seed", PLAIN)
 def test_orders_in_numbers_are_those_with_every_filter(seed, expander, monkeypatch):
     round_ = tiny_purchase(seed)
-    market = ProvisioningProblem(round_.snapshot, round_.catalogue, OPTIONS, changed_by)
+    market = ProvisioningProblem(round_.snapshot, round_.catalogue, OPTIONS, apply_changes)
     in_numbers, filtered = orders(market, round_.budget, expander, monkeypatch)
     assert in_numbers == filtered
 
@@ -281,7 +281,9 @@ def test_so_are_those_for_several_apps_over_three_zones(expander, monkeypatch):
     ]
     here = [node("here-a", zone="a", cpu="2"), node("here-b", zone="b", cpu="1")]
     offers = groups({**ZONES, "stock": {"a": 2}}, of("large", "5", 2.1, zones=["a", "b", "c"], max=4))
-    market = ProvisioningProblem(cluster(*here, *(app.times(5) for app in apps)), offers, OPTIONS, changed_by)
+    market = ProvisioningProblem(
+        cluster(*here, *(app.times(5) for app in apps)), offers, OPTIONS, apply_changes
+    )
     in_numbers, filtered = orders(market, None, expander, monkeypatch)
     assert in_numbers == filtered
     assert sum(in_numbers) > 3
@@ -290,7 +292,7 @@ def test_so_are_those_for_several_apps_over_three_zones(expander, monkeypatch):
 def test_a_pod_that_nothing_can_take_does_not_stop_the_purchase():
     apart = pod("apart").label(app="y").anti("hostname").times(3)
     snapshot = cluster(HALF.times(104), apart, pod("lost").select(zone="gone"))
-    answer = provision(snapshot, groups(SMALL, of("large", "4", 1.7)), changed_by, options=OPTIONS)
+    answer = provision(snapshot, groups(SMALL, of("large", "4", 1.7)), apply_changes, options=OPTIONS)
     assert (answer.status, answer.waiting) == ("OPTIMAL", ("default/lost",))
     assert answer.purchase.price == pytest.approx(13 * 1.7)
 
@@ -311,21 +313,21 @@ def test_the_bound_counts_a_host_port_that_different_workloads_share():
 
 def test_counters_know_anti_affinity(monkeypatch):
     snapshot = cluster(HALF.anti("hostname", {"app": "x"}).times(3))
-    market = ProvisioningProblem(snapshot, groups(SMALL, LARGE), OPTIONS, changed_by)
+    market = ProvisioningProblem(snapshot, groups(SMALL, LARGE), OPTIONS, apply_changes)
     assert orders(market, None, "price", monkeypatch) == ((3, 0), (3, 0))
 
 
 @pytest.mark.parametrize("quick, compared", [(600, 2), (-1, 1)])
 def test_without_time_only_a_quick_comparison_is_complete(quick, compared, monkeypatch):
     monkeypatch.setattr(search_module, "_QUICK_TRIAL", quick)
-    market = ProvisioningProblem(cluster(HALF.times(104)), groups(SMALL, LARGE), OPTIONS, changed_by)
+    market = ProvisioningProblem(cluster(HALF.times(104)), groups(SMALL, LARGE), OPTIONS, apply_changes)
     found = search(market, None, Deadline.after(0), lambda words: None)
     assert [trial.placed for trial in found.heuristics.values()] == [(104,)] * compared
 
 
 def test_counters_know_pod_affinity(monkeypatch):
     together = ONE.affinity("hostname", {"app": "x"}).times(3)
-    market = ProvisioningProblem(cluster(together), groups(SMALL), OPTIONS, changed_by)
+    market = ProvisioningProblem(cluster(together), groups(SMALL), OPTIONS, apply_changes)
     assert orders(market, None, "price", monkeypatch) == ((1,), (1,))
 
 
@@ -354,7 +356,7 @@ SPLIT_BY_GREEDY = [ONE.named("a").times(2), ONE.named("b").req(cpu="2")]
 
 
 def test_without_time_every_pod_still_gets_a_node():
-    market = ProvisioningProblem(cluster(*SPLIT_BY_GREEDY), groups(SMALL), OPTIONS, changed_by)
+    market = ProvisioningProblem(cluster(*SPLIT_BY_GREEDY), groups(SMALL), OPTIONS, apply_changes)
     found = search(market, None, Deadline.after(0), lambda words: None)
     assert (found.heuristics["price"].placed, found.best.placed, found.best.counts) == ((2,), (3,), (2,))
 
@@ -390,7 +392,7 @@ def test_the_node_relaxation_counts_conflicts_between_workloads(monkeypatch):
 
 def relaxation(snapshot, catalogue):
     """Return the aggregate relaxation's bounds, each given those above, and its purchase."""
-    market = ProvisioningProblem(snapshot, catalogue, OPTIONS, changed_by)
+    market = ProvisioningProblem(snapshot, catalogue, OPTIONS, apply_changes)
     supply = Supply(market, sample(market), PurchaseLimits(catalogue, None))
     model, bounds = PurchaseRelaxation(supply, (100,) * len(catalogue.offers)), {}
     for name in model.goals:

@@ -94,7 +94,7 @@ def test_a_stateful_set_rolls_from_its_last_pod_to_its_partition(partition, cpu,
     )
     snapshot = cluster(node("n1"), item, *(pod(f"web-{n}", "n1", "StatefulSet/web") for n in range(3)))
     assert outcome(snapshot, CPU, cpu, "sts") == expected
-    assert list(with_rollouts(edited(snapshot, CPU, cpu, "sts"))[0].made_again) == [
+    assert list(with_rollouts(edited(snapshot, CPU, cpu, "sts"))[0].recreated) == [
         f"shop/web-{n}" for n in recreated
     ]
 
@@ -191,9 +191,7 @@ def canary(cpu, ready=True, **spec):
 def test_lowering_a_partition_replaces_the_outdated_pods(snapshot, partition, expected, recreated):
     change = "spec.updateStrategy.rollingUpdate.partition", partition, "sts"
     assert outcome(snapshot, *change) == expected
-    assert list(with_rollouts(edited(snapshot, *change))[0].made_again) == [
-        f"shop/web-{n}" for n in recreated
-    ]
+    assert list(with_rollouts(edited(snapshot, *change))[0].recreated) == [f"shop/web-{n}" for n in recreated]
 
 
 def test_raising_a_partition_plays_nothing():
@@ -209,7 +207,7 @@ def test_leaving_on_delete_replaces_the_outdated_pods(kind, short):
         cluster(node("n1"), node("n2"), item, *pods), "spec.updateStrategy.type", "RollingUpdate", short
     )
     after, [rollout] = with_rollouts(scenario)
-    assert (rollout.completes, rollout.updated, [*after.removed, *after.made_again]) == (
+    assert (rollout.completes, rollout.updated, [*after.removed, *after.recreated]) == (
         True,
         2,
         ["shop/web-0"],

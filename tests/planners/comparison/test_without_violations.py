@@ -12,7 +12,7 @@ from support.sweeps import few_or_all
 import kubestow as ks
 from kubestow.api.reporting import Report
 from kubestow.models.eviction_limits import EvictionLimits
-from kubestow.models.progress import unwatched
+from kubestow.models.progress import ignore_progress
 from kubestow.planners.comparison import without_violations
 from kubestow.planners.comparison.sparing import spare_violating_victims
 from kubestow.reports.html.reading import read_document
@@ -41,7 +41,9 @@ def test_solve_compare_and_the_page_name_the_option():
     compared = ks.compare(VIOLATING, work_limit=5)
     assert LINE in str(compared)
     assert LINE in str(compared.optimal).splitlines()[2]
-    assert LINE in Report(read_document("result", compared.to_dict()), None, None, (), unwatched).page(None)
+    assert LINE in Report(read_document("result", compared.to_dict()), None, None, (), ignore_progress).page(
+        None
+    )
 
 
 def test_interrupted_second_search_keeps_the_plan(monkeypatch):

@@ -7,7 +7,7 @@ from support.docs.manual import run
 
 import kubestow as ks
 from kubestow.api.reporting import Report
-from kubestow.models.progress import unwatched
+from kubestow.models.progress import ignore_progress
 from kubestow.reports.html.reading import read_document
 
 NODE = """---
@@ -109,7 +109,7 @@ def test_summary_names_are_the_unscheduled_pods():
 
 def test_comparison_and_its_page_show_the_causes_before_the_tiers():
     result = ks.compare("why-four-wait", workers=1)
-    page = Report(read_document("result", result.to_dict()), None, None, (), unwatched).page(None)
+    page = Report(read_document("result", result.to_dict()), None, None, (), ignore_progress).page(None)
     for text in (str(result), page):
         assert text.index("request more cpu than any") < text.index("Tiers, most important first")
 

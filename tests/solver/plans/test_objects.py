@@ -10,7 +10,7 @@ from support.builders.devices import alternative, claim, device_class, first_of,
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.kubernetes.resource_api import DeviceClass, ResourceClaim
-from kubestow.models.plan import Step, asked
+from kubestow.models.plan import Step, in_request_order
 from kubestow.solver.api import solve_both
 from kubestow.solver.plans.replay import ReplayFailure, replay
 
@@ -93,7 +93,7 @@ def step(text):
 def test_neighbouring_marks_are_asked_in_the_order_of_their_budgets(given, wanted):
     """v violates its budget."""
     steps, found = ([step(text) for text in line.split(", ")] for line in (given, wanted))
-    assert asked(steps, {"v"}) == found
+    assert in_request_order(steps, {"v"}) == found
 
 
 def opaque(driver, **more):

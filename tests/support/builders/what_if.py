@@ -1,7 +1,7 @@
 """Clusters with workloads, and changes of them, for tests of what-if."""
 
 from kubestow.instances.manifests import snapshot_of
-from kubestow.instances.what_if.apply import changed_by
+from kubestow.instances.what_if.apply import apply_changes
 from kubestow.instances.what_if.file import read_changes
 
 NOW = "2026-03-01T12:00:00Z"
@@ -77,4 +77,4 @@ def cluster(*objects):
 def changed(snapshot, *changes, groups=()):
     """Make changes, each as a file has it."""
     document = {"name": "test", "changes": list(changes), "nodeGroups": list(groups)}
-    return changed_by(snapshot, read_changes("changes.yaml", document))
+    return apply_changes(snapshot, read_changes("changes.yaml", document))

@@ -21,7 +21,7 @@ def tables():
         lines += ["| parameter | default | values | unit | meaning |", "|---|---|---|---|---|"]
         lines += [
             f"| `{knob.name}` | {knob.default} | {knob.values} | {knob.unit or '–'} | {knob.about} |"
-            for knob in family.knobs
+            for knob in family.parameters
         ]
     return "\n".join([*lines, "", ""])
 

@@ -9,7 +9,7 @@ from itertools import product
 from random import Random
 
 from kubestow.instances.node_groups.file import read_catalogue
-from kubestow.instances.what_if.apply import changed_by
+from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.inputs.purchases import MILLION
 from kubestow.models.moves import MoveOptions
 from kubestow.planners.capacity.consolidate.answer import build_request
@@ -61,7 +61,7 @@ def best_costs(snapshot, catalogue):
     offers = {offer.group: offer for offer in catalogue.offers}
     owned = {n: size for n, size in sizes.items() if size and offers[size].zone in ("", zones[n])}
     limits = {item.name: item.most for item in catalogue.limits}
-    market = build_request(snapshot, catalogue, changed_by, MoveOptions(), "", SolveOptions()).provisioning
+    market = build_request(snapshot, catalogue, apply_changes, MoveOptions(), "", SolveOptions()).provisioning
     best = None
     for counts in product(range(MOST + 1), repeat=len(catalogue.offers)):
         if any(n > _room(offer, limits, owned) for n, offer in zip(counts, catalogue.offers, strict=True)):

@@ -12,7 +12,7 @@ from random import Random
 
 from kubestow.framework.build import build_cluster
 from kubestow.instances.node_groups.file import read_catalogue
-from kubestow.instances.what_if.apply import changed_by
+from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.inputs.purchases import MILLION, Catalogue
 from kubestow.models.kubernetes.controllers import DaemonSet
 from kubestow.models.snapshot import Snapshot
@@ -163,7 +163,7 @@ def purchases(round_, usable=None):
 
 def best_worth(round_):
     """Return the worth of the best purchase, by trying every plan of every one; None where there is none."""
-    market = ProvisioningProblem(round_.snapshot, round_.catalogue, SolveOptions(), changed_by)
+    market = ProvisioningProblem(round_.snapshot, round_.catalogue, SolveOptions(), apply_changes)
     best = None
     for counts in purchases(round_, market.catalogue):
         price, nodes = round_.catalogue.price(counts), sum(counts)

@@ -5,7 +5,7 @@ from dataclasses import replace
 from itertools import product
 
 from kubestow.framework.build import build_cluster
-from kubestow.instances.what_if.apply import changed_by
+from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.errors import KubestowError
 from kubestow.models.inputs.step_costs import StepCosts
 from kubestow.planners.comparison.what_if import settled
@@ -58,7 +58,7 @@ def asked(seed, most_series=4):
         chosen = set(rng.sample(names, min(most_series, len(names))))
         return Menu(tuple(step for step in menu.steps if step.series in chosen))
 
-    return question_of(snapshot, before, subject, alike, wanted, OPTIONS, changed_by, 60.0, few)
+    return question_of(snapshot, before, subject, alike, wanted, OPTIONS, apply_changes, 60.0, few)
 
 
 def sets_of(menu):
@@ -72,7 +72,7 @@ def helps(question, steps):
     """Whether the steps help, by all plans of the changed round."""
     trials = question.trials
     try:
-        changed = changed_by(question.snapshot, trials.change_set(steps))
+        changed = apply_changes(question.snapshot, trials.change_set(steps))
     except KubestowError:
         return False  # the API server refuses it
     after, _ = settled(question.snapshot, changed)

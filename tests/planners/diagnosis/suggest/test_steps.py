@@ -11,7 +11,7 @@ from support.builders.core import budget, cluster, group, node, pod
 from support.builders.devices import claim, device_class, gpu, request, slice_on, user
 
 from kubestow.instances.manifests import snapshot_of
-from kubestow.instances.what_if.apply import changed_by
+from kubestow.instances.what_if.apply import apply_changes
 from kubestow.instances.what_if.file import read_changes
 from kubestow.models.inputs.step_costs import DEFAULT_COSTS, StepCosts
 from kubestow.planners.comparison.what_if import settled
@@ -34,7 +34,7 @@ MEMBER = pod("m").req(cpu="2").member("g")
 def asked(objects, name="p", **wanted):
     snapshot = cluster(*objects)
     names = None if name is None else [name]
-    return suggest(snapshot, names, SuggestOptions(**wanted), OPTIONS, changed_by)
+    return suggest(snapshot, names, SuggestOptions(**wanted), OPTIONS, apply_changes)
 
 
 def only(*kinds):
@@ -135,7 +135,7 @@ def test_a_budget_and_a_priority_help_where_others_may_go():
     answers = {}
     for may in (False, True):
         wanted = SuggestOptions(costs=menu, others_may_wait=may)
-        [answers[may]] = suggest(snapshot, ["p"], wanted, OPTIONS, changed_by).answers
+        [answers[may]] = suggest(snapshot, ["p"], wanted, OPTIONS, apply_changes).answers
     assert answers[False].answer == "nothing"
     assert kinds(answers[True]) == [["budget"], ["priority"]]
     assert [each.evicted for each in answers[True].suggestions] == [("default/on-n",)] * 2
@@ -154,7 +154,7 @@ def test_an_idle_claim_gives_its_device_back_where_no_plan_may_take_it():
     ]
     snapshot = cluster(*objects, configuration={"profiles": [{"plugins": off}]})
     wanted = SuggestOptions(costs=only("deallocate", "request"))
-    [answer] = suggest(snapshot, ["p"], wanted, OPTIONS, changed_by).answers
+    [answer] = suggest(snapshot, ["p"], wanted, OPTIONS, apply_changes).answers
     assert kinds(answer) == [["deallocate"]]
     assert answer.suggestions[0].steps[0].object == "ResourceClaim default/idle"
 
@@ -240,7 +240,7 @@ def test_the_changes_as_a_file_make_the_round_in_which_it_is_placed(objects, nam
     [answer] = asked(objects, name).answers
     for suggestion in answer.suggestions:
         document = yaml.safe_load(yaml.safe_dump(suggestion.changes))
-        changed = changed_by(snapshot, read_changes("changes.yaml", document))
+        changed = apply_changes(snapshot, read_changes("changes.yaml", document))
         plan = solve(settled(snapshot, changed)[0], OPTIONS)
         assert not plan.placed().keys().isdisjoint(answer.pods)
 
@@ -269,7 +269,7 @@ def test_who_is_kept_comes_first_and_is_never_evicted():
 def test_where_no_time_is_left_nothing_is_claimed():
     snapshot = cluster(BIG.taint("dedicated"), P)
     hasty = replace(OPTIONS, time_limit=1e-6)
-    [answer] = suggest(snapshot, ["p"], SuggestOptions(), hasty, changed_by).answers
+    [answer] = suggest(snapshot, ["p"], SuggestOptions(), hasty, apply_changes).answers
     assert (answer.answer, answer.complete, answer.suggestions) == ("open", False, ())
 
 
@@ -311,7 +311,7 @@ def test_core_search_starts_no_query_after_the_cutoff():
 
 def test_missing_claim_is_answered_without_a_trial():
     raw = [*ecosystem.nodes(a1x=4), *ecosystem.pods("p", 1, volumes=[LOST_VOLUME])]
-    [answer] = suggest(snapshot_of(raw), ["p-0"], SuggestOptions(), OPTIONS, changed_by).answers
+    [answer] = suggest(snapshot_of(raw), ["p-0"], SuggestOptions(), OPTIONS, apply_changes).answers
     assert (answer.answer, answer.trials) == ("nothing", 0)
     assert answer.blocking == ("PersistentVolumeClaim lost is not in the input",)
 
@@ -331,7 +331,7 @@ def test_pod_is_moved_only_if_it_fits_elsewhere(spare, steps):
     web["metadata"]["ownerReferences"] = [owner]
     pinned = ecosystem.pods("p", 1, nodeSelector={ecosystem.HOST: "a1x"})
     snapshot = snapshot_of([*ecosystem.nodes(a1x=1, a1y=spare), web, *pinned])
-    [answer] = suggest(snapshot, ["p-0"], SuggestOptions(costs=only("move")), OPTIONS, changed_by).answers
+    [answer] = suggest(snapshot, ["p-0"], SuggestOptions(costs=only("move")), OPTIONS, apply_changes).answers
     assert kinds(answer) == steps
     assert all(item.kubectl == ("kubectl delete pod web-0 -n default",) for item in answer.suggestions)
 
@@ -340,7 +340,7 @@ def test_extension_keeps_the_best_plan_and_claims_no_proof():
     snapshot = cluster(node("n", cpu="2"), BIG.taint("dedicated"), P, pod("first").req(cpu="2").priority(20))
     before = solve_round(snapshot, OPTIONS)
     [(subject, alike)] = subjects_of(before, ["p"])
-    question = question_of(snapshot, before, subject, alike, SuggestOptions(), OPTIONS, changed_by, 60.0)
+    question = question_of(snapshot, before, subject, alike, SuggestOptions(), OPTIONS, apply_changes, 60.0)
     question = replace(question, extensions=Extensions(question.trials, before, subject.keys))
     question.run(lambda *_: None)
     best = question.answer().suggestions[0]

@@ -13,7 +13,7 @@ from kubestow.framework.state.moves import Bind, Cordon, Leave, Mark, Uncordon
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
 from kubestow.models.lifecycle.recount import with_recounted_budgets
 from kubestow.models.moves import MoveOptions
-from kubestow.models.progress import unwatched
+from kubestow.models.progress import ignore_progress
 from kubestow.models.results.drain import Shortage
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 from kubestow.planners.disruption.moves.drained import check_drained, faults_of_drain
@@ -275,7 +275,7 @@ def test_devices_are_allocated_anew(where, verdict):
 
 def test_a_search_that_gives_up_decides_nothing():
     row = ROWS["two that have to change places cannot"]
-    task = task_of(cluster(*row.objects), row.nodes.split(), DrainOptions(), unwatched)
+    task = task_of(cluster(*row.objects), row.nodes.split(), DrainOptions(), ignore_progress)
     assert EveryOrder(task).run().verdict is Verdict.NONE_EXISTS
     assert EveryOrder(task, effort=1).run().verdict is Verdict.LIMIT_REACHED
 
@@ -303,7 +303,7 @@ TWO = (node("a"), node("b"), node("c"), V)
 )
 def test_the_check_of_a_drain(rolling, steps, fault):
     nodes = ["a", "b"] if rolling else ["a"]
-    task = task_of(cluster(*TWO), nodes, DrainOptions(rolling=rolling), unwatched)
+    task = task_of(cluster(*TWO), nodes, DrainOptions(rolling=rolling), ignore_progress)
     index = task.moving.cluster.pod_index
     v, new = index["default/v"], index["default/v-moved"]
     made = {
@@ -315,16 +315,16 @@ def test_the_check_of_a_drain(rolling, steps, fault):
     }
     changes = [made[word[0]](int(word[1:] or 0)) for word in steps.split()]
     if fault is None:
-        check_drained(task, changes, unwatched)
+        check_drained(task, changes, ignore_progress)
         return
     assert any(fault in told for told in faults_of_drain(task, changes))
     with pytest.raises(ReplayFailure):
-        check_drained(task, changes, unwatched)
+        check_drained(task, changes, ignore_progress)
 
 
 def test_only_pods_of_the_drain_are_numbered_as_moving():
     task = task_of(
-        cluster(node("a"), node("b"), V, W.on("b")), ["a"], DrainOptions(moves=MoveOptions()), unwatched
+        cluster(node("a"), node("b"), V, W.on("b")), ["a"], DrainOptions(moves=MoveOptions()), ignore_progress
     )
     assert [task.moving.cluster.pods[i].pod.name for i in task.pods] == ["v"]
     assert len(moving_of(node("a"), node("b"), V, W.on("b")).replacement) == 2
