@@ -18,7 +18,7 @@ _SHORTEST = len("2026-03-01T08:00:00Z")
 
 
 class NewestTimestamp:
-    """Keeps the newest timestamp that it has been shown.
+    """Tracks the newest timestamp in the objects that it scans.
 
     Attributes
     ----------

@@ -9,7 +9,7 @@ from ..models.snapshot import Snapshot
 from ..models.validation import title
 
 MAX_PODS: Final = 150_000
-"""As many pods as Kubernetes is made for (kubernetes.io, "Considerations for large clusters")."""
+"""The most pods that Kubernetes supports (kubernetes.io, "Considerations for large clusters")."""
 
 
 MAX_NODES: Final = 10_000
@@ -29,7 +29,7 @@ def check_pod_limit(snapshot: Snapshot, file: str) -> None:
     Raises
     ------
     InputError
-        Naming the workload that goes beyond the limit.
+        Naming the workload that exceeds the limit.
     """
     total = 0
     for item in (

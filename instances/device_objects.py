@@ -1,4 +1,4 @@
-"""Objects of devices as generators and traces write them: a class of a driver, slices of nodes, claims."""
+"""Manifests of DeviceClasses, ResourceSlices and ResourceClaims, for generators and traces."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The commands that dump a cluster with all that a round depends on; help, README and docs show no others.
+"""The kubectl commands that dump everything a round depends on, as shown in the help and the docs.
 
 The first lists the kinds that every cluster serves, because kubectl prints nothing if any requested kind is
 unknown. The others append optional kinds to the file, and append nothing if the cluster lacks them.

@@ -1,4 +1,4 @@
-"""Pending pods for controllers that lack some, as the controller manager would create them.
+"""Create the missing pods of controllers, as the controller manager would.
 
 Deployments, ReplicaSets, StatefulSets and Jobs get the pods that are missing; a DaemonSet's pods depend on
 the nodes and are left to the input. Names are the controller's and a number from 0, so that a run can be
@@ -23,7 +23,7 @@ from ..models.lifecycle.missing_claims import pods_lacking_claims
 from ..models.lifecycle.owners import owned_by
 from ..models.lifecycle.pod_factory import from_template
 from ..models.snapshot import Snapshot
-from ..models.validation import faults
+from ..models.validation import object_errors
 from .crowds import MAX_PODS
 from .parsing.objects import Objects, first_few
 
@@ -56,7 +56,7 @@ def expand_controllers(objects: Objects) -> None:
         expansions.append(expansion)
     for expansion in expansions:
         if expansion.missing > 0 and not any(
-            faults(expansion.owner)
+            object_errors(expansion.owner)
         ):  # pods of an invalid template are rejected
             expansion.create(expansion.missing)
 
@@ -99,7 +99,7 @@ def missing_claim_notes(snapshot: Snapshot) -> list[str]:
     )
 
 
-def _expansion(objects: Objects, pods: "_Pods", item: KubeObject) -> "_Maker":
+def _expansion(objects: Objects, pods: "_PodCounts", item: KubeObject) -> "_Expansion":
     if isinstance(item, StatefulSet):
         return _of_stateful_set(objects, "", item)
     if isinstance(item, Deployment):
@@ -177,7 +177,7 @@ class _PodCounts:
         return self._indexes.get((owner.namespace, owner.kind, owner.name), set())
 
     def new_names(self, owner: KubeObject, number: int) -> Iterator[str]:
-        """Yield names for new pods, as they are free."""
+        """Yield unused names for new pods."""
         for index in count():
             if number <= 0:
                 return

@@ -61,14 +61,14 @@ def load_snapshot(
         and pending pods the claims that they lack.
     feature_gates : FeatureGates, optional
         Which features are on; all by default.
-    watch : ProgressListener
+    listener : ProgressListener
         Receives progress in bytes read and objects validated.
 
     Raises
     ------
     InputError
         For anything that cannot be read or that the API server would refuse, and for an input without any
-        document; a list without items is one.
+        document. An empty list counts as a document.
     """
     if isinstance(paths, (str, Path)):
         paths = [paths]
@@ -98,7 +98,7 @@ def parse_snapshot(
     with bulk_allocation():
         for file, content in contents:
             empty &= not objects.add_file(file, content)
-        # Raw objects in addition to those of the files, which may then be empty; their faults name `name`.
+        # Raw objects in addition to those of the files, which may then be empty; their errors name `name`.
         for number, raw in enumerate(more or ()):
             objects.add(name, raw, f"items[{number}]")
         if empty and more is None:

@@ -1,4 +1,4 @@
-"""Notes about kinds of objects that pods name and that an input lacks altogether.
+"""Notes about kinds that pods refer to but that are entirely missing from the input.
 
 A dump that omits a kind looks like a cluster without it: a claim that was not dumped does not exist, and the
 pods that use it stay pending. A single missing object may really be missing from the cluster; if all are
@@ -30,7 +30,7 @@ def missing_kinds(snapshot: Snapshot, exempt: Collection[str] = ()) -> list[str]
     Parameters
     ----------
     snapshot : Snapshot
-    besides : collection of str
+    exempt : collection of str
         Kinds that are not missing although the snapshot has none of them.
     """
     spread = [
@@ -99,7 +99,10 @@ def _line(kind: str, pods: int, consequence: str) -> str:
     subject = "1 pod depends" if pods == 1 else f"{pods} pods depend"
     plural = f"{kind}es" if kind.endswith("s") else f"{kind}s"
     add = f"add {resource(kind)} to `kubectl get`"
-    return f"{subject} on {plural}, of which the input has none, so {consequence}; if the cluster has some, {add}"
+    return (
+        f"{subject} on {plural}, of which the input has none, so {consequence}; "
+        f"if the cluster has some, {add}"
+    )
 
 
 class _PodReferences:
@@ -116,7 +119,7 @@ class _PodReferences:
         self._csi = {item.name for item in snapshot.persistent_volumes if item.spec.csi is not None}
         self._device_claims = {item.key: item for item in snapshot.resource_claims}
         self._templates = {item.key: item.spec.spec for item in snapshot.resource_claim_templates}
-        # A scheduler that knows no parents overlooks them.
+        # A release without composite groups ignores parent references.
         served = snapshot.feature_gates.known_to(snapshot.kube_version).enabled("CompositePodGroup")
         self._parts = {
             item.key for item in snapshot.pod_groups if served and item.spec.parent_composite_pod_group_name

@@ -1,4 +1,4 @@
-"""One object on its own, as the API server would have it once it is made."""
+"""Read a single object as the API server would store it."""
 
 from __future__ import annotations
 

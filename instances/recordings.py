@@ -145,14 +145,14 @@ def _newest(objects: Any) -> datetime:
 
 
 class _Reader:
-    """Reads parts of a document and reports the location of a fault."""
+    """Reads parts of a document and reports the location of an error."""
 
     def __init__(self, file: str, place: str) -> None:
         self.file = file
         self._place = place
 
     def inside(self, place: str) -> "_Reader":
-        """Return a reader for a part with a name of its own."""
+        """Return a reader for a named part."""
         return _Reader(self.file, place)
 
     def error(self, field: str, message: str) -> InputError:

@@ -163,7 +163,10 @@ def _require_claim_sources(name: str, pod: Pod, snapshot: Snapshot) -> None:
         template_name = entry.resource_claim_template_name
         if template_name is not None and f"{pod.namespace}/{template_name}" not in templates:
             field = f"spec.resourceClaims[{number}].resourceClaimTemplateName"
-            message = f"names ResourceClaimTemplate {pod.namespace}/{template_name}, which {snapshot.name} does not have"
+            message = (
+                f"names ResourceClaimTemplate {pod.namespace}/{template_name}, "
+                f"which {snapshot.name} does not have"
+            )
             raise InputError(name, f"Pod {pod.key}", field, message)
     classes = {item.name for item in snapshot.storage_classes}
     for number, volume in enumerate(pod.spec.volumes):

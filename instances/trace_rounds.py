@@ -68,7 +68,7 @@ class TraceObjects(NamedTuple):
 
 
 def scan(path: Path) -> TraceSummary:
-    """Read a trace through; its objects are not looked into.
+    """Read a whole trace without validating its objects.
 
     Raises
     ------
@@ -90,7 +90,7 @@ def objects_at(path: Path, offset: int | None, content: bytes | None = None) -> 
 
     Parameters
     ----------
-    at : int or None
+    offset : int or None
         Nanoseconds from its first event; None takes the whole trace as one batch.
     content : bytes, optional
         Read in place of the file.
@@ -183,7 +183,7 @@ def _key(item: TraceObject, file: str) -> tuple[str, str]:
 
 
 def _has_finished(reader: TraceReader, key: tuple[str, str], live: _LiveObject, offset: int) -> bool:
-    """Whether a pod of no workload, there since a time, has ended by another."""
+    """Whether a pod without a workload has finished between its creation and the given time."""
     kind, name = key
     return kind == Pod.__name__ and any(
         live.since <= (end - reader.start) * SECOND <= offset

@@ -4,7 +4,7 @@
 
     Exception
     ├── KubestowError            a user error: one line, exit code 2
-    │   └── InputError           a fault in an input: file, object, field, remedy
+    │   └── InputError           an error in an input: file, object, field, remedy
     └── InternalError            a bug in kubestow, exit code 70; carries a dump
         └── BoundContradiction   a bound that a known plan disproves
 
@@ -17,7 +17,7 @@ from typing import Any, ClassVar
 
 # Text quoted from an input may be as long as the input.
 _HALF = 1000
-# Longer than any namespace and name together: of such a word the two ends are enough.
+# A word longer than any namespace and name together is shortened to its two ends.
 _LONG_WORD = re.compile(r"(\S{60})\S{261,}(\S{20})")
 
 
@@ -76,7 +76,7 @@ class InternalError(Exception):
 
 
 def is_interrupt(error: BaseException | None) -> bool:
-    """Whether Ctrl-C is behind an error: a module in C that it finds loading fails to load."""
+    """Whether Ctrl-C caused an error; an interrupted import of a C module raises another exception."""
     while error is not None:
         if isinstance(error, KeyboardInterrupt):
             return True

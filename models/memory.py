@@ -1,4 +1,4 @@
-"""Garbage collection while very many objects are made at once."""
+"""Pause garbage collection while many objects are allocated."""
 
 import gc
 from collections.abc import Iterator
@@ -24,7 +24,7 @@ def collection_paused() -> Iterator[None]:
 def bulk_allocation() -> Iterator[None]:
     """Switch cyclic garbage collection off: it would walk millions of fresh objects, none of them garbage.
 
-    Afterwards they are old ones, which only a full collection walks.
+    Afterwards they are in the oldest generation, which only a full collection traverses.
     """
     was_enabled = gc.isenabled()
     with collection_paused():
@@ -37,5 +37,5 @@ def bulk_allocation() -> Iterator[None]:
 
 
 def collect_young() -> None:
-    """Free garbage that was made lately, within `bulk_allocation`; old objects are not walked."""
+    """Collect the young generations, within `bulk_allocation`; old objects are not walked."""
     gc.collect(1)

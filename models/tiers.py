@@ -1,4 +1,4 @@
-"""Names of the tiers of the objective, spelt once, in the order of importance."""
+"""Names of the objective's tiers, in order of importance."""
 
 from __future__ import annotations
 

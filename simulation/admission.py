@@ -28,12 +28,12 @@ class _AdmittedPod:
 
 
 class Admission:
-    """See the module's docstring.
+    """Admits pods and groups: resolves their priorities, and sets their uids and creation times.
 
     Parameters
     ----------
     name : str
-        The scenario's, for messages.
+        The scenario's name, for messages.
     gates : FeatureGates
     objects : ObjectStore
         The store in which PriorityClasses are looked up.
@@ -69,7 +69,7 @@ class Admission:
         return admit(item, self._priorities(), self._name)
 
     def composite(self, item: CompositePodGroup) -> CompositePodGroup:
-        """Return a new group of groups as it is stored."""
+        """Return a new composite group as it is stored."""
         return admit(item, self._priorities(), self._name)
 
     def pod(self, pod: Pod, meta: dict[str, Any] | None = None) -> Pod:
@@ -120,7 +120,7 @@ class Admission:
             meta["creation_timestamp"] = self._now()
         stored = prototype.stored
         metadata = stored.metadata.model_copy(update=meta)
-        vars(metadata)["key"] = key  # which would be put together again
+        vars(metadata)["key"] = key  # fills the cached property
         return stored.model_copy(update={"metadata": metadata})
 
     def _prototype(self, template: Pod) -> _AdmittedPod:
@@ -170,6 +170,6 @@ def _with_fields_set(part: M, names: Iterable[str]) -> M:
 
 
 def _uses_v1alpha1_group(pod: Pod) -> bool:
-    """Whether a pod names a replica of a Workload's group: its members meet in Permit, not in a cycle."""
+    """Whether a pod names a v1alpha1 Workload's group, whose members wait for each other in Permit."""
     name = group_name(pod)
     return name is not None and bool(name.workload)

@@ -18,7 +18,7 @@ LATE: Final = 1
 """Rank of controllers, which react once to all that happened at a time."""
 
 _WINDOW_BITS: Final = 33
-"""Binary digits of a time within a window: 8.6 s."""
+"""A window spans 2**33 nanoseconds, about 8.6 s."""
 
 _Entry = tuple[int, int, int, Callable[..., object], tuple[object, ...]]
 
@@ -37,7 +37,7 @@ class Agenda:
     def __init__(self, clock: VirtualClock) -> None:
         self.clock = clock
         self._heap: list[_Entry] = []
-        self._heap_end = 0  # all entries of the heap are before, all others not
+        self._heap_end = 0  # entries before this time are in the heap, the others in buckets
         self._windows: list[int] = []
         self._buckets: dict[int, list[_Entry]] = {}
         self._entry_count = 0

@@ -36,13 +36,13 @@ GROUP_LABEL = "simulate.kubestow/node-group"
 
 @dataclass(slots=True)
 class _NodeGroupState:
-    """A node group now.
+    """The current state of a node group.
 
     Attributes
     ----------
-    coming : dict of str to Node
+    ordered : dict of str to Node
         Ordered but not yet present.
-    until, wait : int
+    backoff_end, next_backoff : int
         The end of its backoff, and the length of the next one.
     """
 
@@ -82,7 +82,7 @@ class _ScaleUpOption:
 
 
 class Autoscaler:
-    """See the module's docstring.
+    """Scales node groups up for unschedulable pods, and removes empty nodes.
 
     Parameters
     ----------
@@ -108,7 +108,7 @@ class Autoscaler:
         }
 
     def start(self) -> None:
-        """Start the smallest groups and the first scan, one interval from now."""
+        """Create each group's minimum number of nodes, and schedule the first scan after one interval."""
         for group in self._groups.values():
             for _ in range(group.settings.min_size):
                 node = group.next_node(0)
@@ -281,10 +281,10 @@ class Autoscaler:
             group.next_backoff = self._settings.backoff
             self._add_node(node)
 
-    # -- fewer nodes ------------------------------------------------------------
+    # -- scale-down ------------------------------------------------------------
 
     def _scale_down(self) -> None:
-        """Remove nodes that have been empty for long."""
+        """Remove nodes that have been empty for longer than the `unneeded` time."""
         world = self._world
         for group in self._groups.values():
             for name in list(group.ready):

@@ -106,7 +106,7 @@ class ClaimController:
                 self._world.change(claim, claim.model_copy(update={"status": status}))
 
     def deallocate(self, key: str) -> None:
-        """Take a claim's devices back."""
+        """Clear a claim's allocation and reservations."""
         claim = self._world.objects.get(ResourceClaim, key)
         if claim is not None:
             status = claim.status.model_copy(update={"allocation": None, "reserved_for": ()})

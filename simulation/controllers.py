@@ -1,7 +1,7 @@
 """The controllers of workloads: ReplicaSet, Deployment, StatefulSet, Job.
 
 They react once to all that happened at one time. Names are the owner's and a number that is never used again
-(a StatefulSet's ordinals apart), so that a run can be repeated.
+(except for a StatefulSet's ordinals), so that a run can be repeated.
 
 Sources: kubernetes pkg/controller/{replicaset,deployment,statefulset,job}.
 """
@@ -32,7 +32,7 @@ _KINDS: dict[str, type[Workload]] = {
 
 
 class Controllers:
-    """See the module's docstring.
+    """Reconciles ReplicaSets, Deployments, StatefulSets and Jobs.
 
     Parameters
     ----------
@@ -61,7 +61,7 @@ class Controllers:
         world.listeners.add(self._changed, "Pod", owned=True)
         world.listeners.add(self._changed, *_KINDS)
 
-    # -- which workloads are to reconcile ------------------------------------------------------------
+    # -- work queue ------------------------------------------------------------
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
         item = new if new is not None else old
@@ -192,7 +192,7 @@ class Controllers:
         available = sum(self._available(replica_set) for replica_set in (newest, *others))
         removable = available - (spec.replicas - unavailable)
         for replica_set in others:
-            # Unavailable pods are no loss.
+            # Removing unavailable pods does not reduce availability.
             unready = max(0, replica_set.spec.replicas - self._available(replica_set))
             scale_down = min(replica_set.spec.replicas, unready + max(0, removable))
             removable -= max(0, scale_down - unready)

@@ -73,7 +73,7 @@ class Daemons:
         sets = self._world.objects.all(DaemonSet)
         return [self._world.factory.mutated(pod) for pod in daemons_on(node, sets, self._world.gates)]
 
-    # -- who has to look ------------------------------------------------------------
+    # -- work queue ------------------------------------------------------------
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
         item = new if new is not None else old
@@ -144,13 +144,13 @@ class Daemons:
             update = {"affinity": spec.affinity, "tolerations": spec.tolerations}
             self._owned_pods.create(item, item.spec.template, self._owned_pods.next_name(item), spec=update)
             return
-        # Of several the one that runs stays, the oldest of them.
+        # If there are several, keep the oldest running pod.
         running = sorted(pods, key=lambda pod: (not pod.spec.node_name, pod.is_terminating))
         for pod in running[1:] if should_keep else running:
             self._disruptions.delete(pod)
 
     def _delete_unbound(self, item: DaemonSet, node: str) -> None:
-        """Let the pods go that were meant for a node that is gone; those on it go with it."""
+        """Delete the pending pods of a removed node; its bound pods are deleted with the node."""
         for pod in self._pods(item, node):
             if not pod.spec.node_name:
                 self._disruptions.delete(pod)

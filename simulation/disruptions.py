@@ -98,7 +98,7 @@ class Disruptions:
             self._dirty[key] = None
 
     def budget(self, key: str) -> PodDisruptionBudget:
-        """Return a budget with the status of this moment."""
+        """Return a budget with its current status."""
         world = self._world
         stored = world.objects.get(PodDisruptionBudget, key)
         assert stored is not None
@@ -198,7 +198,7 @@ class Disruptions:
         return False
 
     def delete(self, pod: Pod) -> None:
-        """Delete a pod: one that is on a node terminates gracefully, any other goes at once."""
+        """Delete a pod: one that is on a node terminates gracefully, any other is removed at once."""
         current = self._world.pod(pod.key, pod.metadata.uid)
         if current is None or current.is_terminating:
             return
@@ -208,7 +208,7 @@ class Disruptions:
             self._world.edit(current, meta={"deletion_timestamp": self._world.now})
 
     def preempt(self, pod: Pod, preemptor: Pod, *, guarded: bool) -> bool:
-        """Remove a victim for a preemptor, as KEP-4664 has it where its gate is on.
+        """Remove a victim for a preemptor, following KEP-4664 if its gate is on.
 
         Parameters
         ----------

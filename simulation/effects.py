@@ -31,7 +31,7 @@ SCHEDULED, UNSCHEDULABLE, ERROR = "scheduled", "unschedulable", "error"
 
 
 class Effects:
-    """See the module's docstring.
+    """Applies a scheduler's decisions to the simulated cluster.
 
     Parameters
     ----------
@@ -101,7 +101,7 @@ class Effects:
         pending: Collection[str] = (),
         error: bool | None = None,
     ) -> None:
-        """Give a rejected pod back to the queue: no node takes it now, or one has to be made ready first.
+        """Requeue a rejected pod: no node fits it now, or a node must be prepared first.
 
         Without a rejector the attempt was an error, unless `error` says otherwise (the pod's group waits).
         """
@@ -178,7 +178,7 @@ class Effects:
             node = pod.status.nominated_node_name
         world.edit(pod, conditions=[condition], nominated_node_name=node)
 
-    # -- room is made ------------------------------------------------------------
+    # -- preemption ------------------------------------------------------------
 
     def _clear_lower_nominations(self, node: str, preemptor: Pod) -> None:
         """Withdraw the nominations of lower-priority pods to a node."""
@@ -191,7 +191,7 @@ class Effects:
     def _evict_victims(
         self, key: str, uid: str, node: str, victims: Sequence[Pod], tried_nodes: set[str]
     ) -> None:
-        """Remove the victims, the last one when the preemptor may be tried again."""
+        """Remove the victims; the preemptor is ungated just before the last one is removed."""
         world = self.world
         preemptor = world.pod(key, uid)
         if preemptor is None or preemptor.spec.node_name:

@@ -87,9 +87,9 @@ class Simulation:
         Parameters
         ----------
         progress : callable, optional
-            Called with the virtual time now and then (seconds).
+            Called periodically with the virtual time, in seconds.
         """
-        # Few objects are in cycles, and looking for them costs time in proportion to all pods ever seen.
+        # Reference cycles are rare, and each collection takes time proportional to all pods created.
         with bulk_allocation():
             return self._run(progress)
 

@@ -1,4 +1,4 @@
-"""Pods on new nodes, as the autoscaler's estimator puts them there: each on the first node that takes it.
+"""First-fit placement on new nodes, as in the autoscaler's estimator.
 
 Source: kubernetes/autoscaler cluster-autoscaler/estimator/binpacking_estimator.go, expander/waste.
 """

@@ -44,17 +44,17 @@ class PodChange(Enum):
     """How a pod has changed."""
 
     CREATED = "came"
-    """It is new and waits."""
+    """It is new and pending."""
     BOUND = "bound"
-    """It waited and is on a node, its status apart as it was."""
+    """It was bound; only its node and status changed."""
     STATUS_UPDATED = "ran"
-    """Nothing but its status is new, and it is on a node."""
+    """It is on a node, and only its status changed."""
     DELETED = "gone"
     OTHER = "other"
 
 
 class IndexUpdater:
-    """See the module's docstring.
+    """Applies changes of the object store to the scheduler's cluster index and state.
 
     Parameters
     ----------
@@ -94,10 +94,10 @@ class IndexUpdater:
         self.rebuilds = 0
         self.revision = 0
 
-    # -- looking ------------------------------------------------------------
+    # -- queries ------------------------------------------------------------
 
     def current(self) -> tuple[LiveCluster, LiveState]:
-        """Return the cluster and the state of this moment; the state is not to be changed."""
+        """Return the up-to-date cluster and state; the caller must not modify the state."""
         if not self._stale:
             self._update_nodes()
         if not self._stale:
@@ -118,7 +118,7 @@ class IndexUpdater:
         return self._slots.by_pod[key].index
 
     def is_indexed(self, key: str) -> bool:
-        """Whether a pod has a number: not once it has ended, or its node is gone."""
+        """Whether a pod is in the index; finished pods and pods of removed nodes are not."""
         return key in self._slots.by_pod
 
     def key(self, i: int) -> str:
@@ -127,7 +127,7 @@ class IndexUpdater:
         return self._cluster.pods[i].key
 
     def record_pod_change(self, key: str, change: PodChange) -> None:
-        """Record that a pod has changed, and how; after other changes since the last look that is unknown."""
+        """Record a pod's change; several changes between two reads count as `OTHER`."""
         self._dirty_pods[key] = PodChange.OTHER if key in self._dirty_pods else change
 
     def record_change(self, old: KubeObject | None, new: KubeObject | None) -> None:
@@ -144,7 +144,7 @@ class IndexUpdater:
             self._stale |= not (_is_group(old) and _is_group(new) and old.spec == new.spec)
 
     def set_allocations(self, key: str, allocations: Mapping[str, Allocation]) -> None:
-        """Note which devices a pod brings along to the node that it is about to be bound to."""
+        """Record the device allocations of a pod that is about to be bound."""
         if allocations:
             self._allocations[key] = allocations
 
@@ -162,7 +162,7 @@ class IndexUpdater:
         by_default = not self._cluster.pods[self.index_of(pod.key)].default_selector.is_empty
         return self.shapes.fallback_keys(pod, by_default=by_default)
 
-    # -- following ------------------------------------------------------------
+    # -- incremental updates ------------------------------------------------------------
 
     def _update_nodes(self) -> None:
         if not self._dirty_nodes:
@@ -247,7 +247,7 @@ class IndexUpdater:
     def _apply_change(
         self, cluster: LiveCluster, state: LiveState, key: str, slot: Slot, pod: Pod | None, change: PodChange
     ) -> bool:
-        """Follow one step of a pod that was up to date before; return whether that was possible."""
+        """Apply a single change to a pod's slot; return False if it needs a full update."""
         if change is PodChange.DELETED:
             self._release_slot(state, key, slot)
             return True
@@ -338,7 +338,7 @@ class IndexUpdater:
             if nominated >= 0:
                 state.nominate(i, nominated)
 
-    # -- indexing anew ------------------------------------------------------------
+    # -- full rebuild ------------------------------------------------------------
 
     def _rebuild(self) -> None:
         self.rebuilds += 1
@@ -395,7 +395,7 @@ def _is_group(item: KubeObject | None) -> TypeGuard[PodGroup | CompositePodGroup
 
 
 def _unbound(pod: Pod) -> Pod:
-    """Return a pod as it waits to be placed: how the index sees every slot."""
+    """Return the pending form of a pod, which the index stores in every slot."""
     if pod.status.container_statuses or pod.status.resources:
         return pod
     spec = pod.spec

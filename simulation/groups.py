@@ -80,7 +80,7 @@ class GroupDecision:
 
 
 class GroupScheduler:
-    """See the module's docstring.
+    """Runs the scheduling cycles of pod groups and trees, and applies their decisions.
 
     Parameters
     ----------
@@ -102,7 +102,7 @@ class GroupScheduler:
             self._victim_gone(identity(old))
 
     def _victim_gone(self, uid: str) -> None:
-        """Take note of a victim that is gone: members of groups that wait for no other may be tried again."""
+        """Record that a victim is gone, and activate the groups that have no victims left."""
         for name, victims in list(self._awaited_victims.items()):
             victims.discard(uid)
             if victims:
@@ -113,20 +113,20 @@ class GroupScheduler:
             self._world.queue.activate(members)
 
     def awaits_victims(self, pod: Pod) -> bool:
-        """Whether a pod's group waits for others to leave (`nominate_and_preempt`)."""
+        """Whether a pod's group waits for its victims to terminate (`nominate_and_preempt`)."""
         name = self.name(pod)
         return name is not None and name in self._awaited_victims
 
     def name(self, pod: Pod) -> UnitName | None:
-        """Return the group or tree as part of which a pod is scheduled, as far as the gates have it."""
+        """Return the group or tree that a pod is scheduled with; None if it has none or the gate is off."""
         return self._trees.unit(pod) if self._world.gates.enabled("GenericWorkload") else None
 
     def pop_members(self, item: QueuedPod) -> list[QueuedPod]:
-        """Take all members of a popped pod's group or tree that no gate keeps out; the pod first."""
+        """Pop all ungated members of a popped pod's group or tree; the pod comes first."""
         return [item] if self.name(item.pod) is None else [item, *self._world.queue.pull_group(item)]
 
     def snapshot(self) -> Snapshot:
-        """Return the cluster of this moment, with budgets as they are counted now."""
+        """Return a snapshot of the cluster, with the current status of its budgets."""
         world = self._world
         budgets = tuple(self._disruptions.budget(item.key) for item in world.objects.all(PodDisruptionBudget))
         return snapshot_of_store(

@@ -1,4 +1,4 @@
-"""Nodes at work: bound pods start, finish and terminate; silent nodes do none of it."""
+"""The kubelets: bound pods start, finish and terminate, except on unreachable nodes."""
 
 from typing import Final
 
@@ -18,7 +18,7 @@ _SECOND: Final = 1_000_000_000
 
 
 class Kubelet:
-    """All kubelets together, and the controller that evicts from silent nodes.
+    """All kubelets, and the controller that evicts pods from unreachable nodes.
 
     Parameters
     ----------
@@ -41,7 +41,7 @@ class Kubelet:
             return
         before = old if isinstance(old, Pod) else None
         if before is not None and before.metadata is new.metadata:
-            # As most often: it is bound, or it runs.
+            # The common case: the pod was bound or has started.
             if before.spec.node_name:
                 if new.status.phase == "Running" and before.status.phase != "Running":
                     self._schedule_finish(new)
@@ -81,17 +81,17 @@ class Kubelet:
             self._world.finish(pod)
 
     def _remove_pod(self, key: str, uid: str) -> None:
-        """Remove a terminating pod, unless its node is silent; without a node it is removed in any case."""
+        """Remove a pod that is terminating or has lost its node, unless its node is unreachable."""
         pod = self._world.pod(key, uid)
         if pod is None or pod.spec.node_name in self._unreachable_since:
             return
         if pod.is_terminating or self._world.node(pod.spec.node_name or "") is None:
             self._world.remove_pod(pod)
 
-    # -- silence ------------------------------------------------------------
+    # -- unreachable nodes ------------------------------------------------------------
 
     def set_unreachable(self, label: str, value: str, *, unreachable: bool) -> None:
-        """Silence the nodes of a domain, or let them answer again."""
+        """Make the nodes of a domain unreachable, or reachable again."""
         for node in self._world.objects.all(Node):
             if (
                 node.metadata.labels.get(label) == value
@@ -149,7 +149,7 @@ def _changed_node(node: Node, taints: tuple[Taint, ...], ready: Condition) -> No
 
 
 def _toleration_time(pod: Pod, default: int) -> int | None:
-    """Return how long a pod stays on a silent node; None for ever."""
+    """Return how long a pod tolerates an unreachable node; None if there is no limit."""
 
     def matches(item: Toleration) -> bool:
         return item.key in ("", UNREACHABLE) and item.effect in ("", "NoExecute")

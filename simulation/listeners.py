@@ -54,20 +54,20 @@ class Listeners:
         only: PodLocation | None = None,
         asleep: bool = False,
     ) -> Subscription:
-        """Have a callable called with every change of objects of some kinds, after it is made.
+        """Register a listener, which is called after each change of an object of the given kinds.
 
         Parameters
         ----------
         listener : callable
         *kinds : str
         owned : bool
-            Only of those that another object owns.
+            Report only objects that have an owner.
         claiming : bool
-            Of pods, only those that have resource claims.
+            Report only pods that have resource claims.
         only : Whereabouts or None
-            Of pods, only those that are there after the change; None for all.
+            Report only pods with this location after the change; None for all.
         asleep : bool
-            Not before `wake` is called.
+            Report nothing until `wake` is called.
 
         Returns
         -------
@@ -79,7 +79,7 @@ class Listeners:
         return subscription
 
     def wake(self, subscription: Subscription) -> None:
-        """Have a listener called from now on, in its old place among the others."""
+        """Activate a listener; it keeps its position in the order of registration."""
         if subscription.asleep:
             subscription.asleep = False
             self._clear_caches()

@@ -50,7 +50,7 @@ class LiveCluster(Cluster):
         )
 
     def set_nodes(self, nodes: tuple[Node, ...]) -> None:
-        """Exchange the nodes; those that are the same objects as before cost little."""
+        """Replace all nodes; the columns of unchanged node objects are reused."""
         before = {id(node): n for n, node in enumerate(self.nodes)}
         allocatable: NDArray[Any] = np.zeros((len(self.resources), len(nodes)), dtype=self.dtype)
         allowed = np.zeros(len(nodes), dtype=np.int64)
@@ -151,7 +151,7 @@ class LiveCluster(Cluster):
             for n, node in changed.items()
             if self.nodes[n].spec.taints != node.spec.taints
         }
-        # In place: copies touch every node of a large cluster to exchange one.
+        # Update in place: a copy would cost O(nodes) for each change.
         nodes = self.nodes = self.nodes if isinstance(self.nodes, list) else list(self.nodes)
         for n, node in changed.items():
             nodes[n] = node
@@ -182,7 +182,7 @@ class LiveCluster(Cluster):
 
 
 def _differ_only_in_hard_taints(old: Node, new: Node) -> bool:
-    """Whether all that plugins read of a node is as it was, apart from hard taints and cordons."""
+    """Whether the fields that plugins read are unchanged, except for hard taints and cordons."""
     if old.metadata is not new.metadata and old.metadata.labels != new.metadata.labels:
         return False
     if old.spec.taints is not new.spec.taints and _soft_taints(old) != _soft_taints(new):
@@ -197,7 +197,7 @@ _IGNORED_STATUS: Final = frozenset({"conditions"})
 
 
 def _equal_except(old: KubeModel, new: KubeModel, fields: frozenset[str]) -> bool:
-    """Whether two parts of an object are equal in all other fields than some."""
+    """Whether two parts of an object are equal, ignoring the given fields."""
     if old is new:
         return True
     for name in type(old).__pydantic_fields__:
@@ -218,7 +218,7 @@ class LiveState(State):
     __slots__ = ()
 
     def renumber(self, sources: Ints) -> None:
-        """Follow an exchange of nodes; pods of nodes that go have left before.
+        """Renumber the nodes after `set_nodes`; removed nodes must already be empty.
 
         If there are volumes or devices, nodes may only be appended.
 
@@ -230,7 +230,7 @@ class LiveState(State):
         retained = np.flatnonzero(sources >= 0)
         old = sources[retained]
         highest = max(len(self.pod_count), 1)
-        numbers = np.full(highest + 1, -1, dtype=np.int32)  # the last place is that of -1
+        numbers = np.full(highest + 1, -1, dtype=np.int32)  # the last entry maps -1 to -1
         numbers[old] = retained
 
         def moved(table: Ints) -> Ints:
@@ -282,14 +282,14 @@ class LiveState(State):
 
 
 class LivePdbTracker(PdbTracker):
-    """The budgets as they are now.
+    """A PDB tracker that starts from the current allowances.
 
     Parameters
     ----------
     cluster : Cluster
     allowed : list of int
         The remaining allowance of each budget, by `Budget.index`.
-    paid : iterable of int
+    charged : iterable of int
         Pods whose disruption is already charged.
     """
 

@@ -19,7 +19,7 @@ _MAX_ATTEMPTS_LABEL: Final = 15
 
 @dataclass(slots=True)
 class Histogram:
-    """Numbers of observations up to some bounds."""
+    """Counts of observations, bucketed by upper bound."""
 
     bounds: Sequence[float]
     counts: list[int] = field(default_factory=list)
@@ -40,7 +40,7 @@ class Histogram:
 
 @dataclass(slots=True)
 class Metrics:
-    """Everything that is counted in one run; the queue counts for itself.
+    """The counters of one run, except those that the queue keeps.
 
     Attributes
     ----------
@@ -53,7 +53,7 @@ class Metrics:
     preemption_attempts : int
     victims : Histogram
         Of each successful preemption.
-    evictions : Counter of (way, answer)
+    evictions : Counter of (method, response)
         Calls that remove pods.
     """
 

@@ -66,7 +66,7 @@ class OwnedPods:
                 self._world.change(self._world.objects.get(PersistentVolumeClaim, claim.key), None)
 
     def deleted(self, item: KubeObject) -> None:
-        """Take note of a workload that is deleted: its pods are garbage from now on."""
+        """Record a workload's deletion, which makes its pods orphans."""
         self._deleted[item.kind, item.key] = item
 
     def pods(self, item: KubeObject, among: Iterable[str] | None = None) -> list[Pod]:

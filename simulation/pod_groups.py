@@ -1,6 +1,6 @@
 """PodGroups that controllers make: one for each template of a Workload, and one for a Job of equal pods.
 
-Templates of groups of groups are made into CompositePodGroups, whose children name them as their parent.
+Templates of composite groups become CompositePodGroups, whose children name them as their parent.
 
 A Job's pods name the group of the Workload that refers to the Job, if that has one template. Without such a
 Workload, an indexed Job that runs all its completions at once gets its own gang, in releases with the gate
@@ -32,7 +32,7 @@ from .world import World
 
 
 class PodGroups:
-    """See the module's docstring.
+    """Creates and deletes the pod groups of Workloads and Jobs.
 
     Parameters
     ----------
@@ -125,7 +125,7 @@ class PodGroups:
             self._world.put(model.model_validate(fields))
 
     def _remove(self, owner: KubeObject) -> None:
-        """Let the groups go that were made for an object that is gone."""
+        """Delete the groups that were created for a deleted object."""
         objects = self._world.objects
         for group in (*objects.all(PodGroup), *objects.all(CompositePodGroup)):
             ref = group.metadata.controller

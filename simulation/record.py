@@ -1,4 +1,4 @@
-"""The record of a run: the event log, and the sums of the summary."""
+"""The record of a run: the event log, and the totals for the summary."""
 
 from typing import TYPE_CHECKING, Any
 
@@ -30,7 +30,7 @@ class Record:
     waits : list of int
         From creation to binding, of each pod that was bound (nanoseconds).
     created, deleted_unbound : int
-        Pods that came unbound, and those of them that left before they were bound.
+        Pods created without a node, and those of them that were deleted before they were bound.
     wasted : int
         Attempts that bound nothing.
     evictions, violations, fallbacks : int
@@ -160,7 +160,7 @@ class Record:
 
     @property
     def node_hours(self) -> float:
-        """Nodes that were there, in hours, until now."""
+        """The node hours accumulated so far."""
         self._count_nodes()
         return self._node_time / (3600 * SECOND)
 

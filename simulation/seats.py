@@ -23,7 +23,7 @@ class ShapeSlots:
     slots : list of int
         All of them.
     free : list of int
-        Those that no pod has; the last is given out first.
+        The unused slots; the last is assigned first.
     """
 
     shape: Hashable
@@ -33,13 +33,13 @@ class ShapeSlots:
 
 @dataclass(slots=True)
 class Slot:
-    """A pod's place in the index, and the version of the pod that the index knows.
+    """A pod's slot in the index, and the version of the pod that was last indexed.
 
     Attributes
     ----------
-    i : int
+    index : int
         The number of the slot.
-    kind : ShapeSlots
+    shape_slots : ShapeSlots
     uid : str
     pod : Pod or None
     """
@@ -55,15 +55,15 @@ class Slots:
 
     Parameters
     ----------
-    taken : sequence of (key, uid, shape)
+    occupied : sequence of (key, uid, shape)
         The pods, in the order of the first slots.
     spare : sequence of hashable
-        The shapes of the slots behind them.
+        The shapes of the free slots that follow them.
 
     Attributes
     ----------
-    of : dict
-        Each pod's place, by key.
+    by_pod : dict
+        Each pod's slot, by key.
     """
 
     def __init__(
@@ -101,18 +101,18 @@ class Slots:
         return slot
 
     def release(self, key: str) -> None:
-        """Take a pod's slot back."""
+        """Free a pod's slot."""
         slot = self.by_pod.pop(key)
         slot.shape_slots.free.append(slot.index)
 
     @staticmethod
     def growth(shape_slots: ShapeSlots) -> int:
-        """Return how many slots a shape without a free one is to get."""
+        """Return how many slots to add when a shape has no free one."""
         return max(len(shape_slots.slots), _MIN_GROWTH)
 
     @staticmethod
     def add(shape_slots: ShapeSlots, slots: Iterable[int]) -> None:
-        """Know of more slots of a shape, which are free."""
+        """Add free slots to a shape."""
         new = list(slots)
         shape_slots.slots += new
         shape_slots.free += new

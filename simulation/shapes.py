@@ -33,8 +33,8 @@ class _CachedSpec:
     ----------
     spec : PodSpec
     text : str
-        Without the node: equal for equal ones.
-    unlike : bool
+        The specification as JSON, without the node.
+    is_unique : bool
         Whether its pods are distinguished by their keys.
     may_fall_back : bool
         Whether a constraint may fall back.
@@ -53,7 +53,7 @@ class _CachedSpec:
 
 
 class Shapes:
-    """See the module's docstring.
+    """Computes and caches the shape (equivalence key) of each pod.
 
     Parameters
     ----------
@@ -62,7 +62,7 @@ class Shapes:
     gates : FeatureGates
     now : callable
         The time.
-    seated : callable
+    pod_count : callable
         The number of pods in the index, which is also the number of cached specifications.
     """
 
@@ -126,7 +126,7 @@ class Shapes:
         return criteria_held(pod, args, self._now())
 
     def may_fall_back(self, pod: Pod) -> bool:
-        """Whether any constraint of a pod may fall back: it is judged by the time of each attempt."""
+        """Whether any constraint of a pod may fall back, which depends on the time of each attempt."""
         return self._spec(pod).may_fall_back
 
     def fallback_keys(self, pod: Pod, *, by_default: bool) -> list[str]:

@@ -31,7 +31,7 @@ def snapshot_of_store(objects: ObjectStore, base: Snapshot, now: datetime, **oth
         For its name, gates and configuration.
     now : datetime
     **other
-        Fields that hold something else.
+        Snapshot fields to override.
     """
     fields: dict[str, Any] = {
         name: tuple(objects.all(model)) for model, name in OBJECT_FIELDS.items() if name not in other

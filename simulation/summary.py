@@ -1,4 +1,4 @@
-"""The sums of one run, as a document."""
+"""The summary document of a simulation."""
 
 from collections.abc import Mapping
 from math import ceil

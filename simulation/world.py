@@ -28,7 +28,7 @@ _MAX_BOUND_SPECS: Final = 2**14
 
 
 class World:
-    """All that simulated components share.
+    """The state that all simulated components share.
 
     Parameters
     ----------
@@ -40,7 +40,7 @@ class World:
     agenda : Agenda
     objects : ObjectStore
     queue : SchedulingQueue
-    follower : Follower
+    index : Follower
         The scheduler's index of the cluster.
     record : Record
         The record of the run.
@@ -81,7 +81,7 @@ class World:
                 pods.append(item)
             else:
                 self.put(item)
-        # Running pods are there before any pod that waits.
+        # Add running pods before pending ones.
         for pod in sorted(pods, key=lambda pod: not pod.spec.node_name):
             self.put(pod)
 
@@ -147,7 +147,7 @@ class World:
             self.change(old, item)
 
     def create(self, template: Pod, name: str, annotations: dict[str, str]) -> None:
-        """Add a pod that is like another but for its name and annotations."""
+        """Add a copy of a template pod with a new name and annotations."""
         key = f"{template.metadata.namespace}/{name}"
         old = self.objects.pod(key)
         if old is not None:
@@ -167,10 +167,10 @@ class World:
     # -- pods ------------------------------------------------------------
 
     def pod(self, key: str, uid: str = "") -> Pod | None:
-        """Return a pod's current version, None if it is gone; with a uid, a later namesake does not count."""
+        """Return a pod's current version, None if it is gone; with a uid, only that pod matches."""
         pod = self._pods.get(key)
         if pod is None or not uid or pod.metadata.uid == uid:
-            return pod  # as most often
+            return pod  # the common case
         return pod if identity(pod) == uid else None
 
     def edit(
@@ -236,11 +236,11 @@ class World:
                 listener(pod, new)
 
     def finish(self, pod: Pod) -> None:
-        """Let a pod finish that is on a node, and remove it: its controller has counted it then."""
+        """Mark a bound pod as succeeded, so that its controller counts it, and remove it."""
         if pod.metadata.owner_references or pod.spec.resource_claims:
             self.remove_pod(self.edit(pod, phase="Succeeded"))
             return
-        # For all others the second of these changes means nothing.
+        # No component reacts to the phase of other pods, so one change is enough.
         self._handlers.gone(pod)
         self.index.record_pod_change(pod.metadata.key, PodChange.DELETED)
         self.record.pod_finished(pod)
@@ -248,7 +248,7 @@ class World:
             listener(pod, None)
 
     def _bound_spec(self, spec: PodSpec, node: str) -> PodSpec:
-        """Return a specification on a node: one for all pods that share it, as before they were bound."""
+        """Return a spec with its node set; pods that shared a spec also share the bound one."""
         cached = self._bound_specs.get((id(spec), node))
         if cached is None:
             if len(self._bound_specs) >= _MAX_BOUND_SPECS:
@@ -273,7 +273,7 @@ class World:
 
 
 def with_condition(conditions: tuple[Condition, ...], new: Condition, now: datetime) -> tuple[Condition, ...]:
-    """Return conditions with one set; its time of transition stays where its status does."""
+    """Return the conditions with one added or replaced; its transition time changes only with its status."""
     if not conditions:
         return (new.model_copy(update={"last_transition_time": now}),)
     for k, old in enumerate(conditions):

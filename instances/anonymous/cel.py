@@ -1,4 +1,4 @@
-"""CEL selectors of devices with other names in them.
+"""Anonymise the CEL selectors of devices.
 
 Strings that are compared as a whole with a driver or an attribute get the corresponding pseudonyms, and
 attribute domains get those of drivers. Names of attributes and capacities are a vendor's vocabulary and stay.
@@ -67,7 +67,7 @@ class CelSelector:
         Parameters
         ----------
         domain : callable
-            The word for a driver's name as the domain of attributes.
+            The pseudonym of a driver's name when it is the domain of attributes.
         value : callable
             The pseudonym of a string in a comparison.
         """

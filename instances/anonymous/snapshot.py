@@ -1,4 +1,4 @@
-"""The door: objects in, objects with other names out."""
+"""Anonymise a snapshot's objects."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from tempfile import TemporaryFile
@@ -19,7 +19,7 @@ _SHOWN: Final = 3
 
 
 class Anonymiser:
-    """Gives the objects of one snapshot other names: first all are collected, then all are written.
+    """Replaces the names in a snapshot's objects, in two passes: collect, then rewrite.
 
     Attributes
     ----------
@@ -47,7 +47,7 @@ class Anonymiser:
         self._record_composite_names(raw)
 
     def finish_collection(self) -> None:
-        """Take all objects for collected."""
+        """End the collection pass, and assign the pseudonyms."""
         names = self._pseudonyms.of("name")
         set_names = {name for name, _ in self._stateful_sets}
         claims = {
@@ -86,7 +86,7 @@ class Anonymiser:
         return None if model is None else rewritten(self._rewriter, model, raw)
 
     def _record_composite_names(self, raw: Mapping[str, Any]) -> None:
-        """Note which names are made of others."""
+        """Record the names that are composed of other names."""
         meta, spec = _map(raw, "metadata"), _map(raw, "spec")
         name, kind = str(meta.get("name", "")), raw.get("kind")
         if kind == "Pod":
@@ -111,7 +111,7 @@ def anonymous(
 ) -> Iterator[dict[str, Any]]:
     """Yield the objects with new names, in order; `listener` receives progress.
 
-    Between the two walks they are in a file without a name, which only this user can read.
+    Between the two passes they are stored in an unnamed temporary file that only this user can read.
     """
     with TemporaryFile() as spool:
         total = 0

@@ -1,6 +1,6 @@
 """The rewriting of a string in each of its roles.
 
-The same code runs twice. Its results are discarded while words are collected, and written on the second run.
+The same code runs twice. The first run only collects strings; the results of the second are written.
 """
 
 from __future__ import annotations

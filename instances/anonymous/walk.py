@@ -1,4 +1,4 @@
-"""A walk through a raw object, as its model reads it."""
+"""Rewrite the strings of a raw object, guided by its model."""
 
 from collections.abc import Iterator, Mapping
 from functools import cache

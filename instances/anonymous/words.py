@@ -1,4 +1,4 @@
-"""Other words for all names, one for each, in the same order.
+"""One-to-one, order-preserving pseudonyms for all names.
 
 A string gets the same pseudonym wherever it occurs, so equal values stay equal: a node's name in a label, a
 claim's name in a pod. Within a category, pseudonyms sort like the originals, so ties are broken the same way.
@@ -29,7 +29,7 @@ CATEGORIES: Final[dict[str, Callable[[str], str]]] = {
     "identifier": lambda number: f"attribute{number}",
     "key": lambda number: f"key-{number}",
 }
-"""Category to how its words look, by number. A text of several that are not apart is of the first."""
+"""The pseudonym format of each category. A string in several shared categories takes the first."""
 
 _SEPARATE_CATEGORIES: Final = frozenset(
     ("priority", "scheduler", "image", "ip", "iqn", "kind", "key", "identifier")
@@ -117,7 +117,7 @@ class Pseudonyms:
         return text
 
     def assign(self) -> None:
-        """Give every text its word."""
+        """Assign a pseudonym to every collected string."""
         texts: dict[str, list[str]] = {}
         for text, category in self._category.items():
             if not (text in self._components and category not in _NEVER_COMPOSED):

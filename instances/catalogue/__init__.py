@@ -1,4 +1,4 @@
-"""The bundled instances, each a small story with a known optimum.
+"""The bundled instances, each a small example with a known optimum.
 
 An instance is one YAML file of ordinary Kubernetes objects beside this module; `index.yaml` gives its
 description, source and known results. Everything is read through `importlib.resources`, so that it works from
@@ -68,7 +68,7 @@ class Entry(_Model):
         The features used besides pods, nodes and budgets: `PodGroup`, `CompositePodGroup`, `DRA`,
         `PersistentVolumeClaim`.
     kube_version : KubeVersion
-        Whose kube-scheduler it is about: `expect` holds with this `--kube-version`.
+        The release that it targets: `expect` holds with this `--kube-version`.
     expect : Outcomes
         The known results of both schedulers.
     without : Without, optional

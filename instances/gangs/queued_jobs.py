@@ -1,4 +1,4 @@
-"""Jobs in queues, and the translation of "who may preempt whom" into victim classes and priorities."""
+"""Jobs in queues, and the translation of their preemption rules into victim classes and priorities."""
 
 from __future__ import annotations
 

@@ -6,7 +6,7 @@ Every single-constraint family starts from it. Values are drawn in this order:
   take turns.
 - Running pods: each node is filled up to the share `in_use` of its cpu, with pods of 250m to 1 cpu of four
   apps of priority 0.
-- Waiting pods: `nodes · pods_per_node`, shared out among `apps` by weights that are uniform from 0.5 to 2.
+- Pending pods: `nodes · pods_per_node`, shared out among `apps` by weights that are uniform from 0.5 to 2.
   Pods of one app are identical: cpu uniform from 1 to 8 parts, memory 1 to 6 GiB for each cpu, a priority
   that is uniform over `priorities` levels (100, 200, ...). The parts are scaled so that all pending pods
   together request the share `utilisation` of the free cpu.
@@ -37,7 +37,7 @@ class BaseRound:
     nodes, running : list
         Objects.
     apps : dict
-        Name to its waiting pods.
+        The pending pods of each app, by name.
     others : list
         All other objects; they precede the pods.
     """
@@ -136,6 +136,6 @@ def _pod(name: str, app: str, cpu: int, memory: int, priority: int, created: int
 
 
 def _time(seconds: int) -> str:
-    """Return a time of the day on which all begins; days later are the same day."""
+    """Return a timestamp on 2026-01-01; it wraps around after 24 hours."""
     minutes, seconds = divmod(seconds, 60)
     return f"2026-01-01T{minutes // 60 % 24:02d}:{minutes % 60:02d}:{seconds:02d}Z"

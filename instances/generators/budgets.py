@@ -12,7 +12,7 @@ _GUARD = 250
 
 
 def protect(base: BaseRound, budgeted: float, allowed: float, guarded: float) -> None:
-    """Give apps that run budgets, and some of them a guard beyond the budget.
+    """Give running apps PodDisruptionBudgets, and some of them a KEP-4664 guard.
 
     Each app that runs has a PodDisruptionBudget with probability `budgeted`; it keeps all of its pods but the
     share `allowed`, rounded down. With probability `guarded` its pods have a priority class that lets budgets

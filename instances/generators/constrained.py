@@ -1,4 +1,4 @@
-"""The families of one constraint, and of all of them together: a bare round, and constraints on its apps."""
+"""The single-constraint families and the mixed family: a base round with constraints on its apps."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def placement(seed: int, *, tainted: float, density: float, **sizes: Any) -> lis
 
 
 def host_ports(seed: int, *, ports: int, density: float, **sizes: Any) -> list[Manifest]:
-    """Ports of the host that few apps share."""
+    """A few host ports that the apps compete for."""
     base = _base_round("host-ports", seed, (ports, density), sizes)
     return _constrained(base, density, [HostPorts(base, ports)])
 

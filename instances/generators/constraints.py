@@ -50,7 +50,7 @@ class Placement:
 
 
 class HostPorts:
-    """Ports of the host: an app has one of `ports` ports, each as likely, so apps are in each other's way."""
+    """Host ports: each app uses one of `ports` ports, chosen uniformly, so apps conflict."""
 
     def __init__(self, base: BaseRound, ports: int) -> None:
         self._base, self._ports = base, ports

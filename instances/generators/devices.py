@@ -17,7 +17,7 @@ SHARING = ("whole", "shared", "partitioned")
 
 
 class Devices:
-    """A claim of its own for every pod of an app; each node has `devices` cards.
+    """A separate claim for every pod of an app; each node has `devices` cards.
 
     With `sharing` whole, a pod of an app claims 1 or 2 cards; shared, a quarter, half or all of one card
     (`allowMultipleAllocations`, KEP-5075); partitioned, a card or one of its halves, which use up counters of

@@ -16,7 +16,7 @@ Manifest = dict[str, Any]
 
 
 def packing(nodes: int, pods_per_node: int, priorities: int, utilisation: float, seed: int) -> list[Manifest]:
-    """Pods that just fill identical nodes, or just do not.
+    """Pods whose total requests are close to the capacity of identical nodes.
 
     ReplicaSets of 1 to 4 pods, cpu uniform between 100m and 1000m, memory between 100 and 1000 MB,
     `priorities` priority levels; every node has the sum of all requests over `utilisation` and the number of
@@ -55,7 +55,7 @@ def deployments(
     in_use: float = 0.5,
     demand: float | None = None,
 ) -> list[Manifest]:
-    """Deployments that wait in a cluster that is partly in use.
+    """Pending Deployments in a cluster that is partly in use.
 
     `pods_per_node` pending pods per node from `apps` Deployments of three priorities, half of them spread
     over zones and some over hosts. Running pods of lower priorities use `in_use` of the capacity, each app
@@ -201,7 +201,7 @@ def half_used(nodes: int, seed: int, *, apps: int = 40, waiting: int = 0) -> lis
 
 
 def _owned(pod: Manifest, kind: str) -> Manifest:
-    """Give a pod the controller that its app is called after."""
+    """Give a pod a controller named after its app."""
     name = pod["metadata"]["labels"]["app"]
     owner = {"apiVersion": "apps/v1", "kind": kind, "name": name, "uid": name, "controller": True}
     pod["metadata"]["ownerReferences"] = [owner]

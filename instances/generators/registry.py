@@ -1,4 +1,4 @@
-"""All families, and the one function that makes a round of one."""
+"""The registry of generator families, and `generate`."""
 
 from __future__ import annotations
 
@@ -460,8 +460,8 @@ def generate(name: str, seed: int = 0, **parameters: Value) -> list[dict[str, An
 
     Parameters
     ----------
-    knobs
-        Other values than the family's defaults.
+    parameters
+        Values that override the family's defaults.
 
     Raises
     ------

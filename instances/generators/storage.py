@@ -1,4 +1,4 @@
-"""Volumes of the generated rounds: zonal disks, claims that wait or are bound, and limits of nodes."""
+"""Volumes of generated rounds: zonal disks, bound and unbound claims, and attachment limits."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _CLASS = "zonal"
 
 
 class Volumes:
-    """A claim of its own for every pod of an app.
+    """A separate claim for every pod of an app.
 
     With probability `bound` a claim is bound to a disk in a zone, each as likely; others are made where their
     pod goes (`WaitForFirstConsumer`). A node takes `volumes_per_node` disks.

@@ -24,7 +24,7 @@ def tree(seed: int, *, nodes: int = 200) -> list[Manifest]:
     ----------
     seed : int
     nodes : int
-        Most nodes of the cluster; the tree has at most as many groups.
+        The maximum number of nodes; the tree has at most as many groups.
     """
     return _TreeGenerator(random.Random(f"tree/{seed}/{nodes}"), nodes).objects()
 
@@ -121,7 +121,8 @@ class _TreeGenerator:
 
     def _created(self) -> str:
         self._object_count += 1
-        return f"2026-01-01T{self._object_count // 3600:02d}:{self._object_count // 60 % 60:02d}:{self._object_count % 60:02d}Z"
+        seconds = self._object_count
+        return f"2026-01-01T{seconds // 3600:02d}:{seconds // 60 % 60:02d}:{seconds % 60:02d}Z"
 
     def _composite(self, name: str, parent: str | None, key: str | None) -> Manifest:
         return {

@@ -20,7 +20,7 @@ from .redaction import redacted
 
 MAX_ATTEMPTS: Final = 6
 MAX_INITIAL_ATTEMPTS: Final = 3
-"""Tries before the server's first response; fewer, because it may not exist."""
+"""Attempts before the server's first response; fewer, because it may not exist."""
 
 LONGEST_WAIT: Final = 30.0
 """The longest wait before a retry, in seconds, even if the server requests more."""
@@ -44,7 +44,7 @@ class ApiError(Exception):
     Attributes
     ----------
     status : int
-        HTTP's.
+        The HTTP status code.
     document : dict
         The server's `Status` object, empty if it sent none.
     """
@@ -56,7 +56,7 @@ class ApiError(Exception):
 
 
 class Client:
-    """Asks one API server.
+    """Sends GET requests to one API server.
 
     Parameters
     ----------
@@ -81,14 +81,14 @@ class Client:
             self._connection = None
 
     def get(self, path: str, query: Mapping[str, str] | None = None) -> Response:
-        """Return the answer to a GET request.
+        """Return the response to a GET request.
 
         Raises
         ------
         Refused
-            If the server answers that it will not.
+            If the server responds with an error that is not retried.
         KubestowError
-            If there is no answer after `MAX_ATTEMPTS` tries, or `MAX_INITIAL_ATTEMPTS` if there never was one.
+            If all attempts fail; there are fewer if the server has never responded.
         """
         target = f"{path}?{urlencode(query)}" if query else path
         wait = _FIRST_WAIT

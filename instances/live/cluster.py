@@ -1,4 +1,4 @@
-"""The door: a cluster as kubectl's configuration names it."""
+"""Connect to the cluster that kubectl's configuration selects, and read a snapshot."""
 
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager

@@ -61,7 +61,7 @@ class ServedKind(NamedTuple):
 
 
 def discover(client: Client, kinds: Sequence[WorkloadKind] = ()) -> list[ServedKind]:
-    """Return the listable kinds that a cluster serves, in the order of `REQUESTED_KINDS`, then the user's `kinds`.
+    """Return the listable kinds that a cluster serves: `REQUESTED_KINDS` in order, then the user's `kinds`.
 
     The version is the one that the models are written for, if it is served. Otherwise it is the server's
     preferred version among those that have the kind.

@@ -23,14 +23,14 @@ ROLE_HINT: Final = "docs/live.md has the ClusterRole"
 
 
 class ClusterReader:
-    """One walk through a cluster.
+    """Lists all relevant objects of a cluster once.
 
     Parameters
     ----------
     client : Client
     namespace : str, optional
         The only namespace whose objects are listed; all by default. Cluster-scoped objects are always listed.
-    watch : ProgressListener
+    listener : ProgressListener
         Called for every page.
     annotations : collection of str
         Annotations to keep besides those that the scheduling rules read.
@@ -126,7 +126,8 @@ class ClusterReader:
             self._handle_error(served, error)
         if inconsistent:
             self.notes.append(
-                f"the continue token expired while listing {requested.resource}: its pages may be inconsistent"
+                f"the continue token expired while listing {requested.resource}: "
+                "its pages may be inconsistent"
             )
 
     def _reduced(self, raw: dict[str, Any]) -> dict[str, Any] | None:

@@ -36,9 +36,9 @@ def pages(client: Client, path: str) -> Iterator[Page]:
     Raises
     ------
     Refused
-        If the server will not list.
+        If the server rejects the request.
     KubestowError
-        If the server forgets the list again and again, goes round in a circle, or sends no list of objects.
+        If the continue token expires repeatedly, pagination loops, or a response is not a list of objects.
     """
     seen: set[str] = set()
     token = ""

@@ -1,4 +1,4 @@
-"""`kubectl proxy` on a socket that only this user reaches: the cluster with the credentials of kubectl.
+"""Access a cluster with kubectl's credentials, through `kubectl proxy` on a private Unix socket.
 
 kubectl handles certificates, tokens, OIDC and credential plugins, so kubestow can reach any cluster that
 kubectl can. The proxy rejects everything but GET.
@@ -33,7 +33,7 @@ _KUBECTL_MESSAGE: Final = re.compile(
     r"^(?:[IWEF]\d{4} |\d{4}/\d\d/\d\d [\d:.]+ http(?:util)?: |error: |Error: |The connection to the server )"
 )
 _LOG_PREFIX: Final = re.compile(r"^(?:[IWEF]\d{4} \S+ +\d+ [^]]*\] |\d{4}/\d\d/\d\d \S+ )")
-# Ends the proxy, and takes its socket away, where this process could not: it was killed.
+# Stops the proxy and removes its socket if this process is killed before it can do so.
 _WATCHDOG_SCRIPT: Final = 'read -r _; kill "$0" 2>/dev/null; rm -f "$1/api.sock"; rmdir "$1" 2>/dev/null'
 
 
@@ -106,7 +106,7 @@ class Proxy:
         return messages[-1].removeprefix("error: ") if messages else f"exit code {self._process.returncode}"
 
     def close(self) -> None:
-        """Wait for the last words of a proxy that has ended."""
+        """Wait until the stderr of an exited proxy has been read."""
         self._listener.join(_END_SECONDS)
 
     def _listen(self) -> None:
@@ -154,7 +154,7 @@ def kubectl_proxy(options: Sequence[str]) -> Iterator[Proxy]:
 
 
 def start(command: Sequence[str]) -> subprocess.Popen[bytes]:
-    """Start kubectl; its answers are read through pipes.
+    """Start kubectl with its output piped.
 
     Raises
     ------
@@ -186,7 +186,7 @@ def terminate(process: subprocess.Popen[bytes]) -> None:
 
 @contextmanager
 def _with_watchdog(pid: int, folder: str) -> Iterator[None]:
-    """End the process of that number even if this one is killed: the watch's pipe closes with it."""
+    """Run a watchdog that stops a process when this one dies, which closes the watchdog's pipe."""
     quiet = subprocess.DEVNULL
     watchdog = subprocess.Popen(
         ("sh", "-c", _WATCHDOG_SCRIPT, str(pid), folder),

@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-# Words such as "invalid bearer token" are none; a scheme is written `Bearer`, a token is long.
+# Skips phrases such as "invalid bearer token": a match needs a capitalised scheme or a long token.
 _CREDENTIALS: Final = re.compile(r"\b(?:(Bearer|Basic)\s+\S+|((?i:bearer|basic))[\s:=]+\S{20,})")
 
 

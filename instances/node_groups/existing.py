@@ -1,4 +1,4 @@
-"""Node groups for a cluster that comes without any: more nodes like those that it has."""
+"""Default node groups: copies of a cluster's existing nodes."""
 
 from collections import defaultdict
 from fractions import Fraction

@@ -139,7 +139,7 @@ class _GroupReader:
         section.close()
 
     def _stock(self, zones: Sequence[str]) -> dict[str, int]:
-        """Return how many there are by zone; one number is for each zone."""
+        """Return the stock by zone; a single number applies to every zone."""
         section, places = self._section, zones or ("",)
         if section.flag("soldOut"):
             return dict.fromkeys(places, 0)
@@ -177,7 +177,7 @@ class _GroupReader:
         )
 
     def _of_node(self, raw: Any, index: int, node: str) -> dict[str, Any]:
-        """Return an object of the template's node as one of the offer's node."""
+        """Return a template's ResourceSlice or CSINode, renamed for an offer's node."""
         item = Section("", "", raw) if isinstance(raw, dict) else None
         if item is None or raw.get("kind") not in _NODE_OBJECT_KINDS:
             kinds = " or ".join(_NODE_OBJECT_KINDS)

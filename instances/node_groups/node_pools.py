@@ -163,7 +163,7 @@ class _Launcher:
 def _with_min_values(
     pool: NodePool, offers: Sequence[Offer], catalogued: set[str], notes: set[str]
 ) -> list[Offer]:
-    """Take the stock from a pool's offers for which too few values of a label are at least as large.
+    """Set the stock to 0 for offers with too few label values among the offers that are at least as large.
 
     Karpenter launches a node only if its pods fit instance types with `minValues` different values.
     """

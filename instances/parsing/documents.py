@@ -21,7 +21,7 @@ def read_documents(
     Parameters
     ----------
     in_slices : bool
-        Whether a long list may come with `json_lists.Items` as its items, which are made as they are used.
+        Whether a long list may come with `json_lists.LazyItems` as its items, which are parsed on demand.
 
     Raises
     ------
@@ -115,7 +115,7 @@ def _without_logs(file: str, content: bytes) -> bytes:
 
 
 def _is_utf8(content: bytes) -> bool:
-    """Whether content is UTF-8, looked at in pieces: as text it takes up to four times as much."""
+    """Whether content is UTF-8; it is decoded in chunks, because text takes up to four times the memory."""
     if content.isascii():
         return True
     decoder = codecs.getincrementaldecoder("utf-8")()

@@ -1,4 +1,4 @@
-"""Reads maps of a document field by field, and reports faults with their path; an unread field is a fault."""
+"""Read a document's maps field by field, reporting errors with their path; unread fields are errors."""
 
 from collections.abc import Callable, Mapping, Sequence
 from math import isfinite
@@ -13,7 +13,7 @@ T = TypeVar("T")
 
 
 class Required:
-    """No default: the field must be there."""
+    """The marker for a field without a default."""
 
 
 REQUIRED: Final = Required()
@@ -40,7 +40,7 @@ class Section:
     Attributes
     ----------
     file : str
-        Whose faults they are.
+        The file name, for errors.
 
     Raises
     ------
@@ -66,7 +66,7 @@ class Section:
         return f"{self._path}.{field}" if self._path and field else self._path or field
 
     def close(self) -> None:
-        """Refuse fields that were not read: a misspelt one would be ignored silently."""
+        """Reject fields that were not read: a misspelt one would be ignored silently."""
         for name in self._raw:
             if name not in self._read:
                 choices = ", ".join(sorted(self._read))
@@ -99,7 +99,7 @@ class Section:
         return result
 
     def number(self, field: str, default: float | Required = REQUIRED) -> float:
-        """Return a number from 0 on."""
+        """Return a non-negative number."""
 
         def parse(value: Any) -> float:
             if isinstance(value, bool) or not isinstance(value, (int, float)) or not 0 <= value < 1e12:
@@ -110,7 +110,7 @@ class Section:
         return result
 
     def duration(self, field: str, default: int | Required = REQUIRED) -> int:
-        """Return a time from 0s on, in nanoseconds."""
+        """Return a non-negative duration, in nanoseconds."""
 
         def parse(value: Any) -> int:
             seconds = parse_duration(value)
@@ -122,7 +122,7 @@ class Section:
         return result
 
     def flag(self, field: str, *, default: bool = False) -> bool:
-        """Return true or false; `default` where the field is absent."""
+        """Return true or false; `default` if the field is absent."""
         return self._typed(field, bool, "true or false", default)
 
     def mapping(self, field: str) -> Mapping[str, Any]:

@@ -72,7 +72,7 @@ def _contents(
 
 
 def _read(stream: IO[bytes], name: str, size: int, listener: ProgressListener) -> bytes:
-    """Read a stream to its end, a piece at a time; `size` is 0 if it is not known."""
+    """Read a stream to its end in chunks; `size` is 0 if it is not known."""
     content = bytearray()
     while chunk := stream.read(_CHUNK):
         content += chunk

@@ -15,7 +15,7 @@ import orjson
 from .json_keys import may_have_lost_a_key, repeated_key
 
 MIN_SLICED_BYTES: Final = 1 << 20
-"""From how many bytes on a list is read in slices."""
+"""Lists of at least this many bytes are read in slices."""
 
 _SLICE: Final = 1 << 14
 _VALUE: Final = rb'(?:"[^"\\]*"|\{(?:[^{}"]|"[^"\\]*")*\})'
@@ -58,12 +58,12 @@ class LazyItems:
 
 
 def read_long_list(content: bytes, start: int, end: int) -> dict[str, Any] | None:
-    """Read a list whose text begins and ends there, with `LazyItems` as its items.
+    """Read the list between two offsets, with `LazyItems` as its items.
 
     Returns
     -------
     dict or None
-        None if the text is not such a list, or has a fault.
+        None if the text is not such a list, or is invalid.
     """
     head = _HEAD.match(content, start, end)
     last = content.rfind(b"]", start, end)
@@ -77,7 +77,7 @@ def read_long_list(content: bytes, start: int, end: int) -> dict[str, Any] | Non
 
 
 def _sliced(content: bytes, start: int, end: int) -> LazyItems | None:
-    """Divide the inside of a list into slices that are JSON by themselves; None if that does not work."""
+    """Split a list's items into slices that are each valid JSON; None if that fails."""
     opening = _OPENING.match(content, start, end)
     if opening is None:
         return None
@@ -90,7 +90,7 @@ def _sliced(content: bytes, start: int, end: int) -> LazyItems | None:
     while True:
         match = boundary.search(content, start + length, end)
         stop = end if match is None else match.start() + 1
-        # As deep as it is in the file, since nesting has a limit.
+        # Parse at the same depth as in the file, because nesting is limited.
         parsed = _parsed(b"[[%b]]" % content[start:stop])
         if parsed is not None:
             slices.append((start, stop))

@@ -30,7 +30,7 @@ def read_json_documents(file: str, content: bytes, *, in_slices: bool = False) -
     Parameters
     ----------
     in_slices : bool
-        Whether a long list may come with `json_lists.Items` as its items.
+        Whether a long list may come with `json_lists.LazyItems` as its items.
 
     Raises
     ------
@@ -56,7 +56,7 @@ def read_json_documents(file: str, content: bytes, *, in_slices: bool = False) -
 
 
 def _document_spans(content: bytes) -> Iterator[tuple[int, int]]:
-    """Yield where documents begin and end that begin on lines of their own.
+    """Yield the start and end offsets of documents that each begin on a new line.
 
     In JSON a comma separates a closing brace from an opening one, and no string contains a line break.
     """

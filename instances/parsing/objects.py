@@ -1,4 +1,4 @@
-"""From documents to typed objects: unroll lists, recognise kinds, report faults, reject duplicates."""
+"""From documents to typed objects: unroll lists, recognise kinds, report errors, reject duplicates."""
 
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -38,7 +38,7 @@ from .unknown_fields import UnknownFields, explained
 AnyObject = KubeObject | KubeSchedulerConfiguration
 T = TypeVar("T", bound=AnyObject)
 
-# Objects of a list between two reports of how many are done.
+# The number of objects between two progress reports.
 PROGRESS_INTERVAL: Final = 256
 
 
@@ -47,7 +47,7 @@ class Objects:
 
     Parameters
     ----------
-    watch : ProgressListener
+    listener : ProgressListener
         Receives progress in objects validated.
     on_object : callable, optional
         Takes each object that is read and its raw form; a newer copy of an object is passed again.
@@ -62,7 +62,7 @@ class Objects:
         Fields that the API does not define at their location.
     skipped : list of str
         Files in folders and archives that hold no Kubernetes objects.
-    clock : Clock
+    timestamps : Clock
         The newest timestamp of the objects that are read.
     """
 
@@ -283,7 +283,7 @@ class Objects:
         return version > before
 
     def _named(self, kind: str, raw: dict[str, Any]) -> dict[str, Any]:
-        """Return an object with a name of its own where the manifest leaves that to the API server."""
+        """Return an object with a generated name, if its manifest has only `generateName`."""
         meta = raw.get("metadata")
         if not isinstance(meta, dict) or meta.get("name"):
             return raw
@@ -295,7 +295,7 @@ class Objects:
         return {**raw, "metadata": {**meta, "name": generated_name(base, number)}}
 
     def include(self, file: str, item: AnyObject, place: str = "") -> None:
-        """Add an object that is known to be right and new."""
+        """Add an object without validation or duplicate checks."""
         self._by_key[qualified_kind(item), item.key] = (file, place, item)
         self._items.setdefault(type(item), {})[f"{item.kind} {item.key}"] = (file, item)
 

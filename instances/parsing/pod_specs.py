@@ -13,8 +13,8 @@ from pydantic import ValidationError
 
 from ...models.kubernetes.base import ParseCache
 from ...models.kubernetes.pod import Pod, PodSpec
-from ...models.validation.common import metadata_faults
-from ...models.validation.creation.metadata import new_metadata_faults
+from ...models.validation.common import metadata_errors
+from ...models.validation.creation.metadata import new_metadata_errors
 from ...models.validation.creation.names import object_name
 
 
@@ -43,9 +43,9 @@ class ValidSpecs:
             pod = Pod.model_validate({**raw, "spec": spec}, context=self._parse_cache)
         except ValidationError:
             return None
-        if any(metadata_faults(pod.metadata)):
+        if any(metadata_errors(pod.metadata)):
             return None
-        return None if not stored and any(new_metadata_faults(pod.metadata, pod.kind)) else pod
+        return None if not stored and any(new_metadata_errors(pod.metadata, pod.kind)) else pod
 
 
 def spec_key(raw: dict[str, Any], *, stored: bool) -> Hashable | None:

@@ -1,4 +1,4 @@
-"""Rows of CSV files, with complaints that name file, row and column."""
+"""Rows of CSV files, with errors that name file, row and column."""
 
 import csv
 import io
@@ -8,13 +8,13 @@ from typing import NoReturn
 from ...models.errors import InputError
 from .documents import as_utf8
 
-# As many as an int64 has.
+# The most digits that always fit an int64.
 _DIGITS = 18
 _HEADING_WITHIN = 20
 
 
 class CsvRow:
-    """A row of a file by column; complaints name file, row and column."""
+    """A row of a file by column; errors name file, row and column."""
 
     def __init__(self, file: str, number: int, cells: Mapping[str, str]) -> None:
         self._file = file
@@ -33,7 +33,7 @@ class CsvRow:
         return int(value)
 
     def fail(self, column: str, message: str) -> NoReturn:
-        """Complain about a cell, or with no column about the whole row."""
+        """Raise an error about a cell, or about the whole row if `column` is empty."""
         raise InputError(self._file, f"row {self._number}", column, message)
 
 
@@ -45,7 +45,7 @@ def rows_of(path: str, content: bytes, columns: Sequence[str], name: str) -> Ite
     columns : sequence of str
         The required columns, in any order; other columns are allowed.
     name : str
-        The column whose cells name the rows: filled, each once. Empty if there is none.
+        The key column, whose cells must be non-empty and unique; empty if there is none.
 
     Raises
     ------

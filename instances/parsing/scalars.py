@@ -85,12 +85,12 @@ def tagged(tag: str, text: str) -> Any:
 
 
 def key(text: str) -> str:
-    """Return the key that a scalar without quotation marks is; numbers and truth values become text.
+    """Return an unquoted scalar as a map key; numbers and Booleans become strings.
 
     Raises
     ------
     ValueError
-        If it can be no key.
+        If it is not a valid key.
     """
     value = _resolve(text)
     if isinstance(value, str):

@@ -29,7 +29,7 @@ _INDEX: Final = re.compile(r"\[[^]]*\]")
 
 
 class UnknownField(NamedTuple):
-    """A field that is unknown: its path in the object, and the known one that is nearest (empty for none)."""
+    """An unknown field: its path in the object, and the most similar known field, if any."""
 
     path: str
     nearest: str
@@ -127,7 +127,7 @@ class Shape:
     parts : dict
         The fields that hold nested parts, by name.
     checked : dict
-        By the names of a raw part's fields, all known, those among them that hold parts: equal pods are many.
+        A cache from a raw part's field names, if all are known, to those that hold nested parts.
     """
 
     def __init__(self, model: type[BaseModel]) -> None:

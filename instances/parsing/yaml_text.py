@@ -18,7 +18,7 @@ from ...models.progress import ProgressListener, ignore_progress
 from .files import reading_phase
 from .scalars import key, plain, tagged
 
-# Events between two reports of how far the text is read.
+# The number of parser events between two progress reports.
 _PROGRESS_INTERVAL: Final = 1 << 14
 _SMALL_DOCUMENT: Final = 400_000
 _LARGE_DOCUMENT: Final = 4_000_000
@@ -52,7 +52,7 @@ def read_yaml(file: str, content: bytes, listener: ProgressListener = ignore_pro
 
 
 class _RejectedYaml(yaml.MarkedYAMLError):
-    """YAML that kubectl would read as YAML, and that is refused all the same."""
+    """Syntactically valid YAML that is rejected, such as a duplicate key."""
 
 
 def _error_message(error: yaml.YAMLError) -> str:
@@ -167,7 +167,7 @@ class _DocumentBuilder:
         return value
 
     def _parts(self) -> list[dict[str, Any]]:
-        """Read the value of a merge key: a map, or maps of which the first counts most."""
+        """Read the value of a merge key: a map, or a list of maps in which earlier ones take precedence."""
         event = self._event()
         value = self._value(event)
         parts = value if isinstance(value, list) else [value]

@@ -1,4 +1,4 @@
-"""The cluster of a scenario: an instance, files, objects in place, equal nodes written out."""
+"""The cluster of a scenario: an instance, files, inline objects, or sets of identical nodes."""
 
 from __future__ import annotations
 
@@ -32,8 +32,8 @@ class ClusterSource:
         Files and folders.
     objects : tuple of mapping
         Raw objects in addition to those of the files.
-    whole : bool
-        Whether the one path is an instance, which has to have objects of its own.
+    is_instance : bool
+        Whether the single path is an instance, which must not be empty.
     """
 
     paths: tuple[str, ...]

@@ -1,4 +1,4 @@
-"""A new suite of instances that are given."""
+"""Create a suite from a list of instances."""
 
 from __future__ import annotations
 

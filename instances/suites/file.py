@@ -138,7 +138,7 @@ def _instance(
 def _bundled(
     source: str, version: KubeVersion | None, gates: Mapping[str, bool], name: str | None = None
 ) -> SuiteInstance:
-    """Return a bundled instance; without another release it is solved by the one that it is about."""
+    """Return a bundled instance; its release defaults to the one in the catalogue."""
     return SuiteInstance(
         name=name or source,
         source=str(catalogue.path(source)),

@@ -1,4 +1,4 @@
-"""SimKube's traces (.sktrace, version 2), moment by moment.
+"""Stream the events of a SimKube trace (.sktrace, version 2).
 
 A trace is one MessagePack map: `version`, `config`, `events`, `index` and `pod_lifecycles` (crate sk-store of
 acrlabs/simkube). An event has a time `ts` (Unix seconds) and the objects that were applied and deleted; the
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 _VERSION: Final = 2
 
 TraceObject = tuple[type[KubeObject], dict[str, Any]]
-"""An object as it was posted, after its model."""
+"""A model class, and the raw object as it was posted."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +42,7 @@ class TraceEvent:
 
     Attributes
     ----------
-    at : int
+    offset : int
         Nanoseconds from the first event.
     applied, deleted : tuple of Item
     """
@@ -67,8 +67,8 @@ class TraceReader:
         The time of the first event, in Unix seconds.
     end : int
         The time of the last event read, even if it does not affect scheduling (nanoseconds from the first).
-    lives : dict
-        The lives of pods that belong to no workload, by key: a list for each incarnation, as the trace has
+    lifecycles : dict
+        The lifecycles of pods without a workload, by key: a list for each incarnation, as the trace has
         them. It is full once all moments are read.
     ignored : Counter
         The kinds that do not affect scheduling, with how often each was applied.
@@ -151,7 +151,7 @@ class TraceReader:
             yield model, raw
 
     def _read_lifecycles(self) -> None:
-        """Read how long pods ran that belong to no workload: [kind, key] to {hash: [lifecycle]}."""
+        """Read the run times of pods without a workload: [kind, key] to {hash: [lifecycle]}."""
         stream = self._stream
         for _ in range(stream.map_length()):
             owner = [stream.value() for _ in range(stream.list_length())]

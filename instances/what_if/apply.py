@@ -1,4 +1,4 @@
-"""A cluster after changes: a snapshot in, a snapshot out."""
+"""Apply a set of changes to a snapshot."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 def apply_changes(snapshot: Snapshot, change_set: ChangeSet) -> ChangedCluster:
-    """Make changes, one after the other.
+    """Apply changes in order.
 
     DaemonSets' pods of new nodes and the status of budgets are left to the caller: they follow rules of the
     framework.
@@ -34,7 +34,7 @@ def apply_changes(snapshot: Snapshot, change_set: ChangeSet) -> ChangedCluster:
     Raises
     ------
     KubestowError
-        If a change cannot be made, with the change's place.
+        If a change cannot be applied; the message gives its position.
     """
     groups = _groups(snapshot, change_set)
     changed = ChangedCluster(change_set=change_set, snapshot=snapshot)

@@ -1,4 +1,4 @@
-"""One object with other fields: a path and a value, or a JSON merge patch.
+"""Edit the fields of one object: a path and a value, or a JSON merge patch.
 
 The changed object is parsed again like any input, so it is rejected if the API server would reject it. A
 field that the API does not define is also an error.
@@ -34,7 +34,7 @@ def path_of(text: str) -> list[str | int]:
     Raises
     ------
     KubestowError
-        Where it is none.
+        If the text is not a field path.
     """
     path: list[str | int] = []
     position = 0

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
 
 MAX_NEW_NODES: Final = 10_000
-"""Nodes that one change may bring; Kubernetes is made for 5,000."""
+"""The most nodes that one change may add; Kubernetes supports 5,000."""
 
 
 def _node(snapshot: Snapshot, name: str) -> Node:
@@ -49,11 +49,11 @@ def cordon(changed: ChangedCluster, change: CordonNode) -> ChangedCluster:
     return replace(changed, snapshot=replace(snapshot, nodes=nodes))
 
 
-# -- nodes that go ------------------------------------------------------------
+# -- removing nodes ------------------------------------------------------------
 
 
 def zone_down(changed: ChangedCluster, change: ZoneDown) -> ChangedCluster:
-    """Take all nodes of a zone away."""
+    """Remove all nodes of a zone."""
     return _without(changed, nodes_of_zone(changed, change))
 
 
@@ -68,7 +68,7 @@ def nodes_of_zone(changed: ChangedCluster, change: ZoneDown | Outage) -> KeysVie
 
 
 def remove(changed: ChangedCluster, change: RemoveNode) -> ChangedCluster:
-    """Take a node away."""
+    """Remove a node."""
     return _without(changed, {_node(changed.snapshot, change.node).name})
 
 
@@ -125,19 +125,19 @@ def _not_nominated(pod: Pod, names: Collection[str]) -> Pod:
     return pod.model_copy(update={"status": pod.status.model_copy(update={"nominated_node_name": None})})
 
 
-# -- nodes that come ------------------------------------------------------------
+# -- adding nodes ------------------------------------------------------------
 
 
 @dataclass(frozen=True)
 class _NodeCopy:
-    """One new node, made of another."""
+    """A new node that is copied from another."""
 
     template: Snapshot
     source: Node
     name: str
 
     def slices(self) -> Iterator[ResourceSlice]:
-        """Yield the devices of the node, each pool under a name of its own."""
+        """Yield the devices of the node, with a unique name for each pool."""
         for item in self.template.resource_slices:
             if item.spec.node_name == self.source.name:
                 pool = item.spec.pool.model_copy(update={"name": self._renamed(item.spec.pool.name)})

@@ -1,4 +1,4 @@
-"""Changes as the options of `kubestow what-if` spell them.
+"""Parse changes from the options of `kubestow what-if`.
 
 They are applied in a fixed order, regardless of the command line: profile, fields, copies, cordons, removed
 pods and nodes, added nodes. A file's changes are applied in its own order.
@@ -40,7 +40,7 @@ def changes_of(options: Mapping[str, Sequence[str]], name: str = NAME) -> Change
 
     Parameters
     ----------
-    given : mapping
+    options : mapping
         The values of each option, by its name without dashes in front.
     name : str
 
@@ -103,7 +103,7 @@ def _set(text: str) -> Change:
 
 
 def _split(text: str) -> tuple[str, str, str]:
-    r"""Split at the first equals sign that no backslash stands before."""
+    r"""Split at the first unescaped equals sign."""
     position = text.find("=")
     while position > 0 and text[position - 1] == "\\":
         position = text.find("=", position + 1)

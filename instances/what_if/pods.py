@@ -1,4 +1,4 @@
-"""Pods that are gone at once, as `kubectl delete --grace-period=0 --force` leaves a cluster."""
+"""Delete pods immediately, like `kubectl delete --grace-period=0 --force`."""
 
 from __future__ import annotations
 

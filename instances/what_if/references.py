@@ -1,4 +1,4 @@
-"""Objects of a snapshot by names as kubectl takes them: `deploy/web`, `pod/shop/web-0`."""
+"""Find a snapshot's objects by kubectl-style references: `deploy/web`, `pod/shop/web-0`."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _SHORT: Final = {
 
 @cache
 def _kinds_by_name() -> dict[str, tuple[type[KubeObject], str]]:
-    """Return class and field of a snapshot by each name of a kind, in small letters."""
+    """Map each lower-case name of a kind to its model and snapshot field."""
     hints = get_type_hints(Snapshot)
     kinds: dict[str, tuple[type[KubeObject], str]] = {}
     for item in fields(Snapshot):
@@ -70,7 +70,7 @@ def find(snapshot: Snapshot, reference: str, kinds: tuple[str, ...] = ()) -> Any
     reference : str
         `KIND/NAME`, `KIND/NAMESPACE/NAME`, or `KIND NAMESPACE/NAME`.
     kinds : tuple of str
-        Kinds that can be meant; all without them.
+        The allowed kinds; empty allows all.
 
     Raises
     ------
@@ -98,7 +98,7 @@ def find(snapshot: Snapshot, reference: str, kinds: tuple[str, ...] = ()) -> Any
 
 
 def with_object(snapshot: Snapshot, old: KubeObject, new: Any) -> Snapshot:
-    """Return a snapshot with an object in another's place."""
+    """Return a snapshot with one object replaced."""
     field = field_of(old)
     items = tuple(new if item is old else item for item in getattr(snapshot, field))
     update: Any = {field: items}

@@ -32,7 +32,7 @@ _SCALABLE: Final = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
 
 
 def scale(changed: ChangedCluster, change: ScaleWorkload) -> ChangedCluster:
-    """Give a workload another number of copies."""
+    """Set a workload's replicas, or a Job's parallelism."""
     snapshot = changed.snapshot
     if not 0 <= change.replicas <= MAX_PODS:
         raise KubestowError(
@@ -74,7 +74,7 @@ def active_pods(snapshot: Snapshot, item: KubeObject) -> list[Pod]:
 
 
 def _surplus(snapshot: Snapshot, item: Any) -> list[str]:
-    """Return the pods (keys) that a workload has too many, in the order in which they go."""
+    """Return the keys of a workload's surplus pods, in deletion order."""
     active = active_pods(snapshot, item)
     if isinstance(item, StatefulSet):
         start = item.spec.ordinals.start if item.spec.ordinals is not None else 0
@@ -111,7 +111,7 @@ class _WorkloadMembers:
 
 
 def _with_missing_pods(snapshot: Snapshot, item: KubeObject) -> tuple[Snapshot, list[str]]:
-    """Return a snapshot in which a workload has the copies that it lacked, and admission's rejections."""
+    """Create a workload's missing pods; return the snapshot and admission's rejections."""
     objects = Objects()
     for field in fields(snapshot):
         items = getattr(snapshot, field.name)
@@ -124,6 +124,6 @@ def _with_missing_pods(snapshot: Snapshot, item: KubeObject) -> tuple[Snapshot, 
 
 
 def _created(pod: Pod, snapshot: Snapshot) -> Pod:
-    """Return a pod that was made at the time of the round."""
+    """Return a pod with the time of the round as its creation time."""
     meta = pod.metadata.model_copy(update={"creation_timestamp": snapshot.now})
     return pod.model_copy(update={"metadata": meta})

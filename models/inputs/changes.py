@@ -24,7 +24,7 @@ class AddNodes:
     count: int = 1
 
     def document(self) -> dict[str, Any]:
-        """Return the change as a file has it."""
+        """Return the change in the file format."""
         return {"addNodes": self.source, "count": self.count}
 
 
@@ -35,7 +35,7 @@ class RemoveNode:
     node: str
 
     def document(self) -> dict[str, Any]:
-        """Return the change as a file has it."""
+        """Return the change in the file format."""
         return {"remove": self.node}
 
 
@@ -47,7 +47,7 @@ class CordonNode:
     on: bool = True
 
     def document(self) -> dict[str, Any]:
-        """Return the change as a file has it."""
+        """Return the change in the file format."""
         return {"cordon" if self.on else "uncordon": self.node}
 
 
@@ -59,7 +59,7 @@ class ZoneDown:
     key: str = ZONE
 
     def document(self) -> dict[str, Any]:
-        """Return the change as a file has it."""
+        """Return the change in the file format."""
         return {"zoneDown": self.value, **({} if self.key == ZONE else {"key": self.key})}
 
 
@@ -83,7 +83,7 @@ class ScaleWorkload:
     replicas: int
 
     def document(self) -> dict[str, Any]:
-        """Return the change as a file has it."""
+        """Return the change in the file format."""
         return {"scale": self.workload, "replicas": self.replicas}
 
 
@@ -96,7 +96,7 @@ class SetField:
     value: Any
 
     def document(self) -> dict[str, Any]:
-        """Return the change as a file has it."""
+        """Return the change in the file format."""
         return {"set": self.target, "field": self.path, "value": self.value}
 
 
@@ -108,7 +108,7 @@ class Patch:
     merge: Mapping[str, Any]
 
     def document(self) -> dict[str, Any]:
-        """Return the change as a file has it."""
+        """Return the change in the file format."""
         return {"patch": self.target, "with": dict(self.merge)}
 
 
@@ -119,7 +119,7 @@ class UseProfile:
     configuration: Mapping[str, Any]
 
     def document(self) -> dict[str, Any]:
-        """Return the change as a file has it."""
+        """Return the change in the file format."""
         return {"profile": dict(self.configuration)}
 
 
@@ -130,7 +130,7 @@ class DeletePod:
     pod: str
 
     def document(self) -> dict[str, Any]:
-        """Return the change as a file has it."""
+        """Return the change in the file format."""
         return {"delete": self.pod}
 
 
@@ -169,7 +169,7 @@ class ChangeSet:
     changes: tuple[Change, ...] = ()
 
     def document(self) -> dict[str, Any]:
-        """Return the changes as a file has them."""
+        """Return the changes in the file format."""
         return {
             "kind": "WhatIf",
             "name": self.name,
@@ -190,7 +190,7 @@ class ChangedCluster:
         PodDisruptionBudgets still have their previous status.
     new_nodes, lost_nodes : tuple of str
         Names.
-    made_again : mapping
+    recreated : mapping
         Recreated pods, each with the node that it lost.
     lost : tuple of str
         Pods whose node is gone and that have no controller.

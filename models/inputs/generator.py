@@ -21,11 +21,11 @@ class Parameter:
         As it is written: `NAME=VALUE`.
     default : int, float or str
         Also determines the parameter's type.
-    about : str
+    description : str
         Its effect, and the distribution of the values drawn with it.
     unit : str
         The unit; "share" for a fraction.
-    least, most : float
+    minimum, maximum : float
         The inclusive range of a numeric parameter.
     choices : tuple of str
         The allowed values of a string parameter.
@@ -93,7 +93,7 @@ class GeneratorFamily:
     ----------
     name, title : str
         Its name and description.
-    knobs : tuple of Knob
+    parameters : tuple of Knob
         Its parameters, other than the seed.
     make : callable
         Maps the seed and a keyword argument for each parameter to Kubernetes objects as JSON values.

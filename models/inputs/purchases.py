@@ -72,7 +72,7 @@ class SharedLimit:
 
 @dataclass(frozen=True)
 class Catalogue:
-    """All that can be bought: offers, and the limits of their groups."""
+    """The purchasable nodes: offers, and the limits of their groups."""
 
     offers: tuple[Offer, ...]
     limits: tuple[GroupLimits, ...]
@@ -90,7 +90,7 @@ class Catalogue:
         return offers
 
     def of_group(self, name: str) -> tuple[int, ...]:
-        """Return which offers are of a group."""
+        """Return the indices of a group's offers."""
         return self._by_group.get(name, ())
 
     def price(self, counts: tuple[int, ...]) -> int:
@@ -128,7 +128,7 @@ MAX_TOTAL_PRICE: Final = 10**11
 
 
 def in_millionths(price: float | str, maximum: int = MAX_NODE_PRICE) -> int:
-    """Read a price; it counts to the sixth decimal.
+    """Parse a price, rounded to six decimals.
 
     Raises
     ------
@@ -147,6 +147,6 @@ def in_millionths(price: float | str, maximum: int = MAX_NODE_PRICE) -> int:
 
 
 def format_price(millionths: int) -> str:
-    """Return a price for people, without zeros at its end."""
+    """Format a price without trailing zeros."""
     units, fraction = divmod(millionths, MILLION)
     return f"{units}.{fraction:06}".rstrip("0").rstrip(".")

@@ -77,7 +77,7 @@ class Step:
 
     @property
     def periodic(self) -> bool:
-        """Whether the queue does this by itself."""
+        """Whether the queue triggers this step on a timer."""
         return self.op in ("tick", "flush", "time")
 
 

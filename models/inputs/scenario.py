@@ -98,7 +98,7 @@ class Arrivals:
     ----------
     rate : float
         Pods a second, on average (a Poisson process).
-    lasts : int
+    duration : int
         For how long (nanoseconds).
     kinds : tuple of Kind
     seed : int
@@ -116,7 +116,7 @@ Action = Put | Delete | Scale | Cordon | Drain | Zone | Stock | Arrivals
 
 @dataclass(frozen=True, slots=True)
 class TimedEvent:
-    """Something that happens at a time."""
+    """An action, and its time in nanoseconds."""
 
     at: int
     action: Action
@@ -131,7 +131,7 @@ class NodeGroup:
     name : str
     template : Node
         The template of its nodes.
-    least, most : int
+    min_size, max_size : int
         The minimum and maximum size.
     price : float
         Of one node for an hour.
@@ -139,7 +139,7 @@ class NodeGroup:
         From the order to the node's arrival (nanoseconds).
     sold_out : bool
         Whether it is initially sold out.
-    refusal : int
+    stockout_delay : int
         The delay before the cloud provider reports a stockout.
     """
 
@@ -197,7 +197,7 @@ class Delays:
         The longest that a pod takes to terminate; its grace period may be shorter.
     retry : int
         Between two attempts of a drain to evict a pod.
-    dark : int
+    unreachable_toleration : int
         How long pods tolerate an unreachable node, unless they specify it.
     driver : int
         How long a driver takes to prepare a new claim (the proposal's DRA example); 0 means no driver.

@@ -30,7 +30,7 @@ class SuiteInstance:
     source : str
         The path of a file or folder, as it can be opened.
     kube_version : KubeVersion
-        Whose kube-scheduler is rebuilt.
+        The kube-scheduler release to reproduce.
     gates_off, gates_on : tuple of str
         Feature gates that are off, sorted.
     detect_release : bool

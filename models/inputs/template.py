@@ -66,7 +66,7 @@ class Template:
 
     @property
     def level(self) -> int:
-        """The priority of the copies in the round that `beside` makes; no other pod has it."""
+        """The priority of the copies in the round from `add_copies`; no other pod has it."""
         return 2 * self.pod.priority - 1
 
     def add_copies(self, snapshot: Snapshot, copies: int) -> RoundWithCopies:

@@ -97,7 +97,7 @@ def fill_status(
 
 
 def _has_status(budget: PodDisruptionBudget) -> bool:
-    """Whether a budget has a status that the API server keeps: not a negative one of a manifest."""
+    """Whether a budget has a usable status; a negative `disruptionsAllowed` counts as absent."""
     return budget.status.disruptions_allowed is not None and budget.status.disruptions_allowed >= 0
 
 

@@ -20,7 +20,7 @@ def default_pod(pod: Pod) -> Pod:
     """Return the pod as the API server would store it, apart from admission.
 
     - a container's limit without a request becomes the request;
-    - a pod-level request missing beside pod-level limits is the containers' sum, else the limit (KEP-2837);
+    - with pod-level limits, a missing pod-level request is the containers' sum, else the limit (KEP-2837);
     - ports of a pod in the node's network are ports of the node;
     - `matchLabelKeys` and `mismatchLabelKeys` of affinity terms are merged into their selectors (KEP-3633); a
       pod with a uid has been stored, and its selectors already include them.

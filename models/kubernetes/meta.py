@@ -13,9 +13,9 @@ _MAX_BASE_LENGTH = 58
 
 
 def generated_name(base: str, number: int) -> str:
-    """Return the name that replaces `generateName`: the base and a suffix of five letters.
+    """Return the name for a `generateName`: the base and a suffix of five letters.
 
-    The API server draws the suffix; here it counts, so that an answer does not depend on luck. Source:
+    The API server draws the suffix; here it is a counter, so that results are reproducible. Source:
     k8s.io/apiserver/pkg/storage/names.
     """
     suffix = ""

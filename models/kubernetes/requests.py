@@ -81,7 +81,7 @@ def aggregate_containers(pod: Pod, amounts_of: Callable[[Container], Mapping[str
     ----------
     pod : Pod
         The pod whose containers are combined.
-    of : callable
+    amounts_of : callable
         The amounts of one container.
     """
     total: Amounts = {}
@@ -248,7 +248,7 @@ def scoring_requests(pod: Pod) -> dict[str, int]:
 def running_scoring_requests(pod: Pod, *, by_sums: bool = False) -> dict[str, int]:
     """Return the requests of an assigned pod as NodeResourcesFit scores them.
 
-    Here pod-level requests count, and beside them a container gets a default only for a resource that neither
+    Pod-level requests count here. With them, a container gets a default only for a resource that neither
     the pod nor any of its containers requests.
     """
     amounts_of = _running(pod)

@@ -71,7 +71,7 @@ def parse_version(text: str, *, normalize: bool = False) -> Version:
     text : str
         Such as `1.2.3-rc.1+build.5`.
     normalize : bool
-        Whether a leading `v`, leading zeros and missing minor and patch numbers are put right first.
+        Whether a leading `v`, leading zeros and missing minor and patch numbers are normalised first.
 
     Raises
     ------

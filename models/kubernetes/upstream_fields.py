@@ -1,4 +1,4 @@
-"""Fields of the Kubernetes API that kubestow has no use for, by the part of an object that may hold them.
+"""Fields of the Kubernetes API that kubestow does not read, by model.
 
 Together with the models' fields, they are all that an API server of Kubernetes 1.26 to 1.37 can store there,
 so any other field is a misspelling.

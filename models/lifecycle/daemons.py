@@ -12,7 +12,7 @@ _NAME: Final = "metadata.name"
 
 
 def is_daemon(pod: Pod) -> bool:
-    """Whether a pod is a DaemonSet's: drains leave it, and no node is kept or made for it."""
+    """Whether a DaemonSet owns a pod. Drains skip it, and no node is kept or added for it."""
     owner = pod.metadata.controller
     return owner is not None and owner.kind == "DaemonSet"
 

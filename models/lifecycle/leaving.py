@@ -31,7 +31,7 @@ _BINDING_ANNOTATIONS: Final = frozenset((BIND_COMPLETED, SELECTED_NODE))
 
 
 def without_pods(snapshot: Snapshot, removed: Collection[str], recreated: Collection[str]) -> Snapshot:
-    """Return a snapshot in which the pods in `removed` (keys) have left and those in `recreated` are pending."""
+    """Return a snapshot without the `removed` pods (keys), in which the `recreated` ones are pending."""
     if not removed and not recreated:
         return snapshot
     deleted = {pod.key: pod for pod in snapshot.pods if pod.key in removed or pod.key in recreated}

@@ -12,81 +12,94 @@ from ..kubernetes.config import KubeSchedulerConfiguration
 from ..kubernetes.custom_workloads import CustomWorkload
 from ..kubernetes.kinds import qualified_kind
 from ..kubernetes.meta import KubeObject
-from .common import metadata_faults
-from .config import configuration_faults
+from .common import metadata_errors
+from .config import configuration_errors
 from .controllers import (
-    daemon_set_faults,
-    job_faults,
-    replicas_faults,
-    replication_controller_faults,
-    stateful_set_faults,
+    daemon_set_errors,
+    job_errors,
+    replicas_errors,
+    replication_controller_errors,
+    stateful_set_errors,
 )
-from .creation import creation_faults
-from .custom import custom_workload_faults, kueue_quota_faults, kueue_workload_faults, volcano_job_faults
-from .faults import Fault, Faults
-from .node import node_faults
-from .pod import pod_faults
-from .policy import budget_faults
+from .creation import creation_errors
+from .custom import custom_workload_errors, kueue_quota_errors, kueue_workload_errors, volcano_job_errors
+from .faults import FieldError, FieldErrors
+from .node import node_errors
+from .pod import pod_errors
+from .policy import budget_errors
 from .reading import describe, read, versioned_path
 from .resource_api import (
-    claim_faults,
-    claim_template_faults,
-    device_class_faults,
-    device_taint_rule_faults,
-    slice_faults,
+    claim_errors,
+    claim_template_errors,
+    device_class_errors,
+    device_taint_rule_errors,
+    slice_errors,
 )
-from .scheduling import composite_pod_group_faults, pod_group_faults, priority_class_faults, workload_faults
+from .scheduling import composite_pod_group_errors, pod_group_errors, priority_class_errors, workload_errors
 from .storage import (
-    attachment_faults,
-    csi_node_faults,
-    persistent_volume_claim_faults,
-    persistent_volume_faults,
-    storage_capacity_faults,
-    storage_class_faults,
+    attachment_errors,
+    csi_node_errors,
+    persistent_volume_claim_errors,
+    persistent_volume_errors,
+    storage_capacity_errors,
+    storage_class_errors,
 )
 
-__all__ = ["RULES", "Fault", "check", "check_new", "creation_faults", "describe", "faults", "read", "title"]
+__all__ = [
+    "RULES",
+    "Fault",
+    "FieldError",
+    "check",
+    "check_new",
+    "creation_errors",
+    "creation_faults",
+    "describe",
+    "faults",
+    "object_errors",
+    "read",
+    "title",
+]
 
-RULES: dict[str, Callable[[Any], Faults]] = {
-    "Node": node_faults,
-    "Pod": pod_faults,
-    "PriorityClass": priority_class_faults,
-    "PodDisruptionBudget": budget_faults,
-    "Workload": workload_faults,
-    "PodGroup": pod_group_faults,
-    "CompositePodGroup": composite_pod_group_faults,
-    "ResourceSlice": slice_faults,
-    "ResourceClaim": claim_faults,
-    "ResourceClaimTemplate": claim_template_faults,
-    "DeviceClass": device_class_faults,
-    "DeviceTaintRule": device_taint_rule_faults,
-    "ReplicaSet": replicas_faults,
-    "Deployment": replicas_faults,
-    "StatefulSet": stateful_set_faults,
-    "ReplicationController": replication_controller_faults,
-    "Job": job_faults,
-    "DaemonSet": daemon_set_faults,
-    "PersistentVolume": persistent_volume_faults,
-    "PersistentVolumeClaim": persistent_volume_claim_faults,
-    "StorageClass": storage_class_faults,
-    "CSINode": csi_node_faults,
-    "CSIStorageCapacity": storage_capacity_faults,
-    "VolumeAttachment": attachment_faults,
-    "Workload.kueue.x-k8s.io": kueue_workload_faults,
-    "ClusterQueue.kueue.x-k8s.io": kueue_quota_faults,
-    "Cohort.kueue.x-k8s.io": kueue_quota_faults,
-    "Job.batch.volcano.sh": volcano_job_faults,
-    "KubeSchedulerConfiguration": configuration_faults,
+RULES: dict[str, Callable[[Any], FieldErrors]] = {
+    "Node": node_errors,
+    "Pod": pod_errors,
+    "PriorityClass": priority_class_errors,
+    "PodDisruptionBudget": budget_errors,
+    "Workload": workload_errors,
+    "PodGroup": pod_group_errors,
+    "CompositePodGroup": composite_pod_group_errors,
+    "ResourceSlice": slice_errors,
+    "ResourceClaim": claim_errors,
+    "ResourceClaimTemplate": claim_template_errors,
+    "DeviceClass": device_class_errors,
+    "DeviceTaintRule": device_taint_rule_errors,
+    "ReplicaSet": replicas_errors,
+    "Deployment": replicas_errors,
+    "StatefulSet": stateful_set_errors,
+    "ReplicationController": replication_controller_errors,
+    "Job": job_errors,
+    "DaemonSet": daemon_set_errors,
+    "PersistentVolume": persistent_volume_errors,
+    "PersistentVolumeClaim": persistent_volume_claim_errors,
+    "StorageClass": storage_class_errors,
+    "CSINode": csi_node_errors,
+    "CSIStorageCapacity": storage_capacity_errors,
+    "VolumeAttachment": attachment_errors,
+    "Workload.kueue.x-k8s.io": kueue_workload_errors,
+    "ClusterQueue.kueue.x-k8s.io": kueue_quota_errors,
+    "Cohort.kueue.x-k8s.io": kueue_quota_errors,
+    "Job.batch.volcano.sh": volcano_job_errors,
+    "KubeSchedulerConfiguration": configuration_errors,
 }
 """Kind to its rules; a kind without an entry has no rule beyond its metadata."""
 
 
-def faults(item: KubeObject | KubeSchedulerConfiguration) -> Faults:
-    """Find all faults of an object."""
+def object_errors(item: KubeObject | KubeSchedulerConfiguration) -> FieldErrors:
+    """Yield all validation errors of an object."""
     if isinstance(item, KubeObject):
-        yield from metadata_faults(item.metadata)
+        yield from metadata_errors(item.metadata)
     if isinstance(item, CustomWorkload):
-        yield from custom_workload_faults(item)
+        yield from custom_workload_errors(item)
     rules = RULES.get(qualified_kind(item))
     if rules is not None:
         yield from rules(item)
@@ -98,7 +111,7 @@ def title(item: KubeObject | KubeSchedulerConfiguration) -> str:
 
 
 def check_new(item: KubeObject | KubeSchedulerConfiguration, file: str) -> None:
-    """Raise the first fault that keeps an object, as its manifest has it, from being created.
+    """Raise the first error that prevents an object from being created.
 
     Raises
     ------
@@ -106,20 +119,26 @@ def check_new(item: KubeObject | KubeSchedulerConfiguration, file: str) -> None:
         If the API server would refuse the object, unless it has a uid and so has been stored already.
     """
     if isinstance(item, KubeObject):
-        for fault in creation_faults(item):
-            raise InputError(file, title(item), versioned_path(item, fault.field), fault.message)
+        for error in creation_errors(item):
+            raise InputError(file, title(item), versioned_path(item, error.field), error.message)
 
 
 def check(item: KubeObject | KubeSchedulerConfiguration, file: str, *, stored: bool = False) -> None:
-    """Raise the first fault of an object whose defaults are filled in.
+    """Raise the first error of an object whose defaults are filled in.
 
     Raises
     ------
     InputError
         If the API server would refuse the object.
     """
-    for fault in faults(item):
+    for error in object_errors(item):
         # Older API servers store a StatefulSet without validating its pod spec, and reject its pods instead.
-        if stored and item.kind == "StatefulSet" and fault.field.startswith("spec.template.spec."):
+        if stored and item.kind == "StatefulSet" and error.field.startswith("spec.template.spec."):
             continue
-        raise InputError(file, title(item), versioned_path(item, fault.field), fault.message)
+        raise InputError(file, title(item), versioned_path(item, error.field), error.message)
+
+
+# Public names of earlier releases.
+Fault = FieldError
+faults = object_errors
+creation_faults = creation_errors

@@ -9,18 +9,18 @@ from ..kubernetes.quantity import format_quantity
 
 _PLAIN_NAME = re.compile(r"[A-Za-z][A-Za-z0-9_-]*")
 
-# Longer ones are left to `most`; Python reads no number of more than 4300 digits.
+# The length is bounded because Python does not parse integers of more than 4300 digits.
 _PERCENTAGE = re.compile(r"[0-9]{1,1000}%")
 
 
-class Fault(NamedTuple):
+class FieldError(NamedTuple):
     """A field in the API's spelling (`spec.tolerations[0].key`) and one sentence about it."""
 
     field: str
     message: str
 
 
-Faults = Iterator[Fault]
+FieldErrors = Iterator[FieldError]
 
 
 def child_path(path: str, name: str) -> str:
@@ -36,32 +36,32 @@ def one_of(values: Iterable[str]) -> str:
     return f"{', '.join(others)} or {last}" if others else last
 
 
-def required_text(value: str | None, path: str) -> Faults:
+def required_text(value: str | None, path: str) -> FieldErrors:
     """Find a string that is missing or empty."""
     if not value:
-        yield Fault(path, "required")
+        yield FieldError(path, "required")
 
 
-def in_enum(value: str | None, allowed: Iterable[str], path: str) -> Faults:
+def in_enum(value: str | None, allowed: Iterable[str], path: str) -> FieldErrors:
     """Find a value outside an enumeration; None is unset."""
     allowed = tuple(allowed)
     if value is not None and value not in allowed:
-        yield Fault(path, f"must be {one_of(allowed)}, not {value!r}")
+        yield FieldError(path, f"must be {one_of(allowed)}, not {value!r}")
 
 
-def at_least(value: int | None, minimum: int, path: str) -> Faults:
+def at_least(value: int | None, minimum: int, path: str) -> FieldErrors:
     """Find a number below its minimum; None is unset."""
     if value is not None and value < minimum:
-        yield Fault(path, f"must be at least {minimum}, not {value}")
+        yield FieldError(path, f"must be at least {minimum}, not {value}")
 
 
-def within(value: int | None, minimum: int, maximum: int, path: str) -> Faults:
+def within(value: int | None, minimum: int, maximum: int, path: str) -> FieldErrors:
     """Find a number outside its range; None is unset."""
     if value is not None and not minimum <= value <= maximum:
-        yield Fault(path, f"must be between {minimum} and {maximum}, not {value}")
+        yield FieldError(path, f"must be between {minimum} and {maximum}, not {value}")
 
 
-def number_or_share(value: int | str | None, path: str, maximum: int | None = None) -> Faults:
+def number_or_share(value: int | str | None, path: str, maximum: int | None = None) -> FieldErrors:
     """Check for a non-negative number, or a percentage up to the maximum, if any; None is unset."""
     if isinstance(value, int):
         yield from at_least(value, 0, path)
@@ -69,30 +69,32 @@ def number_or_share(value: int | str | None, path: str, maximum: int | None = No
         _PERCENTAGE.fullmatch(value) and (maximum is None or int(value[:-1]) <= maximum)
     ):
         allowed = "a percentage" if maximum is None else f"a percentage from 0% to {maximum}%"
-        yield Fault(path, f"must be a number or {allowed}, not {value!r}")
+        yield FieldError(path, f"must be a number or {allowed}, not {value!r}")
 
 
-def unique(values: Iterable[str | None], path: str, name: str) -> Faults:
+def unique(values: Iterable[str | None], path: str, name: str) -> FieldErrors:
     """Find entries of a list that repeat an earlier one's value of a field; None repeats nothing."""
     seen: set[str] = set()
     for index, value in enumerate(values):
         if value is None:
             continue
         if value in seen:
-            yield Fault(f"{path}[{index}]" + (f".{name}" if name else ""), f"duplicate {value!r}")
+            yield FieldError(f"{path}[{index}]" + (f".{name}" if name else ""), f"duplicate {value!r}")
         seen.add(value)
 
 
-def at_most_items(count: int, maximum: int, path: str) -> Faults:
+def at_most_items(count: int, maximum: int, path: str) -> FieldErrors:
     """Find a list that is too long."""
     if count > maximum:
-        yield Fault(
+        yield FieldError(
             path, f"must have at most {maximum} {'entry' if maximum == 1 else 'entries'}, not {count}"
         )
 
 
-def not_negative(amounts: Mapping[str, Fraction], path: str) -> Faults:
+def not_negative(amounts: Mapping[str, Fraction], path: str) -> FieldErrors:
     """Find negative quantities of a map."""
     for name, quantity in amounts.items():
         if quantity.numerator < 0:
-            yield Fault(child_path(path, name), f"must not be negative, but is {format_quantity(quantity)}")
+            yield FieldError(
+                child_path(path, name), f"must not be negative, but is {format_quantity(quantity)}"
+            )

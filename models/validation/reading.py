@@ -103,7 +103,7 @@ def _versioned_path(kind: str, version: str, field: str) -> str:
 
 
 def read(model: type[T], raw: Mapping[str, Any], file: str, kept: ParseCache | None = None) -> T:
-    """Make a model of a raw object.
+    """Parse a raw object into its model.
 
     Parameters
     ----------

@@ -1,6 +1,6 @@
 """Requests and limits of containers and pods, and amounts that nodes offer.
 
-Required by the API server but not here: a limit beside each request of an extended resource. The scheduler
+Not checked here, unlike in the API server: a limit beside each request of an extended resource. The scheduler
 does not need it, and inputs made for a study often leave the limits out.
 
 Source: kubernetes pkg/apis/core/validation (ValidateResourceRequirements).
@@ -12,31 +12,31 @@ from fractions import Fraction
 from ..kubernetes.pod import ResourceRequirements
 from ..kubernetes.quantity import format_quantity
 from ..kubernetes.requests import extended_resource, pod_level_resource
-from .faults import Fault, Faults, child_path, not_negative
+from .faults import FieldError, FieldErrors, child_path, not_negative
 
 
-def amount_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
+def amount_errors(amounts: Mapping[str, Fraction], path: str) -> FieldErrors:
     """Find amounts that are negative, or fractional for an indivisible resource."""
     yield from not_negative(amounts, path)
     for name, quantity in amounts.items():
         if quantity.denominator != 1 and (name == "pods" or extended_resource(name)):
-            yield Fault(child_path(path, name), f"must be an integer, not {format_quantity(quantity)}")
+            yield FieldError(child_path(path, name), f"must be an integer, not {format_quantity(quantity)}")
 
 
-def name_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
+def name_errors(amounts: Mapping[str, Fraction], path: str) -> FieldErrors:
     """Find names that are not container resources."""
     for name in amounts:
         if name in ("cpu", "memory", "ephemeral-storage") or name.startswith("hugepages-"):
             continue
         if "/" not in name or not (extended_resource(name) or "kubernetes.io/" in name):
-            yield Fault(
+            yield FieldError(
                 child_path(path, name),
                 "is not a container resource; use cpu, memory, ephemeral-storage, hugepages-<size> "
                 "or <domain>/<name>",
             )
 
 
-def _limit_faults(resources: ResourceRequirements, path: str) -> Faults:
+def _limit_errors(resources: ResourceRequirements, path: str) -> FieldErrors:
     for name, request in resources.requests.items():
         limit = resources.limits.get(name)
         if limit is None or request is limit or request == limit:
@@ -47,37 +47,39 @@ def _limit_faults(resources: ResourceRequirements, path: str) -> Faults:
             message = f"must equal the limit of {format_quantity(limit)}, not {format_quantity(request)}"
         else:
             continue
-        yield Fault(child_path(f"{path}.requests", name), message)
+        yield FieldError(child_path(f"{path}.requests", name), message)
 
 
-def container_resource_faults(resources: ResourceRequirements, claims: Collection[str], path: str) -> Faults:
-    """Find faults of a container's resources; `claims` are the names of the pod's resource claims."""
+def container_resource_errors(
+    resources: ResourceRequirements, claims: Collection[str], path: str
+) -> FieldErrors:
+    """Validate a container's resources; `claims` are the names of the pod's resource claims."""
     for part, amounts in (("limits", resources.limits), ("requests", resources.requests)):
         if amounts:
-            yield from name_faults(amounts, f"{path}.{part}")
-            yield from amount_faults(amounts, f"{path}.{part}")
+            yield from name_errors(amounts, f"{path}.{part}")
+            yield from amount_errors(amounts, f"{path}.{part}")
     if resources.limits:
-        yield from _limit_faults(resources, path)
+        yield from _limit_errors(resources, path)
     seen: set[tuple[str, str | None]] = set()
     for index, claim in enumerate(resources.claims):
         where = f"{path}.claims[{index}]"
         if claim.name not in claims:
-            yield Fault(f"{where}.name", f"must be one of the pod's resource claims, not {claim.name!r}")
+            yield FieldError(f"{where}.name", f"must be one of the pod's resource claims, not {claim.name!r}")
         if (claim.name, claim.request) in seen:
-            yield Fault(where, f"duplicate {claim.name!r}")
+            yield FieldError(where, f"duplicate {claim.name!r}")
         seen.add((claim.name, claim.request))
 
 
-def pod_resource_faults(resources: ResourceRequirements | None, path: str) -> Faults:
-    """Find faults of the resources of a pod as a whole (KEP-2837)."""
+def pod_resource_errors(resources: ResourceRequirements | None, path: str) -> FieldErrors:
+    """Validate the resources of a pod as a whole (KEP-2837)."""
     if resources is None:
         return
     for part, amounts in (("limits", resources.limits), ("requests", resources.requests)):
         for name in amounts:
             if not pod_level_resource(name):
-                yield Fault(
+                yield FieldError(
                     child_path(f"{path}.{part}", name),
                     "is not a pod-level resource; use cpu, memory or hugepages-<size>",
                 )
-        yield from amount_faults(amounts, f"{path}.{part}")
-    yield from _limit_faults(resources, path)
+        yield from amount_errors(amounts, f"{path}.{part}")
+    yield from _limit_errors(resources, path)

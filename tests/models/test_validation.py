@@ -4,7 +4,7 @@ import pytest
 
 from kubestow.models.errors import InputError
 from kubestow.models.kubernetes.kinds import CUSTOM_KINDS, KINDS
-from kubestow.models.validation import RULES, check, creation_faults, faults, read
+from kubestow.models.validation import RULES, check, creation_errors, object_errors, read
 from kubestow.models.validation.creation import NEW_RULES
 
 MAIN = {"containers": [{"name": "main"}]}
@@ -465,12 +465,12 @@ ACCEPTED = [
 def test_accepted(row):
     _, kind, spec, *fields = row
     new = item(kind, spec, **(fields[0] if fields else {}))
-    assert [*creation_faults(new), *faults(new)] == []
+    assert [*creation_errors(new), *object_errors(new)] == []
 
 
 def test_all_faults_of_an_object_can_be_listed():
     pod = item("Pod", spread(maxSkew=0, minDomains=-1, whenUnsatisfiable="ScheduleAnyway"))
-    assert [fault.field for fault in faults(pod)] == [
+    assert [fault.field for fault in object_errors(pod)] == [
         "spec.topologySpreadConstraints[0].maxSkew",
         "spec.topologySpreadConstraints[0].minDomains",
         "spec.topologySpreadConstraints[0].minDomains",

@@ -12,73 +12,77 @@ from typing import Any
 
 from ...kubernetes.kinds import qualified_kind
 from ...kubernetes.meta import KubeObject
-from ..faults import Faults
+from ..faults import FieldErrors
 from .controllers import (
-    new_daemon_set_faults,
-    new_deployment_faults,
-    new_job_faults,
-    new_replica_set_faults,
-    new_replication_controller_faults,
-    new_stateful_set_faults,
+    new_daemon_set_errors,
+    new_deployment_errors,
+    new_job_errors,
+    new_replica_set_errors,
+    new_replication_controller_errors,
+    new_stateful_set_errors,
 )
-from .devices import new_slice_faults, new_taint_rule_faults
-from .metadata import new_metadata_faults
-from .node import new_node_faults
-from .pod import new_pod_faults
-from .policy import new_budget_faults
-from .resource_api import new_claim_faults, new_claim_template_faults, new_device_class_faults
+from .devices import new_slice_errors, new_taint_rule_errors
+from .metadata import new_metadata_errors
+from .node import new_node_errors
+from .pod import new_pod_errors
+from .policy import new_budget_errors
+from .resource_api import new_claim_errors, new_claim_template_errors, new_device_class_errors
 from .scheduling import (
-    new_pod_group_faults,
-    new_priority_class_faults,
-    new_workload_faults,
+    new_pod_group_errors,
+    new_priority_class_errors,
+    new_workload_errors,
 )
-from .service import new_service_faults
+from .service import new_service_errors
 from .storage import (
-    new_attachment_faults,
-    new_csi_node_faults,
-    new_persistent_volume_claim_faults,
-    new_persistent_volume_faults,
-    new_storage_capacity_faults,
-    new_storage_class_faults,
+    new_attachment_errors,
+    new_csi_node_errors,
+    new_persistent_volume_claim_errors,
+    new_persistent_volume_errors,
+    new_storage_capacity_errors,
+    new_storage_class_errors,
 )
 
-__all__ = ["NEW_RULES", "creation_faults"]
+__all__ = ["NEW_RULES", "creation_errors", "creation_faults"]
 
-NEW_RULES: dict[str, Callable[[Any], Faults]] = {
-    "Node": new_node_faults,
-    "Pod": new_pod_faults,
-    "PriorityClass": new_priority_class_faults,
-    "PodDisruptionBudget": new_budget_faults,
-    "Workload": new_workload_faults,
-    "PodGroup": new_pod_group_faults,
-    "CompositePodGroup": new_pod_group_faults,
-    "ResourceSlice": new_slice_faults,
-    "ResourceClaim": new_claim_faults,
-    "ResourceClaimTemplate": new_claim_template_faults,
-    "DeviceClass": new_device_class_faults,
-    "DeviceTaintRule": new_taint_rule_faults,
-    "ReplicaSet": new_replica_set_faults,
-    "Deployment": new_deployment_faults,
-    "StatefulSet": new_stateful_set_faults,
-    "ReplicationController": new_replication_controller_faults,
-    "Job": new_job_faults,
-    "DaemonSet": new_daemon_set_faults,
-    "PersistentVolume": new_persistent_volume_faults,
-    "PersistentVolumeClaim": new_persistent_volume_claim_faults,
-    "StorageClass": new_storage_class_faults,
-    "CSINode": new_csi_node_faults,
-    "CSIStorageCapacity": new_storage_capacity_faults,
-    "VolumeAttachment": new_attachment_faults,
-    "Service": new_service_faults,
+NEW_RULES: dict[str, Callable[[Any], FieldErrors]] = {
+    "Node": new_node_errors,
+    "Pod": new_pod_errors,
+    "PriorityClass": new_priority_class_errors,
+    "PodDisruptionBudget": new_budget_errors,
+    "Workload": new_workload_errors,
+    "PodGroup": new_pod_group_errors,
+    "CompositePodGroup": new_pod_group_errors,
+    "ResourceSlice": new_slice_errors,
+    "ResourceClaim": new_claim_errors,
+    "ResourceClaimTemplate": new_claim_template_errors,
+    "DeviceClass": new_device_class_errors,
+    "DeviceTaintRule": new_taint_rule_errors,
+    "ReplicaSet": new_replica_set_errors,
+    "Deployment": new_deployment_errors,
+    "StatefulSet": new_stateful_set_errors,
+    "ReplicationController": new_replication_controller_errors,
+    "Job": new_job_errors,
+    "DaemonSet": new_daemon_set_errors,
+    "PersistentVolume": new_persistent_volume_errors,
+    "PersistentVolumeClaim": new_persistent_volume_claim_errors,
+    "StorageClass": new_storage_class_errors,
+    "CSINode": new_csi_node_errors,
+    "CSIStorageCapacity": new_storage_capacity_errors,
+    "VolumeAttachment": new_attachment_errors,
+    "Service": new_service_errors,
 }
-"""Kind to the rules that it keeps while it is new, beyond those of its metadata."""
+"""The rules for new objects of each kind, in addition to those for metadata."""
 
 
-def creation_faults(item: KubeObject) -> Faults:
-    """Find the faults that prevent an object's creation; a stored object has none."""
+def creation_errors(item: KubeObject) -> FieldErrors:
+    """Yield the errors that prevent an object's creation; a stored object has none."""
     if item.metadata.uid:
         return
-    yield from new_metadata_faults(item.metadata, item.kind)
+    yield from new_metadata_errors(item.metadata, item.kind)
     rules = NEW_RULES.get(qualified_kind(item))
     if rules is not None:
         yield from rules(item)
+
+
+# The public name in earlier releases.
+creation_faults = creation_errors

@@ -1,6 +1,6 @@
 """New slices of devices, and rules that taint devices.
 
-Required by the API server but not here: that a slice with shared counters has no devices (the pools of
+Not checked here, unlike in the API server: that a slice with shared counters has no devices (the pools of
 kube-scheduler 1.34 have both in one slice); that a request policy is of a shared device, and that its range
 ends within the capacity.
 
@@ -21,8 +21,8 @@ from ...kubernetes.resource_api import (
     ResourceSlice,
     ResourceSliceSpec,
 )
-from ..faults import Fault, Faults, at_most_items, child_path, required_text, unique
-from .metadata import new_node_selector_faults
+from ..faults import FieldError, FieldErrors, at_most_items, child_path, required_text, unique
+from .metadata import new_node_selector_errors
 from .names import (
     attribute_name,
     driver_name,
@@ -40,101 +40,101 @@ _MAX_CONDITIONS = 4
 _MAX_COUNTERS = 32
 _MAX_VALUES = 10
 _MAX_CONSUMED_SETS = 2
-# Of those with taints or counters.
+# Applies if any device has taints or counters.
 _MAX_DEVICES = 64
-# Sets of counters in a slice of their own, and, as in 1.34, beside devices.
+# Counter sets in a slice without devices, and in one with devices (as in 1.34).
 _MAX_SETS, _MAX_SETS_WITH_DEVICES = 8, 32
 
 
-def new_slice_faults(item: ResourceSlice) -> Faults:
-    """Find faults of a new slice."""
+def new_slice_errors(item: ResourceSlice) -> FieldErrors:
+    """Validate a new slice."""
     spec = item.spec
     yield from format_errors(spec.driver, driver_name, "spec.driver")
     yield from format_errors(spec.pool.name, pool_name, "spec.pool.name")
-    yield from _node_selection_faults(spec, "spec")
+    yield from _node_selection_errors(spec, "spec")
     if spec.node_selector is not None and len(spec.node_selector.node_selector_terms) != 1:
-        yield Fault("spec.nodeSelector.nodeSelectorTerms", "must have exactly one term")
+        yield FieldError("spec.nodeSelector.nodeSelectorTerms", "must have exactly one term")
     if any(device.taints or device.consumes_counters for device in spec.devices):
         yield from at_most_items(len(spec.devices), _MAX_DEVICES, "spec.devices")
     for index, device in enumerate(spec.devices):
         where = f"spec.devices[{index}]"
-        yield from _device_faults(device, where)
-        yield from _device_node_selection_faults(device, bool(spec.per_device_node_selection), where)
+        yield from _device_errors(device, where)
+        yield from _device_node_selection_errors(device, bool(spec.per_device_node_selection), where)
     maximum = _MAX_SETS_WITH_DEVICES if spec.devices else _MAX_SETS
     yield from at_most_items(len(spec.shared_counters), maximum, "spec.sharedCounters")
     for index, counters in enumerate(spec.shared_counters):
         yield from format_errors(counters.name, label_name, f"spec.sharedCounters[{index}].name")
-        yield from _counter_faults(counters.counters, f"spec.sharedCounters[{index}].counters")
+        yield from _counter_errors(counters.counters, f"spec.sharedCounters[{index}].counters")
 
 
-def _node_selection_faults(item: Device | ResourceSliceSpec, path: str) -> Faults:
+def _node_selection_errors(item: Device | ResourceSliceSpec, path: str) -> FieldErrors:
     if item.node_name is not None:
         yield from required_text(item.node_name, f"{path}.nodeName")
         yield from format_errors(item.node_name, object_name, f"{path}.nodeName")
-    yield from new_node_selector_faults(item.node_selector, f"{path}.nodeSelector")
+    yield from new_node_selector_errors(item.node_selector, f"{path}.nodeSelector")
     if item.all_nodes is False:
-        yield Fault(f"{path}.allNodes", "must be true if set")
+        yield FieldError(f"{path}.allNodes", "must be true if set")
     if isinstance(item, ResourceSliceSpec) and item.per_device_node_selection is False:
-        yield Fault(f"{path}.perDeviceNodeSelection", "must be true if set")
+        yield FieldError(f"{path}.perDeviceNodeSelection", "must be true if set")
 
 
-def _device_node_selection_faults(device: Device, per_device: bool, path: str) -> Faults:
+def _device_node_selection_errors(device: Device, per_device: bool, path: str) -> FieldErrors:
     node_selection = (device.node_name, device.node_selector, device.all_nodes)
     given = sum(value is not None for value in node_selection)
     if per_device and given != 1:
-        yield Fault(path, "must have exactly one of nodeName, nodeSelector and allNodes")
+        yield FieldError(path, "must have exactly one of nodeName, nodeSelector and allNodes")
     elif given and not per_device:
-        yield Fault(path, "can select nodes only with perDeviceNodeSelection")
-    yield from _node_selection_faults(device, path)
+        yield FieldError(path, "can select nodes only with perDeviceNodeSelection")
+    yield from _node_selection_errors(device, path)
 
 
-def _counter_faults(counters: Mapping[str, Counter], path: str) -> Faults:
+def _counter_errors(counters: Mapping[str, Counter], path: str) -> FieldErrors:
     if not counters:
-        yield Fault(path, "required")
+        yield FieldError(path, "required")
     yield from at_most_items(len(counters), _MAX_COUNTERS, path)
     for name in counters:
         if problem := label_name(name):
-            yield Fault(path, problem)
+            yield FieldError(path, problem)
 
 
-def _device_faults(device: Device, path: str) -> Faults:
+def _device_errors(device: Device, path: str) -> FieldErrors:
     yield from format_errors(device.name, label_name, f"{path}.name")
     for name, attribute in device.attributes.items():
         if problem := attribute_name(name):
-            yield Fault(f"{path}.attributes", problem)
+            yield FieldError(f"{path}.attributes", problem)
         where = child_path(f"{path}.attributes", name)
         texts = [("string", attribute.string_value), ("version", attribute.version_value)]
         texts += [(f"strings[{k}]", text) for k, text in enumerate(attribute.strings or ())]
         texts += [(f"versions[{k}]", text) for k, text in enumerate(attribute.versions or ())]
         for field, text in texts:
             if text is not None and len(text.encode()) > _MAX_STRING_BYTES:
-                yield Fault(f"{where}.{field}", f"must have at most {_MAX_STRING_BYTES} bytes")
+                yield FieldError(f"{where}.{field}", f"must have at most {_MAX_STRING_BYTES} bytes")
         for field in ("ints", "bools", "strings", "versions"):
             if getattr(attribute, field) == ():
-                yield Fault(f"{where}.{field}", "must have a value")
+                yield FieldError(f"{where}.{field}", "must have a value")
     for name, capacity in device.capacity.items():
         if problem := attribute_name(name):
-            yield Fault(f"{path}.capacity", problem)
+            yield FieldError(f"{path}.capacity", problem)
         # A policy for an unshared device has no effect, so the scheduler ignores it.
         if device.allow_multiple_allocations and capacity.request_policy is not None:
             where = f"{child_path(f'{path}.capacity', name)}.requestPolicy"
-            yield from _policy_faults(capacity.request_policy, capacity.value, where)
+            yield from _policy_errors(capacity.request_policy, capacity.value, where)
     for index, taint in enumerate(device.taints):
-        yield from _taint_faults(taint, f"{path}.taints[{index}]")
+        yield from _taint_errors(taint, f"{path}.taints[{index}]")
     yield from at_most_items(len(device.consumes_counters), _MAX_CONSUMED_SETS, f"{path}.consumesCounters")
     for index, consumption in enumerate(device.consumes_counters):
         where = f"{path}.consumesCounters[{index}]"
         yield from format_errors(consumption.counter_set, label_name, f"{where}.counterSet")
-        yield from _counter_faults(consumption.counters, f"{where}.counters")
-    yield from _condition_faults(device, path)
+        yield from _counter_errors(consumption.counters, f"{where}.counters")
+    yield from _condition_errors(device, path)
 
 
-def _taint_faults(taint: DeviceTaint, path: str) -> Faults:
+def _taint_errors(taint: DeviceTaint, path: str) -> FieldErrors:
     yield from format_errors(taint.key, qualified_name, f"{path}.key")
     yield from format_errors(taint.value, label_value, f"{path}.value")
 
 
-def _condition_faults(device: Device, path: str) -> Faults:
+def _condition_errors(device: Device, path: str) -> FieldErrors:
     for name, conditions in (
         ("bindingConditions", device.binding_conditions),
         ("bindingFailureConditions", device.binding_failure_conditions),
@@ -144,67 +144,67 @@ def _condition_faults(device: Device, path: str) -> Faults:
         yield from unique(conditions, f"{path}.{name}", "")
     for index, condition in enumerate(device.binding_failure_conditions):
         if condition in device.binding_conditions:
-            yield Fault(
+            yield FieldError(
                 f"{path}.bindingFailureConditions[{index}]", f"{condition!r} is in bindingConditions too"
             )
     if bool(device.binding_conditions) != bool(device.binding_failure_conditions):
         missing = "bindingFailureConditions" if device.binding_conditions else "bindingConditions"
-        yield Fault(
+        yield FieldError(
             f"{path}.{missing}",
             "required: bindingConditions and bindingFailureConditions must be set together",
         )
 
 
-def _policy_faults(policy: CapacityRequestPolicy, maximum: Fraction, path: str) -> Faults:
+def _policy_errors(policy: CapacityRequestPolicy, maximum: Fraction, path: str) -> FieldErrors:
     if not policy.valid_values and policy.valid_range is None:
         return
     if policy.default is None:
-        yield Fault(f"{path}.default", "required with validValues and with validRange")
+        yield FieldError(f"{path}.default", "required with validValues and with validRange")
     elif policy.valid_values:
-        yield from _value_faults(policy.valid_values, policy.default, maximum, f"{path}.validValues")
+        yield from _value_errors(policy.valid_values, policy.default, maximum, f"{path}.validValues")
     elif policy.valid_range is not None:
-        yield from _range_faults(policy.valid_range, policy.default, maximum, f"{path}.validRange")
+        yield from _range_errors(policy.valid_range, policy.default, maximum, f"{path}.validRange")
 
 
-def _value_faults(values: Sequence[Fraction], default: Fraction, maximum: Fraction, path: str) -> Faults:
+def _value_errors(values: Sequence[Fraction], default: Fraction, maximum: Fraction, path: str) -> FieldErrors:
     yield from at_most_items(len(values), _MAX_VALUES, path)
     for index, value in enumerate(values):
         if index and value <= values[index - 1]:
-            yield Fault(f"{path}[{index}]", "must be greater than the previous value")
+            yield FieldError(f"{path}[{index}]", "must be greater than the previous value")
         if value > maximum:
-            yield Fault(
+            yield FieldError(
                 f"{path}[{index}]",
                 f"must be at most the capacity, {format_quantity(maximum)}, not {format_quantity(value)}",
             )
     if default not in values:
-        yield Fault(path, f"must include the default, {format_quantity(default)}")
+        yield FieldError(path, f"must include the default, {format_quantity(default)}")
 
 
-def _range_faults(
+def _range_errors(
     allowed: CapacityRequestPolicyRange, default: Fraction, maximum: Fraction, path: str
-) -> Faults:
+) -> FieldErrors:
     if allowed.min is None:
-        yield Fault(f"{path}.min", "required")
+        yield FieldError(f"{path}.min", "required")
         return
     if allowed.min > maximum:
-        yield Fault(f"{path}.min", f"must be at most the capacity, {format_quantity(maximum)}")
+        yield FieldError(f"{path}.min", f"must be at most the capacity, {format_quantity(maximum)}")
     if allowed.max is not None and allowed.min > allowed.max:
-        yield Fault(f"{path}.max", f"must be at least min, {format_quantity(allowed.min)}")
+        yield FieldError(f"{path}.max", f"must be at least min, {format_quantity(allowed.min)}")
     if default < allowed.min or (allowed.max is not None and default > allowed.max):
-        yield Fault(f"{path}.default", f"{format_quantity(default)} is outside validRange")
+        yield FieldError(f"{path}.default", f"{format_quantity(default)} is outside validRange")
     if not allowed.step:
         return
     for name, value in (("default", default), ("max", allowed.max)):
-        # Before fractions were taken, sums were made in whole units, rounded up; either will do.
+        # Older releases round up to whole units before this check; either form is accepted.
         if value is None or not (value - allowed.min) % allowed.step:
             continue
         if (unit_ceil(value) - unit_ceil(allowed.min)) % unit_ceil(allowed.step):
-            yield Fault(f"{path}.step", f"must evenly divide the distance from min to {name}")
+            yield FieldError(f"{path}.step", f"must evenly divide the distance from min to {name}")
 
 
-def new_taint_rule_faults(rule: DeviceTaintRule) -> Faults:
-    """Find faults of a new rule that taints devices."""
-    yield from _taint_faults(rule.spec.taint, "spec.taint")
+def new_taint_rule_errors(rule: DeviceTaintRule) -> FieldErrors:
+    """Validate a new rule that taints devices."""
+    yield from _taint_errors(rule.spec.taint, "spec.taint")
     selector = rule.spec.device_selector
     if selector is not None:
         yield from format_errors(selector.driver, driver_name, "spec.deviceSelector.driver")

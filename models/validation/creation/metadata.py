@@ -8,13 +8,13 @@ from collections.abc import Sequence
 
 from ...kubernetes.label_selectors import LabelSelector, NodeSelector, NodeSelectorTerm
 from ...kubernetes.meta import ObjectMeta, OwnerReference
-from ..faults import Fault, Faults
+from ..faults import FieldError, FieldErrors
 from .names import (
     Rule,
     annotation_key,
     driver_name,
     format_errors,
-    label_faults,
+    label_errors,
     label_value,
     list_format_errors,
     object_name,
@@ -32,46 +32,46 @@ _NAMES: dict[str, Rule] = {
 }
 
 
-def new_metadata_faults(meta: ObjectMeta, kind: str) -> Faults:
-    """Find faults of a new object's metadata."""
+def new_metadata_errors(meta: ObjectMeta, kind: str) -> FieldErrors:
+    """Validate a new object's metadata."""
     yield from format_errors(meta.name, _NAMES.get(kind, object_name), "metadata.name")
     yield from format_errors(meta.namespace, short_name, "metadata.namespace")
-    yield from map_faults(meta, "metadata")
-    yield from _owner_faults(meta.owner_references, "metadata.ownerReferences")
+    yield from map_errors(meta, "metadata")
+    yield from _owner_errors(meta.owner_references, "metadata.ownerReferences")
 
 
-def map_faults(meta: ObjectMeta, path: str) -> Faults:
-    """Find faults of labels and annotations, of an object or of a template of one."""
-    yield from label_faults(meta.labels, f"{path}.labels")
+def map_errors(meta: ObjectMeta, path: str) -> FieldErrors:
+    """Validate labels and annotations, of an object or of a template of one."""
+    yield from label_errors(meta.labels, f"{path}.labels")
     for key in meta.annotations:
         if problem := annotation_key(key):
-            yield Fault(f"{path}.annotations", problem)
+            yield FieldError(f"{path}.annotations", problem)
     if sum(len(key) + len(value) for key, value in meta.annotations.items()) > _MAX_ANNOTATION_BYTES:
-        yield Fault(f"{path}.annotations", "must have at most 256 KiB")
+        yield FieldError(f"{path}.annotations", "must have at most 256 KiB")
 
 
-def _owner_faults(owners: Sequence[OwnerReference], path: str) -> Faults:
+def _owner_errors(owners: Sequence[OwnerReference], path: str) -> FieldErrors:
     for index, owner in enumerate(owners):
         for name, value in (("kind", owner.kind), ("name", owner.name)):
             if not value:
-                yield Fault(f"{path}[{index}].{name}", "required")
+                yield FieldError(f"{path}[{index}].{name}", "required")
     controllers = [index for index, owner in enumerate(owners) if owner.controller]
     if len(controllers) > 1:
-        yield Fault(f"{path}[{controllers[1]}].controller", "must be true for one owner only")
+        yield FieldError(f"{path}[{controllers[1]}].controller", "must be true for one owner only")
 
 
-def new_selector_faults(selector: LabelSelector | None, path: str) -> Faults:
+def new_selector_errors(selector: LabelSelector | None, path: str) -> FieldErrors:
     """Find labels in a selector that no object can have."""
     if selector is None:
         return
-    yield from label_faults(selector.match_labels, f"{path}.matchLabels")
+    yield from label_errors(selector.match_labels, f"{path}.matchLabels")
     for index, item in enumerate(selector.match_expressions):
         where = f"{path}.matchExpressions[{index}]"
         yield from format_errors(item.key, qualified_name, f"{where}.key")
         yield from list_format_errors(item.values, label_value, f"{where}.values")
 
 
-def new_node_term_faults(term: NodeSelectorTerm, path: str, *, values: bool) -> Faults:
+def new_node_term_errors(term: NodeSelectorTerm, path: str, *, values: bool) -> FieldErrors:
     """Find labels and names in a term that no node can have; `values`: whether labels' values count."""
     for index, item in enumerate(term.match_expressions):
         where = f"{path}.matchExpressions[{index}]"
@@ -82,9 +82,9 @@ def new_node_term_faults(term: NodeSelectorTerm, path: str, *, values: bool) -> 
         yield from list_format_errors(item.values, object_name, f"{path}.matchFields[{index}].values")
 
 
-def new_node_selector_faults(selector: NodeSelector | None, path: str) -> Faults:
+def new_node_selector_errors(selector: NodeSelector | None, path: str) -> FieldErrors:
     """Find labels and names in a node selector that no node can have."""
     if selector is None:
         return
     for index, term in enumerate(selector.node_selector_terms):
-        yield from new_node_term_faults(term, f"{path}.nodeSelectorTerms[{index}]", values=True)
+        yield from new_node_term_errors(term, f"{path}.nodeSelectorTerms[{index}]", values=True)

@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
 
-from ..faults import Fault, Faults, child_path
+from ..faults import FieldError, FieldErrors, child_path
 
 Rule = Callable[[str], str]
 
@@ -165,23 +165,23 @@ def address(text: str) -> str:
     return f"must be an IP address{_not(text)}"
 
 
-def format_errors(text: str | None, rule: Rule, path: str) -> Faults:
+def format_errors(text: str | None, rule: Rule, path: str) -> FieldErrors:
     """Find a string that breaks a naming rule; None and the empty string are left to other rules."""
     if text and (problem := rule(text)):
-        yield Fault(path, problem)
+        yield FieldError(path, problem)
 
 
-def list_format_errors(texts: Iterable[str], rule: Rule, path: str) -> Faults:
+def list_format_errors(texts: Iterable[str], rule: Rule, path: str) -> FieldErrors:
     """Find the strings of a list that break a naming rule, including empty ones."""
     for index, text in enumerate(texts):
         if problem := rule(text):
-            yield Fault(f"{path}[{index}]", problem)
+            yield FieldError(f"{path}[{index}]", problem)
 
 
-def label_faults(labels: Mapping[str, str], path: str) -> Faults:
-    """Find faults of labels, or of a map that is to equal labels."""
+def label_errors(labels: Mapping[str, str], path: str) -> FieldErrors:
+    """Validate labels, or a map that selects labels."""
     for key, value in labels.items():
         if problem := qualified_name(key):
-            yield Fault(path, problem)
+            yield FieldError(path, problem)
         if problem := label_value(value):
-            yield Fault(child_path(path, key), problem)
+            yield FieldError(child_path(path, key), problem)

@@ -8,12 +8,12 @@ from collections.abc import Mapping, Sequence
 from ...kubernetes.affinity import Affinity, NodeAffinity, PodAffinity, PodAffinityTerm
 from ...kubernetes.label_selectors import LabelSelector
 from ...kubernetes.pod import PodSpec, Toleration, TopologySpreadConstraint
-from ..faults import Fault, Faults
-from .metadata import new_node_selector_faults, new_node_term_faults, new_selector_faults
+from ..faults import FieldError, FieldErrors
+from .metadata import new_node_selector_errors, new_node_term_errors, new_selector_errors
 from .names import (
     decimal_integer,
     format_errors,
-    label_faults,
+    label_errors,
     label_value,
     list_format_errors,
     qualified_name,
@@ -24,8 +24,8 @@ _REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 _PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 
 
-def new_placement_faults(spec: PodSpec, labels: Mapping[str, str] | None, path: str) -> Faults:
-    """Find faults of where a pod may go.
+def new_placement_errors(spec: PodSpec, labels: Mapping[str, str] | None, path: str) -> FieldErrors:
+    """Validate a pod's placement constraints.
 
     Parameters
     ----------
@@ -36,29 +36,29 @@ def new_placement_faults(spec: PodSpec, labels: Mapping[str, str] | None, path: 
     path : str
     """
     if spec.node_selector:
-        yield from label_faults(spec.node_selector, f"{path}.nodeSelector")
+        yield from label_errors(spec.node_selector, f"{path}.nodeSelector")
     if spec.tolerations:
-        yield from _toleration_faults(spec.tolerations, f"{path}.tolerations")
+        yield from _toleration_errors(spec.tolerations, f"{path}.tolerations")
     for index, item in enumerate(spec.topology_spread_constraints):
-        yield from _spread_faults(item, labels, f"{path}.topologySpreadConstraints[{index}]")
+        yield from _spread_errors(item, labels, f"{path}.topologySpreadConstraints[{index}]")
     if spec.affinity is not None:
-        yield from _affinity_faults(spec.affinity, labels, f"{path}.affinity")
+        yield from _affinity_errors(spec.affinity, labels, f"{path}.affinity")
 
 
-def _toleration_faults(tolerations: Sequence[Toleration], path: str) -> Faults:
+def _toleration_errors(tolerations: Sequence[Toleration], path: str) -> FieldErrors:
     for index, item in enumerate(tolerations):
         where = f"{path}[{index}]"
         yield from format_errors(item.key, qualified_name, f"{where}.key")
         if item.operator == "Equal":
             yield from format_errors(item.value, label_value, f"{where}.value")
         elif item.operator in ("Lt", "Gt") and (problem := decimal_integer(item.value)):
-            yield Fault(f"{where}.value", problem)
+            yield FieldError(f"{where}.value", problem)
 
 
-def _merged_key_faults(
+def _merged_key_errors(
     selector: LabelSelector | None, keys: Sequence[str], labels: Mapping[str, str] | None, path: str
-) -> Faults:
-    """Find keys that a selector has beside the condition made of `matchLabelKeys` (KEP-3243, KEP-3633)."""
+) -> FieldErrors:
+    """Find keys that are both in a selector and in `matchLabelKeys` (KEP-3243, KEP-3633)."""
     yield from list_format_errors(keys, qualified_name, path)
     if selector is None or not keys:
         return
@@ -66,50 +66,54 @@ def _merged_key_faults(
     for index, key in enumerate(keys):
         is_merged = labels is not None and key in labels
         if selector_keys.count(key) + is_merged > 1:
-            yield Fault(f"{path}[{index}]", f"{key!r} is in the labelSelector too")
+            yield FieldError(f"{path}[{index}]", f"{key!r} is in the labelSelector too")
         if is_merged:
             selector_keys.append(key)
 
 
-def _spread_faults(item: TopologySpreadConstraint, labels: Mapping[str, str] | None, path: str) -> Faults:
-    yield from new_selector_faults(item.label_selector, f"{path}.labelSelector")
-    yield from _merged_key_faults(
+def _spread_errors(
+    item: TopologySpreadConstraint, labels: Mapping[str, str] | None, path: str
+) -> FieldErrors:
+    yield from new_selector_errors(item.label_selector, f"{path}.labelSelector")
+    yield from _merged_key_errors(
         item.label_selector, item.match_label_keys, labels, f"{path}.matchLabelKeys"
     )
 
 
-def _affinity_faults(affinity: Affinity, labels: Mapping[str, str] | None, path: str) -> Faults:
-    yield from new_node_affinity_faults(affinity.node_affinity, f"{path}.nodeAffinity")
-    yield from _pod_affinity_faults(affinity.pod_affinity, labels, f"{path}.podAffinity")
-    yield from _pod_affinity_faults(affinity.pod_anti_affinity, labels, f"{path}.podAntiAffinity")
+def _affinity_errors(affinity: Affinity, labels: Mapping[str, str] | None, path: str) -> FieldErrors:
+    yield from new_node_affinity_errors(affinity.node_affinity, f"{path}.nodeAffinity")
+    yield from _pod_affinity_errors(affinity.pod_affinity, labels, f"{path}.podAffinity")
+    yield from _pod_affinity_errors(affinity.pod_anti_affinity, labels, f"{path}.podAntiAffinity")
 
 
-def new_node_affinity_faults(affinity: NodeAffinity | None, path: str) -> Faults:
-    """Find faults of a node affinity; the values of preferred terms are not checked."""
+def new_node_affinity_errors(affinity: NodeAffinity | None, path: str) -> FieldErrors:
+    """Validate a node affinity; the values of preferred terms are not checked."""
     if affinity is None:
         return
-    yield from new_node_selector_faults(affinity.required, f"{path}.{_REQUIRED}")
+    yield from new_node_selector_errors(affinity.required, f"{path}.{_REQUIRED}")
     for index, item in enumerate(affinity.preferred):
         where = f"{path}.{_PREFERRED}[{index}].preference"
-        yield from new_node_term_faults(item.preference, where, values=False)
+        yield from new_node_term_errors(item.preference, where, values=False)
 
 
-def _pod_affinity_faults(affinity: PodAffinity | None, labels: Mapping[str, str] | None, path: str) -> Faults:
+def _pod_affinity_errors(
+    affinity: PodAffinity | None, labels: Mapping[str, str] | None, path: str
+) -> FieldErrors:
     if affinity is None:
         return
     for index, term in enumerate(affinity.required):
-        yield from _pod_term_faults(term, labels, f"{path}.{_REQUIRED}[{index}]")
+        yield from _pod_term_errors(term, labels, f"{path}.{_REQUIRED}[{index}]")
     for index, item in enumerate(affinity.preferred):
         where = f"{path}.{_PREFERRED}[{index}].podAffinityTerm"
-        yield from _pod_term_faults(item.pod_affinity_term, labels, where)
+        yield from _pod_term_errors(item.pod_affinity_term, labels, where)
 
 
-def _pod_term_faults(term: PodAffinityTerm, labels: Mapping[str, str] | None, path: str) -> Faults:
+def _pod_term_errors(term: PodAffinityTerm, labels: Mapping[str, str] | None, path: str) -> FieldErrors:
     yield from format_errors(term.topology_key, qualified_name, f"{path}.topologyKey")
     yield from list_format_errors(term.namespaces, short_name, f"{path}.namespaces")
-    yield from new_selector_faults(term.label_selector, f"{path}.labelSelector")
-    yield from new_selector_faults(term.namespace_selector, f"{path}.namespaceSelector")
-    yield from _merged_key_faults(
+    yield from new_selector_errors(term.label_selector, f"{path}.labelSelector")
+    yield from new_selector_errors(term.namespace_selector, f"{path}.namespaceSelector")
+    yield from _merged_key_errors(
         term.label_selector, term.match_label_keys, labels, f"{path}.matchLabelKeys"
     )
     yield from list_format_errors(term.mismatch_label_keys, qualified_name, f"{path}.mismatchLabelKeys")

@@ -1,6 +1,6 @@
 """New pods, and the pods that a new controller would make.
 
-Required by the API server but not here: an image, a limit beside an extended resource, a RuntimeClass with
+Not checked here, unlike in the API server: an image, a limit beside an extended resource, a RuntimeClass with
 the overhead, a class with the priority and the preemption policy.
 
 Source: kubernetes pkg/apis/core/validation (ValidatePodSpec and its callees).
@@ -9,52 +9,52 @@ Source: kubernetes pkg/apis/core/validation (ValidatePodSpec and its callees).
 from collections.abc import Iterable, Mapping, Sequence
 
 from ...kubernetes.pod import Container, Pod, PodResourceClaim, PodSpec, PodTemplateSpec
-from ..faults import Fault, Faults, in_enum
-from ..resources import name_faults
-from .metadata import map_faults
+from ..faults import FieldError, FieldErrors, in_enum
+from ..resources import name_errors
+from .metadata import map_errors
 from .names import format_errors, label_name, object_name, port_name, qualified_name
-from .placement import new_placement_faults
-from .resources import new_amount_faults, new_pod_level_faults, new_resource_faults
-from .volumes import new_volume_faults
+from .placement import new_placement_errors
+from .resources import new_amount_errors, new_pod_level_errors, new_resource_errors
+from .volumes import new_volume_errors
 
 _POLICIES = ("Always", "OnFailure", "Never")
 
 
-def new_pod_faults(pod: Pod) -> Faults:
-    """Find faults of a new pod; one with a phase has had its `matchLabelKeys` merged when it was stored."""
+def new_pod_errors(pod: Pod) -> FieldErrors:
+    """Validate a new pod; one with a phase has had its `matchLabelKeys` merged when it was stored."""
     labels = pod.metadata.labels if pod.status.phase is None else None
-    yield from _spec_faults(pod.spec, labels, "spec")
+    yield from _spec_errors(pod.spec, labels, "spec")
 
 
-def new_template_faults(
+def new_template_errors(
     template: PodTemplateSpec, path: str, policies: Sequence[str] = ("Always",)
-) -> Faults:
-    """Find faults of the pods that a controller would make; `policies` are the restart policies it allows."""
-    yield from map_faults(template.metadata, f"{path}.metadata")
-    yield from _spec_faults(template.spec, None, f"{path}.spec")
+) -> FieldErrors:
+    """Validate the pods that a controller would make; `policies` are the restart policies it allows."""
+    yield from map_errors(template.metadata, f"{path}.metadata")
+    yield from _spec_errors(template.spec, None, f"{path}.spec")
     # An omitted policy is accepted for hand-written input, since no scheduling rule reads it.
     if "restart_policy" in template.spec.model_fields_set:
         yield from in_enum(template.spec.restart_policy, policies, f"{path}.spec.restartPolicy")
 
 
-def _spec_faults(spec: PodSpec, labels: Mapping[str, str] | None, path: str) -> Faults:
+def _spec_errors(spec: PodSpec, labels: Mapping[str, str] | None, path: str) -> FieldErrors:
     yield from in_enum(spec.restart_policy, _POLICIES, f"{path}.restartPolicy")
     yield from format_errors(spec.node_name, object_name, f"{path}.nodeName")
     yield from format_errors(spec.priority_class_name, object_name, f"{path}.priorityClassName")
-    yield from _container_faults(spec, path)
-    yield from _host_port_faults(spec, path)
+    yield from _container_errors(spec, path)
+    yield from _host_port_errors(spec, path)
     if spec.overhead:
-        yield from name_faults(spec.overhead, f"{path}.overhead")
-        yield from new_amount_faults(spec.overhead, f"{path}.overhead")
+        yield from name_errors(spec.overhead, f"{path}.overhead")
+        yield from new_amount_errors(spec.overhead, f"{path}.overhead")
     if spec.resources is not None:
-        yield from new_resource_faults(spec.resources, f"{path}.resources")
-        yield from new_pod_level_faults(spec, path)
-    yield from new_placement_faults(spec, labels, path)
+        yield from new_resource_errors(spec.resources, f"{path}.resources")
+        yield from new_pod_level_errors(spec, path)
+    yield from new_placement_errors(spec, labels, path)
     for index, gate in enumerate(spec.scheduling_gates):
         yield from format_errors(gate.name, qualified_name, f"{path}.schedulingGates[{index}].name")
     if spec.volumes:
-        yield from new_volume_faults(spec.volumes, f"{path}.volumes")
-    yield from new_pod_claim_faults(spec.resource_claims, f"{path}.resourceClaims")
+        yield from new_volume_errors(spec.volumes, f"{path}.volumes")
+    yield from new_pod_claim_errors(spec.resource_claims, f"{path}.resourceClaims")
     if spec.workload_ref is not None:
         yield from format_errors(spec.workload_ref.name, object_name, f"{path}.workloadRef.name")
         yield from format_errors(spec.workload_ref.pod_group, label_name, f"{path}.workloadRef.podGroup")
@@ -64,37 +64,39 @@ def _spec_faults(spec: PodSpec, labels: Mapping[str, str] | None, path: str) -> 
         )
 
 
-def _container_faults(spec: PodSpec, path: str) -> Faults:
+def _container_errors(spec: PodSpec, path: str) -> FieldErrors:
     for part, containers in (("containers", spec.containers), ("initContainers", spec.init_containers)):
         for index, container in enumerate(containers):
             where = f"{path}.{part}[{index}]"
             yield from format_errors(container.name, label_name, f"{where}.name")
             yield from in_enum(container.restart_policy, _POLICIES, f"{where}.restartPolicy")
-            yield from new_resource_faults(container.resources, f"{where}.resources")
+            yield from new_resource_errors(container.resources, f"{where}.resources")
             for number, port in enumerate(container.ports):
                 yield from format_errors(port.name, port_name, f"{where}.ports[{number}].name")
 
 
-def _host_port_faults(spec: PodSpec, path: str) -> Faults:
-    """Find ports of the node that are taken twice, also by two containers; init containers run in turn."""
-    yield from _duplicate_port_faults(enumerate(spec.containers), spec, f"{path}.containers")
+def _host_port_errors(spec: PodSpec, path: str) -> FieldErrors:
+    """Find duplicate host ports across containers; init containers run in turn and are checked singly."""
+    yield from _duplicate_port_errors(enumerate(spec.containers), spec, f"{path}.containers")
     if spec.host_network:
-        yield from _other_port_faults(spec.containers, f"{path}.containers")
+        yield from _other_port_errors(spec.containers, f"{path}.containers")
     for pair in enumerate(spec.init_containers):
-        yield from _duplicate_port_faults((pair,), spec, f"{path}.initContainers")
+        yield from _duplicate_port_errors((pair,), spec, f"{path}.initContainers")
 
 
-def _other_port_faults(containers: Sequence[Container], path: str) -> Faults:
+def _other_port_errors(containers: Sequence[Container], path: str) -> FieldErrors:
     for index, container in enumerate(containers):
         for number, port in enumerate(container.ports):
             if port.host_port not in (0, port.container_port):
-                yield Fault(
+                yield FieldError(
                     f"{path}[{index}].ports[{number}].hostPort",
                     f"must equal the containerPort, {port.container_port}, with hostNetwork",
                 )
 
 
-def _duplicate_port_faults(containers: Iterable[tuple[int, Container]], spec: PodSpec, path: str) -> Faults:
+def _duplicate_port_errors(
+    containers: Iterable[tuple[int, Container]], spec: PodSpec, path: str
+) -> FieldErrors:
     used: set[tuple[int, str | None, str]] = set()
     for index, container in containers:
         for number, port in enumerate(container.ports):
@@ -104,12 +106,12 @@ def _duplicate_port_faults(containers: Iterable[tuple[int, Container]], spec: Po
             where = f"{path}[{index}].ports[{number}].hostPort"
             key = (host_port, port.host_ip or None, port.protocol)
             if key in used:
-                yield Fault(where, f"duplicate {host_port}: the pod already uses this host port")
+                yield FieldError(where, f"duplicate {host_port}: the pod already uses this host port")
             used.add(key)
 
 
-def new_pod_claim_faults(claims: Sequence[PodResourceClaim], path: str) -> Faults:
-    """Find faults of the resource claims of a new pod or pod group."""
+def new_pod_claim_errors(claims: Sequence[PodResourceClaim], path: str) -> FieldErrors:
+    """Validate the resource claims of a new pod or pod group."""
     for index, claim in enumerate(claims):
         where = f"{path}[{index}]"
         yield from format_errors(claim.name, label_name, f"{where}.name")
@@ -118,4 +120,4 @@ def new_pod_claim_faults(claims: Sequence[PodResourceClaim], path: str) -> Fault
             ("resourceClaimTemplateName", claim.resource_claim_template_name),
         ):
             if value is not None and (problem := object_name(value)):
-                yield Fault(f"{where}.{name}", problem)
+                yield FieldError(f"{where}.{name}", problem)

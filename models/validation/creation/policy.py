@@ -4,10 +4,10 @@ Source: kubernetes pkg/apis/policy/validation.
 """
 
 from ...kubernetes.policy import PodDisruptionBudget
-from ..faults import Faults
-from .metadata import new_selector_faults
+from ..faults import FieldErrors
+from .metadata import new_selector_errors
 
 
-def new_budget_faults(budget: PodDisruptionBudget) -> Faults:
-    """Find faults of a new budget."""
-    yield from new_selector_faults(budget.spec.selector, "spec.selector")
+def new_budget_errors(budget: PodDisruptionBudget) -> FieldErrors:
+    """Validate a new budget."""
+    yield from new_selector_errors(budget.spec.selector, "spec.selector")

@@ -15,32 +15,32 @@ from ...kubernetes.resource_api import (
     ResourceClaim,
     ResourceClaimTemplate,
 )
-from ..faults import Fault, Faults
-from .metadata import map_faults
+from ..faults import FieldError, FieldErrors
+from .metadata import map_errors
 from .names import format_errors, full_attribute_name, label_name, label_value, object_name, qualified_name
 from .resources import resource_name
 
 
-def _toleration_faults(tolerations: Sequence[DeviceToleration], path: str) -> Faults:
+def _toleration_errors(tolerations: Sequence[DeviceToleration], path: str) -> FieldErrors:
     for index, item in enumerate(tolerations):
         yield from format_errors(item.key, qualified_name, f"{path}[{index}].key")
         yield from format_errors(item.value, label_value, f"{path}[{index}].value")
 
 
-def _request_faults(request: ExactDeviceRequest | DeviceSubRequest, path: str) -> Faults:
+def _request_errors(request: ExactDeviceRequest | DeviceSubRequest, path: str) -> FieldErrors:
     yield from format_errors(request.device_class_name, object_name, f"{path}.deviceClassName")
-    yield from _toleration_faults(request.tolerations, f"{path}.tolerations")
+    yield from _toleration_errors(request.tolerations, f"{path}.tolerations")
 
 
-def _claim_faults(claim: DeviceClaim, path: str) -> Faults:
+def _claim_errors(claim: DeviceClaim, path: str) -> FieldErrors:
     for index, request in enumerate(claim.requests):
         where = f"{path}.requests[{index}]"
         yield from format_errors(request.name, label_name, f"{where}.name")
         if request.exactly is not None:
-            yield from _request_faults(request.exactly, f"{where}.exactly")
+            yield from _request_errors(request.exactly, f"{where}.exactly")
         for number, alternative in enumerate(request.first_available):
             yield from format_errors(alternative.name, label_name, f"{where}.firstAvailable[{number}].name")
-            yield from _request_faults(alternative, f"{where}.firstAvailable[{number}]")
+            yield from _request_errors(alternative, f"{where}.firstAvailable[{number}]")
     for index, constraint in enumerate(claim.constraints):
         for name, value in (
             ("matchAttribute", constraint.match_attribute),
@@ -49,26 +49,26 @@ def _claim_faults(claim: DeviceClaim, path: str) -> Faults:
             # If both are set, the API server validates only the first.
             if value is not None:
                 if problem := full_attribute_name(value):
-                    yield Fault(f"{path}.constraints[{index}].{name}", problem)
+                    yield FieldError(f"{path}.constraints[{index}].{name}", problem)
                 break
 
 
-def new_claim_faults(claim: ResourceClaim) -> Faults:
-    """Find faults of a new claim."""
-    yield from _claim_faults(claim.spec.devices, "spec.devices")
+def new_claim_errors(claim: ResourceClaim) -> FieldErrors:
+    """Validate a new claim."""
+    yield from _claim_errors(claim.spec.devices, "spec.devices")
 
 
-def new_claim_template_faults(template: ResourceClaimTemplate) -> Faults:
-    """Find faults of a new template of claims."""
-    yield from map_faults(template.spec.metadata, "spec.metadata")
-    yield from _claim_faults(template.spec.spec.devices, "spec.spec.devices")
+def new_claim_template_errors(template: ResourceClaimTemplate) -> FieldErrors:
+    """Validate a new template of claims."""
+    yield from map_errors(template.spec.metadata, "spec.metadata")
+    yield from _claim_errors(template.spec.spec.devices, "spec.spec.devices")
 
 
-def new_device_class_faults(item: DeviceClass) -> Faults:
-    """Find faults of a new device class."""
+def new_device_class_errors(item: DeviceClass) -> FieldErrors:
+    """Validate a new device class."""
     name = item.spec.extended_resource_name
     if name is not None and (not extended_resource(name) or resource_name(name)):
-        yield Fault(
+        yield FieldError(
             "spec.extendedResourceName",
             f"must be <domain>/<name> outside kubernetes.io, such as nvidia.com/gpu, not {name!r}",
         )

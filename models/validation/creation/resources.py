@@ -1,6 +1,6 @@
 """Requests and limits of new containers and pods.
 
-Required by the API server but not here: a limit beside the request of an extended resource.
+Not checked here, unlike in the API server: a limit beside the request of an extended resource.
 
 Source: kubernetes pkg/apis/core/validation (ValidateResourceRequirements, validateContainerResourceName).
 """
@@ -12,7 +12,7 @@ from functools import lru_cache
 from ...kubernetes.pod import Container, Pod, PodSpec, ResourceRequirements
 from ...kubernetes.quantity import format_quantity, parse_quantity
 from ...kubernetes.requests import aggregate_containers, extended_resource
-from ..faults import Fault, Faults, child_path
+from ..faults import FieldError, FieldErrors, child_path
 from .names import format_errors, label_name, qualified_name
 
 _HUGE_PAGES = "hugepages-"
@@ -36,35 +36,35 @@ def _page(name: str) -> Fraction:
     return size if size > 0 and size.denominator == 1 else Fraction(0)
 
 
-def new_amount_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
+def new_amount_errors(amounts: Mapping[str, Fraction], path: str) -> FieldErrors:
     """Find invalid resource names, and amounts that are not a multiple of the huge page size."""
     for name, quantity in amounts.items():
         if problem := resource_name(name):
-            yield Fault(child_path(path, name), problem)
+            yield FieldError(child_path(path, name), problem)
         elif name.startswith(_HUGE_PAGES):
             page = _page(name)
             if not page:
-                yield Fault(child_path(path, name), "must include a page size, such as hugepages-2Mi")
+                yield FieldError(child_path(path, name), "must include a page size, such as hugepages-2Mi")
             elif quantity % page:
                 amount = format_quantity(quantity)
-                yield Fault(child_path(path, name), f"must be a multiple of the page size, not {amount}")
+                yield FieldError(child_path(path, name), f"must be a multiple of the page size, not {amount}")
 
 
-def new_resource_faults(resources: ResourceRequirements, path: str) -> Faults:
-    """Find faults of the resources of a container, or of a pod as a whole."""
+def new_resource_errors(resources: ResourceRequirements, path: str) -> FieldErrors:
+    """Validate the resources of a container, or of a pod as a whole."""
     requests, limits = resources.requests, resources.limits
     if requests:
-        yield from new_amount_faults(requests, f"{path}.requests")
+        yield from new_amount_errors(requests, f"{path}.requests")
     if limits:
-        yield from new_amount_faults(limits, f"{path}.limits")
+        yield from new_amount_errors(limits, f"{path}.limits")
     huge = [name for name in (*requests, *limits) if name.startswith(_HUGE_PAGES)]
     if huge:
-        yield from _huge_page_faults(requests, limits, huge, path)
+        yield from _huge_page_errors(requests, limits, huge, path)
     if resources.claims:
-        yield from _claim_faults(resources, f"{path}.claims")
+        yield from _claim_errors(resources, f"{path}.claims")
 
 
-def new_pod_level_faults(spec: PodSpec, path: str) -> Faults:
+def new_pod_level_errors(spec: PodSpec, path: str) -> FieldErrors:
     """Find containers that together request more than their pod, or have a higher limit (KEP-2837)."""
     pod_level = spec.resources
     if pod_level is None:
@@ -73,7 +73,7 @@ def new_pod_level_faults(spec: PodSpec, path: str) -> Faults:
     for name, quantity in totals.items():
         pod_amount = pod_level.requests.get(name)
         if pod_amount is not None and quantity > pod_amount:
-            yield Fault(
+            yield FieldError(
                 child_path(f"{path}.resources.requests", name),
                 f"must be at least what the containers request, {format_quantity(quantity)}, "
                 f"not {format_quantity(pod_amount)}",
@@ -82,7 +82,7 @@ def new_pod_level_faults(spec: PodSpec, path: str) -> Faults:
         for name, quantity in container.resources.limits.items():
             pod_amount = pod_level.limits.get(name)
             if pod_amount is not None and quantity > pod_amount:
-                yield Fault(
+                yield FieldError(
                     child_path(f"{path}.containers[{index}].resources.limits", name),
                     f"must be at most the pod's limit of {format_quantity(pod_amount)}, "
                     f"not {format_quantity(quantity)}",
@@ -93,22 +93,22 @@ def _effective_requests(container: Container) -> Mapping[str, Fraction]:
     return {**container.resources.limits, **container.resources.requests}
 
 
-def _huge_page_faults(
+def _huge_page_errors(
     requests: Mapping[str, Fraction], limits: Mapping[str, Fraction], huge: Iterable[str], path: str
-) -> Faults:
+) -> FieldErrors:
     for name in huge:
         if name not in limits:
-            yield Fault(child_path(f"{path}.limits", name), "required with a request for huge pages")
+            yield FieldError(child_path(f"{path}.limits", name), "required with a request for huge pages")
     if not {"cpu", "memory"} & (requests.keys() | limits.keys()):
-        yield Fault(path, "must request cpu or memory along with huge pages")
+        yield FieldError(path, "must request cpu or memory along with huge pages")
 
 
-def _claim_faults(resources: ResourceRequirements, path: str) -> Faults:
-    """Find a claim that is used whole and in part."""
+def _claim_errors(resources: ResourceRequirements, path: str) -> FieldErrors:
+    """Find a claim that is referenced both as a whole and by request."""
     fully_used: set[str] = set()
     partly_used: set[str] = set()
     for index, claim in enumerate(resources.claims):
         if claim.name in fully_used or (not claim.request and claim.name in partly_used):
-            yield Fault(f"{path}[{index}]", f"duplicate {claim.name!r}")
+            yield FieldError(f"{path}[{index}]", f"duplicate {claim.name!r}")
         (partly_used if claim.request else fully_used).add(claim.name)
         yield from format_errors(claim.request, label_name, f"{path}[{index}].request")

@@ -1,6 +1,6 @@
 """New priority classes, workloads and pod groups.
 
-Required by the API server but not here: one level of topology at most, the spelling of a field in the
+Not checked here, unlike in the API server: one level of topology at most, the spelling of a field in the
 object's own version, a class with the priority.
 
 Sources: kubernetes pkg/apis/scheduling/validation; KEP-4671, KEP-5732, KEP-6012.
@@ -16,51 +16,51 @@ from ...kubernetes.scheduling import (
     PriorityClass,
     Workload,
 )
-from ..faults import Fault, Faults, required_text
+from ..faults import FieldError, FieldErrors, required_text
 from .names import format_errors, label_name, object_name, qualified_name, subdomain
-from .pod import new_pod_claim_faults
+from .pod import new_pod_claim_errors
 
 
-def new_priority_class_faults(item: PriorityClass) -> Faults:
-    """Find faults of a new priority class."""
+def new_priority_class_errors(item: PriorityClass) -> FieldErrors:
+    """Validate a new priority class."""
     if item.name.startswith("system-") and item.global_default:
-        yield Fault("globalDefault", "cannot be true for a system PriorityClass")
+        yield FieldError("globalDefault", "cannot be true for a system PriorityClass")
 
 
-def _group_faults(spec: GroupSpec, path: str) -> Faults:
+def _group_errors(spec: GroupSpec, path: str) -> FieldErrors:
     for index, item in enumerate(spec.scheduling_constraints.topology):
         yield from format_errors(
             item.key, qualified_name, f"{path}.schedulingConstraints.topology[{index}].key"
         )
-    yield from new_pod_claim_faults(spec.resource_claims, f"{path}.resourceClaims")
+    yield from new_pod_claim_errors(spec.resource_claims, f"{path}.resourceClaims")
     yield from format_errors(spec.priority_class_name, object_name, f"{path}.priorityClassName")
 
 
-def new_workload_faults(item: Workload) -> Faults:
-    """Find faults of a new workload."""
+def new_workload_errors(item: Workload) -> FieldErrors:
+    """Validate a new workload."""
     controller = item.spec.controller_ref
     if controller is not None:
         yield from format_errors(controller.api_group, subdomain, "spec.controllerRef.apiGroup")
         for name, value in (("kind", controller.kind), ("name", controller.name)):
             yield from required_text(value, f"spec.controllerRef.{name}")
             yield from format_errors(value, _path_segment, f"spec.controllerRef.{name}")
-    yield from _templates_faults(
+    yield from _templates_errors(
         item.spec.pod_group_templates, item.spec.composite_pod_group_templates, "spec"
     )
 
 
-def _templates_faults(
+def _templates_errors(
     pod_groups: tuple[PodGroupTemplate, ...], composites: tuple[CompositePodGroupTemplate, ...], path: str
-) -> Faults:
+) -> FieldErrors:
     for index, leaf in enumerate(pod_groups):
         where = f"{path}.podGroupTemplates[{index}]"
         yield from format_errors(leaf.name, label_name, f"{where}.name")
-        yield from _group_faults(leaf, where)
+        yield from _group_errors(leaf, where)
     for index, template in enumerate(composites):
         where = f"{path}.compositePodGroupTemplates[{index}]"
         yield from format_errors(template.name, label_name, f"{where}.name")
-        yield from _group_faults(template, where)
-        yield from _templates_faults(
+        yield from _group_errors(template, where)
+        yield from _templates_errors(
             template.pod_group_templates, template.composite_pod_group_templates, where
         )
 
@@ -71,7 +71,7 @@ def _path_segment(text: str) -> str:
     return ""
 
 
-def _place_faults(spec: PodGroupSpec) -> Faults:
+def _place_errors(spec: PodGroupSpec) -> FieldErrors:
     if spec.workload_ref is not None:
         yield from format_errors(
             spec.workload_ref.workload_name, object_name, "spec.workloadRef.workloadName"
@@ -81,7 +81,7 @@ def _place_faults(spec: PodGroupSpec) -> Faults:
     yield from format_errors(parent, object_name, "spec.parentCompositePodGroupName")
 
 
-def new_pod_group_faults(item: PodGroup | CompositePodGroup) -> Faults:
-    """Find faults of a new PodGroup or CompositePodGroup."""
-    yield from _place_faults(item.spec)
-    yield from _group_faults(item.spec, "spec")
+def new_pod_group_errors(item: PodGroup | CompositePodGroup) -> FieldErrors:
+    """Validate a new PodGroup or CompositePodGroup."""
+    yield from _place_errors(item.spec)
+    yield from _group_errors(item.spec, "spec")

@@ -1,19 +1,19 @@
 """New services.
 
-Required by the API server but not here: ports.
+Not checked here, unlike in the API server: ports.
 
 Source: kubernetes pkg/apis/core/validation (ValidateService).
 """
 
 from ...kubernetes.controllers import Service
-from ..faults import Faults, in_enum
-from .names import address, format_errors, label_faults
+from ..faults import FieldErrors, in_enum
+from .names import address, format_errors, label_errors
 
 
-def new_service_faults(service: Service) -> Faults:
-    """Find faults of a new service."""
+def new_service_errors(service: Service) -> FieldErrors:
+    """Validate a new service."""
     spec = service.spec
-    yield from label_faults(spec.selector, "spec.selector")
+    yield from label_errors(spec.selector, "spec.selector")
     yield from in_enum(
         spec.type or None, ("ClusterIP", "NodePort", "LoadBalancer", "ExternalName"), "spec.type"
     )

@@ -57,7 +57,7 @@ def consolidate(
     Parameters
     ----------
     change : callable
-        Makes changes of a cluster (`instances.what_if.apply.changed_by`).
+        Makes changes of a cluster (`instances.what_if.apply.apply_changes`).
     moves : MoveOptions, optional
         Overrides of which pods may move.
     group_label : str

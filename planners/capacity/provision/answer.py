@@ -53,7 +53,7 @@ def provision(
     Parameters
     ----------
     change : callable
-        Makes changes of a cluster (`instances.what_if.apply.changed_by`).
+        Makes changes of a cluster (`instances.what_if.apply.apply_changes`).
     max_price : int, optional
         The most that may be spent, in millionths.
     options : SolveOptions, optional

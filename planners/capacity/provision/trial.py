@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ....solver.options import ProgressCallback, SolveOptions
     from ....solver.plans.outcome import Outcome
 
-Change = Callable[["Snapshot", "ChangeSet"], "Changed"]
+Change = Callable[["Snapshot", "ChangeSet"], "ChangedCluster"]
 
 Counts = tuple[int, ...]
 """How many nodes are bought of each offer."""
@@ -110,7 +110,7 @@ class ProvisioningProblem:
     options : SolveOptions
         The options of each round, apart from the time limit.
     change : callable
-        Makes changes of a cluster (`instances.what_if.apply.changed_by`).
+        Makes changes of a cluster (`instances.what_if.apply.apply_changes`).
     probes : int
         The nodes of each offer on which DaemonSet pods are tried. That cluster is cached, so this is best the
         number that the caller samples next.

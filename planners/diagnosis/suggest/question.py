@@ -74,7 +74,7 @@ def suggest(
     search : SolveOptions
         `time_limit` is for everything. No step starts after it, and the subjects that remain stay open.
     make : function
-        Makes changes on a snapshot (`instances.what_if.apply.changed_by`).
+        Makes changes on a snapshot (`instances.what_if.apply.apply_changes`).
     waited : float
         Seconds that it took to read the input.
 

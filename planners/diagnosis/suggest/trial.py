@@ -110,7 +110,7 @@ class Trials:
     menu : Menu
     options : SolveOptions
     make : function
-        Makes changes (`instances.what_if.apply.changed_by`).
+        Makes changes (`instances.what_if.apply.apply_changes`).
     deadline : Deadline
         The end of this question's share of the time.
     cutoff : Deadline

@@ -30,9 +30,9 @@ def settings_of_knobs(draw):
     values = {
         knob.name: st.sampled_from(knob.choices)
         if knob.choices
-        else st.integers(int(knob.least), int(knob.least) + FEW)
+        else st.integers(int(knob.minimum), int(knob.minimum) + FEW)
         if isinstance(knob.default, int)
-        else st.floats(knob.least, knob.most)
+        else st.floats(knob.minimum, knob.maximum)
         for knob in family.parameters
     }
     return family.name, draw(st.fixed_dictionaries({}, optional=values))

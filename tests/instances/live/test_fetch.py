@@ -234,7 +234,7 @@ HOPELESS = [
 
 @pytest.mark.parametrize("faults, words", HOPELESS)
 def test_the_end_is_one_clear_line(small_pages, monkeypatch, faults, words):
-    monkeypatch.setattr(pages, "_BEGINNINGS", 5)
+    monkeypatch.setattr(pages, "_MAX_RESTARTS", 5)
     cluster = bundled()
     if "expired" in words:  # every beginning gets a first page
         faults = [fine, forgotten()] * 5

@@ -40,7 +40,7 @@ def test_each_zone_is_an_offer_with_a_node_of_its_own():
         ("n-a", "n", "a", 250_000, None),
         ("n-b", "n", "b", 250_000, 3),
     ]
-    assert found.limits[0].most == 5
+    assert found.limits[0].maximum == 5
     assert [node.metadata.labels["topology.kubernetes.io/zone"] for node in nodes(found)] == ["a", "b"]
 
 

@@ -247,7 +247,7 @@ def test_gzip_is_not_this_modules_business():
 
 @pytest.mark.parametrize("piece", [1, 2, 3, 5, 1 << 20])
 def test_text_is_looked_at_in_pieces_of_any_length(piece, monkeypatch):
-    monkeypatch.setattr(documents_room, "_PIECE", piece)
+    monkeypatch.setattr(documents_room, "_CHUNK", piece)
     words = "zoë – 日本 🚀"
     assert documents(json.dumps({"a": words}, ensure_ascii=False)) == [{"a": words}]
 
@@ -257,6 +257,6 @@ def test_text_is_looked_at_in_pieces_of_any_length(piece, monkeypatch):
     "end", [b"\xff", b"\xc3", b"\xf0\x9f\x9a"], ids=["no letter", "half of one", "most of one"]
 )
 def test_what_is_no_text_is_told_with_its_place(end, piece, monkeypatch):
-    monkeypatch.setattr(documents_room, "_PIECE", piece)
+    monkeypatch.setattr(documents_room, "_CHUNK", piece)
     with pytest.raises(InputError, match=r"^f\.yaml: is not valid UTF-8: byte 10 cannot be decoded$"):
         documents("a: zoë 🚀".encode()[:-4] + b"##" + end)

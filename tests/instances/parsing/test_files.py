@@ -115,7 +115,7 @@ def test_a_small_file_that_unpacks_to_very_much_is_refused(tmp_path, content):
 
 
 def test_a_large_file_may_unpack_to_much(monkeypatch):
-    monkeypatch.setattr(compression, "_USUAL", 1000)
+    monkeypatch.setattr(compression, "_ALWAYS_ALLOWED", 1000)
     text = "".join(f"{number} is {number**9}\n" for number in range(5000)).encode()
     assert len(text) > 100 * 1000
     assert files.unpack("f", gzip.compress(text)) == text
@@ -200,7 +200,7 @@ def test_a_job_of_very_many_completions_gets_those_that_run_now():
 
 
 def test_pods_that_are_there_do_not_count(monkeypatch):
-    monkeypatch.setattr(expand, "MOST_PODS", 2)
+    monkeypatch.setattr(expand, "MAX_PODS", 2)
     pods = [
         {
             "apiVersion": "v1",

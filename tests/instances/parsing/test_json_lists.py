@@ -27,7 +27,7 @@ SERVED = {"kind": "PodList", "apiVersion": "v1", "metadata": {"resourceVersion":
 @pytest.fixture(autouse=True)
 def _short_slices(monkeypatch):
     monkeypatch.setattr(json_lists, "_SLICE", 300)
-    monkeypatch.setattr(json_text, "LONG", 0)
+    monkeypatch.setattr(json_text, "MIN_SLICED_BYTES", 0)
 
 
 def sliced(text):
@@ -41,7 +41,7 @@ def sliced(text):
 
 
 def test_a_watch_hears_how_many_objects_there_are(monkeypatch):
-    monkeypatch.setattr(objects, "OBJECTS_UNHEARD", 16)
+    monkeypatch.setattr(objects, "PROGRESS_INTERVAL", 16)
     heard = []
     content = json.dumps(DUMP).encode()
     parse_snapshot([("f.json", content)], name="f.json", listener=lambda *step: heard.append(step))

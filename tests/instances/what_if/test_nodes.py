@@ -51,7 +51,7 @@ def test_what_becomes_of_a_pod_whose_node_is_gone(change, item, fate):
     found = changed(cluster(node("n1"), node("n2", "b"), STAYS, item), change)
     assert [each.name for each in found.snapshot.nodes] == ["n2"]
     assert found.lost_nodes == ("n1",)
-    assert found.made_again == ({"shop/p": "n1"} if fate == "made again" else {})
+    assert found.recreated == ({"shop/p": "n1"} if fate == "made again" else {})
     assert found.lost == (("shop/p",) if fate == "lost" else ())
     assert found.removed == (("shop/p",) if fate == "removed" else ())
     left = {each.name: each for each in found.snapshot.pods}

@@ -27,7 +27,7 @@ def test_what_becomes_of_a_pod_that_is_deleted(item, fate):
     fates = {
         "lost": "shop/p" in found.lost,
         "removed": "shop/p" in found.removed,
-        "made again": "shop/p" in found.made_again,
+        "made again": "shop/p" in found.recreated,
     }
     assert [name for name, holds in fates.items() if holds] == [fate]
     assert [each.spec.node_name for each in found.snapshot.pods] == ([None] if fate == "made again" else [])

@@ -20,7 +20,7 @@ def tables():
         lines += ["", f"### {family.name}", "", f"{family.title}.", ""]
         lines += ["| parameter | default | values | unit | meaning |", "|---|---|---|---|---|"]
         lines += [
-            f"| `{knob.name}` | {knob.default} | {knob.values} | {knob.unit or '–'} | {knob.about} |"
+            f"| `{knob.name}` | {knob.default} | {knob.values} | {knob.unit or '–'} | {knob.description} |"
             for knob in family.parameters
         ]
     return "\n".join([*lines, "", ""])

@@ -60,7 +60,7 @@ def best_costs(snapshot, catalogue):
     zones = {item.name: item.metadata.labels["topology.kubernetes.io/zone"] for item in snapshot.nodes}
     offers = {offer.group: offer for offer in catalogue.offers}
     owned = {n: size for n, size in sizes.items() if size and offers[size].zone in ("", zones[n])}
-    limits = {item.name: item.most for item in catalogue.limits}
+    limits = {item.name: item.maximum for item in catalogue.limits}
     market = build_request(snapshot, catalogue, apply_changes, MoveOptions(), "", SolveOptions()).provisioning
     best = None
     for counts in product(range(MOST + 1), repeat=len(catalogue.offers)):
