@@ -150,7 +150,10 @@ _PROGRESS_INTERVAL: Final = 1024
 
 
 def rows_of(
-    model: cp_model.CpModel, constraint: int = 0, variable: int = 0, listener: ProgressListener = unwatched
+    model: cp_model.CpModel,
+    constraint: int = 0,
+    variable: int = 0,
+    listener: ProgressListener = ignore_progress,
 ) -> Rows:
     """Read constraints (linear, clauses, at-most-one) and variable domains from the given indices on."""
     proto = model.proto

@@ -88,7 +88,7 @@ def search_round(
     start: float,
     *,
     min_weight: int | None = None,
-    listener: ProgressListener = unwatched,
+    listener: ProgressListener = ignore_progress,
     warm_start: WarmStart = COLD,
     local: LocalSearch | None = None,
 ) -> RoundResult:

@@ -51,7 +51,7 @@ def unsearched(cluster: Cluster, greedy: Outcome, prefer: str) -> Unsearched:
 
 
 def build_with_grace(
-    cluster: Cluster, start: float, deadline: Deadline, listener: ProgressListener = unwatched
+    cluster: Cluster, start: float, deadline: Deadline, listener: ProgressListener = ignore_progress
 ) -> Problem:
     """Build the classes of a round or part, or raise OutOfTime.
 

@@ -80,7 +80,7 @@ class RoundModel:
 
     problem: Problem
     options: SolveOptions
-    listener: ProgressListener = unwatched
+    listener: ProgressListener = ignore_progress
     context: Context = field(init=False)
     goals: dict[str, Goal] = field(init=False)
     values: Ints | None = field(default=None, init=False)

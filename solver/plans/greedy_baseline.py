@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def greedy_outcome(
-    cluster: Cluster, prefer: str = "none", listener: ProgressListener = unwatched
+    cluster: Cluster, prefer: str = "none", listener: ProgressListener = ignore_progress
 ) -> tuple[Outcome, ObjectiveVector]:
     """Run kube-scheduler's algorithm until nothing changes, and judge whether its outcome is admissible."""
     run = run_to_quiescence(cluster, listener)

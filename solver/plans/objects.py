@@ -50,7 +50,7 @@ def objects_of(
     end : State
         The state in which the moves end; it is only read.
     """
-    covered, refused = _eviction_verdicts(cluster, asked(steps, violating))
+    covered, refused = _eviction_verdicts(cluster, in_request_order(steps, violating))
     volumes = _volume_claims(cluster, moves, end)
     pods = []
     for i in dict.fromkeys(m.pod for m in moves if not isinstance(m, Deallocate)):

@@ -17,7 +17,7 @@ from ...framework.rules.eviction_limits import broken_limits
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark, Move, bound_nodes, pods_leaving
 from ...framework.state.state import State
 from ...models.errors import KubestowError
-from ...models.progress import ProgressListener, unwatched
+from ...models.progress import ProgressListener, ignore_progress
 from .apply import apply_moves, device_rejection, new_allocations, unallocated_claims
 from .device_allocations import allocation_documents, chosen_devices, device_errors
 from .document import fallbacks_of, limits_of
@@ -42,7 +42,7 @@ class ReplayFailure(KubestowError):
 
 
 def replay(
-    cluster: Cluster, plan: Plan, prefer: str = "none", listener: ProgressListener = unwatched
+    cluster: Cluster, plan: Plan, prefer: str = "none", listener: ProgressListener = ignore_progress
 ) -> State:
     """Check a plan against the framework; return the state in which its steps end.
 
@@ -122,7 +122,7 @@ def follow(
     cluster: Cluster,
     moves: Sequence[Move],
     chosen: Mapping[str, Allocation],
-    listener: ProgressListener = unwatched,
+    listener: ProgressListener = ignore_progress,
 ) -> StepRun:
     """Apply moves one after the other, each only if it is possible at its step."""
     state = State.initial(cluster)

@@ -113,7 +113,7 @@ class SearchState:
     params: SearchParams
     progress: ProgressCallback | None
     start: float
-    listener: ProgressListener = unwatched
+    listener: ProgressListener = ignore_progress
     interrupted: bool = False
     candidates: Candidates | None = None
     deadline: Deadline = field(init=False)

@@ -50,7 +50,7 @@ class RoundSearch:
     progress: ProgressCallback | None = None
     start: float = field(default_factory=monotonic)
     params: SearchParams = field(default_factory=default_params)
-    listener: ProgressListener = unwatched
+    listener: ProgressListener = ignore_progress
     local: LocalSearch | None = None
 
     def __post_init__(self) -> None:
