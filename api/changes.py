@@ -61,9 +61,9 @@ def suggest(
     node_groups : sequence
         Files of node groups, or Node manifests, of which copies may be added.
     """
+    from ..instances.inputs.step_costs import load_costs
     from ..instances.node_groups.node_pools import unapplied_pools
     from ..instances.node_groups.templates import load_templates
-    from ..instances.step_costs import load_costs
     from ..instances.what_if.apply import apply_changes
     from ..planners.diagnosis.suggest.question import suggest as find
     from ..planners.diagnosis.suggest.suggest_options import SuggestOptions

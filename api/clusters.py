@@ -48,8 +48,8 @@ class Cluster(Shown):
     def notes(self) -> tuple[str, ...]:
         """Warnings about the input, such as unknown fields and missing kinds."""
         from ..framework.rules.hierarchy import overlooked_parents
-        from ..instances.missing_kinds import missing_kinds
-        from ..instances.unmodelled import ignored_kinds, unmodelled
+        from ..instances.notes.missing_kinds import missing_kinds
+        from ..instances.notes.unmodelled import ignored_kinds, unmodelled
 
         snapshot = self.snapshot
         detected = [snapshot.release_note] if snapshot.release_note else []

@@ -6,7 +6,7 @@ from typing import Any
 from ..framework.hints.registry import GROUP_HINTS, HINT_PLUGINS
 from ..framework.hints.verdicts import Verdict, judge
 from ..framework.queue.replay import replay
-from ..instances.recordings import read_cases, read_timelines
+from ..instances.inputs.recordings import read_cases, read_timelines
 from ..models.inputs.recordings import HintCase
 from ..models.kubernetes.features import FeatureGates
 from ..models.kubernetes.kube_version import KubeVersion

@@ -229,8 +229,8 @@ def _selection(reschedule: bool | str | Callable[[Pod], bool]) -> Callable[[Pod]
 
 
 def _given(snapshot: Snapshot, placements: object) -> Placements | Plan:
+    from ..instances.inputs.placements import named_placements, observed_placements, parse_placements
     from ..instances.parsing.files import read_files
-    from ..instances.placements import named_placements, observed_placements, parse_placements
 
     match placements:
         case Solution():
@@ -311,7 +311,7 @@ def explain(
         Whether the pod is tried before all others instead of at its turn.
     """
     from ..framework.runs.explain import explain as explain_pod
-    from ..instances.missing_kinds import missing_kinds_for_pod
+    from ..instances.notes.missing_kinds import missing_kinds_for_pod
 
     text("pod", pod)
     cluster = cluster_from(instance)
@@ -371,7 +371,7 @@ def fit(
     ignore_pending : bool
         Whether to ignore the pending pods in the input.
     """
-    from ..instances.template import load_template, template_of
+    from ..instances.inputs.template import load_template, template_of
     from ..models.inputs.template import Template
     from ..models.kubernetes.admission import PriorityClasses
     from ..models.lifecycle.pod_factory import PodFactory

@@ -10,7 +10,7 @@ from typing import Literal
 
 from ..instances import catalogue, scenarios
 from ..instances.live.cluster import Target, live_snapshot
-from ..instances.missing_kinds import OWNERS, missing_kinds, missing_owners
+from ..instances.notes.missing_kinds import OWNERS, missing_kinds, missing_owners
 from ..instances.scenarios.loader import load_scenario
 from ..models.errors import KubestowError
 from ..models.inputs.scenario import Put, Scenario

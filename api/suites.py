@@ -6,11 +6,11 @@ from pathlib import Path
 from typing import Any, Final
 
 from ..instances.parsing.documents import load_document
-from ..instances.raw_objects import plain
+from ..instances.parsing.raw_objects import plain
+from ..instances.suites.best_known import load_known
 from ..instances.suites.create import new_suite
 from ..instances.suites.file import load_suite, read_suite
 from ..instances.suites.inputs import load_round
-from ..instances.suites.known import load_known
 from ..models.errors import KubestowError
 from ..models.inputs.suite import KnownInstance, Suite, SuiteInstance, SuiteRound
 from ..models.kubernetes.features import FeatureGates

@@ -89,8 +89,8 @@ def suggest(
     as kubectl commands.
     """
     from ..api import changes
+    from ..instances.inputs.step_costs import load_costs
     from ..instances.node_groups.templates import load_templates
-    from ..instances.step_costs import load_costs
 
     instances, name = _split(words, all_pending, choices)
     if save is not None:

@@ -24,8 +24,8 @@ from ..models.lifecycle.owners import owned_by
 from ..models.lifecycle.pod_factory import from_template
 from ..models.snapshot import Snapshot
 from ..models.validation import object_errors
-from .crowds import MAX_PODS
 from .parsing.objects import Objects, first_few
+from .size_limits import MAX_PODS
 
 EXPAND_HINT = "use --expand (expand=True in Python) to create their pods"
 

@@ -34,9 +34,9 @@ from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import OBJECT_FIELDS, Snapshot
 from .expand import expand_controllers, missing_claim_notes, unexpanded_notes
 from .gangs.translate import translated
+from .notes.unmodelled import unmodelled_fields
 from .parsing.files import read_files
 from .parsing.objects import PROGRESS_INTERVAL, Objects
-from .unmodelled import unmodelled_fields
 
 
 def load_snapshot(

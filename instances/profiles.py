@@ -7,7 +7,7 @@ from dataclasses import replace
 from ..models.errors import KubestowError
 from ..models.kubernetes.config import KubeSchedulerConfiguration
 from ..models.snapshot import Snapshot
-from .unmodelled import affecting
+from .notes.unmodelled import affecting
 
 _DEFAULT = "default-scheduler"
 

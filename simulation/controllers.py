@@ -18,7 +18,7 @@ from ..models.lifecycle.rollouts import new_replica_set, rollout_limits, templat
 from ..models.lifecycle.surplus import deletion_rank, ordinal_of
 from .agenda import LATE
 from .disruptions import Disruptions
-from .offspring import OwnedPods, WorkloadKey
+from .owned_pods import OwnedPods, WorkloadKey
 from .pod_groups import PodGroups
 from .world import World
 

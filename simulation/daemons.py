@@ -23,7 +23,7 @@ from ..models.lifecycle.daemons import pinned_to, target_node
 from ..models.lifecycle.pod_factory import from_template
 from .agenda import LATE
 from .disruptions import Disruptions
-from .offspring import OwnedPods, WorkloadKey
+from .owned_pods import OwnedPods, WorkloadKey
 from .world import World
 
 _KIND: Final = "DaemonSet"

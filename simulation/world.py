@@ -19,7 +19,7 @@ from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..models.lifecycle.pod_factory import PodFactory
 from .admission import Admission
 from .agenda import Agenda
-from .follower import IndexUpdater, PodChange
+from .index_updater import IndexUpdater, PodChange
 from .listeners import GONE, ON_NODE, WAITING, Listeners
 from .record import Record
 from .snapshots import objects_of

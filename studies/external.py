@@ -16,7 +16,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Final
 
-from ..instances.placements import parse_placements
+from ..instances.inputs.placements import parse_placements
 from ..instances.writing import snapshot_json
 from ..models.errors import KubestowError
 from ..models.output_file import write_file

@@ -8,7 +8,7 @@ from pydantic import ValidationError
 
 from ..instances.parsing.documents import load_document, single_document
 from ..instances.parsing.files import read_file
-from ..instances.raw_objects import plain
+from ..instances.parsing.raw_objects import plain
 from ..models.errors import InputError
 from ..models.inputs.study_file import OpenbFiles, OwnScheduler, Source, StudyFile, StudyPart, Variant
 from ..models.validation.reading import first_error

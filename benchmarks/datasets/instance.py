@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Final
 
-from kubestow.instances.generators.bare_round import HOSTNAME, Manifest
+from kubestow.instances.generators.base_round import HOSTNAME, Manifest
 
 POD_SLOTS: Final = "1000"  # no data set limits the pods of a node
 # With fewer domains than minDomains the global minimum is 0, so maxSkew is a limit per domain.

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ...models.lifecycle.recreated import with_replacements
+from ...models.lifecycle.replacements import with_replacements
 from ...models.moves import MoveOptions
 from ..build import build_cluster
 from ..rules.budgets import budgets_of

@@ -7,7 +7,7 @@ from pydantic import BaseModel
 
 from ...models.kubernetes.kinds import model_of
 from ...models.kubernetes.snapshot_info import SnapshotInfo
-from ..parsing.lean import pruned
+from ..parsing.field_pruning import pruned
 from .roles import DROP, role_of
 
 _NO_CONFIG: Final = (

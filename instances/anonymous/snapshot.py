@@ -11,9 +11,9 @@ from ...models.kubernetes.kinds import model_of
 from ...models.kubernetes.kueue import GATES
 from ...models.kubernetes.volcano import DEFAULT_QUEUE, SCHEDULER
 from ...models.progress import ProgressListener, ignore_progress
-from .texts import KNOWN_DRIVERS, STANDARD_ATTRIBUTES, StringRewriter
+from .pseudonyms import Pseudonyms, ordinal
+from .strings import KNOWN_DRIVERS, STANDARD_ATTRIBUTES, StringRewriter
 from .walk import rewritten
-from .words import Pseudonyms, ordinal
 
 _SHOWN: Final = 3
 

@@ -16,10 +16,10 @@ from ...models.kubernetes.scheduling import PodGroupSpec
 from ...models.kubernetes.storage import PersistentVolumeSpec
 from ...models.kubernetes.upstream_fields import UNMODELLED_FIELDS
 from ...models.kubernetes.volumes import VOLUME_SOURCES, Volume
-from ..parsing.lean import keep_stored
+from ..parsing.field_pruning import keep_stored
 from ..parsing.unknown_fields import Part, field_aliases, shape_of
 from .roles import DROP, NAME_ROLES, holds_text, role_of
-from .texts import StringRewriter
+from .strings import StringRewriter
 
 _DEVICES: Final = "resource.k8s.io/v1"
 _SOURCES: Final = (Volume, PersistentVolumeSpec)

@@ -9,7 +9,7 @@ from ...models.kubernetes.custom_workloads import CustomWorkload
 from ...models.kubernetes.workload_kinds import KindTable
 from ...models.kubernetes.workload_units import workload_units
 from ...models.lifecycle.owners import owner_key
-from ..crowds import MAX_PODS
+from ..size_limits import MAX_PODS
 from .gang import Gang
 from .translation import PodDemand, Translation, marked
 

@@ -17,7 +17,7 @@ from ...models.lifecycle.owners import renamed_pod, with_spec
 from ...models.lifecycle.pod_factory import PodFactory
 from ...models.snapshot import Snapshot
 from ...models.validation import title
-from ..crowds import MAX_PODS
+from ..size_limits import MAX_PODS
 from .gang import Gang
 from .translate import translated, unqueued
 from .translation import Translation, grouped

@@ -25,8 +25,8 @@ from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ...models.lifecycle.owners import stable_uid, with_spec
 from ...models.lifecycle.pod_factory import from_template, with_new_pods
 from ...models.validation import title
-from ..crowds import MAX_PODS
-from ..unmodelled import affecting
+from ..notes.unmodelled import affecting
+from ..size_limits import MAX_PODS
 from .gang import Gang
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from .bare_round import BaseRound, Manifest
+    from .base_round import BaseRound, Manifest
 
 _GUARD = 250
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from .bare_round import BaseRound, Manifest
+from .base_round import BaseRound, Manifest
 from .budgets import protect
 from .constraints import HostPorts, Placement, PodAffinity, Spread
 from .devices import Devices

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .bare_round import HOSTNAME, ZONE, BaseRound, Manifest
+from .base_round import HOSTNAME, ZONE, BaseRound, Manifest
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

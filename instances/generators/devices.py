@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..device_objects import device_claim, device_class, resource_slice
+from .device_objects import device_claim, device_class, resource_slice
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from .bare_round import BaseRound, Manifest
+    from .base_round import BaseRound, Manifest
 
 _DRIVER = "cards.example.com"
 _MILLI = "1000"

@@ -11,7 +11,7 @@ from itertools import accumulate
 from random import Random
 from typing import Final, NamedTuple
 
-from .bare_round import HOSTNAME, Manifest
+from .base_round import HOSTNAME, Manifest
 
 _SAMPLED_NODES: Final = 16
 _MAX_EXTRA_DRAWS: Final = 4  # per conflict, since a drawn pair may share a node

@@ -9,7 +9,7 @@ from __future__ import annotations
 import random
 from typing import TYPE_CHECKING
 
-from ..device_objects import device_claim, device_class, resource_slice
+from .device_objects import device_claim, device_class, resource_slice
 
 if TYPE_CHECKING:
     from .generated import Manifest

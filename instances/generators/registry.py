@@ -11,8 +11,8 @@ from ...models.inputs.generator import GeneratorFamily, Parameter, Value
 from . import constrained, generated
 from .devices import SHARING
 from .fleet.shapes import SHAPES, fleet
-from .plain import with_priority_classes
 from .planted import REQUEST_UNITS, PlantedPacking
+from .priority_classes import with_priority_classes
 from .production.layout import POOLS, SITUATIONS
 from .production.manifests import production
 from .racks import racks

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .bare_round import ZONE, BaseRound, Manifest
+from .base_round import ZONE, BaseRound, Manifest
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -11,7 +11,7 @@ from ...models.kubernetes.field_paths import PathError
 from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.kubernetes.workload_kinds import KindTable, WorkloadKind
 from ...models.progress import ProgressListener, ignore_progress
-from ..parsing.lean import pruned
+from ..parsing.field_pruning import pruned
 from .client import ApiError, Client
 from .discovery import REQUESTED_KINDS, ServedKind, discover
 from .pages import pages

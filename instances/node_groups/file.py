@@ -11,13 +11,13 @@ from ...models.errors import InputError
 from ...models.inputs.purchases import Catalogue, GroupLimits, Offer, in_millionths
 from ...models.kubernetes.karpenter import NodePool
 from ...models.kubernetes.node import ZONE
-from ..crowds import MAX_NODES
 from ..manifests import snapshot_of
 from ..parsing.documents import read_documents, single_document
 from ..parsing.field_reader import Section, non_negative_integer
 from ..parsing.files import read_file
 from ..parsing.objects import Objects, first_few
-from ..raw_objects import plain
+from ..parsing.raw_objects import plain
+from ..size_limits import MAX_NODES
 from .bundled import locate
 from .karpenter import offers_of
 from .labels import node_name

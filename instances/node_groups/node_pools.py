@@ -16,8 +16,8 @@ from ...models.kubernetes.node import ZONE, Node
 from ...models.kubernetes.requests import amount
 from ...models.snapshot import Snapshot
 from ...models.validation import read
+from ..notes.unmodelled import affecting, pending_pods
 from ..parsing.objects import first_few
-from ..unmodelled import affecting, pending_pods
 from .labels import INSTANCE_TYPE, derived_labels, describes_hardware, labels_of, selected_values
 
 _MAX_VARIANTS: Final = 256

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from ..parsing.documents import read_documents
 from ..parsing.files import read_files
-from ..raw_objects import plain
+from ..parsing.raw_objects import plain
 from .bundled import locate
 from .file import KIND, read_catalogue
 

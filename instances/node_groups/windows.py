@@ -11,7 +11,7 @@ from ...models.kubernetes.pod import Pod
 from ...models.lifecycle.owners import with_spec
 from ...models.snapshot import Snapshot
 from ..gangs.node_affinity import narrowed
-from ..unmodelled import affecting
+from ..notes.unmodelled import affecting
 from .labels import node_requirements
 
 _OS: Final = "kubernetes.io/os"

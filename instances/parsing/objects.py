@@ -17,7 +17,6 @@ from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.workload_kinds import KindTable, WorkloadKind, WorkloadKindSpec
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.validation import check, check_new, read, title
-from ..clock import NewestTimestamp
 from .documents import read_documents
 from .files import MemberName
 from .pod_specs import ValidSpecs, spec_key
@@ -33,6 +32,7 @@ from .recognition import (
 from .simulator_export import as_list
 from .submitted import JOB_TEMPLATE, submitted_by
 from .support_bundle_kit import is_bundle_file, restore_nulls
+from .timestamps import NewestTimestamp
 from .unknown_fields import UnknownFields, explained
 
 AnyObject = KubeObject | KubeSchedulerConfiguration

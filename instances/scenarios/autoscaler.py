@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any, get_args
 
 from ...models.inputs.scenario import Autoscaler, Expander, NodeGroup
 from ...models.kubernetes.node import ZONE, Node
-from ..crowds import MAX_NODES
-from ..one_object import object_in
+from ..parsing.one_object import object_in
+from ..size_limits import MAX_NODES
 
 if TYPE_CHECKING:
     from ..parsing.field_reader import Section

@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.kubernetes.node import ZONE
-from ..crowds import MAX_PODS
 from ..manifests import parse_snapshot
 from ..parsing.files import read_files
+from ..size_limits import MAX_PODS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping

@@ -1,7 +1,8 @@
-"""One entry of a scenario's hand-written events."""
+"""Read a scenario's hand-written events, and check the nodes and zones that they name."""
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Final
 
 from ...models.inputs.scenario import (
@@ -9,6 +10,7 @@ from ...models.inputs.scenario import (
     Action,
     Arrivals,
     ArrivalType,
+    Autoscaler,
     Cordon,
     Delete,
     Drain,
@@ -20,14 +22,15 @@ from ...models.inputs.scenario import (
 )
 from ...models.kubernetes.kinds import KINDS
 from ...models.kubernetes.meta import KubeObject
-from ...models.kubernetes.node import ZONE
+from ...models.kubernetes.node import ZONE, Node
 from ...models.kubernetes.pod import Pod
-from ..crowds import MAX_PODS, desired_pods
-from ..one_object import object_in
+from ..parsing.one_object import object_in
+from ..size_limits import MAX_PODS, desired_pods
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from ...models.snapshot import Snapshot
     from ..parsing.field_reader import Section
 
 _SCALABLE: Final = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
@@ -167,3 +170,47 @@ _ACTIONS: Final[dict[str, Callable[[Section, set[str]], Action]]] = {
     "inStock": _in_stock,
     "arrivals": _arrivals,
 }
+
+
+def check_event_targets(
+    sections: Sequence[Section],
+    events: Sequence[TimedEvent],
+    snapshot: Snapshot,
+    autoscaler: Autoscaler | None,
+) -> None:
+    """Reject events about nodes or zones that are neither in the cluster nor added later.
+
+    Parameters
+    ----------
+    sections : sequence of Section
+        The sections that define the events.
+    events : sequence of TimedEvent
+        In the order of the sections.
+    snapshot : Snapshot
+    autoscaler : Autoscaler or None
+        Its groups number their nodes.
+
+    Raises
+    ------
+    InputError
+        For the first of them.
+    """
+    puts = [event.action for event in events if isinstance(event.action, Put)]
+    groups = {group.name: group.template for group in autoscaler.groups} if autoscaler is not None else {}
+    nodes = [*snapshot.nodes, *(item for put in puts for item in put.objects if isinstance(item, Node))]
+    node_names = {node.name for node in nodes}
+    labels = {pair for node in (*nodes, *groups.values()) for pair in node.metadata.labels.items()}
+    for section, event in zip(sections, events, strict=True):
+        action = event.action
+        if isinstance(action, Zone) and (action.key, action.value) not in labels:
+            field = "zoneDown" if action.unreachable else "zoneUp"
+            label = f"{action.key}={action.value}"
+            raise section.error(field, f"no initial or added node has the label {label}")
+        if not isinstance(action, (Cordon, Drain)) or action.node in node_names:
+            continue
+        ordered = re.fullmatch(r"(.+)-\d+", action.node)
+        if ordered is None or ordered[1] not in groups:
+            field = "drain" if isinstance(action, Drain) else "cordon" if action.on else "uncordon"
+            raise section.error(
+                field, f"there is no node {action.node!r} in the cluster, and no event adds it"
+            )

@@ -12,16 +12,15 @@ from ...models.kubernetes.base import parse_timestamp
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.features import FeatureGates
 from ...models.validation import check, read
-from ..clock import DEFAULT_START, EPOCH
-from ..crowds import check_pod_limit
 from ..expand import EXPAND_HINT
 from ..parsing.documents import load_document
 from ..parsing.field_reader import REQUIRED, Section
+from ..parsing.timestamps import DEFAULT_START, EPOCH
+from ..size_limits import check_pod_limit
 from .autoscaler import read_autoscaler
 from .cluster import read_cluster
-from .events import read_event
+from .events import check_event_targets, read_event
 from .gangs import with_gangs
-from .nodes import check_event_targets
 from .trace import Trace, load_sktrace
 
 if TYPE_CHECKING:

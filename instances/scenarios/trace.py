@@ -15,8 +15,8 @@ from ...models.kubernetes.annotations import RUNS_FOR
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
 from ...models.validation import title
-from ..crowds import MAX_PODS, desired_pods
-from ..one_object import one_object
+from ..parsing.one_object import one_object
+from ..size_limits import MAX_PODS, desired_pods
 from ..traces.sktrace import TraceReader, opened
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from ...models.tiers import PREFERENCES
 from .. import catalogue
 from ..parsing.documents import load_document
 from ..parsing.field_reader import Section
-from ..raw_objects import plain
+from ..parsing.raw_objects import plain
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

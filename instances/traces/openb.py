@@ -28,7 +28,7 @@ from ...models.errors import InputError
 from ...models.kubernetes.features import FeatureGates
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
-from ..device_objects import device_claim, device_class, resource_slice
+from ..generators.device_objects import device_claim, device_class, resource_slice
 from ..manifests import snapshot_of
 from ..parsing.files import read_file
 from ..parsing.rows import CsvRow, rows_of

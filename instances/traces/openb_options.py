@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 from ...models.errors import KubestowError
-from ..crowds import MAX_PODS
+from ..size_limits import MAX_PODS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

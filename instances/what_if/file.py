@@ -11,7 +11,7 @@ from ...models.kubernetes.node import ZONE
 from ..parsing.documents import load_document, single_document
 from ..parsing.field_reader import Section
 from ..parsing.files import read_file
-from ..raw_objects import plain
+from ..parsing.raw_objects import plain
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any, Final
 from ...models.errors import KubestowError
 from ...models.inputs.changes import LIKE, AddNodes, ChangedCluster, CordonNode, Outage, RemoveNode, ZoneDown
 from ...models.lifecycle.daemons import is_daemon, target_node
-from ...models.lifecycle.leaving import fate_of, not_replaced, without_pods
 from ...models.lifecycle.node_factory import NodeFactory, cordoned
+from ...models.lifecycle.pod_removal import fate_of, not_replaced, without_pods
 from ..parsing.objects import first_few
 
 if TYPE_CHECKING:

@@ -25,7 +25,7 @@ from ...models.inputs.changes import (
 from ...models.kubernetes.node import ZONE
 from ..node_groups.templates import load_templates
 from ..parsing.documents import read_documents
-from ..raw_objects import plain
+from ..parsing.raw_objects import plain
 from .file import load_profile
 
 if TYPE_CHECKING:

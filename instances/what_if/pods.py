@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ...models.lifecycle.leaving import fate_of, not_replaced, without_pods
+from ...models.lifecycle.pod_removal import fate_of, not_replaced, without_pods
 from .references import find
 
 if TYPE_CHECKING:

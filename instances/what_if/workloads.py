@@ -15,13 +15,13 @@ from ...models.errors import KubestowError
 from ...models.kubernetes.controllers import Deployment, Job, ReplicaSet, StatefulSet
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
-from ...models.lifecycle.leaving import without_pods
 from ...models.lifecycle.pod_factory import with_new_pods
+from ...models.lifecycle.pod_removal import without_pods
 from ...models.lifecycle.surplus import deletion_rank, ordinal_of
 from ...models.validation import title
-from ..crowds import MAX_PODS
 from ..expand import expand_workload
 from ..parsing.objects import Objects
+from ..size_limits import MAX_PODS
 from .references import find, with_object
 
 if TYPE_CHECKING:

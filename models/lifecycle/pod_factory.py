@@ -26,7 +26,6 @@ from .limit_ranges import claim_violations, range_violations, with_default_resou
 from .new_claims import device_claim, with_volume_claims
 from .owners import Owners, owned_by, owner_key, renamed_pod, with_spec
 from .quotas import Quotas
-from .remade import as_recreated
 
 _Claimant = TypeVar("_Claimant", Pod, PodGroup)
 _PENDING: Final = PodStatus(phase="Pending")
@@ -294,3 +293,16 @@ def with_new_pods(snapshot: Snapshot, pods: Iterable[Pod]) -> tuple[Snapshot, li
         f"{kind} {key} cannot create {n} of its pods: {reason}" for (kind, key, reason), n in rejected.items()
     ]
     return factory.result(), notes
+
+
+def as_recreated(pod: Pod, now: datetime) -> Pod:
+    """Return a pod as its controller recreates it: pending, without a node."""
+    meta = pod.metadata.model_copy(update={"creation_timestamp": now, "deletion_timestamp": None})
+    claims = pod.status.resource_claim_statuses
+    return pod.model_copy(
+        update={
+            "metadata": meta,
+            "spec": pod.spec.model_copy(update={"node_name": None}),
+            "status": PodStatus(phase="Pending", resource_claim_statuses=claims),
+        }
+    )

@@ -15,8 +15,8 @@ from ...framework.cycle.runtime import framework_for
 from ...framework.state.moves import Bind, Cordon, Leave, Mark, Uncordon
 from ...framework.state.state import State
 from ...models.eviction_limits import EvictionLimits
-from ...models.lifecycle.leaving import fate_of
-from ...models.lifecycle.recreated import with_replacements
+from ...models.lifecycle.pod_removal import fate_of
+from ...models.lifecycle.replacements import with_replacements
 from ...solver.plans.apply import apply_moves
 from ...solver.plans.device_allocations import chosen_devices
 from ...solver.plans.replay import moves_of

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ...models.lifecycle.leaving import without_pods
+from ...models.lifecycle.pod_removal import without_pods
 from .answers import Finding
 from .plans import check_plan
 

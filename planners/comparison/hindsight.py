@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 from ...framework.build import build_cluster
 from ...framework.planning.measures.group_rules import broken_groups
 from ...framework.rules.movable import WITH_NODE, movable
-from ...instances.placements import observed_placements
+from ...instances.inputs.placements import observed_placements
 from ...models.eviction_limits import EvictionLimits
 from ...models.inputs.placements import Placements
 from ...models.kubernetes.annotations import SAFE_TO_EVICT
-from ...models.lifecycle.leaving import without_pods
+from ...models.lifecycle.pod_removal import without_pods
 from ...models.moves import MoveOptions
 from ...models.plan import Comparison, Hindsight
 from ...models.progress import ProgressListener, ignore_progress

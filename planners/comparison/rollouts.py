@@ -21,11 +21,11 @@ from ...framework.state.state import State
 from ...instances.what_if.workloads import active_pods
 from ...models.kubernetes.budgets import is_healthy
 from ...models.kubernetes.controllers import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from ...models.lifecycle.budget_status import with_recounted_budgets
 from ...models.lifecycle.daemons import target_node
-from ...models.lifecycle.leaving import without_pods
 from ...models.lifecycle.owners import Owners, renamed_pod
 from ...models.lifecycle.pod_factory import PodFactory, from_template
-from ...models.lifecycle.recount import with_recounted_budgets
+from ...models.lifecycle.pod_removal import without_pods
 from ...models.lifecycle.rollouts import (
     new_replica_set,
     rolling_workloads,

@@ -11,8 +11,8 @@ from ...instances.parsing.objects import first_few
 from ...instances.what_if.apply import apply_changes
 from ...models.errors import KubestowError, is_interrupt
 from ...models.inputs.changes import Outage, ZoneDown
+from ...models.lifecycle.budget_status import with_recounted_budgets
 from ...models.lifecycle.pod_factory import after_failed_attempt
-from ...models.lifecycle.recount import with_recounted_budgets
 from ...models.progress import ignore_progress
 from ...models.results.what_if import (
     MadeAgain,

@@ -10,7 +10,7 @@ from kubestow.api import legacy
 from kubestow.commands.inputs import notes_of, with_notes
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
-from kubestow.instances.device_objects import device_class, resource_slice
+from kubestow.instances.generators.device_objects import device_class, resource_slice
 from kubestow.instances.manifests import snapshot_of
 from kubestow.solver.deadline import OutOfTime, until, use_clock
 from kubestow.solver.device_relations import device_relations

@@ -15,8 +15,8 @@ from kubestow.cli import main
 from kubestow.commands.help import SharedOption
 from kubestow.commands.regress import regress
 from kubestow.instances import catalogue
+from kubestow.instances.suites.best_known import load_known
 from kubestow.instances.suites.file import load_suite
-from kubestow.instances.suites.known import load_known
 from kubestow.models.tiers import OF_LEVEL
 from kubestow.studies.regress.timing import Installed
 

@@ -6,8 +6,8 @@ import pytest
 
 from kubestow.instances import catalogue
 from kubestow.instances.parsing.documents import read_documents
+from kubestow.instances.parsing.field_pruning import pruned
 from kubestow.instances.parsing.files import read_files
-from kubestow.instances.parsing.lean import pruned
 from kubestow.instances.parsing.unknown_fields import unknown_fields
 from kubestow.models.kubernetes.annotations import READ_ANNOTATIONS, UNMODELLED_MARKS
 from kubestow.models.kubernetes.kinds import find_kind

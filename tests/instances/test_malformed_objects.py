@@ -9,9 +9,9 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kubestow.instances.inputs.recordings import read_cases, read_timelines
 from kubestow.instances.manifests import parse_snapshot, snapshot_of
 from kubestow.instances.parsing.files import unpack
-from kubestow.instances.recordings import read_cases, read_timelines
 from kubestow.instances.scenarios.loader import load_scenario
 from kubestow.models.errors import InputError
 

@@ -9,7 +9,7 @@ from support.paths import DATA
 
 from kubestow.instances.dump import resource
 from kubestow.instances.manifests import snapshot_of
-from kubestow.instances.missing_kinds import missing_kinds, missing_owners
+from kubestow.instances.notes.missing_kinds import missing_kinds, missing_owners
 from kubestow.instances.parsing.unknown_fields import unknown_fields
 from kubestow.models.errors import InputError
 from kubestow.models.kubernetes.base import KubeModel

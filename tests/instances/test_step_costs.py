@@ -4,7 +4,7 @@ from fractions import Fraction
 
 import pytest
 
-from kubestow.instances.step_costs import load_costs
+from kubestow.instances.inputs.step_costs import load_costs
 from kubestow.models.errors import InputError
 from kubestow.models.inputs.step_costs import DEFAULT_COSTS, StepCosts
 

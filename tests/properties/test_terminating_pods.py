@@ -13,7 +13,7 @@ import kubestow as ks
 from kubestow.framework.build import build_cluster
 from kubestow.framework.state.moves import Bind, Leave
 from kubestow.framework.state.state import State
-from kubestow.instances.clock import NewestTimestamp
+from kubestow.instances.parsing.timestamps import NewestTimestamp
 from kubestow.models.kubernetes.meta import Condition
 from kubestow.planners.certificates.search import certificates_of
 from kubestow.planners.certificates.verifier import certifiable

@@ -19,7 +19,7 @@ from kubestow.models.inputs.scenario import (
     TimedEvent,
 )
 from kubestow.models.snapshot import Snapshot
-from kubestow.simulation.follower import IndexUpdater, PodChange
+from kubestow.simulation.index_updater import IndexUpdater, PodChange
 from kubestow.simulation.prometheus import prometheus
 from kubestow.simulation.world import World
 

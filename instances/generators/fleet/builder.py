@@ -5,7 +5,7 @@ from __future__ import annotations
 from random import Random
 from typing import TYPE_CHECKING, Any, Final
 
-from ..bare_round import HOSTNAME, ZONE
+from ..base_round import HOSTNAME, ZONE
 from .model import PODS_PER_NODE, POOL, RACK, Node, Workload
 from .objects import ObjectList
 from .pods import add_pod

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ....models.kubernetes.annotations import BIND_COMPLETED
-from ..bare_round import HOSTNAME, ZONE, Manifest
+from ..base_round import HOSTNAME, ZONE, Manifest
 from .model import GPU_GIB, Node, Workload
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import Final
 
-from ..bare_round import ZONE, Manifest
+from ..base_round import ZONE, Manifest
 
 POOL: Final = "example.com/pool"
 RACK: Final = "example.com/rack"

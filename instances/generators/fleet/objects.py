@@ -9,7 +9,7 @@ from uuid import UUID
 if TYPE_CHECKING:
     from random import Random
 
-    from ..bare_round import Manifest
+    from ..base_round import Manifest
 
 _START: Final = datetime(2026, 3, 1, tzinfo=UTC)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ..bare_round import ZONE, Manifest
+from ..base_round import ZONE, Manifest
 from .claims import add_device_claim, add_volume_claims
 from .model import POOL, Node, Workload
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ..bare_round import HOSTNAME
+from ..base_round import HOSTNAME
 from .model import GIB_PER_CPU, ZONES, Workload
 
 if TYPE_CHECKING:

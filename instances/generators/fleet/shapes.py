@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from ..bare_round import Manifest
+from ..base_round import Manifest
 from .batch import build_batch
 from .builder import FleetBuilder
 from .ml import build_ml

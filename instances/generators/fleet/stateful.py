@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ..bare_round import HOSTNAME, ZONE
+from ..base_round import HOSTNAME, ZONE
 from .claims import DISK_DRIVER, add_volume
 from .model import ATTACH_LIMIT, GIB_PER_CPU, ZONES, Workload
 

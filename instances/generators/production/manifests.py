@@ -6,8 +6,8 @@ from uuid import NAMESPACE_URL, uuid5
 
 from ....models.kubernetes.annotations import BIND_COMPLETED
 from ....models.kubernetes.kinds import KINDS
-from ...device_objects import device_class
-from ..bare_round import HOSTNAME, ZONE, Manifest
+from ..base_round import HOSTNAME, ZONE, Manifest
+from ..device_objects import device_class
 from ..devices import card_slices
 from ..racks import DRIVER, RACK
 from .layout import DISKS_PER_NODE, PRIORITIES, App, Layout, Node, Replica

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from ..bare_round import HOSTNAME, ZONE, Manifest
+from ..base_round import HOSTNAME, ZONE, Manifest
 from .layout import HOST_SKEW, ZONES, App
 
 _REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"

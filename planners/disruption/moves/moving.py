@@ -13,7 +13,7 @@ from ....framework.planning.moves.rules import MoveRules
 from ....framework.rules.movable import Movable, atomic_units, movable, quota_limits, restart_sets
 from ....models.lifecycle.moving_groups import with_movable_groups
 from ....models.lifecycle.operator_budgets import migrating_pods, with_opened_budgets
-from ....models.lifecycle.recreated import with_replacements
+from ....models.lifecycle.replacements import with_replacements
 from ....models.memory import bulk_allocation
 from ....models.progress import ProgressListener, ignore_progress
 

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Final, cast
 
 from ....framework.definitions import names
 from ....models.eviction_limits import EvictionLimits
-from ....models.lifecycle.leaving import without_pods
 from ....models.lifecycle.node_factory import cordoned
 from ....models.lifecycle.owners import with_spec
+from ....models.lifecycle.pod_removal import without_pods
 from ....models.tiers import scheduled
 from ....solver.api import solve_round
 

@@ -9,8 +9,8 @@ from kubestow.framework.definitions.releases import RELEASES
 from kubestow.framework.events.objects import ObjectStore
 from kubestow.framework.hints.registry import HINT_PLUGINS, registrations
 from kubestow.framework.hints.verdicts import judge
+from kubestow.instances.inputs.recordings import read_cases
 from kubestow.instances.parsing.files import read_files
-from kubestow.instances.recordings import read_cases
 from kubestow.models.kubernetes.config import ARGUMENTS, PluginArgs
 from kubestow.models.kubernetes.features import FeatureGates
 from kubestow.models.kubernetes.kube_version import KubeVersion

@@ -9,8 +9,8 @@ from support.paths import DATA
 
 import kubestow
 from kubestow.framework.queue.replay import replay
+from kubestow.instances.inputs.recordings import read_timelines
 from kubestow.instances.parsing.files import read_files
-from kubestow.instances.recordings import read_timelines
 
 FILE = DATA / "queue" / "timelines.json.gz"
 [(_, CONTENT)] = read_files([FILE])

@@ -18,10 +18,10 @@ from support.generators.rounds import small, tiny
 from support.generators.volumes import tiny_volumes
 
 from kubestow.instances import catalogue
+from kubestow.instances.anonymous.pseudonyms import CATEGORIES, Pseudonyms
 from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
-from kubestow.instances.anonymous.words import CATEGORIES, Pseudonyms
 from kubestow.instances.manifests import load_snapshot, snapshot_of
-from kubestow.instances.raw_objects import raw_objects
+from kubestow.instances.parsing.raw_objects import raw_objects
 from kubestow.models.lifecycle.daemons import is_mirror
 from kubestow.solver.api import solve, solve_greedy_round
 

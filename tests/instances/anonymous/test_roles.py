@@ -5,7 +5,7 @@ from pydantic import BaseModel
 
 from kubestow.framework.volumes import migration
 from kubestow.instances.anonymous.roles import _ROLES, holds_text, role_of
-from kubestow.instances.anonymous.texts import KNOWN_DRIVERS, well_known
+from kubestow.instances.anonymous.strings import KNOWN_DRIVERS, well_known
 from kubestow.instances.anonymous.walk import fields_of
 from kubestow.models.kubernetes.config import ARGUMENTS
 from kubestow.models.kubernetes.custom_workloads import CustomWorkload

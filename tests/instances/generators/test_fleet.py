@@ -3,7 +3,7 @@
 import pytest
 
 import kubestow as ks
-from kubestow.instances.generators.bare_round import HOSTNAME, ZONE
+from kubestow.instances.generators.base_round import HOSTNAME, ZONE
 from kubestow.instances.generators.fleet.builder import FleetBuilder
 from kubestow.instances.generators.fleet.shapes import SHAPES
 from kubestow.instances.generators.registry import generate

@@ -5,7 +5,7 @@ from collections import Counter
 import pytest
 
 import kubestow as ks
-from kubestow.instances.generators.bare_round import HOSTNAME
+from kubestow.instances.generators.base_round import HOSTNAME
 from kubestow.instances.generators.planted import PlantedPacking
 from kubestow.instances.generators.registry import FAMILIES, parameters_of
 from kubestow.instances.manifests import snapshot_of

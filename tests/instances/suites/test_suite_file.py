@@ -8,9 +8,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubestow.instances import catalogue
+from kubestow.instances.suites.best_known import load_known
 from kubestow.instances.suites.file import files_of, load_suite, read_suite
 from kubestow.instances.suites.inputs import load_round
-from kubestow.instances.suites.known import load_known
 from kubestow.models.errors import InputError
 from kubestow.models.inputs.suite import KnownInstance, KnownTier
 from kubestow.reports.suite_file import known_text

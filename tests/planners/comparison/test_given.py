@@ -10,8 +10,8 @@ from click.testing import CliRunner
 import kubestow as ks
 from kubestow.cli import main
 from kubestow.instances import catalogue
+from kubestow.instances.inputs.placements import named_placements
 from kubestow.instances.manifests import parse_snapshot
-from kubestow.instances.placements import named_placements
 from kubestow.instances.writing import snapshot_json
 from kubestow.planners.comparison.compare import regressions
 from kubestow.planners.comparison.given import score_given

@@ -9,7 +9,7 @@ from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.planning.measures.group_rules import nodes_for_member
 from kubestow.framework.rules.movable import movable
 from kubestow.framework.state.state import State
-from kubestow.models.lifecycle.recreated import with_replacements
+from kubestow.models.lifecycle.replacements import with_replacements
 from kubestow.models.moves import MoveOptions
 
 

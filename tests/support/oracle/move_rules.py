@@ -11,7 +11,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.state.state import State
 from kubestow.models.lifecycle.node_factory import cordoned
-from kubestow.models.lifecycle.recreated import with_replacements
+from kubestow.models.lifecycle.replacements import with_replacements
 from support.builders.lifecycle import HOST, MEMBER, USES_DISK, ZONE, cluster, disk, gang, replicas, spread
 from support.builders.what_if import budget, node, pod
 

@@ -292,7 +292,9 @@ def test_no_expensive_step_starts_after_the_time_limit(monkeypatch, limit):
     replicas = [pod(f"replica-{k}").req(cpu="2") for k in range(2)]
     snapshot = cluster(BIG.taint("dedicated"), *classes, *replicas)
     with use_clock(lambda: float(len(started))):
-        document = suggest(snapshot, None, SuggestOptions(), replace(OPTIONS, time_limit=limit), changed_by)
+        document = suggest(
+            snapshot, None, SuggestOptions(), replace(OPTIONS, time_limit=limit), apply_changes
+        )
     assert len(started) == limit
     examined = [answer for answer in document.answers if answer.menu]
     assert any(answer.alike for answer in examined)

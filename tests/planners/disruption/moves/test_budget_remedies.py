@@ -4,7 +4,7 @@ import pytest
 from support.builders.core import cluster, node, pod
 
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
-from kubestow.models.lifecycle.recount import with_recounted_budgets
+from kubestow.models.lifecycle.budget_status import with_recounted_budgets
 from kubestow.planners.disruption.moves.budget_remedies import remedies
 
 WEB = pod("web").label(app="web").owned().on("a")

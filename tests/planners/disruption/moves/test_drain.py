@@ -11,7 +11,7 @@ from support.builders.storage import volume
 
 from kubestow.framework.state.moves import Bind, Cordon, Leave, Mark, Uncordon
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
-from kubestow.models.lifecycle.recount import with_recounted_budgets
+from kubestow.models.lifecycle.budget_status import with_recounted_budgets
 from kubestow.models.moves import MoveOptions
 from kubestow.models.progress import ignore_progress
 from kubestow.models.results.drain import Shortage

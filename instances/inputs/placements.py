@@ -7,19 +7,19 @@ from typing import TYPE_CHECKING, Any, Final
 
 from pydantic import ValidationError
 
-from ..models.errors import InputError
-from ..models.inputs.placements import Placements
-from ..models.plan import Plan
-from ..models.validation.reading import first_error
-from .manifests import parse_snapshot
-from .parsing.documents import as_utf8, read_documents
-from .parsing.objects import unroll
-from .parsing.rows import rows_of
+from ...models.errors import InputError
+from ...models.inputs.placements import Placements
+from ...models.plan import Plan
+from ...models.validation.reading import first_error
+from ..manifests import parse_snapshot
+from ..parsing.documents import as_utf8, read_documents
+from ..parsing.objects import unroll
+from ..parsing.rows import rows_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from ..models.snapshot import Snapshot
+    from ...models.snapshot import Snapshot
 
 _HEADER: Final = re.compile(rb'^(?=[\w ",;\t]*\bpod\b)(?=[\w ",;\t]*\bnode\b)[\w ",;\t]+\r?$', re.I | re.M)
 _BINDING: Final = re.compile(rb"""\bkind["']?\s*:\s*["']?(?:Binding|Eviction)(?:List)?\b""")

@@ -5,10 +5,10 @@ from __future__ import annotations
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ..models.inputs.step_costs import DEFAULT_COSTS, NEVER, StepCosts
-from .parsing.documents import load_document
-from .parsing.field_reader import Section
-from .raw_objects import plain
+from ...models.inputs.step_costs import DEFAULT_COSTS, NEVER, StepCosts
+from ..parsing.documents import load_document
+from ..parsing.field_reader import Section
+from ..parsing.raw_objects import plain
 
 if TYPE_CHECKING:
     from pathlib import Path

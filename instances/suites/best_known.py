@@ -9,7 +9,7 @@ from ...models.inputs.suite import KnownInstance, KnownTier, violates_bound
 from ...models.tiers import sense_of
 from ..parsing.documents import load_document
 from ..parsing.field_reader import REQUIRED, Section
-from ..raw_objects import plain
+from ..parsing.raw_objects import plain
 
 SCHEDULERS = ("greedy", "optimal")
 

@@ -29,8 +29,8 @@ from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..models.snapshot import Snapshot
 from .live_cluster import LiveCluster, LiveState
-from .seats import ShapeSlots, Slot, Slots
 from .shapes import Shapes
+from .slots import ShapeSlots, Slot, Slots
 from .snapshots import FIELDS, snapshot_of_store
 
 _CONTROLLERS: Final = frozenset(

@@ -15,7 +15,7 @@ from kubestow.models.inputs.scenario import (
     TimedEvent,
 )
 from kubestow.models.snapshot import Snapshot
-from kubestow.simulation.seats import Slots
+from kubestow.simulation.slots import Slots
 
 
 def test_a_slot_that_was_left_is_taken_by_the_next_pod_of_its_shape():

@@ -45,7 +45,7 @@ from .cel import CelSelector
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from .words import Pseudonyms
+    from .pseudonyms import Pseudonyms
 
 _PRESERVED_DOMAINS: Final = (
     *("node-restriction.kubernetes.io", "node-role.kubernetes.io"),

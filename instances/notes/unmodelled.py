@@ -4,10 +4,10 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from typing import Final
 
-from ..models.conditions import GATED_MEMBER, SCHEDULING_KINDS, group_settings, peers_of_gated_members
-from ..models.kubernetes.annotations import UNMODELLED_MARKS
-from ..models.kubernetes.config import KubeSchedulerConfiguration
-from ..models.snapshot import Snapshot
+from ...models.conditions import GATED_MEMBER, SCHEDULING_KINDS, group_settings, peers_of_gated_members
+from ...models.kubernetes.annotations import UNMODELLED_MARKS
+from ...models.kubernetes.config import KubeSchedulerConfiguration
+from ...models.snapshot import Snapshot
 
 _POLICIES: Final = frozenset((*SCHEDULING_KINDS, "NodeOverlay", "CapacityQuota", "ProvisioningRequest"))
 _JOBS: Final = frozenset(("SparkApplication", "TrainJob", "PodCliqueSet", "Workflow", "JobFlow"))

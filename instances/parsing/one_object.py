@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ..models.kubernetes.defaulting import default_pod
-from ..models.kubernetes.kinds import find_kind
-from ..models.kubernetes.pod import Pod
-from ..models.validation import check, check_new, read
+from ...models.kubernetes.defaulting import default_pod
+from ...models.kubernetes.kinds import find_kind
+from ...models.kubernetes.pod import Pod
+from ...models.validation import check, check_new, read
 
 if TYPE_CHECKING:
-    from ..models.kubernetes.config import KubeSchedulerConfiguration
-    from ..models.kubernetes.meta import KubeObject
-    from .parsing.field_reader import Section
+    from ...models.kubernetes.config import KubeSchedulerConfiguration
+    from ...models.kubernetes.meta import KubeObject
+    from .field_reader import Section
 
 
 def one_object(

@@ -3,7 +3,7 @@
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from ..models.kubernetes.base import parse_timestamp
+from ...models.kubernetes.base import parse_timestamp
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 

@@ -5,17 +5,17 @@ from typing import Any
 
 import orjson
 
-from ..models.errors import InputError
-from ..models.kubernetes.kinds import qualified_kind
-from ..models.kubernetes.quantity import SpelledFloat
-from ..models.kubernetes.snapshot_info import SnapshotInfo
-from ..models.memory import bulk_allocation
-from ..models.progress import ProgressListener, ignore_progress
-from ..models.validation import title
-from .clock import EPOCH
-from .parsing.files import read_files
-from .parsing.lean import pruned
-from .parsing.objects import AnyObject, Objects
+from ...models.errors import InputError
+from ...models.kubernetes.kinds import qualified_kind
+from ...models.kubernetes.quantity import SpelledFloat
+from ...models.kubernetes.snapshot_info import SnapshotInfo
+from ...models.memory import bulk_allocation
+from ...models.progress import ProgressListener, ignore_progress
+from ...models.validation import title
+from .field_pruning import pruned
+from .files import read_files
+from .objects import AnyObject, Objects
+from .timestamps import EPOCH
 
 
 def raw_objects(path: str | Path, listener: ProgressListener = ignore_progress) -> list[dict[str, Any]]:

@@ -5,30 +5,30 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar, get_args
 
-from ..models.errors import InputError, KubestowError
-from ..models.inputs.template import Template
-from ..models.kubernetes.admission import PriorityClasses, admit
-from ..models.kubernetes.admission_policies import RuntimeClass
-from ..models.kubernetes.controllers import Job
-from ..models.kubernetes.meta import KubeObject
-from ..models.kubernetes.pod import Pod, PodTemplateSpec
-from ..models.kubernetes.resource_api import ResourceClaim, ResourceClaimTemplate
-from ..models.kubernetes.scheduling import PodGroup, PriorityClass
-from ..models.kubernetes.storage import PersistentVolumeClaim
-from ..models.lifecycle.daemons import pinned_to
-from ..models.lifecycle.jobs import job_labels
-from ..models.lifecycle.owners import PodOwner, owner_key
-from ..models.lifecycle.pod_factory import PodFactory, from_template
-from .gangs.template import as_new_job, gang_template, new_gang_template
-from .parsing.files import read_files
-from .parsing.objects import Objects
-from .what_if.references import find, names_kind
+from ...models.errors import InputError, KubestowError
+from ...models.inputs.template import Template
+from ...models.kubernetes.admission import PriorityClasses, admit
+from ...models.kubernetes.admission_policies import RuntimeClass
+from ...models.kubernetes.controllers import Job
+from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.pod import Pod, PodTemplateSpec
+from ...models.kubernetes.resource_api import ResourceClaim, ResourceClaimTemplate
+from ...models.kubernetes.scheduling import PodGroup, PriorityClass
+from ...models.kubernetes.storage import PersistentVolumeClaim
+from ...models.lifecycle.daemons import pinned_to
+from ...models.lifecycle.jobs import job_labels
+from ...models.lifecycle.owners import PodOwner, owner_key
+from ...models.lifecycle.pod_factory import PodFactory, from_template
+from ..gangs.template import as_new_job, gang_template, new_gang_template
+from ..parsing.files import read_files
+from ..parsing.objects import Objects
+from ..what_if.references import find, names_kind
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
     from pathlib import Path
 
-    from ..models.snapshot import Snapshot
+    from ...models.snapshot import Snapshot
 
 
 _Object = TypeVar("_Object", bound=KubeObject)

@@ -17,20 +17,20 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..models.errors import InputError
-from ..models.inputs.scenario import SECOND
-from ..models.kubernetes.pod import Pod
-from .traces.sktrace import TraceReader, opened
+from ...models.errors import InputError
+from ...models.inputs.scenario import SECOND
+from ...models.kubernetes.pod import Pod
+from .sktrace import TraceReader, opened
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
     from pathlib import Path
 
-    from ..models.kubernetes.features import FeatureGates
-    from ..models.snapshot import Snapshot
-    from .parsing.packed_stream import Readable
-    from .scenarios.cluster import ClusterSource
-    from .traces.sktrace import TraceObject
+    from ...models.kubernetes.features import FeatureGates
+    from ...models.snapshot import Snapshot
+    from ..parsing.packed_stream import Readable
+    from ..scenarios.cluster import ClusterSource
+    from .sktrace import TraceObject
 
 
 class TraceSummary(NamedTuple):

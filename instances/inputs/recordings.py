@@ -5,18 +5,18 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, Final, get_args
 
-from ..models.errors import InputError
-from ..models.inputs.recordings import HintCase, Operation, Step, Timeline
-from ..models.kubernetes.base import parse_timestamp
-from ..models.kubernetes.config import KubeSchedulerConfiguration
-from ..models.kubernetes.kinds import find_kind
-from ..models.kubernetes.meta import KubeObject
-from ..models.kubernetes.pod import Pod
-from ..models.validation import read
-from .clock import DEFAULT_START, EPOCH, NewestTimestamp
-from .parsing.documents import read_documents
-from .parsing.files import read_files
-from .parsing.json_text import read_json
+from ...models.errors import InputError
+from ...models.inputs.recordings import HintCase, Operation, Step, Timeline
+from ...models.kubernetes.base import parse_timestamp
+from ...models.kubernetes.config import KubeSchedulerConfiguration
+from ...models.kubernetes.kinds import find_kind
+from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.pod import Pod
+from ...models.validation import read
+from ..parsing.documents import read_documents
+from ..parsing.files import read_files
+from ..parsing.json_text import read_json
+from ..parsing.timestamps import DEFAULT_START, EPOCH, NewestTimestamp
 
 _OPERATIONS: Final = get_args(Operation)
 _POD_OPERATIONS: Final = ("fail", "bound", "activate")

@@ -10,12 +10,12 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
 from typing import Final
 
-from ..models.kubernetes.affinity import PodAffinityTerm
-from ..models.kubernetes.pod import Pod
-from ..models.kubernetes.resource_api import ResourceClaimSpec
-from ..models.kubernetes.storage import PersistentVolumeClaim
-from ..models.snapshot import Snapshot
-from .dump import resource
+from ...models.kubernetes.affinity import PodAffinityTerm
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.resource_api import ResourceClaimSpec
+from ...models.kubernetes.storage import PersistentVolumeClaim
+from ...models.snapshot import Snapshot
+from ..dump import resource
 
 _NOT_FOUND: Final = "each is treated as missing"
 _SPREADING: Final = ("ReplicaSet", "StatefulSet", "ReplicationController")

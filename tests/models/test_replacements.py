@@ -5,7 +5,7 @@ from support.builders.devices import claim as device_claim
 from support.builders.devices import template, user
 from support.builders.storage import claim as volume_claim
 
-from kubestow.models.lifecycle.recreated import with_replacements
+from kubestow.models.lifecycle.replacements import with_replacements
 
 RUNNING = (
     pod("p")
