@@ -71,8 +71,8 @@ PUBLISHED = register(
         name="published",
         title="Published clusters",
         about="""
-[Data](#published-data) of Alibaba and Google. The nodes are empty and all pods are pending. *Total* and *MiB*
-include reading the manifests.""",
+[Data](#published-data) of Alibaba and Google. The nodes are empty and all pods are pending. The best known
+value is a placement of all pods. *Total* and *MiB* include reading the manifests.""",
         cases=(
             {"name": "Tianchi, two fifths", "seconds": 60.0},
             {"name": "Tianchi", "seconds": 120.0},
@@ -85,7 +85,7 @@ include reading the manifests.""",
         columns=(
             Column("round", "{name}"),
             Column("nodes", "{nodes:,}"),
-            Column("pods", "{pods:,}"),
+            Column("pods (best known)", "{pods:,}"),
             Column("limit, s", "{seconds:g}"),
             Column("kubestow", "{ours}"),
             Column("greedy", "{greedy}"),
