@@ -161,9 +161,9 @@ def drain(
     from ..models.moves import MoveOptions
     from ..models.selector_text import parse_selector
     from ..planners.apply.execution import with_execution
-    from ..planners.disruption.moves.chosen import chosen_nodes
     from ..planners.disruption.moves.drain import DrainOptions
     from ..planners.disruption.moves.drain import drain as find_order
+    from ..planners.disruption.moves.node_selection import chosen_nodes
 
     if nodes is not None:
         listed("nodes", nodes)

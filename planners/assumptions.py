@@ -42,17 +42,23 @@ def of_new_pods(snapshot: Snapshot, pods: Sequence[Pod], *, fall_back: bool = Tr
     owners = Owners(snapshot)
     running = {owner_key(pod) for pod in snapshot.pods if pod.spec.node_name} - {("", "")}
     runtimes = {None, "", *(item.name for item in snapshot.runtime_classes)}
-    seen = [pod for pod in pods if owner_key(pod) in running]
-    unseen = [pod for pod in pods if owner_key(pod) not in running]
+    with_running_peer = [pod for pod in pods if owner_key(pod) in running]
+    without_running_peer = [pod for pod in pods if owner_key(pod) not in running]
     rows = {
         "new pods equal the old ones, as the input lacks their controller": (
-            pod for pod in seen if not owners.template(pod) and not owners.is_below_partition(pod)
+            pod
+            for pod in with_running_peer
+            if not owners.template(pod) and not owners.is_below_partition(pod)
         ),
-        "new pods below the partition equal the old ones": filter(owners.is_below_partition, seen),
-        "new pods get the current template plus earlier admission changes": filter(owners.template, seen),
-        "no admission webhook changes or rejects the new pods": unseen,
+        "new pods below the partition equal the old ones": filter(
+            owners.is_below_partition, with_running_peer
+        ),
+        "new pods get the current template plus earlier admission changes": filter(
+            owners.template, with_running_peer
+        ),
+        "no admission webhook changes or rejects the new pods": without_running_peer,
         "the runtime has no overhead or node selector, as the input lacks its class": (
-            pod for pod in unseen if pod.spec.runtime_class_name not in runtimes
+            pod for pod in without_running_peer if pod.spec.runtime_class_name not in runtimes
         ),
         "a pod that fits nowhere falls back (NodeProvisioningFailed needs nodeProvisioningTimeout)"
         if fall_back
@@ -66,13 +72,15 @@ def of_new_nodes(snapshot: Snapshot) -> Iterator[str]:
     """Yield what is assumed about nodes that are added."""
     yield "new nodes become ready with their template's allocatable resources and lose their startup taints"
     running = {owner_key(pod)[1] for pod in snapshot.pods if is_daemon(pod) and pod.spec.node_name}
-    known = {item.key for item in snapshot.daemon_sets}
-    yield from about("DaemonSets without a running pod have their template's size", sorted(known - running))
+    daemon_sets = {item.key for item in snapshot.daemon_sets}
+    yield from about(
+        "DaemonSets without a running pod have their template's size", sorted(daemon_sets - running)
+    )
     yield from about(
         "DaemonSets that the input lacks run on a new node only if they run on all similar nodes",
-        sorted(running - known),
+        sorted(running - daemon_sets),
     )
-    if not known | running:
+    if not daemon_sets | running:
         yield "new nodes run no DaemonSet, as the input has none"
 
 
@@ -148,12 +156,12 @@ def of_fit(snapshot: Snapshot, pod: Pod, *, evict: bool) -> Iterator[str]:
 
 def of_suggestions(snapshot: Snapshot, answers: Sequence[Suggestions]) -> Iterator[str]:
     """Yield what the suggested changes, or the lack of any, assume."""
-    asked = [answer for answer in answers if answer.answer != "placed"]
-    if asked:
+    pending = [answer for answer in answers if answer.answer != "placed"]
+    if pending:
         yield "only a step moves pods, and pods go to the planned nodes, which kube-scheduler may not choose"
-    if len(asked) > 1:
+    if len(pending) > 1:
         yield "each suggestion is applied alone; two of them may need the same capacity"
-    steps = [step for answer in asked for found in answer.suggestions for step in found.steps]
+    steps = [step for answer in pending for suggestion in answer.suggestions for step in suggestion.steps]
     yield from about(
         "admission accepts the new requests or priority",
         (step.object for step in steps if step.kind in (REQUEST, PRIORITY)),

@@ -15,8 +15,10 @@ def after_first_attempt(snapshot: Snapshot) -> Snapshot:
     No time passes, so `NodeProvisioningFailed` does not hold and `provision` still buys nodes for such pods.
     """
     pods = tuple(after_failed_attempt(p, snapshot.now) for p in snapshot.pods if p.key in snapshot.expanded)
-    named = any(rule.fallback_criteria for pod in pods for rule in pod.spec.topology_spread_constraints)
-    if not (named or snapshot.configuration):
+    has_criteria = any(
+        rule.fallback_criteria for pod in pods for rule in pod.spec.topology_spread_constraints
+    )
+    if not (has_criteria or snapshot.configuration):
         return snapshot
     new = build_cluster(replace(snapshot, pods=pods))
     candidates = {new.pods[i].key: i for i in new.pending if any(c.criteria for c in constraints_of(new, i))}
@@ -25,17 +27,17 @@ def after_first_attempt(snapshot: Snapshot) -> Snapshot:
     from ..solver.api import solve_greedy_round  # slow to import
 
     failed = [item.pod for item in solve_greedy_round(snapshot).plan.unschedulable if item.pod in candidates]
-    fallen = {key for key in failed if fallen_back_constraints(new, candidates[key])}
-    tried = {pod.key: pod for pod in pods if pod.key in fallen}
+    falling_back = {key for key in failed if fallen_back_constraints(new, candidates[key])}
+    updated = {pod.key: pod for pod in pods if pod.key in falling_back}
     notes = (
-        *about("new pods fall back, as kube-scheduler's first attempt fails (PreemptionFailed)", tried),
+        *about("new pods fall back, as kube-scheduler's first attempt fails (PreemptionFailed)", updated),
         *about(
             "new pods may fall back after this round (NodeProvisioningFailed), which `simulate` shows",
-            (key for key in failed if key not in fallen),
+            (key for key in failed if key not in falling_back),
         ),
     )
     return replace(
         snapshot,
-        pods=tuple(tried.get(pod.key, pod) for pod in snapshot.pods),
+        pods=tuple(updated.get(pod.key, pod) for pod in snapshot.pods),
         notes=(*snapshot.notes, *notes),
     )

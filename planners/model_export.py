@@ -57,8 +57,10 @@ def exported(solved: SolvedRound, options: SolveOptions, tier: str | None, path:
 def _mps(model: RoundModel, tier: str) -> Iterator[str]:
     """Yield the lines. Enforced constraints become big-M rows, which are exact for integers."""
     proto, goal, rows = model.context.model.proto, model.goals[tier], linear(model.rows)
-    stated = [c.name for c in proto.constraints for _ in (c.bool_and.literals if c.has_bool_and() else [0])]
-    names = _unique(stated[r] or "row" for r in np.concatenate(linear_origins(model.rows)))
+    row_names = [
+        c.name for c in proto.constraints for _ in (c.bool_and.literals if c.has_bool_and() else [0])
+    ]
+    names = _unique(row_names[r] or "row" for r in np.concatenate(linear_origins(model.rows)))
     variables = _unique(variable.name or "x" for variable in proto.variables)
     sides = list(zip(names, rows.floor.tolist(), rows.ceiling.tolist(), strict=True))
     yield from (f"NAME {tier}", "OBJSENSE", f"    {goal.sense.upper()}", "ROWS", " N objective")
@@ -81,8 +83,8 @@ def _mps(model: RoundModel, tier: str) -> Iterator[str]:
 
 
 def _unique(names: Iterable[str]) -> list[str]:
-    found: dict[str, None] = {}
+    unique: dict[str, None] = {}
     for name in names:
         plain = re.sub(r"[^!-}]", "_", name)[:240]
-        found[f"{plain}~{len(found)}" if plain in found else plain] = None
-    return list(found)
+        unique[f"{plain}~{len(unique)}" if plain in unique else plain] = None
+    return list(unique)

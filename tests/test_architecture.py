@@ -195,7 +195,7 @@ def test_a_check_of_sums_loads_no_solver():
 def test_the_recount_stands_on_the_objects_alone():
     """A sum is added up by other code than that which made it: no index, no filter, no proof."""
     behind = reachable(ARROWS, "planners.check.recount")
-    parts = {"planners.check.proved", "planners.check.recount_pods"}
+    parts = {"planners.check.proof_input", "planners.check.recount_pods"}
     assert {module.partition(".")[0] for module in behind - parts} == {"models"}
 
 

@@ -39,8 +39,8 @@ class Claims:
             consumers[:] = [consumer for consumer in consumers if consumer.get("uid") != pod.uid]
             if not consumers and key in self._allocated:
                 self._allocated.discard(key)
-                words = f"wait until resource claim {key} is deallocated"
-                yield awaited(number, words, self._place(key), "deallocated", self._claims[key].uid)
+                description = f"wait until resource claim {key} is deallocated"
+                yield awaited(number, description, self._place(key), "deallocated", self._claims[key].uid)
 
     def deallocated(self, number: int, key: str) -> Iterator[Request]:
         """Deallocate an idle claim, if its reservations are still those that the round saw."""
@@ -53,15 +53,15 @@ class Claims:
         ]
         self._consumers[key] = []
         self._allocated.discard(key)
-        words = f"deallocate resource claim {key}"
-        yield status_tested(number, "deallocate", words, place, body)
+        description = f"deallocate resource claim {key}"
+        yield status_tested(number, "deallocate", description, place, body)
 
     def bound(self, number: int, pod: TouchedPod) -> Iterator[Request]:
         """Allocate and reserve the claims of a pod that is about to be bound."""
         for reservation in pod.reservations:
             claim = self._claims[reservation.claim]
             if claim.spec is not None:
-                yield from self._made(number, claim, reservation, pod)
+                yield from self._create_extended_claim(number, claim, reservation, pod)
                 continue
             allocates = claim.allocation is not None and claim.claim not in self._allocated
             reserves = reservation.consumer not in self._consumers[claim.claim]
@@ -70,9 +70,9 @@ class Claims:
             place = self._place(claim.claim)
             if allocates:
                 self._allocated.add(claim.claim)
-                words = f"add a finalizer to resource claim {claim.claim}"
+                description = f"add a finalizer to resource claim {claim.claim}"
                 body = {"metadata": {"uid": claim.uid, "finalizers": [_FINALIZER]}}
-                yield patched(number, "protect", words, place, body)
+                yield patched(number, "protect", description, place, body)
             yield self._status(number, place, claim, reservation, allocates)
             self._consumers[claim.claim].append(reservation.consumer)
 
@@ -86,11 +86,11 @@ class Claims:
     ) -> Request:
         status: dict[str, Any] = {"allocation": claim.allocation} if allocates else {}
         status["reservedFor"] = [reservation.consumer]
-        action, words = ("allocate", "allocate devices to") if allocates else ("reserve", "reserve")
-        about = f"{words} resource claim {place.namespace}/{place.name}"
+        action, description = ("allocate", "allocate devices to") if allocates else ("reserve", "reserve")
+        about = f"{description} resource claim {place.namespace}/{place.name}"
         return status_patched(number, action, about, place, claim.uid, status)
 
-    def _made(
+    def _create_extended_claim(
         self, number: int, claim: TouchedClaim, reservation: Reservation, pod: TouchedPod
     ) -> Iterator[Request]:
         """Create the claim for a pod's extended resources, and record it in the pod (KEP-5004)."""

@@ -37,8 +37,11 @@ def counts_for(cluster: Cluster, i: int, j: int) -> bool:
 
 def repelling_keys(cluster: Cluster, i: int, j: int) -> set[str]:
     """Return the topology keys in whose domains pod j keeps the incoming pod i away."""
-    own, others = cluster.pods[i].terms.required_anti_affinity, cluster.pods[j].terms.required_anti_affinity
-    return {term.topology_key for term in own if matches_incoming(cluster, term, j)} | {
+    own_terms, others = (
+        cluster.pods[i].terms.required_anti_affinity,
+        cluster.pods[j].terms.required_anti_affinity,
+    )
+    return {term.topology_key for term in own_terms if matches_incoming(cluster, term, j)} | {
         term.topology_key for term in others if matches_existing(cluster, term, i)
     }
 
@@ -107,7 +110,7 @@ class _Conflicts:
         for pod, node in leaving:
             self._on_node[node].append(pod)
             self._by_unit[self._cluster.pods[pod].unit].append((pod, node))
-            for item in self._held(pod):
+            for item in self._shared_resources(pod):
                 self._holders[item].append(pod)
         self._linked.clear()
 
@@ -115,12 +118,12 @@ class _Conflicts:
         """Return the leaving pods that block a binding."""
         local, domains = self._uses_node(pod), self._cluster.domains
         blockers = {other for other in self._on_node[node] if full or (local and self._uses_node(other))}
-        blockers.update(other for item in self._held(pod) for other in self._holders[item])
+        blockers.update(other for item in self._shared_resources(pod) for other in self._holders[item])
         for others, keys in self._linked_by_affinity(pod):
             blockers.update(
                 other
-                for other, home in others
-                if keys is None or any(domains(key).ids[node] == domains(key).ids[home] for key in keys)
+                for other, source in others
+                if keys is None or any(domains(key).ids[node] == domains(key).ids[source] for key in keys)
             )
         return sorted(blockers)
 
@@ -131,17 +134,17 @@ class _Conflicts:
         volumes = any(volume.persistent_volume_claim or volume.ephemeral for volume in spec.volumes)
         return bool(info.ports or spec.resource_claims or volumes)
 
-    def _held(self, i: int) -> set[object]:
-        """Return what a pod holds beyond its node."""
+    def _shared_resources(self, i: int) -> set[object]:
+        """Return the claims, remote devices and gang that link a pod to pods on other nodes."""
         info = self._cluster.pods[i]
         spec = info.pod.spec
         sources = filter(None, (volume.persistent_volume_claim for volume in spec.volumes))
-        held = set[object]({f"{info.namespace}/{item.claim_name}" for item in sources} - self._shareable)
+        resources = set[object]({f"{info.namespace}/{item.claim_name}" for item in sources} - self._shareable)
         names = filter(None, (item.resource_claim_name for item in spec.resource_claims))
-        held.update((info.namespace, name) for name in names)
-        held.update(["devices"] if spec.resource_claims and self._remote_devices else [])
-        held.update([self._cohort[i]] if i in self._cohort else [])
-        return held
+        resources.update((info.namespace, name) for name in names)
+        resources.update(["devices"] if spec.resource_claims and self._remote_devices else [])
+        resources.update([self._cohort[i]] if i in self._cohort else [])
+        return resources
 
     def _linked_by_affinity(self, pod: int) -> list[_Link]:
         cluster, info = self._cluster, self._cluster.pods[pod]

@@ -57,38 +57,38 @@ def _execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) ->
     moving = moving_of(snapshot, steps, drain=isinstance(answer, Drain))
     cluster = moving.cluster
     rolled = {step.uncordon for step in steps if step.uncordon}
-    shut = {node.name for node in snapshot.nodes if node.name in rolled and node.spec.unschedulable}
-    named = dict.fromkeys(cluster.pod_index[key] for s in steps if (key := s.mark or s.leave or s.bind))
-    pods = list(_involved(moving, (i for i in named if i not in moving.original)))
+    cordoned = {node.name for node in snapshot.nodes if node.name in rolled and node.spec.unschedulable}
+    pod_lookup = dict.fromkeys(cluster.pod_index[key] for s in steps if (key := s.mark or s.leave or s.bind))
+    pods = list(_involved(moving, (i for i in pod_lookup if i not in moving.original)))
     gated = {workload_of(pod) for pod in pods if is_disposable(pod)}
     pending = list(_involved(moving, (i for i in cluster.pending if i not in moving.original)))
     pods = list(dict.fromkeys((*pods, *(pod for pod in pending if workload_of(pod) in gated))))
     by_name = by_step_name(pods)
     exact = bool(rolled) or (isinstance(answer, Rebalance) and answer.goal in ("spread", "pack", "skew"))
-    missed = deviation(moving, steps, {*emptied, *shut}, exact=exact)
+    mismatch = deviation(moving, steps, {*emptied, *cordoned}, exact=exact)
     nodes = preconditions(cluster.snapshot, steps, {*emptied, *rolled}, {*cluster.node_names} - existing)
     changes = changes_of(moving, steps)
     bound = {cluster.pod_index[s.bind]: workload_of(by_name[s.bind]) for s in steps if s.bind}
     unsteered = unsteered_workloads(moving, changes, emptied, bound)
-    if not missed and unsteered and unsteered.keys() == set(bound.values()):
+    if not mismatch and unsteered and unsteered.keys() == set(bound.values()):
         outcome = "places every pod, whichever nodes it chooses"
     else:
-        outcome = missed or "places every pod, but it breaks ties at random"
+        outcome = mismatch or "places every pod, but it breaks ties at random"
     drained = {cluster.node_index[name] for name in (*emptied, *rolled)}
     reasons = moving.movable.reasons.items()
     stopped = (
         i for i, why in reasons if why == "stops-with-node" and cluster.pods[i].initial_node in drained
     )
     return Execution(
-        needs_steering=bool(missed),
+        needs_steering=bool(mismatch),
         reason=f"by itself, kube-scheduler {outcome}",
         command="kubestow apply-plan ANSWER.json -o script",
-        cordons_suffice=_cordons_suffice(moving, steps, pods, shut),
+        cordons_suffice=_cordons_suffice(moving, steps, pods, cordoned),
         contested=any(workload_of(pod) not in gated for pod in pending),
         emptied=emptied,
         pods=tuple(pods),
         nodes=tuple(
-            node.model_copy(update={"cordoned": True}) if node.node in shut else node for node in nodes
+            node.model_copy(update={"cordoned": True}) if node.node in cordoned else node for node in nodes
         ),
         outages=tuple(sorted(moving.rules.allowances.ready.outages(changes))),
         stopped=tuple(_involved(moving, stopped)),
@@ -130,10 +130,10 @@ def _requests(cluster: Cluster, i: int) -> dict[str, float]:
 
 
 def _cordons_suffice(
-    moving: Moving, steps: Sequence[MoveStep], pods: Sequence[InvolvedPod], shut: Collection[str]
+    moving: Moving, steps: Sequence[MoveStep], pods: Sequence[InvolvedPod], cordoned: Collection[str]
 ) -> bool:
     """Whether cordons hold every placed pod back, and the moves pass their replay one at a time."""
-    cluster, named = moving.cluster, by_step_name(pods)
+    cluster, pod_lookup = moving.cluster, by_step_name(pods)
     deferred = {pod.pod for pod in pods if pod.needs_admission and not pod.node}
     steps = [step for step in steps if step.bind not in deferred]
     for key in filter(None, (step.bind for step in steps)):
@@ -143,7 +143,7 @@ def _cordons_suffice(
             item.min_domains and item.node_taints_policy == "Honor"
             for item in spec.topology_spread_constraints
         )
-        if named[key].grouped or escapes or loses_domains:
+        if pod_lookup[key].grouped or escapes or loses_domains:
             return False
     changes = changes_of(moving, list(one_at_a_time(steps, pods)))
-    return not follow(moving, changes, [cluster.node_index[name] for name in shut], admit=True).fault
+    return not follow(moving, changes, [cluster.node_index[name] for name in cordoned], admit=True).fault

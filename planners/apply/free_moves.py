@@ -55,14 +55,14 @@ def unsteered_workloads(
     for i in target:
         pods[workloads[i]].append(i)
     samples = list({cluster.pods[i].but_claims: i for i in target}.values())
-    rulers = [
+    constraining = [
         i for i in samples if has_ordering_rules(cluster, i) or cluster.pods[i].terms.required_anti_affinity
     ]
     usable: dict[str, tuple[str, ...]] = {}
     reachable: dict[str, Bools] = {}
     for workload, members in pods.items():
         i = members[0]
-        if len({cluster.pods[k].cls for k in members}) > 1 or not _is_independent(moving, i, rulers):
+        if len({cluster.pods[k].cls for k in members}) > 1 or not _is_independent(moving, i, constraining):
             continue
         framework, needed = framework_for(cluster, i), size[i] > 0
         # The fewest other pods that leave too little of some resource on a node.
@@ -91,7 +91,7 @@ def unsteered_workloads(
     return dict(sorted(usable.items()))
 
 
-def _is_independent(moving: Moving, i: int, rulers: Iterable[int]) -> bool:
+def _is_independent(moving: Moving, i: int, constraining: Iterable[int]) -> bool:
     """Whether capacity is all that a pod and the other moved pods can take from each other."""
     cluster = moving.cluster
     info = cluster.pods[i]
@@ -103,6 +103,6 @@ def _is_independent(moving: Moving, i: int, rulers: Iterable[int]) -> bool:
         or any(volume.persistent_volume_claim or volume.ephemeral for volume in spec.volumes)
         or tolerates_cordons(cluster, i)
         or has_ordering_rules(cluster, i)
-        or any(counts_for(cluster, j, i) or repelling_keys(cluster, j, i) for j in rulers)
+        or any(counts_for(cluster, j, i) or repelling_keys(cluster, j, i) for j in constraining)
         or info.terms.required_anti_affinity
     )

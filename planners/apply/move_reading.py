@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ...models.results.rebalance import Rebalance
     from .operations import Steering
 
-_NOTHING = Execution(
+_EMPTY_EXECUTION = Execution(
     needs_steering=False,
     reason="",
     command="",
@@ -67,20 +67,20 @@ def moves_of(
     if answer.execution is None:
         if steps or emptied_nodes(answer):
             raise InputError(file, "", "execution", "is missing; compute the answer again with this release")
-        return Moves(answer.instance, (), _NOTHING)
+        return Moves(answer.instance, (), _EMPTY_EXECUTION)
     pods, placed = answer.execution.pods, {step.bind for step in steps}
     for pod in pods:
         if pod.needs_admission and pod.node and pod.replacement in placed:
-            why = "only Kueue can assign this pod to another domain; plan again with --never-move"
-            raise InputError(file, f"Pod {pod.pod}", "needsAdmission", why)
+            message = "only Kueue can assign this pod to another domain; plan again with --never-move"
+            raise InputError(file, f"Pod {pod.pod}", "needsAdmission", message)
     deferred = {pod.pod for pod in pods if pod.needs_admission and not pod.node}
     steps = tuple(step for step in steps if step.bind not in deferred)
     execution = answer.execution.model_copy(update={"pods": tuple(p for p in pods if p.pod not in deferred)})
     if steering == "cordons":
         execution = execution.model_copy(update={"unsteered": {}})
     if steering == "cordons" and not execution.cordons_suffice:
-        why = "is false: pods have to move together, or tolerate cordons; use --steering gates"
-        raise InputError(file, "", "execution.cordonsSuffice", why)
+        message = "is false: pods have to move together, or tolerate cordons; use --steering gates"
+        raise InputError(file, "", "execution.cordonsSuffice", message)
     exact = not emptied_nodes(answer) and not isinstance(answer, Drain)
     moves = Moves(answer.instance, steps, execution, steering, frozenset(deferred & placed), exact)
     moves = _renamed(file, moves, names)
@@ -102,7 +102,7 @@ def _renamed(file: str, moves: Moves, names: Mapping[str, str]) -> Moves:
         s.model_copy(update={"node": names[s.node or ""]}) if s.node in names else s for s in moves.steps
     )
     execution = moves.execution
-    unsteered = {key: tuple(names.get(n, n) for n in some) for key, some in execution.unsteered.items()}
+    unsteered = {key: tuple(names.get(n, n) for n in targets) for key, targets in execution.unsteered.items()}
     blocked = execution.blocked and tuple(
         item.model_copy(update={"node": names.get(item.node, item.node)}) for item in execution.blocked
     )

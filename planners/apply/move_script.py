@@ -61,8 +61,8 @@ def _lines(moves: Moves) -> Iterator[str]:
 def _body(moves: Moves, translation: Translation) -> Iterator[str]:
     """Yield the checks of steering, and the operations."""
     execution, workloads = moves.execution, gated_workloads(moves)
-    named = by_step_name(execution.pods)
-    placed = {workload_of(named[step.bind]) for step in moves.steps if step.bind}
+    by_name = by_step_name(execution.pods)
+    placed = {workload_of(by_name[step.bind]) for step in moves.steps if step.bind}
     if steered := placed - execution.unsteered.keys():
         for namespace in sorted({key.partition("/")[0] for key in (steered if workloads else placed)}):
             for flags in ((), ("--subresource=status",)):
@@ -77,8 +77,8 @@ def _body(moves: Moves, translation: Translation) -> Iterator[str]:
 
 def _slots(moves: Moves) -> Iterator[str]:
     execution = moves.execution
-    named = by_step_name(execution.pods)
-    targets = {named[step.bind]: step.node for step in moves.steps if step.bind and step.node}
+    by_name = by_step_name(execution.pods)
+    targets = {by_name[step.bind]: step.node for step in moves.steps if step.bind and step.node}
     for slot, pod in enumerate(execution.pods):
         yield slot_record(
             slot,
@@ -100,12 +100,12 @@ def _summary(
     moves: Moves, rolled: list[str], gated: list[str], translation: Translation
 ) -> dict[str, list[str]]:
     execution = moves.execution
-    named = by_step_name(execution.pods)
+    by_name = by_step_name(execution.pods)
     routes = {pod: [pod.node or "pending"] for pod in execution.pods}
     for step in moves.steps:
         if step.bind and step.node:
-            free = workload_of(named[step.bind]) in execution.unsteered
-            routes[named[step.bind]].append("any node" if free else step.node)
+            free = workload_of(by_name[step.bind]) in execution.unsteered
+            routes[by_name[step.bind]].append("any node" if free else step.node)
     closes_all = any(item.action == "hold" and not item.arguments for item in translation.operations)
     unknown = ["unknown; compute the answer again with this release"]
     return {

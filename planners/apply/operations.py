@@ -86,7 +86,7 @@ class Translation:
         pods = execution.pods
         self._gated = frozenset(gated_workloads(moves))
         self._holds_all = moves.steering == "cordons"
-        self._named = by_step_name(pods)
+        self._by_name = by_step_name(pods)
         self._slots = {pod: str(slot) for slot, pod in enumerate(pods)}
         self._location = {pod: pod.node for pod in pods}
         self._blockers: dict[tuple[str, str], set[str]] = defaultdict(set)
@@ -103,7 +103,9 @@ class Translation:
         self._on_nodes("cordon", "cordon {}", execution.emptied)
         self._prepare()
         steps = one_at_a_time(moves.steps, pods) if self._holds_all else moves.steps
-        steps = (s for s in in_creation_order(steps, pods) if not s.leave or self._named[s.leave].replacement)
+        steps = (
+            s for s in in_creation_order(steps, pods) if not s.leave or self._by_name[s.leave].replacement
+        )
         vacating: list[MoveStep] = []
         for run in (list(run) for _, run in groupby(steps, lambda step: bool(step.bind))):
             if run[0].bind:
@@ -166,7 +168,7 @@ class Translation:
         evicted: list[InvolvedPod] = []
         for step in vacating:
             if step.mark:
-                evicted.append(self._named[step.mark])
+                evicted.append(self._by_name[step.mark])
             elif step.cordon and step.cordon not in self._draining:
                 self._draining.add(step.cordon)
                 self._on_nodes("cordon", "cordon {}", [step.cordon])
@@ -205,9 +207,9 @@ class Translation:
         if not evicted and not bindings:
             return
         self._batch += 1
-        targets = {self._named[step.bind]: step.node for step in bindings if step.bind and step.node}
+        targets = {self._by_name[step.bind]: step.node for step in bindings if step.bind and step.node}
         leaving = set(evicted)
-        blockers = {self._named[step.bind]: self._blocking(step, leaving) for step in bindings if step.bind}
+        blockers = {self._by_name[step.bind]: self._blocking(step, leaving) for step in bindings if step.bind}
         if evicted:
             self._on_nodes(
                 "check_nodes",
@@ -251,7 +253,7 @@ class Translation:
         if self._execution.blocked is None:
             return evicted
         keys = self._blockers[binding.bind or "", binding.node or ""]
-        return {self._named[key] for key in keys if key in self._named} & evicted
+        return {self._by_name[key] for key in keys if key in self._by_name} & evicted
 
     def _delayable(self, blockers: Mapping[InvolvedPod, set[InvolvedPod]]) -> set[InvolvedPod]:
         """Return the pods that can keep running until their blockers are gone, which excludes cycles."""

@@ -24,13 +24,13 @@ def workload_of(pod: InvolvedPod) -> str:
 
 def in_creation_order(steps: Iterable[MoveStep], pods: Iterable[InvolvedPod]) -> Iterator[MoveStep]:
     """Delay the binding of a StatefulSet's pod while a lower ordinal is missing: it does not exist yet."""
-    named = by_step_name(pods)
+    by_name = by_step_name(pods)
     missing: set[InvolvedPod] = set()
     delayed: dict[InvolvedPod, MoveStep] = {}
     for step in steps:
-        if step.mark and named[step.mark].ordinal is not None:
-            missing.add(named[step.mark])
-        if not step.bind or (pod := named[step.bind]) not in missing:
+        if step.mark and by_name[step.mark].ordinal is not None:
+            missing.add(by_name[step.mark])
+        if not step.bind or (pod := by_name[step.bind]) not in missing:
             yield step
             continue
         delayed[pod] = step
@@ -44,14 +44,14 @@ def in_creation_order(steps: Iterable[MoveStep], pods: Iterable[InvolvedPod]) ->
 
 def one_at_a_time(steps: Sequence[MoveStep], pods: Iterable[InvolvedPod]) -> Iterator[MoveStep]:
     """Delay each eviction until the pod's binding or its node's return. The result needs a replay."""
-    named = by_step_name(pods)
-    location = {pod: pod.node for pod in named.values()}
+    by_name = by_step_name(pods)
+    location = {pod: pod.node for pod in by_name.values()}
     delayed: dict[InvolvedPod, str] = {}
     for step in steps:
         if step.mark:
-            delayed[named[step.mark]] = step.mark
-        elif not (step.leave and named[step.leave] in delayed):
-            bound = named.get(step.bind or "")
+            delayed[by_name[step.mark]] = step.mark
+        elif not (step.leave and by_name[step.leave] in delayed):
+            bound = by_name.get(step.bind or "")
             returning = [pod for pod in delayed if location[pod] == step.uncordon] if step.uncordon else []
             for pod in [bound] if bound and bound in delayed else returning:
                 key = delayed.pop(pod)

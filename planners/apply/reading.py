@@ -21,17 +21,17 @@ if TYPE_CHECKING:
     from ...models.node_precondition import NodePrecondition
     from ...models.plan_objects import PlanObjects, TouchedPod
 
-_WANTED = "a plan, as `kubestow solve -o json` prints it"
-_OF_THE_CLUSTER = ("Node", "PersistentVolume")
-_DUMP = "make the plan from a snapshot, --live or the output of `kubectl get -o json`"
+_EXPECTED = "a plan, as `kubestow solve -o json` prints it"
+_CLUSTER_SCOPED = ("Node", "PersistentVolume")
+_UID_REMEDY = "make the plan from a snapshot, --live or the output of `kubectl get -o json`"
 
 
 def read_answer(path: str) -> tuple[str, dict[str, Any]]:
     """Return the name and document of a JSON or YAML file, optionally gzipped; `-` is standard input."""
-    file, document = load_document(path, _WANTED)
+    file, document = load_document(path, _EXPECTED)
     check_version(file, document)
     if not isinstance(document, dict):
-        raise InputError(file, "", "", f"is not {_WANTED}")
+        raise InputError(file, "", "", f"is not {_EXPECTED}")
     return file, document
 
 
@@ -63,7 +63,7 @@ def plan_in(file: str, document: dict[str, Any], scheduler: str | None) -> Plan:
     except ValidationError as error:
         fault = error.errors()[0]
         where = ".".join(map(str, (*filter(None, [field]), *fault["loc"])))
-        raise InputError(file, "", where, f"is not {_WANTED}: {fault['msg']}") from None
+        raise InputError(file, "", where, f"is not {_EXPECTED}: {fault['msg']}") from None
     if scheduler not in (None, plan.scheduler):
         raise InputError(file, "", "scheduler", f"is {plan.scheduler}, not {scheduler}")
     refuse(file, plan)
@@ -81,27 +81,27 @@ def refuse(file: str, plan: Plan) -> None:
     if not plan.stats.verified:
         raise InputError(file, "", "stats.verified", "is false: only a plan that was replayed can be applied")
     if not plan.stats.admissible:
-        wrong = "the plan wastes an eviction, evicts a pod that it binds, or evicts part of a group"
-        raise InputError(file, "", "stats.admissible", f"is false: {wrong}")
+        problem = "the plan wastes an eviction, evicts a pod that it binds, or evicts part of a group"
+        raise InputError(file, "", "stats.admissible", f"is false: {problem}")
     if plan.objects is None:
-        old = "is missing: an earlier release wrote the plan, without uids; solve the round again"
-        raise InputError(file, "", "objects", old)
-    for field, kind, key in _unknown(plan, plan.objects):
+        outdated = "is missing: an earlier release wrote the plan, without uids; solve the round again"
+        raise InputError(file, "", "objects", outdated)
+    for field, kind, key in _undescribed_objects(plan, plan.objects):
         raise InputError(file, f"{kind} {key}", field, "is not among the objects of the plan")
     objects = _applied(plan, plan.objects)
     for claim in objects.claims:
         results = (claim.allocation or {}).get("devices", {}).get("results", ())
         if any(result.get("bindingConditions") for result in results):
-            why = "its devices have binding conditions (KEP-5007), which only a scheduler waits for"
-            raise InputError(file, f"ResourceClaim {claim.claim}", "objects", why)
+            message = "its devices have binding conditions (KEP-5007), which only a scheduler waits for"
+            raise InputError(file, f"ResourceClaim {claim.claim}", "objects", message)
         group, _, version = claim.api_version.partition("/")
-        if wrong := subdomain(group) or label_name(version):
-            raise InputError(file, f"ResourceClaim {claim.claim}", "apiVersion", wrong)
+        if problem := subdomain(group) or label_name(version):
+            raise InputError(file, f"ResourceClaim {claim.claim}", "apiVersion", problem)
     for volume in objects.volume_claims:
         if (volume.volume is None) == (volume.node is None):
-            either = "must have either a volume or a node to provision one for"
-            raise InputError(file, f"PersistentVolumeClaim {volume.claim}", "objects", either)
-    for kind, key, uid in _named(plan, objects):
+            ambiguous = "must have either a volume or a node to provision one for"
+            raise InputError(file, f"PersistentVolumeClaim {volume.claim}", "objects", ambiguous)
+    for kind, key, uid in _named_objects(plan, objects):
         refuse_name(file, kind, key, uid)
     refuse_nodes(file, plan.preconditions)
     for pod in objects.pods if plan.preconditions else ():
@@ -129,11 +129,11 @@ def _applied(plan: Plan, objects: PlanObjects) -> PlanObjects:
 
 def refuse_name(file: str, kind: str, key: str, uid: str | None = None) -> None:
     """Raise InputError for a name that no API server accepts, or an empty uid."""
-    namespace, _, name = ("", "", key) if kind in _OF_THE_CLUSTER else key.partition("/")
-    if wrong := ("" if kind in _OF_THE_CLUSTER else label_name(namespace)) or subdomain(name):
-        raise InputError(file, kind, "metadata.name", f"{key!r}: a name {wrong}")
+    namespace, _, name = ("", "", key) if kind in _CLUSTER_SCOPED else key.partition("/")
+    if problem := ("" if kind in _CLUSTER_SCOPED else label_name(namespace)) or subdomain(name):
+        raise InputError(file, kind, "metadata.name", f"{key!r}: a name {problem}")
     if uid == "":
-        raise InputError(file, f"{kind} {key}", "metadata.uid", f"is missing: {_DUMP}")
+        raise InputError(file, f"{kind} {key}", "metadata.uid", f"is missing: {_UID_REMEDY}")
 
 
 def refuse_nodes(file: str, nodes: Iterable[NodePrecondition]) -> None:
@@ -150,7 +150,7 @@ def refuse_text(file: str, subject: str, *texts: str) -> None:
             raise InputError(file, subject, "", f"{text!r} is not a valid uid, owner, label or taint")
 
 
-def _unknown(plan: Plan, objects: PlanObjects) -> Iterator[tuple[str, str, str]]:
+def _undescribed_objects(plan: Plan, objects: PlanObjects) -> Iterator[tuple[str, str, str]]:
     """Yield the field, kind and key of each object that is referenced but not described."""
     pods = {pod.pod for pod in objects.pods}
     claims = {claim.claim for claim in objects.claims}
@@ -173,7 +173,7 @@ def _unknown(plan: Plan, objects: PlanObjects) -> Iterator[tuple[str, str, str]]
                 yield "objects.pods", "PersistentVolumeClaim", key
 
 
-def _named(plan: Plan, objects: PlanObjects) -> Iterator[tuple[str, str, Any]]:
+def _named_objects(plan: Plan, objects: PlanObjects) -> Iterator[tuple[str, str, Any]]:
     """Yield the kind, key and uid of each named object; the uid is None if it is not needed."""
     for pod in objects.pods:
         yield "Pod", pod.pod, pod.uid

@@ -42,12 +42,12 @@ class Request(BaseModel):
     content_type : str or None
     body : object or None
     expect : mapping or None
-        For `get`: fields that the object has to have, a null being the lack of one; else the plan no longer
-        fits the cluster.
+        For `get`: the required values of the object's fields, with null for an absent field. A mismatch
+        means that the plan is stale.
     may_refuse : bool
         Whether the plan expects the response 429.
     if_refused : bool
-        Whether the request is only made where the last eviction was answered 429.
+        Whether the request is only made if the last eviction was answered 429.
     wait : Wait or None
     precondition : NodePrecondition or None
         For the check of a node: the state that it has to be in.
@@ -74,18 +74,18 @@ class Request(BaseModel):
 
     def document(self) -> Mapping[str, Any]:
         """Return the request as a JSON value, omitting unused fields except body and wait."""
-        found: dict[str, Any] = {"step": self.step, "action": self.action, "about": self.about}
-        found |= {"verb": self.verb, "path": self.path}
+        document: dict[str, Any] = {"step": self.step, "action": self.action, "about": self.about}
+        document |= {"verb": self.verb, "path": self.path}
         if self.content_type is not None:
-            found["contentType"] = self.content_type
-        found["body"] = self.body
+            document["contentType"] = self.content_type
+        document["body"] = self.body
         if self.expect is not None:
-            found["expect"] = self.expect
+            document["expect"] = self.expect
         if self.precondition is not None:
-            found["precondition"] = self.precondition.model_dump(by_alias=True, mode="json")
+            document["precondition"] = self.precondition.model_dump(by_alias=True, mode="json")
         if self.may_refuse:
-            found["mayAnswer"] = TOO_MANY_REQUESTS
+            document["mayAnswer"] = TOO_MANY_REQUESTS
         if self.if_refused:
-            found["onlyAfter"] = TOO_MANY_REQUESTS
-        found["wait"] = None if self.wait is None else self.wait.model_dump()
-        return found
+            document["onlyAfter"] = TOO_MANY_REQUESTS
+        document["wait"] = None if self.wait is None else self.wait.model_dump()
+        return document

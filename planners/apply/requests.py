@@ -35,10 +35,10 @@ def requests_of(plan: Plan) -> list[Request]:
     plan : Plan
         A plan that `plan_in` accepts.
     """
-    return list(_Applied(plan).requests())
+    return list(_RequestBuilder(plan).requests())
 
 
-class _Applied:
+class _RequestBuilder:
     def __init__(self, plan: Plan) -> None:
         assert plan.objects is not None
         self._plan = plan
@@ -57,7 +57,7 @@ class _Applied:
         placed = self._plan.placed()
         for pod in self._pods.values():
             if pod.pod not in self._deferred:
-                yield self._checked(pod, waits=pod.pod in placed)
+                yield self._check(pod, is_pending=pod.pod in placed)
         for node in self._plan.preconditions:
             place = Place.of("nodes", node.node)
             yield Request(
@@ -75,52 +75,56 @@ class _Applied:
 
     def _step(self, number: int, step: Step) -> Iterator[Request]:
         if step.mark is not None:
-            yield from self._nominated(number, self._nominated_by.get(step.mark))
-            yield from self._evicted(number, self._pods[step.mark])
+            yield from self._nominate(number, self._nominated_by.get(step.mark))
+            yield from self._evict(number, self._pods[step.mark])
         elif step.leave is not None:
-            yield from self._nominated(number, self._nominated_by.get(step.leave))
-            yield from self._left(number, self._pods[step.leave])
+            yield from self._nominate(number, self._nominated_by.get(step.leave))
+            yield from self._await_gone(number, self._pods[step.leave])
         elif step.deallocate is not None:
             yield from self._claims.deallocated(number, step.deallocate)
         elif step.bind is not None and step.node is not None and step.bind not in self._deferred:
             pod = self._pods[step.bind]
-            yield from self._nominated(number, pod.pod)
+            yield from self._nominate(number, pod.pod)
             yield from self._claims.bound(number, pod)
             yield from volumes_bound(number, tuple(self._volumes[key] for key in pod.volume_claims))
-            yield self._bound(number, pod, step.node)
+            yield self._bind(number, pod, step.node)
 
-    def _checked(self, pod: TouchedPod, *, waits: bool) -> Request:
+    def _check(self, pod: TouchedPod, *, is_pending: bool) -> Request:
         place = Place.of(_PODS, pod.pod)
         expect: dict[str, Any] = {"metadata": {"uid": pod.uid}}
-        if waits:
+        if is_pending:
             expect["spec"] = {"nodeName": None}
         return Request(
             step=None,
             action="check",
-            about=f"check that pod {pod.pod} has the planned UID" + (" and is pending" if waits else ""),
+            about=f"check that pod {pod.pod} has the planned UID" + (" and is pending" if is_pending else ""),
             verb="get",
             path=place.path,
             expect=expect,
             place=place,
         )
 
-    def _nominated(self, number: int, key: str | None) -> Iterator[Request]:
+    def _nominate(self, number: int, key: str | None) -> Iterator[Request]:
         """Nominate a pod before the first of its victims is evicted, or before it is bound; once."""
         node = self._node_of.pop(key, None) if key is not None else None
         if key is None or node is None or key in self._deferred:
             return
-        place, uid, words = Place.of(_PODS, key), self._pods[key].uid, f"nominate pod {key} to node {node}"
-        yield status_patched(number, "nominate", words, place, uid, {"nominatedNodeName": node})
+        place, uid, description = (
+            Place.of(_PODS, key),
+            self._pods[key].uid,
+            f"nominate pod {key} to node {node}",
+        )
+        yield status_patched(number, "nominate", description, place, uid, {"nominatedNodeName": node})
 
-    def _evicted(self, number: int, pod: TouchedPod) -> Iterator[Request]:
+    def _evict(self, number: int, pod: TouchedPod) -> Iterator[Request]:
         """Call the eviction API; if it refuses as the plan predicts, delete the pod as preemption does.
 
         The eviction API returns 500 for a pod under several budgets, so it is not called for those.
         """
         place = Place.of(_PODS, pod.pod)
         options = {"preconditions": {"uid": pod.uid}}
-        asks = len(pod.budgets) <= 1
-        if asks:
+        uses_eviction_api = len(pod.budgets) <= 1
+        if uses_eviction_api:
             yield Request(
                 step=number,
                 action="evict",
@@ -138,36 +142,36 @@ class _Applied:
                 place=place,
                 subresource="eviction",
             )
-        if asks and not pod.refused:
+        if uses_eviction_api and not pod.refused:
             return
         preemptor = self._preemptors.get(pod.pod)
-        words = f"preempting to accommodate pod {preemptor}" if preemptor else "preempting"
+        description = f"preempting to accommodate pod {preemptor}" if preemptor else "preempting"
         condition = {
             "type": "DisruptionTarget",
             "status": "True",
             "reason": "PreemptionByScheduler",
-            "message": f"kubestow: {words}",
+            "message": f"kubestow: {description}",
         }
         about = f"mark pod {pod.pod} as preempted"
         status = {"conditions": [condition]}
-        yield status_patched(number, "mark", about, place, pod.uid, status, if_refused=asks)
+        yield status_patched(number, "mark", about, place, pod.uid, status, if_refused=uses_eviction_api)
         yield Request(
             step=number,
             action="delete",
-            about=f"delete pod {pod.pod}" + ("" if asks else f" of {len(pod.budgets)} PDBs"),
+            about=f"delete pod {pod.pod}" + ("" if uses_eviction_api else f" of {len(pod.budgets)} PDBs"),
             verb="delete",
             path=place.path,
             content_type=_JSON,
             body={"apiVersion": "v1", "kind": "DeleteOptions", **options},
-            if_refused=asks,
+            if_refused=uses_eviction_api,
             place=place,
         )
 
-    def _left(self, number: int, pod: TouchedPod) -> Iterator[Request]:
+    def _await_gone(self, number: int, pod: TouchedPod) -> Iterator[Request]:
         yield awaited(number, f"wait until pod {pod.pod} is gone", Place.of(_PODS, pod.pod), "gone", pod.uid)
         yield from self._claims.left(number, pod)
 
-    def _bound(self, number: int, pod: TouchedPod, node: str) -> Request:
+    def _bind(self, number: int, pod: TouchedPod, node: str) -> Request:
         place = Place.of(_PODS, pod.pod)
         return Request(
             step=number,

@@ -1,4 +1,4 @@
-"""A plan as a shell script for kubectl. It only looks, unless it is run with APPLY=1.
+"""A plan as a shell script for kubectl. It is a dry run unless APPLY=1.
 
 The script is POSIX sh. Every string of the plan is quoted with `shlex`, so no name can become a command.
 """
@@ -127,10 +127,10 @@ def _epilogue(requests: Sequence[Request]) -> str:
 
 
 def _line(request: Request) -> str:
-    words = [_function(request), request.about, *_arguments(request)]
+    arguments = [_function(request), request.about, *_arguments(request)]
     if request.if_refused:
-        words.insert(0, "if_refused")
-    return " ".join(map(quote, words))
+        arguments.insert(0, "if_refused")
+    return " ".join(map(quote, arguments))
 
 
 def _function(request: Request) -> str:
@@ -143,11 +143,11 @@ def _function(request: Request) -> str:
 
 def _arguments(request: Request) -> list[str]:
     place = request.place
-    at = [place.namespace, place.argument]
+    target = [place.namespace, place.argument]
     if request.wait is not None:
-        path, how = _UNTIL[request.wait.until]
+        path, comparison = _UNTIL[request.wait.until]
         text = {"gone": request.wait.uid, "deallocated": "", "bound": "yes"}[request.wait.until]
-        return [*at, path, how, text]
+        return [*target, path, comparison, text]
     if request.verb == "get":
         assert request.expect is not None
         fields = [
@@ -155,9 +155,9 @@ def _arguments(request: Request) -> list[str]:
             for part, values in request.expect.items()
             for name, value in values.items()
         ]
-        return [*at, " ".join(path for path, _ in fields), " ".join(value for _, value in fields)]
+        return [*target, " ".join(path for path, _ in fields), " ".join(value for _, value in fields)]
     body = json.dumps(request.body, ensure_ascii=False, separators=(",", ":"))
     if request.verb == "patch":
-        return [*at, request.subresource, _TYPES[str(request.content_type)], body]
-    more = [str(int(request.may_refuse))] if request.action == "evict" else []
-    return [request.path, body, *more]
+        return [*target, request.subresource, _TYPES[str(request.content_type)], body]
+    refusal_flag = [str(int(request.may_refuse))] if request.action == "evict" else []
+    return [request.path, body, *refusal_flag]

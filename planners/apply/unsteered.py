@@ -72,11 +72,16 @@ def deviation(moving: Moving, steps: Sequence[MoveStep], cordoned: Collection[st
                     state.remove(pod)
                 case Bind(pod, node):
                     schedule(queue.keys() & {pod})
-                    key, landed = cluster.pods[moving.original.get(pod, pod)].key, int(state.node_of[pod])
-                    if landed < 0:
+                    key, actual_node = (
+                        cluster.pods[moving.original.get(pod, pod)].key,
+                        int(state.node_of[pod]),
+                    )
+                    if actual_node < 0:
                         return f"finds no free node for {key}"
-                    if exact and landed != node:
-                        return f"puts {key} on {cluster.node_names[landed]}, not {cluster.node_names[node]}"
+                    if exact and actual_node != node:
+                        return (
+                            f"puts {key} on {cluster.node_names[actual_node]}, not {cluster.node_names[node]}"
+                        )
     return ""
 
 
@@ -92,13 +97,13 @@ def cascade_notes(solved: SolvedRound) -> tuple[str, ...]:
         return ()
     recreated = with_replacements(replace(before.snapshot, limits=EvictionLimits()), keys)
     cluster = build_cluster(recreated.snapshot, like=before)
-    state, ledger = State.initial(cluster), PdbTracker(cluster)
+    state, pdb_tracker = State.initial(cluster), PdbTracker(cluster)
     apply_moves(cluster, state, moves_of(cluster, plan), chosen_devices(cluster, plan))
     queue = {cluster.pod_index[new]: old for old, new in recreated.replacement.items()}
     for pod in sorted(queue, key=lambda i: -cluster.pods[i].priority):
         if cluster.pods[pod].scheduler not in cluster.profiles:
             continue
-        cycle = schedule_one(framework_for(cluster, pod), state, pod, ledger)
+        cycle = schedule_one(framework_for(cluster, pod), state, pod, pdb_tracker)
         if cycle.victims:
             others = listed(sorted(cluster.pods[i].key for i in cycle.victims))
             budget = ", violating a PodDisruptionBudget" if cycle.violations else ""
@@ -106,5 +111,5 @@ def cascade_notes(solved: SolvedRound) -> tuple[str, ...]:
                 f"once recreated, victim {queue[pod]} would preempt {others} in turn{budget}; "
                 "the plan does not count such evictions",
             )
-        apply(state, cycle, ledger)
+        apply(state, cycle, pdb_tracker)
     return ()

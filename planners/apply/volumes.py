@@ -44,22 +44,22 @@ def _reserved(number: int, claim: TouchedVolumeClaim) -> Request:
         "uid": claim.uid,
     }
     names = ("namespace", "name")
-    held = (
+    claim_ref_tests = (
         [{"op": "test", "path": f"/spec/claimRef/{name}", "value": reference[name]} for name in names]
         if claim.reserved
         else [{"op": "test", "path": "/spec/claimRef", "value": None}]
     )
     body = [
         {"op": "test", "path": "/metadata/uid", "value": claim.volume_uid},
-        *held,
+        *claim_ref_tests,
         {"op": "add", "path": "/spec/claimRef", "value": reference},
     ]
-    words = f"reserve volume {claim.volume} for volume claim {claim.claim}"
-    return patched(number, "reserve", words, place, body, content_type=JSON_PATCH)
+    description = f"reserve volume {claim.volume} for volume claim {claim.claim}"
+    return patched(number, "reserve", description, place, body, content_type=JSON_PATCH)
 
 
 def _selected(number: int, claim: TouchedVolumeClaim) -> Request:
     place = Place.of("persistentvolumeclaims", claim.claim)
-    words = f"provision a volume for volume claim {claim.claim} on node {claim.node}"
+    description = f"provision a volume for volume claim {claim.claim} on node {claim.node}"
     body = {"metadata": {"uid": claim.uid, "annotations": {_SELECTED_NODE: claim.node}}}
-    return patched(number, "provision", words, place, body)
+    return patched(number, "provision", description, place, body)

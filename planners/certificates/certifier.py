@@ -11,8 +11,8 @@ if TYPE_CHECKING:
     from ...solver.deadline import Deadline
 
 
-def certify(cluster: Cluster, plan: Plan, until: Deadline) -> list[Certificate]:
+def certify(cluster: Cluster, plan: Plan, deadline: Deadline) -> list[Certificate]:
     """Return the certificates that are found in time. The solvers are imported only when this is called."""
     from .strategy import find_certificates
 
-    return find_certificates(cluster, plan, until)
+    return find_certificates(cluster, plan, deadline)

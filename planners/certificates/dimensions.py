@@ -70,8 +70,8 @@ def _filtered(cluster: Cluster, plugin: str) -> list[int]:
 def _resources(cluster: Cluster, state: State) -> Iterator[Dimension]:
     amounts, slots = cluster.usage.copy(), _zeros(len(cluster.pods)) + 1
     for i in cluster.pending:
-        wanted = resource_demand(cluster, i)
-        amounts[i], slots[i] = np.minimum(amounts[i], wanted or 0), wanted is not None
+        demand = resource_demand(cluster, i)
+        amounts[i], slots[i] = np.minimum(amounts[i], demand or 0), demand is not None
         for name in requested(cluster, i):  # devices serve it on nodes that do not offer it
             amounts[i, cluster.resource_index[name]] *= bool(offered(cluster, name).all())
     yield Dimension("pods", cluster.allowed_pods - state.pod_count, slots)
@@ -81,12 +81,12 @@ def _resources(cluster: Cluster, state: State) -> Iterator[Dimension]:
 
 def _ports(cluster: Cluster) -> Iterator[Dimension]:
     pods = cluster.pods
-    asking = [i for i in _filtered(cluster, names.NODE_PORTS) if pods[i].ports]
-    holding = [i for i in cluster.bound if pods[i].ports]
-    for port in sorted({port for i in asking for port in pods[i].ports}):
+    requesters = [i for i in _filtered(cluster, names.NODE_PORTS) if pods[i].ports]
+    holders = [i for i in cluster.bound if pods[i].ports]
+    for port in sorted({port for i in requesters for port in pods[i].ports}):
         free, amount = _zeros(cluster.n_nodes) + 1, _zeros(len(pods))
-        amount[asking] = [port in pods[i].ports for i in asking]
-        for i in holding:
+        amount[requesters] = [port in pods[i].ports for i in requesters]
+        for i in holders:
             amount[i] = conflict([port], pods[i].ports)
             free[pods[i].initial_node] -= amount[i]
         yield Dimension(f"{port.ip}:{port.port}/{port.protocol}", free, amount)
@@ -99,9 +99,9 @@ def _volumes(cluster: Cluster, state: State) -> Iterator[Dimension]:
     for driver, limits in sorted(attachments.limits.items()):
         amount = _zeros(len(cluster.pods))
         for i in _filtered(cluster, names.NODE_VOLUME_LIMITS):
-            own = attachments.of_pod(i).exclusive
+            exclusive = attachments.of_pod(i).exclusive
             amount[i] = sum(
-                n for name, plugin, n in own if name == driver and attachments.counts(plugin).all()
+                n for name, plugin, n in exclusive if name == driver and attachments.counts(plugin).all()
             )
         free = np.where(limits == UNLIMITED, amount.sum(), limits - state.volumes.counts[driver])
         if (free < amount.sum()).any():
@@ -129,7 +129,7 @@ def _requests(
         ):
             for request in index.spec(key).requests:
                 if request.alternatives and not any(
-                    want.all_devices or want.admin for want in request.alternatives
+                    alternative.all_devices or alternative.admin for alternative in request.alternatives
                 ):
                     yield pod, list(request.alternatives)
 
@@ -140,21 +140,26 @@ def device_selections(cluster: Cluster, state: State) -> Iterator[DeviceSelectio
     if index is None or claims is None:
         return
     by_selection: dict[tuple[int, ...], list[tuple[int, list[Alternative]]]] = defaultdict(list)
-    for pod, wants in _requests(cluster, index, claims):
-        by_selection[tuple(id(want.selection) for want in wants)].append((pod, wants))
+    for pod, alternatives in _requests(cluster, index, claims):
+        by_selection[tuple(id(alternative.selection) for alternative in alternatives)].append(
+            (pod, alternatives)
+        )
     selected = {
         key: {
-            (n, found.device.number): found.device
-            for want in requests[0][1]
+            (n, candidate.device.number): candidate.device
+            for alternative in requests[0][1]
             for n in range(cluster.n_nodes)
-            for found in candidates(index.inventory.view(n), want.selection)
-            if found.device is not None
+            for candidate in candidates(index.inventory.view(n), alternative.selection)
+            if candidate.device is not None
         }
         for key, requests in by_selection.items()
     }
     for devices in selected.values():
         requests = [
-            r for key, some in selected.items() if some.keys() <= devices.keys() for r in by_selection[key]
+            r
+            for key, subset in selected.items()
+            if subset.keys() <= devices.keys()
+            for r in by_selection[key]
         ]
         yield DeviceSelection([(n, device) for (n, _), device in devices.items()], requests)
 
@@ -167,8 +172,8 @@ def _devices(cluster: Cluster, state: State) -> Iterator[Dimension]:
             yield from _shares(cluster, f"devices{number}", on_nodes, requests)
             continue
         free, amount = _exclusive(cluster, claims, on_nodes)
-        for pod, wants in requests:
-            amount[pod] += min(want.count for want in wants)
+        for pod, alternatives in requests:
+            amount[pod] += min(alternative.count for alternative in alternatives)
         yield Dimension(f"devices{number}", free, amount)
 
 
@@ -198,15 +203,17 @@ def _shares(
 ) -> Iterator[Dimension]:
     """Yield each capacity that all the devices have. Current allocations are ignored."""
     kinds = {device.stock: device for _, device in devices}
-    have = {stock: capacities(device.spec, device.id.driver) for stock, device in kinds.items()}
-    for name in sorted(set.intersection(*map(set, have.values()))):
-        if any(each[name].value > 2**40 for each in have.values()):
+    capacities_of = {stock: capacities(device.spec, device.id.driver) for stock, device in kinds.items()}
+    for name in sorted(set.intersection(*map(set, capacities_of.values()))):
+        if any(each[name].value > 2**40 for each in capacities_of.values()):
             continue
         free, amount = _zeros(cluster.n_nodes), _zeros(len(cluster.pods))
         for node, device in devices:
-            free[node] += math.ceil(have[device.stock][name].value)
-        for pod, wants in requests:
+            free[node] += math.ceil(capacities_of[device.stock][name].value)
+        for pod, alternatives in requests:
             amount[pod] += min(
-                w.count * int((w.consumption(d) or {}).get(name, 0)) for w in wants for d in kinds.values()
+                w.count * int((w.consumption(d) or {}).get(name, 0))
+                for w in alternatives
+                for d in kinds.values()
             )
         yield Dimension(f"{label}:{name}", free, amount)

@@ -41,12 +41,12 @@ class Program:
         self.rows: dict[str, Row] = {}
         self.costs: dict[str, Counter[int]] = defaultdict(Counter)
 
-    def block(self, name: str, most: int, uppers: Iterable[int]) -> list[int]:
-        """Add variables that add up to at most `most`."""
+    def block(self, name: str, limit: int, uppers: Iterable[int]) -> list[int]:
+        """Add variables that add up to at most `limit`."""
         first = len(self.upper)
-        self.upper += [min(most, upper) for upper in uppers]
+        self.upper += [min(limit, upper) for upper in uppers]
         self.sums[name] = variables = list(range(first, len(self.upper)))
-        self.blocks.append((variables, most))
+        self.blocks.append((variables, limit))
         if len(variables) > 1:
             self.sums.update({f"{name}#{k}": [x] for k, x in enumerate(variables)})
         return variables
@@ -69,9 +69,9 @@ class Program:
             total -= factor * row.limit
             for x, a in row.terms.items():
                 reduced[x] += factor * a
-        for variables, left in self.blocks:
+        for variables, remaining in self.blocks:
             for x in sorted((x for x in variables if reduced[x] < 0), key=reduced.__getitem__):
-                taken = min(left, self.upper[x])
-                total, left = total + taken * reduced[x], left - taken
+                count = min(remaining, self.upper[x])
+                total, remaining = total + count * reduced[x], remaining - count
         step = math.gcd(*self.costs[tier].values()) or 1  # every cost is a multiple of it
         return -(-total // (scale * step)) * step

@@ -31,11 +31,11 @@ if TYPE_CHECKING:
     from ...framework.definitions.arrays import Ints
     from ...framework.index.cluster import Cluster
 
-MOST_POOLS: Final = 32
+MAX_POOLS: Final = 32
 
 
 @dataclass(eq=False)
-class Kind:
+class PendingClass:
     """Equivalent pending pods: how many each node can take, and their variable in each pool."""
 
     pods: list[int]
@@ -61,7 +61,7 @@ class Relaxation(Program):
     Attributes
     ----------
     free, amounts : int64[N, D], int64[P, D]
-    homes, pools : int64[P], int64[N]
+    initial_nodes, pools : int64[P], int64[N]
         The node of each running pod, and the pool of each node.
     omits_victims : bool
         Whether an earlier `version` of the rows keeps terminating pods that a preemptor may wait for.
@@ -71,11 +71,11 @@ class Relaxation(Program):
 
     def __init__(self, cluster: Cluster, version: int = RELAXATION) -> None:
         super().__init__()
-        self.cluster, found = cluster, dimensions(cluster)
-        self.dimensions = [each.name for each in found]
-        self.free = np.stack([each.free for each in found], axis=1)
-        self.amounts = np.stack([each.amount for each in found], axis=1)
-        self.homes = np.array([info.initial_node for info in cluster.pods], dtype=np.int64)
+        self.cluster, capacities = cluster, dimensions(cluster)
+        self.dimensions = [each.name for each in capacities]
+        self.free = np.stack([each.free for each in capacities], axis=1)
+        self.amounts = np.stack([each.amount for each in capacities], axis=1)
+        self.initial_nodes = np.array([info.initial_node for info in cluster.pods], dtype=np.int64)
         self._label_classes = _label_classes(cluster, version)
         self.kinds = self._kinds()
         victims = self._victims(version)
@@ -89,31 +89,31 @@ class Relaxation(Program):
         self._add_gangs()
 
     def placed(
-        self, kinds: Iterable[Kind], pools: Iterable[int] = range(MOST_POOLS), factor: int = 1
+        self, kinds: Iterable[PendingClass], pools: Iterable[int] = range(MAX_POOLS), factor: int = 1
     ) -> dict[int, int]:
         """Return the terms that count placed pods."""
-        wanted = set(pools)
-        return {x: factor for kind in kinds for pool, x in kind.variables.items() if pool in wanted}
+        selected_pools = set(pools)
+        return {x: factor for kind in kinds for pool, x in kind.variables.items() if pool in selected_pools}
 
-    def leaving(self, pods: Iterable[int], factor: int = -1) -> dict[int, int]:
+    def evictions_of(self, pods: Iterable[int], factor: int = -1) -> dict[int, int]:
         """Return terms that count at least the evictions among some running pods."""
         return {x: factor for pod in pods for x in self.evicted.get(pod, ())}
 
-    def _kinds(self) -> list[Kind]:
+    def _kinds(self) -> list[PendingClass]:
         cluster, weights = self.cluster, weights_of(self.cluster).of_pod
-        found: dict[Hashable, Kind] = {}
+        by_key: dict[Hashable, PendingClass] = {}
         for i in cluster.pending:
             mask = framework_for(cluster, i).static_mask(i)
             pod_class = cluster.pods[i].but_claims, self._label_classes[i]
             key = (pod_class, weights.get(i), self.amounts[i].tobytes(), mask.tobytes())
-            if key not in found:
-                found[key] = Kind([], mask.astype(np.int64))
-            found[key].pods.append(i)
-        return list(found.values())
+            if key not in by_key:
+                by_key[key] = PendingClass([], mask.astype(np.int64))
+            by_key[key].pods.append(i)
+        return list(by_key.values())
 
     def _victims(self, version: int) -> list[int]:
         """Return the running pods that some pending pod could preempt."""
-        cluster, pods, kept = self.cluster, self.cluster.pods, never_evict_mask(self.cluster)
+        cluster, pods, never_evict = self.cluster, self.cluster.pods, never_evict_mask(self.cluster)
         strongest = np.full(cluster.n_nodes, -(2**40))
         for kind in self.kinds:
             if pods[kind.pod].preempts:
@@ -125,40 +125,40 @@ class Relaxation(Program):
         return [
             v
             for v in cluster.bound
-            if kept is None or not kept[v]
+            if never_evict is None or not never_evict[v]
             if any(strongest[n] >= needed(v) for n in preemptor_nodes(cluster, v))
         ]
 
     def _limit_kinds(self, victims: list[int]) -> None:
-        most = self.free.copy()
-        np.add.at(most, self.homes[victims], self.amounts[victims])
+        max_free = self.free.copy()
+        np.add.at(max_free, self.initial_nodes[victims], self.amounts[victims])
         waiting = {i for group in groups(self.cluster) if group.waits is not None for i in group.pending}
         for kind in self.kinds:
             demand = self.amounts[kind.pod]
-            fitting = (most[:, demand > 0] // demand[demand > 0]).min(axis=1, initial=len(kind.pods))
+            fitting = (max_free[:, demand > 0] // demand[demand > 0]).min(axis=1, initial=len(kind.pods))
             kind.limit *= np.maximum(fitting, 0) * (kind.pod not in waiting)
 
     def _pools(self) -> Ints:
         """Partition the nodes. Any partition is valid; those that matter to most pods come first."""
         cluster = self.cluster
-        if cluster.n_nodes <= MOST_POOLS:
+        if cluster.n_nodes <= MAX_POOLS:
             return np.arange(cluster.n_nodes)
-        concerned: Counter[bytes] = Counter()
+        pods_by_partition: Counter[bytes] = Counter()
         for kind in self.kinds:
             spread = (cluster.domains(c.topology_key).ids for c in hard_constraints(cluster, kind.pod))
             for labels in (kind.limit > 0, *spread):
-                concerned[labels.astype(np.int64).tobytes()] += len(kind.pods)
+                pods_by_partition[labels.astype(np.int64).tobytes()] += len(kind.pods)
         shapes = np.unique(self.free, axis=0, return_inverse=True)[1].astype(np.int64).tobytes()
         demand = np.maximum(self.amounts[list(cluster.pending)].sum(axis=0), 1)
         scarcest = (self.free / demand)[:, :3].argmin(axis=1)
-        concerned[scarcest.astype(np.int64).tobytes()] += len(cluster.pending) // 4
-        concerned[shapes] += len(cluster.pending)
+        pods_by_partition[scarcest.astype(np.int64).tobytes()] += len(cluster.pending) // 4
+        pods_by_partition[shapes] += len(cluster.pending)
         pools = np.zeros(cluster.n_nodes, dtype=np.int64)
-        for division, _ in concerned.most_common():
+        for partition, _ in pods_by_partition.most_common():
             distinct, finer = np.unique(
-                np.frombuffer(division, np.int64) * MOST_POOLS + pools, return_inverse=True
+                np.frombuffer(partition, np.int64) * MAX_POOLS + pools, return_inverse=True
             )
-            if len(distinct) <= MOST_POOLS:
+            if len(distinct) <= MAX_POOLS:
                 pools = finer.astype(np.int64)
         return pools
 
@@ -167,7 +167,7 @@ class Relaxation(Program):
         for kind in self.kinds:
             info = self.cluster.pods[kind.pod]
             limits = {
-                pool: int(most) for pool, most in enumerate(np.bincount(self.pools, kind.limit)) if most
+                pool: int(limit) for pool, limit in enumerate(np.bincount(self.pools, kind.limit)) if limit
             }
             variables = self.block(f"placed[{info.key}]", len(kind.pods), limits.values())
             kind.variables = dict(zip(limits, variables, strict=True))
@@ -177,13 +177,13 @@ class Relaxation(Program):
 
     def _add_evictions(self, victims: list[int]) -> None:
         """Add one variable for victims that keep their budgets, and one for those that violate them."""
-        cluster, pods, every = self.cluster, self.cluster.pods, budgets(self.cluster)
+        cluster, pods, all_budgets = self.cluster, self.cluster.pods, budgets(self.cluster)
         charged = {
             v: [b.index for b in budgets_of(cluster, v) if b.charges(cluster, v)]
             for v in victims
             if not pods[v].terminating
         }
-        counts = Counter(b for some in charged.values() for b in some)
+        counts = Counter(b for indices in charged.values() for b in indices)
         coupled = {
             self._label_classes[k.pod]
             for k in self.kinds
@@ -192,53 +192,67 @@ class Relaxation(Program):
         equivalent: dict[Hashable, list[int]] = defaultdict(list)
         for v in victims:
             info = pods[v]
-            charged[v] = [b for b in charged.get(v, ()) if counts[b] > every[b].allowed]
+            charged[v] = [b for b in charged.get(v, ()) if counts[b] > all_budgets[b].allowed]
             cost = (info.priority, info.guard, info.terminating, *charged[v])
             labels = self._label_classes[v] if self._label_classes[v] in coupled else None
             equivalent[self.pools[info.initial_node], labels, cost, self.amounts[v].tobytes()].append(v)
-        drawn: dict[str, Counter[int]] = defaultdict(Counter)
+        consumption: dict[str, Counter[int]] = defaultdict(Counter)
         for members in equivalent.values():
-            info, size, own = pods[members[0]], len(members), [every[b] for b in charged[members[0]]]
+            info, size, own_budgets = (
+                pods[members[0]],
+                len(members),
+                [all_budgets[b] for b in charged[members[0]]],
+            )
             level = charged_level(cluster.levels, info.priority)
-            breaking = charged_level(cluster.levels, info.priority, info.guard) if own else None
-            uppers = [min((max(0, b.allowed) for b in own), default=size), *[size] * (breaking is not None)]
+            violation_level = (
+                charged_level(cluster.levels, info.priority, info.guard) if own_budgets else None
+            )
+            uppers = [
+                min((max(0, b.allowed) for b in own_budgets), default=size),
+                *[size] * (violation_level is not None),
+            ]
             variables = self.block(f"evicted[{info.key}]", size, uppers)
             self.evicted.update(dict.fromkeys(members, variables))
             if info.terminating or level is None:
                 continue
-            drawn["maxEvictions"].update(variables)
+            consumption["maxEvictions"].update(variables)
             for terms in (
                 self.costs[tiers.evicted(level, info.priority)],
-                *(drawn[f"pdb[{b.key}]"] for b in own),
+                *(consumption[f"pdb[{b.key}]"] for b in own_budgets),
             ):
                 terms[variables[0]] = 1
-            if breaking is not None:
-                for tier in (tiers.violations(breaking), tiers.evicted(breaking, info.priority)):
-                    self.costs[tier][variables[1]] = drawn["maxViolations"][variables[1]] = 1
+            if violation_level is not None:
+                for tier in (
+                    tiers.violations(violation_level),
+                    tiers.evicted(violation_level, info.priority),
+                ):
+                    self.costs[tier][variables[1]] = consumption["maxViolations"][variables[1]] = 1
         limits = {
             "maxEvictions": cluster.snapshot.limits.evictions,
             "maxViolations": cluster.snapshot.limits.violations,
         }
-        limits |= {f"pdb[{b.key}]": max(0, b.allowed) for b in every}
+        limits |= {f"pdb[{b.key}]": max(0, b.allowed) for b in all_budgets}
         self.rows |= {
-            name: Row(terms, most) for name, terms in drawn.items() if (most := limits[name]) is not None
+            name: Row(terms, limit)
+            for name, terms in consumption.items()
+            if (limit := limits[name]) is not None
         }
 
     def _add_capacity(self) -> None:
         """Sum each dimension over a pool. A node's share is rounded down to the divisor of all amounts."""
         victims = {x: v for v, variables in self.evicted.items() for x in variables}
         for pool in np.unique(self.pools).tolist():
-            coming = {kind.variables[pool]: kind.pod for kind in self.kinds if pool in kind.variables}
-            going = {x: v for x, v in victims.items() if self.pools[self.homes[v]] == pool}
+            incoming = {kind.variables[pool]: kind.pod for kind in self.kinds if pool in kind.variables}
+            outgoing = {x: v for x, v in victims.items() if self.pools[self.initial_nodes[v]] == pool}
             signed = np.concatenate(
-                (self.amounts[list(coming.values())], -self.amounts[list(going.values())])
+                (self.amounts[list(incoming.values())], -self.amounts[list(outgoing.values())])
             )
             for name, amounts, free in zip(
                 self.dimensions, signed.T, self.free[self.pools == pool].T, strict=True
             ):
                 if (amounts > 0).any():
                     usable = np.maximum(free - free % np.gcd.reduce(amounts), 0)
-                    terms = dict(zip((*coming, *going), amounts.tolist(), strict=True))
+                    terms = dict(zip((*incoming, *outgoing), amounts.tolist(), strict=True))
                     self.rows[f"capacity[{name},pool={pool}]"] = Row(terms, sum(usable.tolist())).reduced()
 
     def _add_gangs(self) -> None:

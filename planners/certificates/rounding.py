@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 SCALE: Final = 120
 """Slopes are multiples of 1 / SCALE."""
-MOST_UNITS: Final = 2**31
+MAX_UNITS: Final = 2**31
 
 
 def units(amounts: Ints, size: Ints) -> Ints:
@@ -34,7 +34,7 @@ def units(amounts: Ints, size: Ints) -> Ints:
 
 def victims_in(model: Relaxation, pool: int) -> list[int]:
     """Return the pods of a pool that may still be evicted."""
-    inside = np.flatnonzero(model.pools[model.homes] == pool).tolist()
+    inside = np.flatnonzero(model.pools[model.initial_nodes] == pool).tolist()
     return [v for v in inside if any(model.upper[x] for x in model.evicted.get(v, ()))]
 
 
@@ -50,10 +50,10 @@ class Rounding:
         free = model.free.copy()
         for v in victims_in(model, pool):
             if model.cluster.pods[v].priority >= priority:
-                counted[model.homes[v]].append(v)
+                counted[model.initial_nodes[v]].append(v)
             else:
-                free[model.homes[v]] += model.amounts[v]
-        self.evicted = list(model.leaving(v for victims in counted.values() for v in victims))
+                free[model.initial_nodes[v]] += model.amounts[v]
+        self.evicted = list(model.evictions_of(v for victims in counted.values() for v in victims))
         steps = np.zeros((len(counted), 1 + max(map(len, counted.values())), free.shape[1]), dtype=np.int64)
         for row, (node, victims) in zip(steps, counted.items(), strict=True):
             row[0], row[1 : 1 + len(victims)] = free[node], -np.sort(-model.amounts[victims], axis=0)
@@ -61,10 +61,10 @@ class Rounding:
 
     def limits(self, size: Ints, slopes: Sequence[int]) -> Ints | None:
         """Return the right-hand side for each slope, times `SCALE`; None if it could overflow."""
-        held = units(self._free, size)
-        if held.max() > MOST_UNITS:
+        whole_units = units(self._free, size)
+        if whole_units.max() > MAX_UNITS:
             return None
-        gains = SCALE * held - np.array(slopes)[:, None, None] * np.arange(held.shape[1])
+        gains = SCALE * whole_units - np.array(slopes)[:, None, None] * np.arange(whole_units.shape[1])
         return np.asarray(gains.max(axis=2).sum(axis=1))
 
     def name(self, size: Ints, slope: int) -> str:
@@ -75,7 +75,7 @@ class Rounding:
         """Return a row, times `SCALE`."""
         if (limits := self.limits(size, [slope])) is None:
             return Row({}, 0)
-        taken = zip(self.placed, units(self.demands, size).tolist(), strict=True)
+        unit_counts = zip(self.placed, units(self.demands, size).tolist(), strict=True)
         return Row(
-            {x: SCALE * n for x, n in taken if n} | dict.fromkeys(self.evicted, -slope), int(limits[0])
+            {x: SCALE * n for x, n in unit_counts if n} | dict.fromkeys(self.evicted, -slope), int(limits[0])
         )

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ...solver.backends.lp import Floats
     from ...solver.deadline import Deadline
 
-_MOST_CASES: Final = 16
+_MAX_CASES: Final = 16
 _CUT_ROUNDS: Final = 8
 _SLOPES: Final = (0, 5, 10, 12, 15, 20, 24, 30, 40, 60, 80, 120, 240, 480, 960)
 # The largest pod sizes, and the lowest victim priorities, for which cuts are sought.
@@ -38,23 +38,23 @@ _TOLERANCE: Final = 1e-4
 
 
 def certificates_of(
-    cluster: Cluster, plan: Plan, wanted: Sequence[Tier], until: Deadline
+    cluster: Cluster, plan: Plan, tiers: Sequence[Tier], deadline: Deadline
 ) -> Iterator[Certificate]:
     """Yield the certificates that are found in time for some of a plan's tiers."""
-    if not wanted or until.expired:
+    if not tiers or deadline.expired:
         return
     verifier = Verifier(cluster)
     for tier in plan.tiers:
-        if tier in wanted:
-            share = until.fraction(1 if tier is wanted[-1] else 0.5)
-            if cases := _Search(verifier, tier, share).prove(()):
+        if tier in tiers:
+            share = deadline.fraction(1 if tier is tiers[-1] else 0.5)
+            if cases := _BranchAndCut(verifier, tier, share).prove(()):
                 yield Certificate(tier=tier.name, cases=tuple(cases))
         verifier.fix(tier)
 
 
-class _Search:
-    def __init__(self, verifier: Verifier, tier: Tier, until: Deadline) -> None:
-        self._verifier, self._model, self._until = verifier, verifier.model, until
+class _BranchAndCut:
+    def __init__(self, verifier: Verifier, tier: Tier, deadline: Deadline) -> None:
+        self._verifier, self._model, self._deadline = verifier, verifier.model, deadline
         self._tier, self._target = tier.name, cost_of(tier, tier.bound or 0)
         self._rows = dict(self._model.rows)
         self._cases = 1
@@ -73,7 +73,7 @@ class _Search:
                 break
             self._rows |= cuts
         self._cases += 1
-        if self._cases > _MOST_CASES or (branch := self._branch(values)) is None:
+        if self._cases > _MAX_CASES or (branch := self._branch(values)) is None:
             return []
         below = self.prove((*given, f"{branch[0]}<={branch[1]}"))
         above = below and self.prove((*given, f"{branch[0]}>{branch[1]}"))
@@ -90,12 +90,12 @@ class _Search:
         return None
 
     def _solve(self, given: tuple[str, ...]) -> tuple[Floats, dict[str, float]] | None:
-        if self._until.expired:
+        if self._deadline.expired:
             return None
         model, cost = self._model, self._model.costs[self._tier]
         rows = self._rows | {name: self._verifier.row(name, given) for name in given}
         blocks = [
-            Row(dict.fromkeys(variables, 1), most) for variables, most in model.blocks if len(variables) > 1
+            Row(dict.fromkeys(variables, 1), limit) for variables, limit in model.blocks if len(variables) > 1
         ]
         program, slack = integer_program.IntegerProgram(), len(model.upper)
         program.upper = [*model.upper, 2**31]
@@ -103,11 +103,11 @@ class _Search:
         elastic = [Row({**r.terms, slack: -1}, r.limit) if r.limit < 0 else r for r in rows.values()]
         program.rows = [integer_program.Row(r.terms, min(r.limit, 2**62)) for r in (*elastic, *blocks)]
         penalty = _PENALTY * max(map(abs, cost.values()), default=1)
-        found = program.minimise({**cost, slack: penalty}, (), self._until)
-        if found is None or found.values is None or found.duals is None:
+        solution = program.minimise({**cost, slack: penalty}, (), self._deadline)
+        if solution is None or solution.values is None or solution.duals is None:
             return None
-        return found.values, {
-            name: -y for name, y in zip(rows, found.duals.tolist(), strict=False) if y < -1e-20
+        return solution.values, {
+            name: -y for name, y in zip(rows, solution.duals.tolist(), strict=False) if y < -1e-20
         }
 
     def _cuts(self, values: Floats) -> Iterator[tuple[str, Row]]:
@@ -116,7 +116,7 @@ class _Search:
         for pool in np.unique(model.pools).tolist():
             priorities = sorted({model.cluster.pods[v].priority for v in victims_in(model, pool)})
             for priority in priorities[:_PRIORITIES] or [0]:
-                if self._until.expired:
+                if self._deadline.expired:
                     return
                 rounding, violated = self._verifier.rounding(pool, priority), []
                 placed, credit = values[rounding.placed], values[rounding.evicted].sum() * np.array(_SLOPES)
@@ -143,9 +143,9 @@ class _Search:
 
 def _sizes(demands: Ints) -> Ints:
     """Return the largest demands of each dimension, alone and with the rest of their pod's demand."""
-    found = []
+    candidates = []
     for d, unit in enumerate(np.eye(demands.shape[1], dtype=np.int64)):
         _, first = np.unique(demands[:, d], return_index=True)
-        found += [demands[first[-_SIZES:]] * unit, demands[first[-2:]]]
-    sizes = np.unique(np.concatenate(found), axis=0)
+        candidates += [demands[first[-_SIZES:]] * unit, demands[first[-2:]]]
+    sizes = np.unique(np.concatenate(candidates), axis=0)
     return np.asarray(sizes[sizes.any(axis=1)])

@@ -18,20 +18,20 @@ if TYPE_CHECKING:
 
 def find_certificates(cluster: Cluster, plan: Plan, deadline: Deadline) -> list[Certificate]:
     """Return the certificates that are found in time; proven tiers go first. Trivial bounds need none."""
-    wanted = [
+    tiers = [
         tier
         for tier in plan.tiers
         if certifiable(cluster, tier) and tier.bound not in (None, trivial_bound(cluster, tier.name))
     ]
-    if not wanted:
+    if not tiers:
         return []
     prover, certificates = Prover(cluster, plan), dict[str, "Certificate"]()
     for proven in (True, False):
-        group = [tier for tier in wanted if (tier.bound == tier.value) == proven]
+        group = [tier for tier in tiers if (tier.bound == tier.value) == proven]
         for method in (prover.from_known_prices, prover.from_new_prices):
             for tier in (tier for tier in group if tier.name not in certificates):
                 if not deadline.expired and (certificate := method(tier, deadline)):
                     certificates[tier.name] = certificate
         missing = [tier for tier in group if tier.name not in certificates]
         certificates |= {each.tier: each for each in certificates_of(cluster, plan, missing, deadline)}
-    return [certificates[tier.name] for tier in wanted if tier.name in certificates]
+    return [certificates[tier.name] for tier in tiers if tier.name in certificates]

@@ -18,7 +18,7 @@ from ...framework.rules.spread import (
     spread_matches,
 )
 from .program import Row
-from .relaxation import MOST_POOLS, Kind, Relaxation
+from .relaxation import MAX_POOLS, PendingClass, Relaxation
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable
@@ -31,8 +31,8 @@ if TYPE_CHECKING:
 def add_topology_rows(model: Relaxation) -> None:
     """Add the rows of all constraints that match the pods that carry them."""
     cluster = model.cluster
-    terms: dict[AffinityTerm, list[Kind]] = defaultdict(list)
-    spreads: dict[Hashable, tuple[SpreadConstraint, list[Kind]]] = {}
+    terms: dict[AffinityTerm, list[PendingClass]] = defaultdict(list)
+    spreads: dict[Hashable, tuple[SpreadConstraint, list[PendingClass]]] = {}
     for kind in model.kinds:
         pod, filters = kind.pod, cluster.profile(kind.pod).filters
         for term in required_anti_affinity(cluster, pod) if filters(names.INTER_POD_AFFINITY) else ():
@@ -65,36 +65,36 @@ def add_topology_rows(model: Relaxation) -> None:
     for number, (each, kinds) in enumerate(spreads.values()):
         matching = select(each.selector, partial(spread_matches, cluster, each, kinds[0].pod))
         running = [i for i in matching if i not in kind_of and not cluster.pods[i].terminating]
-        coming = [kind_of[i] for i in matching if i in kind_of]
-        _spread(model, f"{cluster.pods[kinds[0].pod].key},{number}", each, kinds, running, coming)
+        incoming = [kind_of[i] for i in matching if i in kind_of]
+        _spread(model, f"{cluster.pods[kinds[0].pod].key},{number}", each, kinds, running, incoming)
 
 
 def _anti_affinity(
-    model: Relaxation, label: str, term: AffinityTerm, kinds: list[Kind], running: list[int]
+    model: Relaxation, label: str, term: AffinityTerm, kinds: list[PendingClass], running: list[int]
 ) -> None:
     """A domain takes one pod, and only after its matching pods are evicted."""
     ids = model.cluster.domains(term.topology_key).ids
     fixed = [i for i in running if i not in model.evicted]
     reached = np.any([kind.limit for kind in kinds], axis=0)
-    usable = reached & ~np.isin(ids, ids[model.homes[fixed]])
-    vacant = usable & ~np.isin(ids, ids[model.homes[running]])
+    usable = reached & ~np.isin(ids, ids[model.initial_nodes[fixed]])
+    vacant = usable & ~np.isin(ids, ids[model.initial_nodes[running]])
     pools = np.unique(model.pools[reached]).tolist()
-    for name, some in (("all", pools), *((pool, [pool]) for pool in pools)):
-        here, placed = np.isin(model.pools, some), model.placed(kinds, some)
-        domains, empty = set(ids[usable & here].tolist()), len(np.unique(ids[vacant & here]))
+    for name, selected_pools in (("all", pools), *((pool, [pool]) for pool in pools)):
+        in_pools, placed = np.isin(model.pools, selected_pools), model.placed(kinds, selected_pools)
+        domains, empty = set(ids[usable & in_pools].tolist()), len(np.unique(ids[vacant & in_pools]))
         if empty < sum(len(kind.pods) for kind in kinds):
-            leaving = model.leaving(i for i in running if ids[model.homes[i]] in domains)
+            evictions = model.evictions_of(i for i in running if ids[model.initial_nodes[i]] in domains)
             model.rows[f"domains[{label},pool={name}]"] = Row(placed, len(domains))
-            model.rows[f"vacantDomains[{label},pool={name}]"] = Row(placed | leaving, empty)
+            model.rows[f"vacantDomains[{label},pool={name}]"] = Row(placed | evictions, empty)
 
 
 def _spread(
     model: Relaxation,
     label: str,
     constraint: SpreadConstraint,
-    carriers: list[Kind],
+    carriers: list[PendingClass],
     running: list[int],
-    coming: list[Kind],
+    incoming: list[PendingClass],
 ) -> None:
     """A domain that receives a carrier ends at most maxSkew above the minimum, in which victims count."""
     ids = model.cluster.domains(constraint.topology_key).ids
@@ -107,22 +107,24 @@ def _spread(
         return np.bincount(ids[counted], on_nodes[counted]).astype(np.int64)[domains]
 
     def count(pods: Iterable[int]) -> Ints:
-        return by_domain(np.bincount(model.homes[list(pods)], minlength=len(ids)))
+        return by_domain(np.bincount(model.initial_nodes[list(pods)], minlength=len(ids)))
 
-    now, reachable = count(running), by_domain(np.sum([kind.limit for kind in coming], axis=0))
+    current, reachable = count(running), by_domain(np.sum([kind.limit for kind in incoming], axis=0))
     too_few = len(domains) < (constraint.min_domains or 1)
-    least, most = (0, 0) if too_few else (int(now.min()), int((now + reachable).min()))
-    space = np.clip(most + skew - count(i for i in running if i not in model.evicted), 0, reachable)
+    low, high = (0, 0) if too_few else (int(current.min()), int((current + reachable).min()))
+    space = np.clip(high + skew - count(i for i in running if i not in model.evicted), 0, reachable)
     model.rows[f"spread[{label}]"] = Row(model.placed(carriers), int(space.sum()))
-    if len(domains) > MOST_POOLS:
+    if len(domains) > MAX_POOLS:
         return
-    [rise] = model.block(f"minimum[{label}]", most - least, [most - least])
-    for domain, lead in zip(domains.tolist(), (now - least).tolist(), strict=True):
+    [rise] = model.block(f"minimum[{label}]", high - low, [high - low])
+    for domain, lead in zip(domains.tolist(), (current - low).tolist(), strict=True):
         inside = ids == domain
         touching = set(model.pools[inside].tolist())
         placed = model.placed(carriers, touching - set(model.pools[~inside].tolist()))
-        leaving = model.leaving(i for i in running if inside[model.homes[i]])
+        evictions = model.evictions_of(i for i in running if inside[model.initial_nodes[i]])
         model.rows[f"minimum[{label},domain={domain}]"] = Row(
-            {rise: 1} | model.placed(coming, touching, -1), lead
+            {rise: 1} | model.placed(incoming, touching, -1), lead
         )
-        model.rows[f"skew[{label},domain={domain}]"] = Row({rise: -1} | placed | leaving, max(skew - lead, 0))
+        model.rows[f"skew[{label},domain={domain}]"] = Row(
+            {rise: -1} | placed | evictions, max(skew - lead, 0)
+        )

@@ -63,9 +63,9 @@ class Verifier:
             raise InvalidCertificate("the tier has no bound that a certificate can prove")
         if not _exhaustive(certificate.cases):
             raise InvalidCertificate("its cases do not cover every plan")
-        least = min(self.lower_bound(tier.name, case) for case in certificate.cases)
-        if least < cost_of(tier, tier.bound):
-            raise InvalidCertificate(f"it proves only {cost_of(tier, least)}")
+        lower_bound = min(self.lower_bound(tier.name, case) for case in certificate.cases)
+        if lower_bound < cost_of(tier, tier.bound):
+            raise InvalidCertificate(f"it proves only {cost_of(tier, lower_bound)}")
 
     def lower_bound(self, tier: str, case: Case) -> int:
         """Return the least cost that a case's multipliers prove."""

@@ -1,11 +1,11 @@
 """Checks of the answers of `explain --why`: every claim that carries its own evidence.
 
-- Each rule of the core is one of the input, as it was written.
-- Without it the pod has a place: the steps are replayed in the round in which it is lifted.
+- Each rule of the core appears in the input, as it was written.
+- Without it the pod is placeable: the steps are replayed in the round in which it is lifted.
 - The sums of a counting proof are recomputed (`recount`).
 - A solver's proof is repeated by exhaustive search if the round is small (`exhaustive`); otherwise the round
   is solved again with a model that shares nothing with the first one (`booleans`).
-- A pod that has a place, at a cost or not, has one: the steps are replayed.
+- If the pod is reported as placeable, with or without a cost, the steps are replayed.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from ..diagnosis.why.domains import counting_proof_of_group, domain_counts
 from ..diagnosis.why.reasons import lifted, reasons_of
 from ..diagnosis.why.spread_counts import counts_of
 from ..diagnosis.why.subjects import find_subject
-from .exhaustive import MOST_NODES, places_any
+from .exhaustive import MAX_NODES, places_any
 from .prices import fault_of_place, fault_of_price
 from .recount import faults_of_counting
 from .shapes import require_answer
@@ -39,8 +39,8 @@ if TYPE_CHECKING:
     from ..diagnosis.why.reasons import Reason, Subject
 
 
-_UNREAD = ("status", "greedy", "greedyMessages", "roundsAsked", "beside", "allCores")
-_UNREAD_OF_TIER = ("bestBound", "withBound", "proven", "certain")
+_UNCHECKED = ("status", "greedy", "greedyMessages", "roundsAsked", "beside", "allCores")
+_UNCHECKED_OF_TIER = ("bestBound", "withBound", "proven", "certain")
 
 
 class Finding(NamedTuple):
@@ -65,15 +65,15 @@ def check_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Findin
     """
     require_answer(document)
     try:
-        return [*_findings(snapshot, document), *_unread(document)]
+        return [*_findings(snapshot, document), *_unchecked(document)]
     except (AttributeError, KeyError, TypeError, IndexError, ValueError) as error:
         raise KubestowError(f"not valid output of `kubestow explain --why -o json`: {error!r}") from None
 
 
-def _unread(document: Mapping[str, Any]) -> Iterator[Finding]:
+def _unchecked(document: Mapping[str, Any]) -> Iterator[Finding]:
     """Name the fields that the check ignores, each once."""
-    present = {name for name in _UNREAD if name in document}
-    present |= {f"tier.{name}" for name in _UNREAD_OF_TIER if name in (document.get("tier") or ())}
+    present = {name for name in _UNCHECKED if name in document}
+    present |= {f"tier.{name}" for name in _UNCHECKED_OF_TIER if name in (document.get("tier") or ())}
     if present:
         yield Finding(f"fields other than the evidence: {', '.join(sorted(present))}", None, "not examined")
 
@@ -88,18 +88,18 @@ def _findings(snapshot: Snapshot, document: Mapping[str, Any]) -> Iterator[Findi
         return
     highest = max(info.priority for info in subject.infos)
     yield Finding(f"its priority is {document['priority']}", document["priority"] == highest, "looked up")
-    asked = replace(snapshot, asked=tuple(sorted(subject.keys)))
+    query = replace(snapshot, asked=tuple(sorted(subject.keys)))
     if document["answer"] in ("placed", "atACost", "placeable"):
-        yield from _place(asked, subject, document)
+        yield from _placement(query, subject, document)
         return
     if "core" not in document:
         yield Finding("time ran out before an answer was proven", None, "nothing is claimed")
         return
-    findings = list(_cores(snapshot, asked, subject, document))
+    findings = list(_cores(snapshot, query, subject, document))
     # A group's classes decide which member a rule is named after, and how its domains are counted.
     earlier = replace(subject, by_all_labels=True)
     if _any_fails(findings) and len(earlier.kinds) > len(subject.kinds):
-        retried = list(_cores(snapshot, asked, earlier, document))
+        retried = list(_cores(snapshot, query, earlier, document))
         if not _any_fails(retried) or len(retried) > len(findings):  # an unknown rule ends a check early
             findings = retried
     yield from findings
@@ -110,30 +110,30 @@ def _any_fails(findings: list[Finding]) -> bool:
 
 
 def _cores(
-    snapshot: Snapshot, asked: Snapshot, subject: Subject, document: Mapping[str, Any]
+    snapshot: Snapshot, query: Snapshot, subject: Subject, document: Mapping[str, Any]
 ) -> Iterator[Finding]:
-    yield from _core(snapshot, asked, subject, document)
+    yield from _core(snapshot, query, subject, document)
     for other in document.get("otherCores", ()):
-        yield from _core(snapshot, asked, subject, {**document, **other, "domains": None})
+        yield from _core(snapshot, query, subject, {**document, **other, "domains": None})
 
 
 def _core(
-    snapshot: Snapshot, asked: Snapshot, subject: Subject, document: Mapping[str, Any]
+    snapshot: Snapshot, query: Snapshot, subject: Subject, document: Mapping[str, Any]
 ) -> Iterator[Finding]:
-    """Check one set of rules: each is one of the input, none is needless, together they keep the pods."""
-    known = {
+    """Check a core: each rule is in the input, none is redundant, and together they block the pods."""
+    by_identity = {
         name.identity: reason
         for reason in reasons_of(subject)
         for name in (reason.translated or reason, reason)
     }
     core: list[Reason] = []
     rows = [(row["kind"], row["object"], row["field"], row["text"]) for row in document["core"]]
-    rows = [key if key in known else (*key[:3], current_wording(key[3])) for key in rows]
+    rows = [key if key in by_identity else (*key[:3], current_wording(key[3])) for key in rows]
     if len({*rows}) < len(rows):
         yield Finding("each rule appears once", False, "a rule appears twice in the core")
         return
     for key, row in zip(rows, document["core"], strict=True):
-        reason = known.get(key)
+        reason = by_identity.get(key)
         claim = f"{row['object']}: {row['text']}"
         holds = reason is not None and _matches_row(subject, reason, row)
         yield Finding(claim, holds, "looked up in the input")
@@ -142,22 +142,22 @@ def _core(
         core.append(reason)
     for reason, row in zip(core, document["core"], strict=True):
         alone = row["without"]["others"] == "standing"
-        gone = [item for item in known.values() if item is reason or not (alone or item in core)]
+        inactive = [item for item in by_identity.values() if item is reason or not (alone or item in core)]
         claim = f"placeable without this rule: {row['text']}"
         open_ = document["answer"] == "open"
-        yield _replayed(claim, lifted(asked, gone), row["without"], open_=open_)
+        yield _replayed(claim, lifted(query, inactive), row["without"], open_=open_)
     if document.get("domains") is not None and not document.get("beside"):
         same = domain_counts(subject, core) == document["domains"]
         yield Finding("the capacity of each domain", same, "recounted")
     if document["answer"] == "open":
         yield Finding("no plan places it while all of them apply", None, "the answer is undecided")
         return
-    others = [reason for reason in known.values() if reason not in core]
-    findings = list(_impossible(snapshot, lifted(asked, others), subject, core, document))
+    others = [reason for reason in by_identity.values() if reason not in core]
+    findings = list(_impossible(snapshot, lifted(query, others), subject, core, document))
     # In version 0.2, no policy let a pod wait for a terminating pod of equal or higher priority.
     policies = [reason for reason in others if reason.kind == "preemptionPolicy"]
     if _any_fails(findings) and policies and any(reason.kind == "terminating" for reason in core):
-        round_ = lifted(asked, (reason for reason in others if reason not in policies))
+        round_ = lifted(query, (reason for reason in others if reason not in policies))
         extended = {**document, "core": [*document["core"], {"kind": "preemptionPolicy", "facts": {}}]}
         retried = list(_impossible(snapshot, round_, subject, [*core, *policies], extended))
         if not _any_fails(retried):
@@ -172,13 +172,13 @@ def _matches_row(subject: Subject, reason: Reason, row: Mapping[str, Any]) -> bo
     return row.get("facts", {}) == facts and row.get("counts") == counts
 
 
-def _place(asked: Snapshot, subject: Subject, document: Mapping[str, Any]) -> Iterator[Finding]:
+def _placement(query: Snapshot, subject: Subject, document: Mapping[str, Any]) -> Iterator[Finding]:
     """Check that a plan places the pods, and check its stated cost if both plans are given."""
     claim = f"{subject.name} can be placed"
-    yield (found := _replayed(claim, asked, document["evidence"]))
-    if not found.holds:
+    yield (finding := _replayed(claim, query, document["evidence"]))
+    if not finding.holds:
         return
-    cluster = build_cluster(asked)
+    cluster = build_cluster(query)
     forced = _outcome(cluster, document["evidence"])
     fault = fault_of_place(cluster, forced, document)
     yield Finding("its placement and victims", not fault, fault or "derived from the steps")
@@ -187,21 +187,23 @@ def _place(asked: Snapshot, subject: Subject, document: Mapping[str, Any]) -> It
     if "bestEvidence" not in document:
         yield Finding("its cost to other pods", None, "the best plan is not given")
         return
-    unasked = build_cluster(replace(asked, asked=()))
-    wrong = _fault_of_steps(unasked, document["bestEvidence"])
-    wrong = wrong or fault_of_price(asked, _outcome(unasked, document["bestEvidence"]), forced, document)
-    yield Finding("its cost relative to the stated best plan", not wrong, wrong or "both replayed")
+    unforced = build_cluster(replace(query, asked=()))
+    cost_fault = _fault_of_steps(unforced, document["bestEvidence"])
+    cost_fault = cost_fault or fault_of_price(
+        query, _outcome(unforced, document["bestEvidence"]), forced, document
+    )
+    yield Finding("its cost relative to the stated best plan", not cost_fault, cost_fault or "both replayed")
     yield Finding("that plan is the best one without it", None, "relies on the solver")
 
 
-def _replayed(claim: str, asked: Snapshot, evidence: Mapping[str, Any], *, open_: bool = False) -> Finding:
+def _replayed(claim: str, query: Snapshot, evidence: Mapping[str, Any], *, open_: bool = False) -> Finding:
     """Replay steps, which must place one of the pods in question.
 
     An answer that was left open (`open_`) need not have any.
     """
     if not evidence["steps"]:
         return Finding(claim, None if open_ else False, "no steps are given for it")
-    cluster = build_cluster(asked)
+    cluster = build_cluster(query)
     try:
         fault = _fault_of_steps(cluster, evidence)
     except ReplayFailure as error:
@@ -267,34 +269,36 @@ def _impossible(
     if proof["kind"] == "counting":
         [key] = document["pods"]
         faults = list(faults_of_counting(snapshot, key, document["core"], proof))
-        how = f"{len(proof['nodes'])} nodes recounted"
-        yield Finding(claim, not faults, faults[0] if faults else how)
+        detail = f"{len(proof['nodes'])} nodes recounted"
+        yield Finding(claim, not faults, faults[0] if faults else detail)
     elif proof["kind"] == "countingByDomain":
-        mine = counting_proof_of_group(subject, core)
-        same = mine is not None and mine["domains"] == proof["domains"]
+        recounted = counting_proof_of_group(subject, core)
+        same = recounted is not None and recounted["domains"] == proof["domains"]
         yield Finding(claim, same, f"{len(proof['domains'])} domains recounted")
     cluster = build_cluster(round_)
-    found = places_any(cluster)
-    if found is not None:
-        yield Finding(claim, not found, "exhaustive search over step orders")
+    is_placeable = places_any(cluster)
+    if is_placeable is not None:
+        yield Finding(claim, not is_placeable, "exhaustive search over step orders")
     elif proof["kind"] == "search":
         yield _solved_again(claim, cluster, core)
 
 
 def _solved_again(claim: str, cluster: Cluster, core: list[Reason]) -> Finding:
     """Solve a round that is too large to be searched, by a model of its own."""
-    if cluster.n_nodes > MOST_NODES:
-        return Finding(claim, None, f"more than {MOST_NODES} nodes: relies on the solver")
-    from .booleans.resolve import UNSEEN, solved_again
+    if cluster.n_nodes > MAX_NODES:
+        return Finding(claim, None, f"more than {MAX_NODES} nodes: relies on the solver")
+    from .booleans.resolve import UNMODELLED_KINDS, solved_again
 
-    found = solved_again(cluster)
-    if found is not None:
-        how = "a replayed plan places it" if found else "solved again with an independent Boolean model"
-        return Finding(claim, not found, how)
-    unseen = dict.fromkeys(reason.text for reason in core if reason.kind in UNSEEN)
+    is_placeable = solved_again(cluster)
+    if is_placeable is not None:
+        detail = (
+            "a replayed plan places it" if is_placeable else "solved again with an independent Boolean model"
+        )
+        return Finding(claim, not is_placeable, detail)
+    unmodelled = dict.fromkeys(reason.text for reason in core if reason.kind in UNMODELLED_KINDS)
     why = (
-        f"not covered by the second model: {'; '.join(unseen)}"
-        if unseen
+        f"not covered by the second model: {'; '.join(unmodelled)}"
+        if unmodelled
         else "also undecided in the second model"
     )
     return Finding(claim, None, f"{why}: relies on the solver")

@@ -22,18 +22,18 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
 
 
-_READ: Final = (
+_SUPPORTED: Final = (
     "`kubestow solve`, `compare`, `explain --why`, `drain`, `rebalance` or `provision --consolidate`"
 )
 
-_UNREAD: Final = {
+_UNSUPPORTED: Final = {
     "suggest": {"answers", "othersMayWait"},
     "fit": {"podsPerCopy", "tried"},
     "provision": {"purchase", "heuristics"},
     "what-if": {"before", "scenarios"},
     "explain": {"causes", "message", "queue"},
 }
-"""Commands of which no document is checked, and fields that only theirs have."""
+"""The commands whose output cannot be checked, with the fields that identify it."""
 
 
 def instance_of(document: Mapping[str, Any]) -> str | None:
@@ -45,7 +45,7 @@ def instance_of(document: Mapping[str, Any]) -> str | None:
 
 
 def check_document(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Finding]:
-    """Check the claims in the output of a supported command (`_READ`).
+    """Check the claims in the output of a supported command (`_SUPPORTED`).
 
     Raises
     ------
@@ -54,10 +54,10 @@ def check_document(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Find
     """
     if "answer" in document:
         return check_answer(_limited_answer(snapshot, document), document)
-    for command, fields in _UNREAD.items():
+    for command, fields in _UNSUPPORTED.items():
         if fields <= document.keys():
             raise KubestowError(
-                f"output of `kubestow {command}` cannot be checked; `kubestow check` supports {_READ}"
+                f"output of `kubestow {command}` cannot be checked; `kubestow check` supports {_SUPPORTED}"
             )
     try:
         if answer := move_answer(document):
@@ -70,7 +70,7 @@ def check_document(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Find
     except ValidationError as error:
         fault = error.errors()[0]
         field = ".".join(map(str, fault["loc"]))
-        raise KubestowError(f"not valid output of {_READ}: {field}: {fault['msg']}") from None
+        raise KubestowError(f"not valid output of {_SUPPORTED}: {field}: {fault['msg']}") from None
 
 
 def _limited_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> Snapshot:
@@ -87,5 +87,5 @@ def _limited_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> Snapshot
 
 
 def _limited(snapshot: Snapshot, plan: Plan) -> Snapshot:
-    """Return the round that a plan is of: limits on evictions are not of the input."""
+    """Return the round of a plan, including its eviction limits, which are not part of the input."""
     return replace(snapshot, limits=EvictionLimits.of(plan), weight_by=plan.weight_by)

@@ -1,4 +1,4 @@
-"""Whether any admissible plan places a pod, by trying every step after every other.
+"""Whether any admissible plan places a pod, by exhaustive search over sequences of steps.
 
 It relies on the filters and the rules of a plan (`solver.plans.replay`), and shares nothing with the models.
 Pods of one class are interchangeable, so a state consists of each class's count on each node and the status
@@ -19,7 +19,7 @@ from ...framework.state.state import State
 from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.outcome import Outcome
 from ...solver.plans.replay import inadmissible
-from .device_ways import DeviceWays, TooManyWays
+from .device_allocations import AllocationEnumerator, TooManyAllocations
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -28,120 +28,125 @@ if TYPE_CHECKING:
     from ...framework.dra.allocation import Allocation
     from ...framework.index.cluster import Cluster
 
-    _Given: TypeAlias = Mapping[str, Allocation]
+    _Allocations: TypeAlias = Mapping[str, Allocation]
 
-MOST_NODES = 30
-MOST_SITUATIONS = 20_000
-MOST_TRIALS = 10_000
+MAX_NODES = 30
+MAX_STATES = 20_000
+MAX_TRIALS = 10_000
 """Rounds beyond these are not searched; a trial is one pod on one node, or one choice of devices for it."""
 
 
 def places_any(cluster: Cluster) -> bool | None:
     """Whether an admissible plan places a pod of `Snapshot.asked`; None if the round is too large.
 
-    Each step chooses its claims' devices. Claims that `device_ways` does not cover, and resources that
+    Each step chooses its claims' devices. Claims that `device_allocations` does not cover, and resources that
     devices serve, are not searched.
     """
-    if cluster.n_nodes > MOST_NODES or any(requested(cluster, i) for i in cluster.pending):
+    if cluster.n_nodes > MAX_NODES or any(requested(cluster, i) for i in cluster.pending):
         return None
-    search, state = _Search(cluster), State.initial(cluster)
-    if not search.ways.covers(state, search.victims):
+    search, state = _ExhaustiveSearch(cluster), State.initial(cluster)
+    if not search.allocator.covers(state, search.victims):
         return None
     try:
         return search.visit(state, (), {})
-    except (_TooMany, TooManyWays):
+    except (_SearchTooLarge, TooManyAllocations):
         return None
 
 
-class _TooMany(Exception):
+class _SearchTooLarge(Exception):
     """There are too many states or trials to search."""
 
 
 @dataclass(eq=False)
-class _Search:
+class _ExhaustiveSearch:
     cluster: Cluster
     seen: set[tuple[object, ...]] = field(default_factory=set)
     trials: int = 0
 
     def __post_init__(self) -> None:
         cluster, pods = self.cluster, self.cluster.pods
-        self.asked = cluster.asked
-        self.ways = DeviceWays(cluster)
-        able = [pods[i].priority for i in cluster.pending if pods[i].preempts]
-        reach = max(able, default=None)
+        self.targets = cluster.asked
+        self.allocator = AllocationEnumerator(cluster)
+        priorities = [pods[i].priority for i in cluster.pending if pods[i].preempts]
+        max_priority = max(priorities, default=None)
         self.victims = [
-            v for v in cluster.bound if reach is not None and min_preemptor_priority(cluster, v) <= reach
+            v
+            for v in cluster.bound
+            if max_priority is not None and min_preemptor_priority(cluster, v) <= max_priority
         ]
         self.spreads = any(hard_constraints(cluster, i) for i in cluster.pending)
         self.classes: dict[object, list[int]] = {}
         for i in cluster.pending:
-            self.classes.setdefault((i in self.asked, pods[i].cls), []).append(i)
+            self.classes.setdefault((i in self.targets, pods[i].cls), []).append(i)
 
-    def visit(self, state: State, moves: tuple[Move, ...], given: _Given) -> bool:
+    def visit(self, state: State, moves: tuple[Move, ...], allocations: _Allocations) -> bool:
         """Visit a state and all its successors."""
-        key = (self._state_key(moves), tuple(sorted((claim, _ids(had)) for claim, had in given.items())))
+        key = (
+            self._state_key(moves),
+            tuple(sorted((claim, _ids(allocation)) for claim, allocation in allocations.items())),
+        )
         if key in self.seen:
             return False
-        if len(self.seen) >= MOST_SITUATIONS:
-            raise _TooMany
+        if len(self.seen) >= MAX_STATES:
+            raise _SearchTooLarge
         self.seen.add(key)
-        if self._is_answer(moves, given):
+        if self._is_answer(moves, allocations):
             return True
-        placed, gone = bound_nodes(moves), pods_leaving(moves)
+        placed, evicted = bound_nodes(moves), pods_leaving(moves)
         for members in self.classes.values():
             pod = next((i for i in members if i not in placed), None)
-            if pod is not None and self._bind(state, moves, given, pod):
+            if pod is not None and self._bind(state, moves, allocations, pod):
                 return True
-        return any(self._evict(state, moves, given, v) for v in self.victims if v not in gone)
+        return any(self._evict(state, moves, allocations, v) for v in self.victims if v not in evicted)
 
-    def _bind(self, state: State, moves: tuple[Move, ...], given: _Given, pod: int) -> bool:
+    def _bind(self, state: State, moves: tuple[Move, ...], allocations: _Allocations, pod: int) -> bool:
         check = framework_for(self.cluster, pod).filter_node
         for n in range(self.cluster.n_nodes):
-            self._try()
+            self._count_trial()
             if not check(state, pod, n).ok:
                 continue
-            for brought in self.ways.of(state, pod, n):
-                self._try()
+            for new_allocations in self.allocator.of(state, pod, n):
+                self._count_trial()
                 after = state.copy()
-                after.place(pod, n, brought)
-                if self.visit(after, (*moves, Bind(pod, n)), {**given, **brought}):
+                after.place(pod, n, new_allocations)
+                if self.visit(after, (*moves, Bind(pod, n)), {**allocations, **new_allocations}):
                     return True
         return False
 
-    def _try(self) -> None:
+    def _count_trial(self) -> None:
         self.trials += 1
-        if self.trials > MOST_TRIALS:
-            raise _TooMany
+        if self.trials > MAX_TRIALS:
+            raise _SearchTooLarge
 
-    def _evict(self, state: State, moves: tuple[Move, ...], given: _Given, v: int) -> bool:
+    def _evict(self, state: State, moves: tuple[Move, ...], allocations: _Allocations, v: int) -> bool:
         after, steps = state.copy(), moves
         if not after.terminating[v]:
             after.mark(v)
             steps = (*steps, Mark(v))
             if self.spreads:
-                return self.visit(after, steps, given)
+                return self.visit(after, steps, allocations)
         after.remove(v)
-        return self.visit(after, (*steps, Leave(v)), given)
+        return self.visit(after, (*steps, Leave(v)), allocations)
 
     def _state_key(self, moves: tuple[Move, ...]) -> tuple[object, ...]:
         """Return the state that later steps depend on: new placements, and victims with their preemptors."""
         placed = bound_nodes(moves)
-        where = tuple(
+        placements = tuple(
             tuple(sorted(placed[i] for i in members if i in placed)) for members in self.classes.values()
         )
-        # The order of comers and leavers matters: a victim needs a preemptor that was bound after it left.
-        debts = tuple(
+        # The order of bindings and evictions matters: a preemptor must be bound after its victim left.
+        evictions = tuple(
             (move.pod, isinstance(move, Leave), tuple(sorted(bound_nodes(moves[k:]).values())))
             for k, move in enumerate(moves)
             if isinstance(move, Mark | Leave)
         )
-        return where, tuple(sorted(debts, key=repr))
+        return placements, tuple(sorted(evictions, key=repr))
 
-    def _is_answer(self, moves: tuple[Move, ...], given: _Given) -> bool:
-        placed, left = bound_nodes(moves), pods_leaving(moves)
-        if self.asked.isdisjoint(placed) or any(True for _ in inadmissible(self.cluster, moves)):
+    def _is_answer(self, moves: tuple[Move, ...], allocations: _Allocations) -> bool:
+        placed, evicted = bound_nodes(moves), pods_leaving(moves)
+        if self.targets.isdisjoint(placed) or any(True for _ in inadmissible(self.cluster, moves)):
             return False
-        outcome = Outcome(moves, placed, {}, dict.fromkeys(left, None), given, admissible=True)
+        outcome = Outcome(moves, placed, {}, dict.fromkeys(evicted, None), allocations, admissible=True)
         return evaluate_outcome(self.cluster, outcome).within_limits
 
 

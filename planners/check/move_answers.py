@@ -47,8 +47,8 @@ def emptied_nodes(answer: Drain | Rebalance | Consolidation) -> tuple[str, ...]:
 
 def with_purchases(snapshot: Snapshot, answer: Consolidation) -> Snapshot:
     """Add the nodes that a consolidation buys, unless they exist."""
-    bought = {name for group in answer.optimal.bought for name in group.nodes}
-    if answer.changes is None or bought <= {node.name for node in snapshot.nodes}:
+    new_nodes = {name for group in answer.optimal.bought for name in group.nodes}
+    if answer.changes is None or new_nodes <= {node.name for node in snapshot.nodes}:
         return snapshot
     changes = read_changes("changes", answer.changes)
     additions = tuple(change for change in changes.changes if not isinstance(change, RemoveNode))
@@ -61,11 +61,11 @@ def with_purchases(snapshot: Snapshot, answer: Consolidation) -> Snapshot:
 
 def moving_of(snapshot: Snapshot, steps: Sequence[MoveStep], *, drain: bool = False) -> Moving:
     """Index a cluster with a replacement for each evicted pod; returning nodes are uncordoned."""
-    leaving, returning = {step.leave for step in steps}, {step.uncordon for step in steps}
-    shut = [node.name for node in snapshot.nodes if node.name in returning and node.spec.unschedulable]
-    if shut:
-        changes = ChangeSet(name="uncordon", changes=tuple(CordonNode(name, on=False) for name in shut))
+    evicted, returning = {step.leave for step in steps}, {step.uncordon for step in steps}
+    cordoned = [node.name for node in snapshot.nodes if node.name in returning and node.spec.unschedulable]
+    if cordoned:
+        changes = ChangeSet(name="uncordon", changes=tuple(CordonNode(name, on=False) for name in cordoned))
         snapshot = replace(snapshot, nodes=apply_changes(snapshot, changes).snapshot.nodes)
     options = MoveOptions(ignore_annotations=True, delete_emptydir_data=True, ignore_host_path=True)
     cluster = build_cluster(replace(snapshot, limits=EvictionLimits(evictions=0)))
-    return moving_in(cluster, options, lambda pod, _: pod in leaving, drain=drain, rolling=any(returning))
+    return moving_in(cluster, options, lambda pod, _: pod in evicted, drain=drain, rolling=any(returning))

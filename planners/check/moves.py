@@ -16,7 +16,7 @@ from ...models.progress import ignore_progress
 from ...models.results.drain import Drain
 from ...models.results.rebalance import Rebalance
 from ...solver.plans.replay import ReplayFailure
-from ..disruption.moves.drained import check_drained, stages_of
+from ..disruption.moves.drain_steps import check_drained, stages_of
 from ..disruption.moves.replay import changes_of
 from ..disruption.moves.replay import replay as replay_moves
 from ..disruption.moves.task import DrainOptions, task_of
@@ -64,12 +64,12 @@ def _replaced_pods(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation
     uids = {pod.key: pod.metadata.uid for pod in snapshot.pods}
     pods = answer.execution.pods if answer.execution else ()
     moved = {pod.pod for pod in pods if pod.replacement}
-    gone = moved - uids.keys() | {p.pod for p in pods if p.uid and uids.get(p.pod, p.uid) != p.uid}
-    if not gone:
+    replaced = moved - uids.keys() | {p.pod for p in pods if p.uid and uids.get(p.pod, p.uid) != p.uid}
+    if not replaced:
         return ""
-    first = f"{min(gone)} {'was recreated' if min(gone) in uids else 'no longer exists'}"
+    first = f"{min(replaced)} {'was recreated' if min(replaced) in uids else 'no longer exists'}"
     staying = (each.pod for each in answer.staying) if isinstance(answer, Drain) else ()
-    if moved and moved <= gone and not _not_emptied(snapshot, emptied_nodes(answer), (), staying):
+    if moved and moved <= replaced and not _not_emptied(snapshot, emptied_nodes(answer), (), staying):
         return f"{first} and no pod is left to move: the plan appears to be applied already"
     if missing := set(emptied_nodes(answer)) - {node.name for node in snapshot.nodes}:
         first = f"node {min(missing)} does not exist"
@@ -98,12 +98,12 @@ def check_drain(snapshot: Snapshot, document: Drain) -> list[Finding]:
 
 
 def _drain(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
-    beside = "obstacles, onceOpen, inNameOrder, stats"
+    other_fields = "obstacles, onceOpen, inNameOrder, stats"
     if document.verdict != "possible":
         yield Finding(
             f"the drain is {document.verdict}", None, "no steps to replay: relies on `kubestow drain`"
         )
-        yield Finding(f"fields other than the steps: {beside}", None, "not examined")
+        yield Finding(f"fields other than the steps: {other_fields}", None, "not examined")
         return
     if fault := _not_emptied(
         snapshot, document.nodes, document.steps, (each.pod for each in document.staying)
@@ -114,7 +114,7 @@ def _drain(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
     if _NEVER in reasons:
         yield Finding(_EVERY_STEP, None, "--never-move is not in the document")
         return
-    options = _letting(reasons)
+    options = _options_allowing(reasons)
     evicted = {step.mark for step in document.steps if step.mark}
     task = task_of(
         snapshot,
@@ -137,10 +137,10 @@ def _drain(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
     counted = (len(moves), sum(move.waits for move in moves))
     yield Finding("moves and waits", counted == (document.moves, document.waits), "counted in the steps")
     yield _check_staying((each.pod for each in document.staying), (move.pod for move in moves))
-    yield Finding(f"fields other than the steps: {beside}", None, "not examined")
+    yield Finding(f"fields other than the steps: {other_fields}", None, "not examined")
 
 
-def _letting(reasons: Collection[str]) -> MoveOptions:
+def _options_allowing(reasons: Collection[str]) -> MoveOptions:
     """Return options under which all pods may move, except those that stay for the given reasons."""
     return MoveOptions(
         ignore_annotations=not {"safe-to-evict", "do-not-disrupt"} & {*reasons},
@@ -153,23 +153,23 @@ def check_rebalance(snapshot: Snapshot, document: Rebalance) -> list[Finding]:
     """Replay the steps of the best moves, and those of the baseline."""
     findings = [*_rebalancing(snapshot, document, document.optimal, "the optimum")]
     findings += _rebalancing(snapshot, document, document.heuristic, document.rule)
-    beside = "tiers (except moves), freed, front, movable, stats"
-    return [*findings, Finding(f"fields other than the steps: {beside}", None, "not examined")]
+    other_fields = "tiers (except moves), freed, front, movable, stats"
+    return [*findings, Finding(f"fields other than the steps: {other_fields}", None, "not examined")]
 
 
 def _rebalancing(snapshot: Snapshot, document: Rebalance, plan: Rebalancing, name: str) -> Iterator[Finding]:
     """Replay one set of moves, and compare their summary with the steps."""
-    numbered = moving_of(snapshot, plan.steps)
-    cluster = numbered.cluster
+    moving = moving_of(snapshot, plan.steps)
+    cluster = moving.cluster
     try:
-        replay_moves(numbered, plan.steps, admit=document.goal == "admit")
+        replay_moves(moving, plan.steps, admit=document.goal == "admit")
     except ReplayFailure as error:
         yield Finding(f"{name}: {_EVERY_STEP}", False, str(error))
         return
     yield Finding(f"{name}: {_EVERY_STEP}", True, f"{len(plan.steps)} steps replayed")
     ends = {step.bind: step.node for step in plan.steps if step.bind is not None}
     keys = [info.key for info in cluster.pods]
-    origin = {keys[new]: keys[old] for new, old in numbered.original.items()}
+    origin = {keys[new]: keys[old] for new, old in moving.original.items()}
     moved = {(origin[pod], pod, node) for pod, node in ends.items() if pod in origin}
     reported = {(move.pod, move.replacement, move.target) for move in plan.moves}
     yield Finding(f"{name}: moves match the steps", reported == moved, "derived from the steps")
@@ -186,9 +186,9 @@ def _rebalancing(snapshot: Snapshot, document: Rebalance, plan: Rebalancing, nam
 def _check_staying(staying: Iterable[str], moved: Iterable[str], name: str = "") -> Finding:
     """Check that no pod reported as staying moves."""
     claim = "pods listed as staying do not move"
-    both = sorted({*staying} & {*moved})
-    how = f"{both[0]} does both" if both else "compared with the steps"
-    return Finding(f"{name}: {claim}" if name else claim, not both, how)
+    conflicting = sorted({*staying} & {*moved})
+    detail = f"{conflicting[0]} does both" if conflicting else "compared with the steps"
+    return Finding(f"{name}: {claim}" if name else claim, not conflicting, detail)
 
 
 def _is_beyond(tier: Tier) -> bool:

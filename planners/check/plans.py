@@ -76,7 +76,7 @@ def _objects(plan: Plan) -> Iterator[Finding]:
 
 
 def _bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:
-    """Say of each bound whether it is refuted, verified, or rests on the solver."""
+    """Report whether each bound is refuted, verified, or relies on the solver."""
     if not plan.certificates and all(tier.bound is None for tier in plan.tiers):
         return
     better = _greedy_where_better(cluster, plan, prefer)
@@ -101,7 +101,7 @@ def _bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:
             yield _certified(
                 claim, tier, certificate, plan.tiers[:position], verifiers[certificate.relaxation]
             )
-        elif _is_shown(cluster, plan, tier):
+        elif _is_proven_by_counting(cluster, plan, tier):
             yield Finding(claim, True, "by counting")
         else:
             yield Finding(claim, None, "no certificate: rests on CP-SAT and kubestow's search")
@@ -137,7 +137,7 @@ def _greedy_where_better(cluster: Cluster, plan: Plan, prefer: str) -> dict[str,
     return {tier.name: values[tier.name]}
 
 
-def _is_shown(cluster: Cluster, plan: Plan, tier: Tier) -> bool:
+def _is_proven_by_counting(cluster: Cluster, plan: Plan, tier: Tier) -> bool:
     """Whether counting proves a bound: all pods that have any feasible node, or no cost."""
     assert tier.bound is not None
     if tier.sense == "min":
@@ -163,22 +163,22 @@ def _at_most_placeable(cluster: Cluster, plan: Plan, priority: int, bound: int) 
     unplaced = [pods for pods in classes.values() if not any(cluster.pods[i].key in placed for i in pods)]
     upper = sum(map(len, classes.values()))
     lower = upper - sum(map(len, unplaced))
-    state, ledger = State.initial(cluster), PdbTracker(cluster)
+    state, pdb_tracker = State.initial(cluster), PdbTracker(cluster)
 
     def has_node(i: int) -> bool:
-        return schedule_one(framework_for(cluster, i), state, i, ledger).outcome != "unschedulable"
+        return schedule_one(framework_for(cluster, i), state, i, pdb_tracker).outcome != "unschedulable"
 
     def is_hopeless(i: int) -> bool:
         subject = Subject(cluster, f"Pod {cluster.pods[i].key}", (i,))
         return covering(subject, reasons_of(subject)) is not None
 
-    doubtful = []
+    undecided = []
     for pods in unplaced:
         if lower <= bound < upper and has_node(pods[0]):
             lower += len(pods)
         else:
-            doubtful.append(pods)
-    for pods in doubtful:
+            undecided.append(pods)
+    for pods in undecided:
         if not lower <= bound < upper:
             break
         if is_hopeless(pods[0]):

@@ -31,7 +31,9 @@ def fault_of_place(cluster: Cluster, outcome: Outcome, document: Mapping[str, An
     if "victims" in document:
         initial = State.initial(cluster)
         served = derive_nominations(cluster, initial, outcome.moves, outcome.allocations).nominations
-        victims = sorted({keys[v] for i, gone in served.items() if i in cluster.asked for v in gone})
+        victims = sorted(
+            {keys[v] for i, preempted in served.items() if i in cluster.asked for v in preempted}
+        )
         if document["victims"] != victims:
             return "victims does not match the evictions for the pods"
         terminating = [key for key in victims if cluster.pods[cluster.pod_index[key]].terminating]
@@ -46,13 +48,13 @@ def fault_of_price(snapshot: Snapshot, best: Outcome, forced: Outcome, document:
     """Compare the affected pods, and the first tier that differs, with the steps of both plans."""
     cluster = build_cluster(replace(snapshot, asked=()))
     keys = [info.key for info in cluster.pods]
-    ours, theirs = _evicted(cluster, best), _evicted(cluster, forced)
-    found: dict[str, Any] = {
+    best_evicted, forced_evicted = _evicted(cluster, best), _evicted(cluster, forced)
+    expected: dict[str, Any] = {
         "leftOut": sorted(keys[i] for i in best.placed.keys() - forced.placed.keys()),
-        "evicted": sorted(set(theirs) - set(ours)),
-        "spared": sorted(set(ours) - set(theirs)),
+        "evicted": sorted(set(forced_evicted) - set(best_evicted)),
+        "spared": sorted(set(best_evicted) - set(forced_evicted)),
     }
-    for name, pods in found.items():
+    for name, pods in expected.items():
         if document[name] != pods:
             return f"{name} is {', '.join(pods) or 'nothing'} by the steps of both plans"
     pairs = zip(evaluate_outcome(cluster, best).tiers, evaluate_outcome(cluster, forced).tiers, strict=True)

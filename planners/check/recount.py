@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any
 from ...models.kubernetes.label_selectors import requirement
 from ...models.kubernetes.quantity import format_quantity
 from ...models.kubernetes.requests import held_requests, in_units, pod_requests
-from .proved import Proved, tolerates
-from .recount_pods import of_company, of_distance, of_spread
+from .proof_input import ProofInput, tolerates
+from .recount_pods import of_pod_affinity, of_pod_anti_affinity, of_spread
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -43,10 +43,10 @@ def faults_of_counting(
     proof : mapping
         `staying` and `nodes`.
     """
-    proved = Proved(snapshot, key, core, proof)
-    yield from _faults_of_staying(proved)
+    proof_input = ProofInput(snapshot, key, core, proof)
+    yield from _faults_of_staying(proof_input)
     rows = proof["nodes"]
-    if sorted(row["node"] for row in rows) != sorted(proved.nodes):
+    if sorted(row["node"] for row in rows) != sorted(proof_input.nodes):
         yield "the proof must list each node of the input exactly once"
         return
     for row in rows:
@@ -54,56 +54,60 @@ def faults_of_counting(
             yield f"{row['node']}: the core has no reason {row['reason']}"
             continue
         reason = core[row["reason"]]
-        judge = _JUDGES.get(reason["kind"])
-        if judge is None:
+        check = _CHECKS.get(reason["kind"])
+        if check is None:
             yield f"{row['node']}: a {reason['kind']} cannot be recounted"
-        elif fault := judge(proved, proved.nodes[row["node"]], reason, row):
+        elif fault := check(proof_input, proof_input.nodes[row["node"]], reason, row):
             yield f"{row['node']}: {fault}"
 
 
-# -- who stays --
+# -- pods that stay --
 
 
-def _faults_of_staying(proved: Proved) -> Iterator[str]:
-    for key in sorted(proved.unknown):
+def _faults_of_staying(proof_input: ProofInput) -> Iterator[str]:
+    for key in sorted(proof_input.unknown):
         yield f"{key} is listed as staying but is not in the input"
-    reach = proved.reach
-    for pod in proved.staying:
+    max_priority = proof_input.max_preemptor_priority
+    for pod in proof_input.staying:
         if not pod.spec.node_name or pod.is_terminal:
             yield f"{pod.key} is listed as staying but is not running"
-        elif pod.is_terminating and "terminating" not in proved.kinds:
+        elif pod.is_terminating and "terminating" not in proof_input.kinds:
             yield f"{pod.key} is listed as staying but is being deleted"
-        elif reach is not None and _is_leaving(proved, pod):
+        elif max_priority is not None and _will_terminate(proof_input, pod):
             yield f"{pod.key} is listed as staying but a preemptor may wait for it to terminate"
-        elif reach is not None and pod.priority < reach and not _is_guarded(proved, pod, reach):
-            yield f"{pod.key} is listed as staying but may be evicted by a pod of priority {reach}"
+        elif (
+            max_priority is not None
+            and pod.priority < max_priority
+            and not _is_guarded(proof_input, pod, max_priority)
+        ):
+            yield f"{pod.key} is listed as staying but may be evicted by a pod of priority {max_priority}"
 
 
-def _is_leaving(proved: Proved, pod: Pod) -> bool:
+def _will_terminate(proof_input: ProofInput, pod: Pod) -> bool:
     """Whether a pod is terminating and not stuck (docs/model.md, "Terminating pods")."""
-    node, deadline = proved.nodes.get(pod.spec.node_name or ""), pod.metadata.deletion_timestamp
+    node, deadline = proof_input.nodes.get(pod.spec.node_name or ""), pod.metadata.deletion_timestamp
     return (
         node is not None
         and deadline is not None
-        and proved.snapshot.now - deadline <= _STUCK_AFTER
+        and proof_input.snapshot.now - deadline <= _STUCK_AFTER
         and all(item.status == "True" for item in node.status.conditions if item.type == "Ready")
         and all(taint.key not in _NODE_DOWN_TAINTS for taint in node.spec.taints)
     )
 
 
-def _is_guarded(proved: Proved, pod: Pod, reach: int) -> bool:
-    """Whether a guard of the core and a spent budget of the core keep a running pod."""
+def _is_guarded(proof_input: ProofInput, pod: Pod, max_priority: int) -> bool:
+    """Whether a guard of the core and an exhausted PDB of the core protect a running pod."""
     guard = pod.spec.allow_disruption_by_priority_greater_than_or_equal
-    if guard is None or reach >= guard or pod.is_terminating:
+    if guard is None or max_priority >= guard or pod.is_terminating:
         return False
-    if not any(row["kind"] == "guard" and pod.key in row["facts"]["pods"] for row in proved.core):
+    if not any(row["kind"] == "guard" and pod.key in row["facts"]["pods"] for row in proof_input.core):
         return False
-    named = {row["object"].partition(" ")[2] for row in proved.core if row["kind"] == "budget"}
-    budgets = proved.snapshot.pod_disruption_budgets
-    return any(item.key in named and _is_spent_for(item, pod) for item in budgets)
+    budget_keys = {row["object"].partition(" ")[2] for row in proof_input.core if row["kind"] == "budget"}
+    budgets = proof_input.snapshot.pod_disruption_budgets
+    return any(item.key in budget_keys and _is_exhausted_for(item, pod) for item in budgets)
 
 
-def _is_spent_for(budget: PodDisruptionBudget, pod: Pod) -> bool:
+def _is_exhausted_for(budget: PodDisruptionBudget, pod: Pod) -> bool:
     selector = budget.spec.selector
     return (
         budget.namespace == pod.namespace
@@ -115,115 +119,123 @@ def _is_spent_for(budget: PodDisruptionBudget, pod: Pod) -> bool:
     )
 
 
-# -- marks of nodes --
+# -- node properties --
 
 
-def _of_taint(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
+def _of_taint(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
     facts = reason["facts"]
     for taint in node.spec.taints:
         if (taint.key, taint.value, taint.effect) == (facts["key"], facts["value"], facts["effect"]):
-            tolerated = any(tolerates(item, taint) for item in proved.pod.spec.tolerations)
+            tolerated = any(tolerates(item, taint) for item in proof_input.pod.spec.tolerations)
             return "the taint is tolerated" if tolerated or taint.effect == "PreferNoSchedule" else ""
     return "the node does not have the taint"
 
 
-def _of_cordon(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
+def _of_cordon(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
     tolerated = any(
         item.key in ("", UNSCHEDULABLE)
         and item.effect in ("", "NoSchedule")
         and (item.operator == "Exists" or not item.value)
-        for item in proved.pod.spec.tolerations
+        for item in proof_input.pod.spec.tolerations
     )
     return "" if node.spec.unschedulable and not tolerated else "the node is not cordoned for the pod"
 
 
-def _of_selector(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
+def _of_selector(
+    proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]
+) -> str:
     key, value = reason["facts"]["key"], reason["facts"]["value"]
-    if proved.pod.spec.node_selector.get(key) != value:
+    if proof_input.pod.spec.node_selector.get(key) != value:
         return f"the pod does not select {key}={value}"
     return f"the node has {key}={value}" if node.metadata.labels.get(key) == value else ""
 
 
-def _of_affinity(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
-    affinity = proved.pod.spec.affinity.node_affinity if proved.pod.spec.affinity else None
+def _of_affinity(
+    proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]
+) -> str:
+    affinity = proof_input.pod.spec.affinity.node_affinity if proof_input.pod.spec.affinity else None
     if affinity is None or affinity.required is None:
         return "the pod has no required node affinity"
     facts = reason.get("facts")
     if facts is None:
-        takes = affinity.required.matches(node.metadata.labels, node.name)
+        accepts = affinity.required.matches(node.metadata.labels, node.name)
     else:
         terms = affinity.required.node_selector_terms
         fields = {"metadata.name": node.name} if facts["ofFields"] else node.metadata.labels
-        wanted = requirement(facts["key"], facts["operator"], tuple(facts["values"]))
-        written = [
+        requested = requirement(facts["key"], facts["operator"], tuple(facts["values"]))
+        requirements = [
             (item.key, item.operator, list(item.values))
             for term in terms
             for item in (term.match_fields if facts["ofFields"] else term.match_expressions)
         ]
-        if len(terms) != 1 or (facts["key"], facts["operator"], facts["values"]) not in written:
+        if len(terms) != 1 or (facts["key"], facts["operator"], facts["values"]) not in requirements:
             return "the pod's node affinity does not require that"
-        takes = wanted.matches(fields)
-    return "the node satisfies the affinity" if takes else ""
+        accepts = requested.matches(fields)
+    return "the node satisfies the affinity" if accepts else ""
 
 
 # -- amounts --
 
 
-def _here(proved: Proved, node: Node) -> list[Pod]:
-    return [pod for pod in proved.staying if pod.spec.node_name == node.name]
+def _staying_on(proof_input: ProofInput, node: Node) -> list[Pod]:
+    return [pod for pod in proof_input.staying if pod.spec.node_name == node.name]
 
 
-def _of_request(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
+def _of_request(
+    proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]
+) -> str:
     resource = reason["facts"]["resource"]
-    wanted = pod_requests(proved.pod).get(resource, 0)
+    requested = pod_requests(proof_input.pod).get(resource, 0)
     offered = in_units(node.status.allocatable).get(resource, 0)
-    used = sum(held_requests(pod, proved.gates).get(resource, 0) for pod in _here(proved, node))
-    return _short(row, resource, wanted, offered, used)
+    used = sum(
+        held_requests(pod, proof_input.gates).get(resource, 0) for pod in _staying_on(proof_input, node)
+    )
+    return _fault_of_amounts(row, resource, requested, offered, used)
 
 
-def _of_slot(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
+def _of_slot(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
     offered = in_units(node.status.allocatable).get("pods", 0)
-    return _short(row, "pods", 1, offered, len(_here(proved, node)))
+    return _fault_of_amounts(row, "pods", 1, offered, len(_staying_on(proof_input, node)))
 
 
-def _short(row: Mapping[str, Any], resource: str, wanted: int, offered: int, used: int) -> str:
+def _fault_of_amounts(row: Mapping[str, Any], resource: str, requested: int, offered: int, used: int) -> str:
     """Compare the numbers of a row with those that were added up here."""
     if row.get("resource") != resource:
         return f"the sums are of {resource}, not of {row.get('resource')}"
-    numbers = {"wanted": wanted, "allocatable": offered, "held": used, "free": offered - used}
+    numbers = {"wanted": requested, "allocatable": offered, "held": used, "free": offered - used}
     for name, number in numbers.items():
         if row.get(name) != _amount(resource, number):
             return f"{name} is {_amount(resource, number)} {resource}, not {row.get(name)}"
-    return "" if wanted > offered - used else f"{resource} is sufficient"
+    return "" if requested > offered - used else f"{resource} is sufficient"
 
 
 def _amount(resource: str, number: int) -> str:
     return format_quantity(Fraction(number, 1000) if resource == "cpu" else Fraction(number))
 
 
-def _of_port(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
+def _of_port(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
     facts = reason["facts"]
-    wanted = (facts["port"], facts["protocol"])
+    requested = (facts["port"], facts["protocol"])
     everywhere = {"", "0.0.0.0"}
-    for pod in _here(proved, node):
+    for pod in _staying_on(proof_input, node):
         sidecars = (item for item in pod.spec.init_containers if item.is_sidecar)
         for container in (*pod.spec.containers, *sidecars):
             for port in container.ports:
                 address = port.host_ip or ""
-                meets = address == facts["hostIP"] or everywhere & {address, facts["hostIP"]}
-                if port.host_port > 0 and (port.host_port, port.protocol) == wanted and meets:
+                overlaps = address == facts["hostIP"] or everywhere & {address, facts["hostIP"]}
+                if port.host_port > 0 and (port.host_port, port.protocol) == requested and overlaps:
                     return ""
     return "no pod that stays has the port"
 
 
-def _of_gate(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
-    names = [gate.name for gate in proved.pod.spec.scheduling_gates]
+def _of_gate(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
+    names = [gate.name for gate in proof_input.pod.spec.scheduling_gates]
     return "" if reason["facts"]["gate"] in names else "the pod does not have the gate"
 
 
-def _of_volume(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
+def _of_volume(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
     name = reason["facts"]["volume"]
-    volume = next((item for item in proved.snapshot.persistent_volumes if item.name == name), None)
+    volume = next((item for item in proof_input.snapshot.persistent_volumes if item.name == name), None)
     affinity = None if volume is None else volume.spec.node_affinity
     if affinity is None or affinity.required is None:
         return "the volume is accessible from every node"
@@ -231,33 +243,37 @@ def _of_volume(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mappi
     return "the volume is accessible from this node" if reached else ""
 
 
-def _of_scheduler(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
-    configuration = proved.snapshot.configuration
+def _of_scheduler(
+    proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]
+) -> str:
+    configuration = proof_input.snapshot.configuration
     profiles = configuration.profiles if configuration is not None else ()
     names = [profile.scheduler_name for profile in profiles] or ["default-scheduler"]
-    return "a profile has that name" if proved.pod.spec.scheduler_name in names else ""
+    return "a profile has that name" if proof_input.pod.spec.scheduler_name in names else ""
 
 
-def _of_running_term(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
+def _of_running_term(
+    proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]
+) -> str:
     """Look for a pod that stays in the node's domain and whose term selects the pod."""
     key = reason["facts"]["topologyKey"]
     domain = node.metadata.labels.get(key)
-    for pod in proved.staying:
-        home = proved.nodes.get(pod.spec.node_name or "")
-        if pod.key not in reason["facts"]["pods"] or home is None or domain is None:
+    for pod in proof_input.staying:
+        host = proof_input.nodes.get(pod.spec.node_name or "")
+        if pod.key not in reason["facts"]["pods"] or host is None or domain is None:
             continue
         affinity = pod.spec.affinity.pod_anti_affinity if pod.spec.affinity else None
         for term in () if affinity is None else affinity.required:
             if (
                 term.topology_key == key
-                and home.metadata.labels.get(key) == domain
-                and proved.term_accepts(pod, term, proved.pod)
+                and host.metadata.labels.get(key) == domain
+                and proof_input.term_accepts(pod, term, proof_input.pod)
             ):
                 return ""
     return "no remaining pod in its domain has anti-affinity to the pod"
 
 
-_JUDGES: dict[str, Callable[[Proved, Node, Mapping[str, Any], Mapping[str, Any]], str]] = {
+_CHECKS: dict[str, Callable[[ProofInput, Node, Mapping[str, Any], Mapping[str, Any]], str]] = {
     "taint": _of_taint,
     "unschedulable": _of_cordon,
     "nodeSelector": _of_selector,
@@ -269,7 +285,7 @@ _JUDGES: dict[str, Callable[[Proved, Node, Mapping[str, Any], Mapping[str, Any]]
     "volumeReach": _of_volume,
     "schedulerName": _of_scheduler,
     "runningAntiAffinity": _of_running_term,
-    "podAffinity": of_company,
-    "podAntiAffinity": of_distance,
+    "podAffinity": of_pod_affinity,
+    "podAntiAffinity": of_pod_anti_affinity,
     "topologySpread": of_spread,
 }

@@ -6,7 +6,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from ...models.kubernetes.label_selectors import requirement
-from .proved import tolerates
+from .proof_input import tolerates
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -14,106 +14,118 @@ if TYPE_CHECKING:
     from ...models.kubernetes.affinity import PodAffinityTerm
     from ...models.kubernetes.node import Node
     from ...models.kubernetes.pod import Pod, TopologySpreadConstraint
-    from .proved import Proved
+    from .proof_input import ProofInput
 
 
-def _term(proved: Proved, kind: str, reason: Mapping[str, Any]) -> PodAffinityTerm:
-    rules: Any = getattr(proved.pod.spec.affinity, kind)
-    found: PodAffinityTerm = rules.required[reason["facts"]["term"]]
-    return found
+def _term(proof_input: ProofInput, kind: str, reason: Mapping[str, Any]) -> PodAffinityTerm:
+    rules: Any = getattr(proof_input.pod.spec.affinity, kind)
+    term: PodAffinityTerm = rules.required[reason["facts"]["term"]]
+    return term
 
 
-def of_company(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
+def of_pod_affinity(
+    proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]
+) -> str:
     """Find a pod that matches an affinity term: one in the node's domain, or one that may be placed."""
-    term = _term(proved, "pod_affinity", reason)
+    term = _term(proof_input, "pod_affinity", reason)
     domain = node.metadata.labels.get(term.topology_key)
     if domain is None:
         return ""
-    for pod in (proved.pod, *proved.others_waiting()):
-        if proved.term_matches(term, pod):
+    for pod in (proof_input.pod, *proof_input.other_pending()):
+        if proof_input.term_matches(term, pod):
             return f"{pod.key} may be scheduled and matches the term"
-    for pod in proved.running():
-        if proved.label(pod, term.topology_key) == domain and proved.term_matches(term, pod):
+    for pod in proof_input.running():
+        if proof_input.label(pod, term.topology_key) == domain and proof_input.term_matches(term, pod):
             return f"{pod.key} is in its domain and matches the term"
     return ""
 
 
-def of_distance(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
+def of_pod_anti_affinity(
+    proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]
+) -> str:
     """Look for a pod that stays in the node's domain and that a term of the anti-affinity avoids."""
-    term = _term(proved, "pod_anti_affinity", reason)
+    term = _term(proof_input, "pod_anti_affinity", reason)
     domain = node.metadata.labels.get(term.topology_key)
-    for pod in proved.staying if domain is not None else ():
-        if proved.label(pod, term.topology_key) == domain and proved.term_matches(term, pod):
+    for pod in proof_input.staying if domain is not None else ():
+        if proof_input.label(pod, term.topology_key) == domain and proof_input.term_matches(term, pod):
             return ""
     return "no remaining pod in its domain matches the anti-affinity term"
 
 
-def of_spread(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
-    """Count the pods of a domain that stay, and the most that the minimum can be."""
-    constraint = proved.pod.spec.topology_spread_constraints[reason["facts"]["constraint"]]
+def of_spread(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
+    """Count the pods of a domain that stay, and bound the minimum from above."""
+    constraint = proof_input.pod.spec.topology_spread_constraints[reason["facts"]["constraint"]]
     key = constraint.topology_key
     domain = node.metadata.labels.get(key)
     if domain != row.get("domain"):
         return f"its domain is {domain}"
     if domain is None:
         return ""
-    part = {
+    eligible = {
         item.name: item.metadata.labels[key]
-        for item in proved.snapshot.nodes
-        if _takes_part(proved, constraint, item)
+        for item in proof_input.snapshot.nodes
+        if _is_eligible(proof_input, constraint, item)
     }
     low = sum(
-        _counts(proved, constraint, pod) and part.get(pod.spec.node_name or "") == domain
-        for pod in proved.staying
+        _counts(proof_input, constraint, pod) and eligible.get(pod.spec.node_name or "") == domain
+        for pod in proof_input.staying
     )
-    minimum = _minimum(proved, constraint, frozenset(part.values()))
+    minimum = _minimum(proof_input, constraint, frozenset(eligible.values()))
     if minimum is None:
         return "no node is eligible for the constraint"
     if (row.get("counted"), row.get("minimum")) != (low, minimum):
         return f"{low} pods stay in its domain, and the minimum is at most {minimum}"
-    itself = _selects(proved, constraint, proved.pod, empty=True)
-    return "" if low + itself - minimum > constraint.max_skew else "the skew would not be too large"
+    self_match = _selects(proof_input, constraint, proof_input.pod, empty=True)
+    return "" if low + self_match - minimum > constraint.max_skew else "the skew would not be too large"
 
 
-def _minimum(proved: Proved, constraint: TopologySpreadConstraint, taking_part: frozenset[str]) -> int | None:
-    key, gates = constraint.topology_key, proved.gates
-    domains = {item.metadata.labels[key] for item in proved.snapshot.nodes if key in item.metadata.labels}
-    least = constraint.min_domains if gates.enabled("MinDomainsInPodTopologySpread") else None
-    if len(domains) < (least or 1):
+def _minimum(
+    proof_input: ProofInput, constraint: TopologySpreadConstraint, eligible_domains: frozenset[str]
+) -> int | None:
+    key, gates = constraint.topology_key, proof_input.gates
+    domains = {
+        item.metadata.labels[key] for item in proof_input.snapshot.nodes if key in item.metadata.labels
+    }
+    min_domains = constraint.min_domains if gates.enabled("MinDomainsInPodTopologySpread") else None
+    if len(domains) < (min_domains or 1):
         return 0
-    if not taking_part:
+    if not eligible_domains:
         return None
-    high = Counter(proved.label(pod, key) for pod in proved.running() if _counts(proved, constraint, pod))
-    waiting = sum(_counts(proved, constraint, pod) for pod in proved.others_waiting())
-    return min(high[domain] for domain in taking_part) + waiting
+    high = Counter(
+        proof_input.label(pod, key) for pod in proof_input.running() if _counts(proof_input, constraint, pod)
+    )
+    waiting = sum(_counts(proof_input, constraint, pod) for pod in proof_input.other_pending())
+    return min(high[domain] for domain in eligible_domains) + waiting
 
 
-def _counts(proved: Proved, constraint: TopologySpreadConstraint, pod: Pod) -> bool:
-    same = pod.namespace == proved.pod.namespace
-    return same and not pod.is_terminating and _selects(proved, constraint, pod, empty=False)
+def _counts(proof_input: ProofInput, constraint: TopologySpreadConstraint, pod: Pod) -> bool:
+    same = pod.namespace == proof_input.pod.namespace
+    return same and not pod.is_terminating and _selects(proof_input, constraint, pod, empty=False)
 
 
-def _selects(proved: Proved, constraint: TopologySpreadConstraint, pod: Pod, *, empty: bool) -> bool:
+def _selects(proof_input: ProofInput, constraint: TopologySpreadConstraint, pod: Pod, *, empty: bool) -> bool:
     """Whether a constraint selects a pod; an empty selector selects only the pod itself."""
-    selector, own = constraint.label_selector, proved.pod.metadata.labels
+    selector, own_labels = constraint.label_selector, proof_input.pod.metadata.labels
     if selector is None:
         return False
-    keys = constraint.match_label_keys if proved.gates.enabled("MatchLabelKeysInPodTopologySpread") else ()
-    more = [requirement(key, "In", (own[key],)) for key in keys if key in own]
-    if selector.compiled.is_empty and not more:
+    keys = (
+        constraint.match_label_keys if proof_input.gates.enabled("MatchLabelKeysInPodTopologySpread") else ()
+    )
+    key_requirements = [requirement(key, "In", (own_labels[key],)) for key in keys if key in own_labels]
+    if selector.compiled.is_empty and not key_requirements:
         return empty
     labels = pod.metadata.labels
-    return selector.matches(labels) and all(item.matches(labels) for item in more)
+    return selector.matches(labels) and all(item.matches(labels) for item in key_requirements)
 
 
-def _takes_part(proved: Proved, constraint: TopologySpreadConstraint, node: Node) -> bool:
+def _is_eligible(proof_input: ProofInput, constraint: TopologySpreadConstraint, node: Node) -> bool:
     """Whether a node takes part in the count, as the pod is written."""
-    spec, labels = proved.pod.spec, node.metadata.labels
+    spec, labels = proof_input.pod.spec, node.metadata.labels
     hard = [item for item in spec.topology_spread_constraints if item.is_hard]
     if any(item.topology_key not in labels for item in hard):
         return False
-    chosen = proved.gates.enabled("NodeInclusionPolicyInPodTopologySpread")
-    if not chosen or constraint.node_affinity_policy == "Honor":
+    policies_enabled = proof_input.gates.enabled("NodeInclusionPolicyInPodTopologySpread")
+    if not policies_enabled or constraint.node_affinity_policy == "Honor":
         required = (
             spec.affinity.node_affinity.required if spec.affinity and spec.affinity.node_affinity else None
         )
@@ -121,7 +133,7 @@ def _takes_part(proved: Proved, constraint: TopologySpreadConstraint, node: Node
             return False
         if required is not None and not required.matches(labels, node.name):
             return False
-    if chosen and constraint.node_taints_policy == "Honor":
+    if policies_enabled and constraint.node_taints_policy == "Honor":
         return all(
             taint.effect == "PreferNoSchedule" or any(tolerates(item, taint) for item in spec.tolerations)
             for taint in node.spec.taints

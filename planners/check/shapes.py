@@ -45,7 +45,7 @@ class _Proof(PlanModel):
 
 
 class _Core(PlanModel):
-    """Another set of rules that keeps the pod."""
+    """Another set of rules that keeps the pod pending."""
 
     core: tuple[_Row, ...]
     proof: _Proof
@@ -87,12 +87,12 @@ _ANSWER: TypeAdapter[_Impossible | _Open | _Placeable] = TypeAdapter(
 
 
 def require_answer(document: Mapping[str, Any]) -> None:
-    """Refuse a document that is not of the shape of an answer.
+    """Reject a document that does not have the structure of an answer.
 
     Raises
     ------
     KubestowError
-        Naming the first field that is missing, or of another kind or word than an answer has.
+        Naming the first field that is missing or invalid.
     """
     try:
         _ANSWER.validate_python(document)

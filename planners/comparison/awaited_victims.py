@@ -40,36 +40,36 @@ class AwaitedVictims:
 def awaited_victims(solved: SolvedRound) -> AwaitedVictims:
     """Return the victims of each pod that a plan places."""
     cluster, outcome = solved.cluster, solved.outcome
-    pods, by = cluster.pods, outcome.victims
+    pods, preemptor_of = cluster.pods, outcome.victims
     if solved.plan.stats.admissible:
         nominated = outcome.nominations
-    else:  # that of greedy's log, which names as nominations what was nominated in a pass
-        lasting = [move for move in outcome.moves if not _is_undone(move, outcome.placed, cluster)]
+    else:  # greedy's log lists the nominations of every pass, so derive the final ones
+        final_moves = [move for move in outcome.moves if not _is_undone(move, outcome.placed, cluster)]
         initial = State.initial(cluster)
-        nominated = derive_nominations(cluster, initial, lasting, outcome.allocations).nominations
+        nominated = derive_nominations(cluster, initial, final_moves, outcome.allocations).nominations
     served: dict[int | None, list[int]] = {}
-    for victim in by:
-        preemptor = by[victim]
+    for victim in preemptor_of:
+        preemptor = preemptor_of[victim]
         while preemptor is not None and preemptor not in outcome.placed:
-            preemptor = by.get(preemptor)
+            preemptor = preemptor_of.get(preemptor)
         if pods[victim].initial_node >= 0:
             served.setdefault(preemptor, []).append(victim)
     needed: dict[int, list[int]] = {}
-    left: list[int] = []
+    departed: list[int] = []
     for move in outcome.moves:
         if isinstance(move, Leave) and pods[move.pod].initial_node >= 0:
-            left.append(move.pod)
+            departed.append(move.pod)
         elif isinstance(move, Bind) and move.pod in nominated:
-            here = [victim for victim in left if pods[victim].initial_node == move.node]
-            mine = [*served.get(move.pod, ()), *(v for v in here if v in served.get(None, ()))]
-            needed[move.pod] = mine or here or left[:]
+            on_node = [victim for victim in departed if pods[victim].initial_node == move.node]
+            attributed = [*served.get(move.pod, ()), *(v for v in on_node if v in served.get(None, ()))]
+            needed[move.pod] = attributed or on_node or departed[:]
 
-    def named(found: Mapping[int, list[int]]) -> dict[str, tuple[str, ...]]:
-        return {pods[i].key: tuple(pods[v].key for v in victims) for i, victims in found.items()}
+    def by_key(victims_by_pod: Mapping[int, list[int]]) -> dict[str, tuple[str, ...]]:
+        return {pods[i].key: tuple(pods[v].key for v in victims) for i, victims in victims_by_pod.items()}
 
     return AwaitedVictims(
-        named({i: victims for i, victims in served.items() if i is not None}),
-        named({i: victims for i, victims in needed.items() if i in outcome.placed}),
+        by_key({i: victims for i, victims in served.items() if i is not None}),
+        by_key({i: victims for i, victims in needed.items() if i in outcome.placed}),
     )
 
 

@@ -1,4 +1,4 @@
-"""Two plans of one round side by side, and a comparison held against an earlier one."""
+"""Compare two plans of one round, and find regressions against an earlier comparison."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def compare(
     given: Placements | Plan | None = None,
     diagnose: Callable[[SolvedRound, Plan], tuple[PendingCause, ...]] | None = None,
 ) -> Comparison:
-    """Solve a round with both schedulers and set the plans side by side; `api.solve_round` has the rest.
+    """Solve a round with both schedulers and compare the plans; see `solve_round` for other parameters.
 
     Parameters
     ----------
@@ -60,18 +60,18 @@ def compare(
     greedy = baseline.plan
     if diagnose and greedy.unschedulable and not best.plan.stats.interrupted:
         greedy = greedy.model_copy(update={"pending_causes": diagnose(baseline, best.plan)})
-    found = compared(with_alternative(best, options, watch) if without_violations else best.plan, greedy)
+    comparison = compared(with_alternative(best, options, watch) if without_violations else best.plan, greedy)
     if scored:
-        found = found.model_copy(update={"given": scored.plan})
-    optimal = found.optimal
+        comparison = comparison.model_copy(update={"given": scored.plan})
+    optimal = comparison.optimal
     if not without_evictions or optimal.stats.interrupted:
-        return found
+        return comparison
     if optimal.evictions:
         limits = replace(options.limits or snapshot.limits, evictions=0)
         plan = solve(snapshot, replace(options, limits=limits), progress, watch=watch)
     else:
         plan = optimal
-    return found.model_copy(update={"without_evictions": reliant(optimal, plan)})
+    return comparison.model_copy(update={"without_evictions": reliant(optimal, plan)})
 
 
 def reliant(optimal: Plan, plan: Plan) -> WithoutEvictions:
@@ -85,18 +85,18 @@ def reliant(optimal: Plan, plan: Plan) -> WithoutEvictions:
 
 
 def compared(optimal: Plan, greedy: Plan) -> Comparison:
-    """Set two plans of the same instance side by side."""
+    """Compare two plans of the same instance."""
     tiers = tuple(
         ComparedTier(
             name=o.name, sense=o.sense, optimal=o.value, bound=o.bound, proven=o.proven, greedy=g.value
         )
         for o, g in zip(optimal.tiers, greedy.tiers, strict=True)
     )
-    ours, theirs = optimal.placed(), greedy.placed()
+    optimal_nodes, greedy_nodes = optimal.placed(), greedy.placed()
     pods = tuple(
-        ComparedPod(pod=pod, greedy=theirs.get(pod), optimal=ours.get(pod))
-        for pod in sorted(ours.keys() | theirs.keys())
-        if ours.get(pod) != theirs.get(pod)
+        ComparedPod(pod=pod, greedy=greedy_nodes.get(pod), optimal=optimal_nodes.get(pod))
+        for pod in sorted(optimal_nodes.keys() | greedy_nodes.keys())
+        if optimal_nodes.get(pod) != greedy_nodes.get(pod)
     )
     first = next((t.name for t in tiers if t.optimal != t.greedy), None)
     return Comparison(optimal=optimal, greedy=greedy, tiers=tiers, first_difference=first, pods=pods)
@@ -104,7 +104,7 @@ def compared(optimal: Plan, greedy: Plan) -> Comparison:
 
 def regressions(earlier: Comparison, now: Comparison) -> list[str]:
     """List where either scheduler's vector is lexicographically worse than in an earlier comparison."""
-    found = []
+    messages = []
     for scheduler, before, after in (
         ("optimal", earlier.optimal.tiers, now.optimal.tiers),
         ("greedy", earlier.greedy.tiers, now.greedy.tiers),
@@ -112,25 +112,27 @@ def regressions(earlier: Comparison, now: Comparison) -> list[str]:
     ):
         worse = _first_worse(before, after)
         if worse is not None:
-            found.append(f"{scheduler}: {worse}")
-    return found
+            messages.append(f"{scheduler}: {worse}")
+    return messages
 
 
 def _first_worse(before: Sequence[Tier], after: Sequence[Tier]) -> str | None:
     """Compare vectors as `first_changed` does. If a priority is gone, placing fewer pods is worse too."""
     names = {tier.name for tier in after}
-    gone = [t.model_copy(update={"value": 0}) for t in before if t.name not in names and _is_placement(t)]
-    every = sorted((*after, *gone), key=lambda tier: importance(tier.name))
-    changed = first_changed({tier.name: tier.value for tier in before}, every)
+    removed_tiers = [
+        t.model_copy(update={"value": 0}) for t in before if t.name not in names and _is_placement(t)
+    ]
+    all_tiers = sorted((*after, *removed_tiers), key=lambda tier: importance(tier.name))
+    changed = first_changed({tier.name: tier.value for tier in before}, all_tiers)
     if changed is None or not is_worse(*changed):
-        then, now = (sum(t.value for t in tiers if _is_placement(t)) for tiers in (before, after))
+        earlier, now = (sum(t.value for t in tiers if _is_placement(t)) for tiers in (before, after))
         return (
-            f"{gone[0].name} is gone, and placed pods fell from {then} to {now}"
-            if gone and now < then
+            f"{removed_tiers[0].name} is gone, and placed pods fell from {earlier} to {now}"
+            if removed_tiers and now < earlier
             else None
         )
-    tier, was = changed
-    return f"{tier.name} was {was} and is {tier.value}"
+    tier, old_value = changed
+    return f"{tier.name} was {old_value} and is {tier.value}"
 
 
 def _is_placement(tier: Tier) -> bool:
@@ -143,12 +145,12 @@ def first_changed(before: Mapping[str, int], after: Iterable[Tier]) -> tuple[Tie
     Vectors are compared by tier name; a tier that one of them lacks counts as 0.
     """
     for tier in after:
-        was = before.get(tier.name, 0)
-        if tier.value != was:
-            return tier, was
+        old_value = before.get(tier.name, 0)
+        if tier.value != old_value:
+            return tier, old_value
     return None
 
 
-def is_worse(tier: Tier, was: int) -> bool:
-    """Whether a tier is worse than it was."""
-    return tier.value < was if tier.sense == "max" else tier.value > was
+def is_worse(tier: Tier, old_value: int) -> bool:
+    """Whether a tier's value is worse than its old value."""
+    return tier.value < old_value if tier.sense == "max" else tier.value > old_value

@@ -53,14 +53,14 @@ def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOpti
     else:
         source, notes = given.source, list(given.notes)
         moves = _steps(cluster, given, devices, Deadline.after(options.time_limit), notes)
-    run, initial, left = follow(cluster, moves, devices), State.initial(cluster), pods_leaving(moves)
+    run, initial, evicted = follow(cluster, moves, devices), State.initial(cluster), pods_leaving(moves)
     if run.error:
         raise ReplayFailure("; ".join([f"{source}: no valid order found: {run.error}", *notes]))
     outcome = derive_nominations(cluster, initial, moves, new_allocations(initial, run.end))
-    outcome = replace(outcome, placed={i: n for i, n in outcome.placed.items() if i not in left})
+    outcome = replace(outcome, placed={i: n for i, n in outcome.placed.items() if i not in evicted})
     # Victims are ignored here, because kube-scheduler itself evicts members of gangs.
     for broken in faults_of_groups(cluster, outcome.placed, ()):
-        if broken_groups(cluster, outcome.placed, left):
+        if broken_groups(cluster, outcome.placed, evicted):
             raise ReplayFailure(f"{source}: {broken}")
     value = evaluate_outcome(cluster, outcome, options.prefer, end=run.end)
     fault = next(
@@ -75,15 +75,19 @@ def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOpti
 
 
 def _steps(
-    cluster: Cluster, given: Placements, devices: Mapping[str, Allocation], until: Deadline, notes: list[str]
+    cluster: Cluster,
+    given: Placements,
+    devices: Mapping[str, Allocation],
+    deadline: Deadline,
+    notes: list[str],
 ) -> list[Move]:
     """Return the best order found. If it is invalid, its replay fails at the first rejected pod."""
     placed, victims = _decisions(cluster, given, notes)
     order = GivenOrder(cluster, placed, victims, devices)
     if not order.stuck:
         return order.moves
-    if found := _searched(cluster, order, Assignment(placed, victims, devices), until):
-        return found
+    if moves := _search_order(cluster, order, Assignment(placed, victims, devices), deadline):
+        return moves
     if needed := order.preempt(running=given.evicted is None):
         if count := sum(not cluster.pods[v].terminating for v in needed):
             notes.append(
@@ -91,8 +95,10 @@ def _steps(
             )
         victims |= needed
         order = GivenOrder(cluster, placed, victims, devices)
-        if order.stuck and (found := _searched(cluster, order, Assignment(placed, victims, devices), until)):
-            return found
+        if order.stuck and (
+            moves := _search_order(cluster, order, Assignment(placed, victims, devices), deadline)
+        ):
+            return moves
     return [*order.moves, *(Bind(*pair) for pair in order.stuck.items())]
 
 
@@ -107,23 +113,25 @@ def _decisions(
             raise InputError(given.source, f"pod {outside[0]}", "", reason)
         notes.append(f"{given.source}: placements ignored: {len(outside)}; {outside[0]} {reason}")
     placed = {pending[key]: cluster.node_index[node] for key, node in given.nodes.items() if key in pending}
-    gone = [
+    victims = [
         i
         for i in cluster.bound
         if cluster.pods[i].key in (given.evicted or ()) and not cluster.pods[i].terminating
     ]
     if given.observed:
-        served = preemptors(cluster, [*map(Leave, gone), *(Bind(*pair) for pair in placed.items())])
-        gone = [v for v in gone if served[v] is not None]
-        if count := len(served) - len(gone):
+        served = preemptors(cluster, [*map(Leave, victims), *(Bind(*pair) for pair in placed.items())])
+        victims = [v for v in victims if served[v] is not None]
+        if count := len(served) - len(victims):
             notes.append(f"{given.source}: pods that are gone without a preemptor count as running: {count}")
-    return placed, frozenset(gone)
+    return placed, frozenset(victims)
 
 
-def _searched(cluster: Cluster, tried: GivenOrder, assignment: Assignment, until: Deadline) -> list[Move]:
+def _search_order(
+    cluster: Cluster, order: GivenOrder, assignment: Assignment, deadline: Deadline
+) -> list[Move]:
     """Search other orders; empty if none is found."""
     problem = build_problem(cluster)
     if not assignment.victims <= {pod for victims in problem.victims for pod in victims.pods}:
         return []
-    released = tuple(move.claim for move in tried.moves if isinstance(move, Deallocate))
-    return list(Sequencer(problem).order(replace(assignment, deallocated=released), until).moves or ())
+    released = tuple(move.claim for move in order.moves if isinstance(move, Deallocate))
+    return list(Sequencer(problem).order(replace(assignment, deallocated=released), deadline).moves or ())

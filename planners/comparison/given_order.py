@@ -60,20 +60,22 @@ class GivenOrder:
     def _victims(self, pod: int, earlier: set[int], running: bool) -> set[int]:
         """Remove all candidates, then reprieve them in kube-scheduler's order: PDB violations first."""
         cluster, pods, node = self._cluster, self._cluster.pods, self.stuck[pod]
-        kept = never_evict_mask(cluster)
+        never_evict = never_evict_mask(cluster)
         candidates = [
             v
             for v in self.state.pods_on(node)
             if pods[v].initial_node == node and serves(cluster, pod, v)
-            if pods[v].terminating or (running and (kept is None or not kept[v]))
+            if pods[v].terminating or (running and (never_evict is None or not never_evict[v]))
         ]
         candidates.sort(key=lambda v: (-pods[v].priority, pods[v].start))
-        left: dict[int, int] = {}
+        disruptions_left: dict[int, int] = {}
         violating = set()
         for v in (*earlier, *candidates):
             for budget in budgets_of(cluster, v):
-                left[budget.index] = left.get(budget.index, budget.allowed) - budget.charges(cluster, v)
-                if left[budget.index] < 0:
+                disruptions_left[budget.index] = disruptions_left.get(
+                    budget.index, budget.allowed
+                ) - budget.charges(cluster, v)
+                if disruptions_left[budget.index] < 0:
                     violating.add(v)
         guarded = {
             v for v in violating if (guard := pods[v].guard) is not None and guard > pods[pod].priority

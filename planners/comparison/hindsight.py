@@ -42,44 +42,46 @@ def hindsight(
     waited: float = 0.0,
 ) -> Comparison:
     """Treat the selected movable pods as pending. Other running pods stay, and none is evicted."""
-    until, cluster = Deadline.after(options.time_limit), build_cluster(snapshot, watch)
+    deadline, cluster = Deadline.after(options.time_limit), build_cluster(snapshot, watch)
     running, pods = movable(cluster, moves), cluster.pods
     selected = {pods[i].key for i in running.pods if selects(pods[i].pod)}
     reopened, today = _reopened(snapshot, selected)
-    first = replace(options, limits=EvictionLimits(evictions=0), time_limit=max(0.6 * until.remaining, 0.01))
-    found = compare(reopened, first, progress, watch=watch, waited=waited, given=today)
-    best = found.optimal.placed()
-    homes = {
+    first_options = replace(
+        options, limits=EvictionLimits(evictions=0), time_limit=max(0.6 * deadline.remaining, 0.01)
+    )
+    comparison = compare(reopened, first_options, progress, watch=watch, waited=waited, given=today)
+    best = comparison.optimal.placed()
+    initial_nodes = {
         pods[i].key: cluster.node_names[pods[i].initial_node]
         for i in cluster.bound
         if running.reasons.get(i) not in WITH_NODE
     }
-    layouts = [homes]
+    placements = [initial_nodes]
     if today.nodes.keys() <= best.keys():
-        layouts.append(homes | {key: best[key] for key in today.nodes})
-    if today.nodes and not found.optimal.stats.interrupted:
-        rest = replace(options, time_limit=max(until.remaining, 0.01))
+        placements.append(initial_nodes | {key: best[key] for key in today.nodes})
+    if today.nodes and not comparison.optimal.stats.interrupted:
+        remaining_options = replace(options, time_limit=max(deadline.remaining, 0.01))
         packed = rebalance(
             _free_to_move(snapshot, today.nodes),
             MoveRequest(goal="free-nodes", options=_ANY),
-            rest,
+            remaining_options,
             progress,
             watch=watch,
         )
-        layouts.append(homes | {move.pod: move.target for move in packed.optimal.moves})
+        placements.append(initial_nodes | {move.pod: move.target for move in packed.optimal.moves})
     result = Hindsight(
         rescheduled=tuple(today.nodes),
         admitted=tuple(sorted(best.keys() - today.nodes.keys())),
         displaced=tuple(sorted(today.nodes.keys() - best.keys())),
-        nodes_used=len(set(homes.values())),
-        nodes_sufficient=min(len(set(layout.values())) for layout in layouts),
+        nodes_used=len(set(initial_nodes.values())),
+        nodes_sufficient=min(len(set(placement.values())) for placement in placements),
     )
     notes = [] if selected else ["no movable running pod is selected, so none is rescheduled"]
     if fixed := sorted(selected - today.nodes.keys()):
         notes.append(
             f"pods kept in place because their node would reject them: {len(fixed)}, such as {fixed[0]}"
         )
-    return found.model_copy(update={"hindsight": result, "notes": (*found.notes, *notes)})
+    return comparison.model_copy(update={"hindsight": result, "notes": (*comparison.notes, *notes)})
 
 
 _ANY = MoveOptions(delete_emptydir_data=True, ignore_host_path=True)

@@ -57,11 +57,11 @@ def with_rollouts(changed: ChangedCluster) -> tuple[ChangedCluster, tuple[Rollou
         for item in rolling_workloads(snapshot)
         if (item.kind, item.key) in changed.rollouts
     ]
-    player = _Player(snapshot, revisions)
+    player = _RolloutSimulator(snapshot, revisions)
     rollouts = tuple(map(player.play, player.revisions))
     before = {pod.key: pod for pod in snapshot.pods}
-    again = {key for item in player.revisions for key in item.recreated(player.created)}
-    gone = [key for key in player.deleted if key not in again]
+    recreated_keys = {key for item in player.revisions for key in item.recreated(player.created)}
+    removed = [key for key in player.deleted if key not in recreated_keys]
     created = [
         key for item in player.revisions if not item.keeps_names for key in item.new if key in player.created
     ]
@@ -69,18 +69,18 @@ def with_rollouts(changed: ChangedCluster) -> tuple[ChangedCluster, tuple[Rollou
     for key in created:
         factory.quotas.charge(player.objects[key])
         factory.store(player.objects[key])
-    after = with_recounted_budgets(snapshot, without_pods(factory.result(), {*gone}, again))
-    recreated = {key: node for key in sorted(again) if (node := before[key].spec.node_name)}
-    short_lived = set(changed.new_pods).intersection(gone)
+    after = with_recounted_budgets(snapshot, without_pods(factory.result(), {*removed}, recreated_keys))
+    recreated = {key: node for key in sorted(recreated_keys) if (node := before[key].spec.node_name)}
+    short_lived = set(changed.new_pods).intersection(removed)
     return replace(
         changed,
         snapshot=after,
-        removed=(*changed.removed, *(key for key in gone if key not in short_lived)),
+        removed=(*changed.removed, *(key for key in removed if key not in short_lived)),
         new_pods=(*(key for key in changed.new_pods if key not in short_lived), *created),
         recreated={
             k: v
             for k, v in {**changed.recreated, **recreated}.items()
-            if k not in player.deleted or k in again
+            if k not in player.deleted or k in recreated_keys
         },
     ), rollouts
 
@@ -117,8 +117,8 @@ def _replica_set(owners: Owners, item: Deployment, current: Iterable[Pod]) -> Re
     return existing or new_replica_set(item, template_hash(item.spec.template), item.spec.replicas)
 
 
-class _Player:
-    """A cluster that holds every pod that the rollouts may create, and lets them in one by one.
+class _RolloutSimulator:
+    """A cluster that holds every pod that the rollouts may create, and admits them one by one.
 
     Attributes
     ----------
@@ -148,7 +148,7 @@ class _Player:
         self.created: dict[str, None] = {}
         self.deleted: dict[str, None] = {}
         self._cluster = cluster = build_cluster(self._factory.result())
-        self._state, self._ledger = State.initial(cluster), PdbTracker(cluster)
+        self._state, self._pdb_tracker = State.initial(cluster), PdbTracker(cluster)
         self._queue = [i for i in cluster.pending if cluster.pods[i].key not in self.objects]
         self._failures: dict[str, str] = {}
         self._schedule()
@@ -223,14 +223,14 @@ class _Player:
         surge, unavailable = rollout_limits(item, desired)
         while recreates and old:
             self._delete(old.popleft())
-        wanted, progress = 0, None
-        while progress != (progress := (len(old), wanted, len(self.created))):
-            wanted = max(wanted, min(desired, desired + surge - len(old)) - len(revision.current))
-            all(self._create(key) for key in revision.new[:wanted])
+        target_new, progress = 0, None
+        while progress != (progress := (len(old), target_new, len(self.created))):
+            target_new = max(target_new, min(desired, desired + surge - len(old)) - len(revision.current))
+            all(self._create(key) for key in revision.new[:target_new])
             self._schedule()
             # Pods that are not ready go first, but count against maxUnavailable like the others.
             ready = sum(map(self._is_ready, revision.current)) + sum(
-                map(self._is_bound, revision.new[:wanted])
+                map(self._is_bound, revision.new[:target_new])
             )
             surplus = len(old) + ready - max(desired - unavailable, 0)
             old = deque(sorted(old, key=self._is_ready))
@@ -311,13 +311,13 @@ class _Player:
         for i in sorted(self._queue, key=lambda i: -cluster.pods[i].priority):
             info = cluster.pods[i]
             if info.cls not in failed:
-                cycle = schedule_one(framework_for(cluster, i), state, i, self._ledger)
-                apply(state, cycle, self._ledger)
+                cycle = schedule_one(framework_for(cluster, i), state, i, self._pdb_tracker)
+                apply(state, cycle, self._pdb_tracker)
                 if cycle.victims:
                     for victim in cycle.victims:
                         state.remove(victim)
-                    cycle = schedule_one(framework_for(cluster, i), state, i, self._ledger)
-                    apply(state, cycle, self._ledger)
+                    cycle = schedule_one(framework_for(cluster, i), state, i, self._pdb_tracker)
+                    apply(state, cycle, self._pdb_tracker)
                 if cycle.outcome == "bound":
                     continue
                 failed[info.cls] = f"is pending: {cycle.message(cluster.n_nodes)}"

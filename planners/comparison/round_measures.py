@@ -37,17 +37,17 @@ class RoundMeasures(NamedTuple):
     Attributes
     ----------
     pending : int
-        Pods that wait in the active queue.
+        The number of pods in the active queue.
     schedulers : mapping
         `optimal` and `greedy`.
     gaps : mapping
-        Tier to how far its bound is from its value; 0 is proven.
+        For each tier, the distance between its value and its bound; 0 if it is proven.
     proven : bool
-        Whether every tier is.
+        Whether every tier is proven.
     fragmentation : mapping
         For each resource, the share of the current free capacity that the workload cannot use.
     nodes : FreeNodes
-        How many are free, and how many more could be.
+        The numbers of empty nodes, and of further nodes that could be emptied.
     interrupted : bool
         Whether Ctrl-C ended the search early.
     admitted_by_moves : int
@@ -72,19 +72,19 @@ def measured(snapshot: Snapshot, options: SolveOptions) -> RoundMeasures:
     KubestowError
         As `api.solve`.
     """
-    until = Deadline.after(options.time_limit)
+    deadline = Deadline.after(options.time_limit)
     optimal, greedy = solve_both(snapshot, options)
     cluster = build_cluster(snapshot)
     admitted, interrupted = 0, optimal.stats.interrupted
     if len(optimal.bindings) < len(cluster.pending) and not interrupted:
-        rest = replace(options, time_limit=max(until.remaining, options.time_limit / 4))
-        moved = rebalance(snapshot, MoveRequest(goal="admit"), rest)
+        remaining_options = replace(options, time_limit=max(deadline.remaining, options.time_limit / 4))
+        moved = rebalance(snapshot, MoveRequest(goal="admit"), remaining_options)
         interrupted = moved.stats.interrupted
         if moved.optimal.moves:
             admitted = max(0, len(moved.optimal.bindings) - len(moved.heuristic.bindings))
     return RoundMeasures(
         pending=len(cluster.pending),
-        schedulers={plan.scheduler: _of(plan) for plan in (optimal, greedy)},
+        schedulers={plan.scheduler: _scheduler_measures(plan) for plan in (optimal, greedy)},
         gaps={t.name: abs(t.value - t.bound) for t in optimal.tiers if t.bound is not None},
         proven=optimal.status == "OPTIMAL",
         fragmentation=fragmentation(cluster, State.initial(cluster)),
@@ -94,7 +94,7 @@ def measured(snapshot: Snapshot, options: SolveOptions) -> RoundMeasures:
     )
 
 
-def _of(plan: Plan) -> SchedulerMeasures:
+def _scheduler_measures(plan: Plan) -> SchedulerMeasures:
     return SchedulerMeasures(
         placed=len(plan.placed()),
         evictions=len(plan.evictions),

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 
 class OptimalScheduler:
-    """See the module's docstring.
+    """A simulated scheduler that solves optimal rounds at fixed intervals.
 
     Parameters
     ----------
@@ -50,47 +50,48 @@ class OptimalScheduler:
         self._world = effects.world
         self._effects = effects
         self._groups = GroupScheduler(effects)
-        self._planned = False
-        self._in_vain = -1
-        self._moment = -1
-        self._here = 0
+        self._round_scheduled = False
+        self._last_empty_round = -1
+        self._last_round_time = -1
+        self._rounds_at_this_time = 0
         self._last: SolvedRound | None = None
 
     def wake(self) -> None:
         """Schedule a round at the next time of the grid, if any pod is to be tried."""
         lengths = self._world.queue.lengths()
-        if self._planned or not (lengths["active"] or lengths["backoff"]):
+        if self._round_scheduled or not (lengths["active"] or lengths["backoff"]):
             return
-        self._planned = True
-        now, every = self._world.clock.now, self._world.delays.optimal
-        idle = now == self._in_vain and not lengths["active"]  # pods in backoff are not available yet
-        if idle or (now == self._moment and self._here >= _MOST_ROUNDS):
+        self._round_scheduled = True
+        now, interval = self._world.clock.now, self._world.delays.optimal
+        # Pods in backoff are not available yet.
+        idle = now == self._last_empty_round and not lengths["active"]
+        if idle or (now == self._last_round_time and self._rounds_at_this_time >= _MAX_ROUNDS):
             now += 1  # not at this time again
-        self._world.agenda.at(-(-now // every) * every, self._round, LATE)
+        self._world.agenda.at(-(-now // interval) * interval, self._round, LATE)
 
     def _round(self) -> None:
-        self._planned = False
+        self._round_scheduled = False
         items: list[QueuedPod] = []
-        early: list[QueuedPod] = []
+        preempting: list[QueuedPod] = []
         while (popped := self._world.queue.pop()) is not None:
             if self._groups.awaits_victims(popped.item.pod):
-                early.append(popped.item)
+                preempting.append(popped.item)
             else:
                 items += self._groups.pop_members(popped.item)
         now = self._world.clock.now
-        self._here = self._here + 1 if now == self._moment else 1
-        self._moment = now
+        self._rounds_at_this_time = self._rounds_at_this_time + 1 if now == self._last_round_time else 1
+        self._last_round_time = now
         if not items:
-            self._in_vain = now
-        for item in early:
+            self._last_empty_round = now
+        for item in preempting:
             reason = "preemption for its group is in progress"
             self._effects.reject(item, _REJECTORS, reason, keeps_nomination=True)
-        left = [item for item in items if not self._bound_where_nominated(item)]
-        if not left:
+        unbound = [item for item in items if not self._bound_where_nominated(item)]
+        if not unbound:
             return
         self._world.record.rounds += 1
-        solved = self._solve(left)
-        self._apply(solved, {item.key: item for item in left})
+        solved = self._solve(unbound)
+        self._apply(solved, {item.key: item for item in unbound})
 
     def _bound_where_nominated(self, item: QueuedPod) -> bool:
         """Bind a nominated pod if its node takes it now; return whether its attempt is over."""
@@ -116,9 +117,9 @@ class OptimalScheduler:
     def _bind(self, item: QueuedPod, node: str, allocations: Mapping[str, Allocation]) -> None:
         """Bind a pod, or first have a driver allocate its claims if that takes time."""
         free = {claim.key for claim in self._effects.claims.of(item.pod) if claim.status.allocation is None}
-        asked = {key: found for key, found in allocations.items() if key in free}
-        if asked and self._world.delays.driver:
-            self._effects.wait_for_driver(item, asked)
+        to_allocate = {key: allocation for key, allocation in allocations.items() if key in free}
+        if to_allocate and self._world.delays.driver:
+            self._effects.wait_for_driver(item, to_allocate)
         else:
             self._effects.bind(item, node, allocations)
 
@@ -128,13 +129,13 @@ class OptimalScheduler:
         Other pending pods are omitted, except nominated ones, which reserve their capacity as running pods.
         """
         world = self._world
-        mine = {item.key for item in items}
+        round_keys = {item.key for item in items}
         pods: list[Pod] = []
         base = self._groups.snapshot()
         for pod in base.pods:
             if pod.spec.node_name:
                 pods.append(pod)
-            elif pod.key in mine:
+            elif pod.key in round_keys:
                 status = pod.status.model_copy(update={"nominated_node_name": None})
                 pods.append(pod.model_copy(update={"status": status}))
             elif pod.status.nominated_node_name and not pod.is_terminating:
@@ -146,7 +147,7 @@ class OptimalScheduler:
         options = SolveOptions(time_limit=world.delays.budget, workers=1, seed=world.scenario.seed)
         solved = solve_round(snapshot, options, after=self._last)
         self._last = solved if self._warm else None
-        if world.record.rounds % _ROUNDS_KEPT == 0:
+        if world.record.rounds % _ROUNDS_PER_COLLECTION == 0:
             collect_young()
         if solved.plan.stats.interrupted:
             raise KeyboardInterrupt  # it ends the run, not this round alone
@@ -155,7 +156,7 @@ class OptimalScheduler:
     def _apply(self, solved: SolvedRound, items: dict[str, QueuedPod]) -> None:
         """Apply a plan: evictions and nominations first, so that no other pod is given their capacity."""
         world, plan, awaited = self._world, solved.plan, awaited_victims(solved)
-        stays = {entry.pod: entry for entry in plan.unschedulable}
+        unscheduled = {entry.pod: entry for entry in plan.unschedulable}
         world.record.write(
             "Round",
             pods=len(items),
@@ -165,35 +166,37 @@ class OptimalScheduler:
             evictions=len(plan.evictions),
         )
         groups = self._groups_of(items)
-        to = {binding.pod: binding.node for binding in plan.bindings}
-        to |= {nomination.pod: nomination.node for nomination in plan.nominations}
-        later = self._preempt_for_groups(to, awaited, items, groups)
-        waits = [key for key in to if key in awaited.needed and groups.get(key) not in later]
+        targets = {binding.pod: binding.node for binding in plan.bindings}
+        targets |= {nomination.pod: nomination.node for nomination in plan.nominations}
+        delayed_groups = self._preempt_for_groups(targets, awaited, items, groups)
+        waiting = [key for key in targets if key in awaited.needed and groups.get(key) not in delayed_groups]
         # Preemptors come first, since the other pods wait for victims that are terminating by then.
-        for key in sorted(waits, key=lambda key: key not in awaited.served):
+        for key in sorted(waiting, key=lambda key: key not in awaited.served):
             victims = [pod for each in awaited.needed[key] if (pod := world.pod(each)) is not None]
             world.record.metrics.preemption_attempts += 1
-            own = key in awaited.served
-            reason = "the round preempts pods for it" if own else "preemption for it is in progress"
-            self._effects.nominate(items[key], to[key], victims, _REJECTORS, reason)
+            is_preemptor = key in awaited.served
+            reason = "the round preempts pods for it" if is_preemptor else "preemption for it is in progress"
+            self._effects.nominate(items[key], targets[key], victims, _REJECTORS, reason)
         for step in plan.steps:
             if step.deallocate is not None:
                 self._effects.claims.deallocate(step.deallocate)
         for binding in plan.bindings:
-            if groups.get(binding.pod) in later or binding.pod in awaited.needed:
+            if groups.get(binding.pod) in delayed_groups or binding.pod in awaited.needed:
                 continue
             item = items[binding.pod]
-            mine = {claim.key for claim in self._effects.claims.of(item.pod)}
-            brought = {key: found for key, found in solved.outcome.allocations.items() if key in mine}
-            self._bind(item, binding.node, brought)
+            pod_claims = {claim.key for claim in self._effects.claims.of(item.pod)}
+            allocations = {
+                key: allocation for key, allocation in solved.outcome.allocations.items() if key in pod_claims
+            }
+            self._bind(item, binding.node, allocations)
         for key, item in items.items():
-            if key in stays:
-                entry = stays[key]
+            if key in unscheduled:
+                entry = unscheduled[key]
                 # A group that waits for capacity is not waiting for members, so no new pod is needed to end
                 # the wait.
-                by = [plugin for plugin in entry.blocked_by if plugin != names.GANG_SCHEDULING]
-                self._effects.reject(item, by, entry.message, error=not entry.blocked_by)
-        placed = {groups[binding.pod] for binding in plan.bindings if binding.pod in groups} - later
+                rejectors = [plugin for plugin in entry.blocked_by if plugin != names.GANG_SCHEDULING]
+                self._effects.reject(item, rejectors, entry.message, error=not entry.blocked_by)
+        placed = {groups[binding.pod] for binding in plan.bindings if binding.pod in groups} - delayed_groups
         for name in dict.fromkeys(groups.values()):
             status, reason = ("True", "Scheduled") if name in placed else ("False", "Unschedulable")
             condition = Condition(type="PodGroupScheduled", status=status, reason=reason)
@@ -203,46 +206,46 @@ class OptimalScheduler:
 
     def _groups_of(self, items: Mapping[str, QueuedPod]) -> dict[str, UnitName]:
         """Return the groups and trees of the pods that have one, by pod."""
-        named = {key: self._groups.name(item.pod) for key, item in items.items()}
-        return {key: name for key, name in named.items() if name is not None}
+        group_names = {key: self._groups.name(item.pod) for key, item in items.items()}
+        return {key: name for key, name in group_names.items() if name is not None}
 
     def _preempt_for_groups(
         self,
-        to: Mapping[str, str],
+        targets: Mapping[str, str],
         awaited: AwaitedVictims,
         items: Mapping[str, QueuedPod],
         groups: Mapping[str, UnitName],
     ) -> set[UnitName]:
         """Evict for groups whose members bind together once the last victim has left; return those groups."""
-        later: set[UnitName] = set()
-        for name in dict.fromkeys(groups[key] for key in to if key in groups):
-            places = {key: node for key, node in to.items() if groups.get(key) == name}
-            leaves = {
+        delayed_groups: set[UnitName] = set()
+        for name in dict.fromkeys(groups[key] for key in targets if key in groups):
+            member_nodes = {key: node for key, node in targets.items() if groups.get(key) == name}
+            preemptor_of = {
                 victim: key
-                for key in places
+                for key in member_nodes
                 for victim in (*awaited.needed.get(key, ()), *awaited.served.get(key, ()))
             }
             victims = [
                 (pod, items[preemptor].pod)
-                for key, preemptor in leaves.items()
+                for key, preemptor in preemptor_of.items()
                 if (pod := self._world.pod(key)) is not None
             ]
             if not victims:
                 continue
-            later.add(name)
-            members = [(items[key], node) for key, node in places.items()]
+            delayed_groups.add(name)
+            members = [(items[key], node) for key, node in member_nodes.items()]
             self._world.record.metrics.preemption_attempts += 1
             self._groups.nominate_and_preempt(
                 name, members, victims, _REJECTORS, "the round preempts pods for its group"
             )
-        return later
+        return delayed_groups
 
 
-_MOST_ROUNDS: Final = 10
-"""The most rounds at one instant, since a round may requeue pods for another one at once."""
+_MAX_ROUNDS: Final = 10
+"""The maximum number of rounds at one instant, since a round may requeue pods for another one at once."""
 
-_ROUNDS_KEPT: Final = 16
-"""Rounds after which their indexes, which refer to themselves, are freed; nothing else frees them."""
+_ROUNDS_PER_COLLECTION: Final = 16
+"""Rounds between garbage collections. Cluster indexes have reference cycles, so nothing else frees them."""
 
 _REJECTORS = ("NodeResourcesFit", "NodePorts", "InterPodAffinity", "PodTopologySpread")
 """Plugins that may reject a nominated pod until its victims are gone: their events wake it then."""

@@ -48,7 +48,7 @@ def upgrade(snapshot: Snapshot, against: KubeVersion, watch: ProgressListener = 
 
 
 def _tiers(before: Plan, after: Plan) -> tuple[ChangedTier, ...]:
-    """Set the tiers side by side; a tier that one release lacks counts as 0 there."""
+    """Pair the tiers of both plans; a tier that one release lacks counts as 0 there."""
     old, new = ({tier.name: tier for tier in plan.tiers} for plan in (before, after))
     return tuple(
         ChangedTier(
@@ -62,22 +62,22 @@ def _tiers(before: Plan, after: Plan) -> tuple[ChangedTier, ...]:
 
 
 def _pods(before: Plan, after: Plan) -> list[ChangedPod]:
-    """List the pods with another fate, by name."""
+    """List the pods whose outcome differs, sorted by name."""
     old, new = before.placed(), after.placed()
-    gone, going = ({item.pod for item in plan.evictions} for plan in (before, after))
-    fates = {pod: (old.get(pod), new.get(pod)) for pod in sorted(old.keys() | new.keys())}
-    found = [
-        ChangedPod(pod=pod, before=there, after=then, change=_change(there, then))
-        for pod, (there, then) in fates.items()
-        if there != then
+    evicted_before, evicted_after = ({item.pod for item in plan.evictions} for plan in (before, after))
+    nodes = {pod: (old.get(pod), new.get(pod)) for pod in sorted(old.keys() | new.keys())}
+    changed = [
+        ChangedPod(pod=pod, before=old_node, after=new_node, change=_change(old_node, new_node))
+        for pod, (old_node, new_node) in nodes.items()
+        if old_node != new_node
     ]
-    reported = {item.pod for item in found}
-    found += [
-        ChangedPod(pod=pod, before=None, after=None, change="evicted" if pod in going else "spared")
-        for pod in sorted(gone ^ going)
+    reported = {item.pod for item in changed}
+    changed += [
+        ChangedPod(pod=pod, before=None, after=None, change="evicted" if pod in evicted_after else "spared")
+        for pod in sorted(evicted_before ^ evicted_after)
         if pod not in reported
     ]
-    return found
+    return changed
 
 
 def _change(before: str | None, after: str | None) -> PodChange:

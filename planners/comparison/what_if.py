@@ -1,4 +1,4 @@
-"""A round before and after changes of its cluster, each solved by both schedulers, side by side."""
+"""Compare a round before and after changes to its cluster, solving each with both schedulers."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def what_if(
 ) -> WhatIf:
     """Solve a round, and solve it again after each set of changes.
 
-    A cluster that changes leave as it was is not solved again: the plans are the same.
+    If the changes have no effect on the cluster, its plans are reused.
 
     Parameters
     ----------
@@ -81,7 +81,7 @@ def what_if(
     """
     begin("")
     before = _solved(snapshot, options, progress, watch, waited)
-    done: list[WhatIfScenario] = []
+    results: list[WhatIfScenario] = []
     interrupted = _was_interrupted(before)
     for changed in scenarios:
         if interrupted:
@@ -96,7 +96,7 @@ def what_if(
             if retried := _with_fallbacks(cluster, changed, after.optimal, after.greedy):
                 after = _solved(retried, options, progress, watch, 0.0)
             differences = _outage_notes(
-                snapshot, changed, _places(cluster, after.greedy, changed.unreachable), options
+                snapshot, changed, _final_nodes(cluster, after.greedy, changed.unreachable), options
             )
             changed = replace(changed, notes=(*changed.notes, *differences))
         except BaseException as error:
@@ -105,9 +105,9 @@ def what_if(
             interrupted = True
             break
         scenario = _scenario(snapshot, changed, cluster, daemons, before, after)
-        done.append(scenario.model_copy(update={"rollouts": rollouts}))
+        results.append(scenario.model_copy(update={"rollouts": rollouts}))
         interrupted = _was_interrupted(after)
-    return WhatIf(instance=snapshot.name, before=before, scenarios=tuple(done), interrupted=interrupted)
+    return WhatIf(instance=snapshot.name, before=before, scenarios=tuple(results), interrupted=interrupted)
 
 
 def _solved(
@@ -157,14 +157,14 @@ def _outage_notes(
     plan = solve_greedy_round(cluster).plan
     if retried := _with_fallbacks(cluster, other, plan):
         plan = solve_greedy_round(retried).plan
-    deleted, kept = (
+    deleted, outage = (
         {pod for pod, node in each.items() if node}
-        for each in (places, _places(cluster, plan, other.unreachable))
+        for each in (places, _final_nodes(cluster, plan, other.unreachable))
     )
-    if deleted != kept:
+    if deleted != outage:
         yield (
-            f"this deletes the nodes; if they stay unreachable (--outage), kube-scheduler runs {len(kept)} "
-            f"of the pods instead of {len(deleted)}, which affects {first_few(sorted(deleted ^ kept))}"
+            f"this deletes the nodes; if they stay unreachable (--outage), kube-scheduler runs {len(outage)} "
+            f"of the pods instead of {len(deleted)}, which affects {first_few(sorted(deleted ^ outage))}"
         )
 
 
@@ -172,11 +172,11 @@ def _was_interrupted(solved: Round) -> bool:
     return solved.optimal.stats.interrupted or solved.greedy.stats.interrupted
 
 
-# -- what controllers add ------------------------------------------------------------
+# -- objects that controllers add --
 
 
 def settled(before: Snapshot, changed: ChangedCluster) -> tuple[Snapshot, tuple[str, ...]]:
-    """Return a changed cluster with the DaemonSets' pods of its new nodes, and budgets that know of it all.
+    """Return a changed cluster with the DaemonSets' pods of its new nodes, and recounted PDBs.
 
     Returns
     -------
@@ -196,7 +196,7 @@ def settled(before: Snapshot, changed: ChangedCluster) -> tuple[Snapshot, tuple[
     return with_recounted_budgets(before, snapshot), tuple(pod.key for pod in daemons)
 
 
-# -- side by side ------------------------------------------------------------
+# -- comparison --
 
 
 def _scenario(
@@ -230,7 +230,7 @@ def _scenario(
 
 
 def _tiers(before: Round, after: Round) -> tuple[WhatIfTier, ...]:
-    """Set the tiers of two rounds side by side, the most important first."""
+    """Pair the tiers of two rounds, the most important first."""
     old, new = _by_name(before), _by_name(after)
     senses = {tier.name: tier.sense for tier in (*after.optimal.tiers, *before.optimal.tiers)}
     return tuple(
@@ -259,22 +259,22 @@ def _pods(
     before: tuple[Snapshot, Plan], after: tuple[Snapshot, Plan], changed: ChangedCluster, daemons: set[str]
 ) -> Iterator[WhatIfPod]:
     """Yield the pods whose outcome changed, by name; new daemons are reported elsewhere."""
-    old, new = _places(*before), _places(*after, changed.unreachable)
-    gone = [{item.pod for item in plan.evictions} for _, plan in (before, after)]
-    lost, removed, made = {*changed.lost}, {*changed.removed}, {*changed.new_pods}
+    old, new = _final_nodes(*before), _final_nodes(*after, changed.unreachable)
+    evicted = [{item.pod for item in plan.evictions} for _, plan in (before, after)]
+    lost, removed, created = {*changed.lost}, {*changed.removed}, {*changed.new_pods}
     for pod in sorted((old.keys() | new.keys()) - daemons):
-        there, then = old.get(pod), new.get(pod)
+        old_node, new_node = old.get(pod), new.get(pod)
         change: Fate | None
         if pod in lost or (pod in removed and pod not in new):
             change = "lost" if pod in lost else "removed"
-        elif pod in made:
-            change = "comes" if then is not None else "queues"
-        elif (pod in gone[0]) != (pod in gone[1]) and pod not in changed.recreated:
-            change = "evicted" if pod in gone[1] else "spared"
+        elif pod in created:
+            change = "comes" if new_node is not None else "queues"
+        elif (pod in evicted[0]) != (pod in evicted[1]) and pod not in changed.recreated:
+            change = "evicted" if pod in evicted[1] else "spared"
         else:
-            change = _change(there, then)
+            change = _change(old_node, new_node)
         if change is not None:
-            yield WhatIfPod(pod=pod, before=there, after=then, change=change)
+            yield WhatIfPod(pod=pod, before=old_node, after=new_node, change=change)
 
 
 def _change(before: str | None, after: str | None) -> Fate | None:
@@ -285,8 +285,8 @@ def _change(before: str | None, after: str | None) -> Fate | None:
     return "waits" if after is None else "moves"
 
 
-def _places(snapshot: Snapshot, plan: Plan, unreachable: Collection[str] = ()) -> dict[str, str | None]:
-    """Return where each pod of a round is in the end; None is nowhere."""
+def _final_nodes(snapshot: Snapshot, plan: Plan, unreachable: Collection[str] = ()) -> dict[str, str | None]:
+    """Return each pod's final node; None if it has none."""
     placed, evicted = plan.placed(), {item.pod for item in plan.evictions}
     places = {
         pod.key: None if pod.key in evicted else pod.spec.node_name or placed.get(pod.key)

@@ -15,7 +15,7 @@ from kubestow.cli import main
 from kubestow.commands import inputs
 from kubestow.commands.live import wants_live
 from kubestow.commands.plugin import PLUGIN
-from kubestow.planners.disruption.moves.emptying import Emptying
+from kubestow.planners.disruption.moves.emptying import NodeEmptier
 from kubestow.planners.disruption.moves.in_name_order import InNameOrder
 
 PAGE = (Path(kubestow.__path__[0]) / "docs" / "drain.md").read_text(encoding="utf-8")
@@ -119,7 +119,7 @@ def test_an_interrupt_leaves_what_is_known(arguments, verdict, monkeypatch):
     def interrupt(self):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(Emptying, "run", interrupt)
+    monkeypatch.setattr(NodeEmptier, "run", interrupt)
     result = run(*arguments, "-o", "json", code=130)
     document = json.loads(result.stdout)
     assert (document["verdict"], document["stats"]["interrupted"]) == (verdict, True)

@@ -54,14 +54,25 @@ def _local_volumes(cluster: Cluster) -> Iterator[Dimension]:
                 if is_open and provisioning(cluster, claim.requirements).all():
                     users[claim.requirements].append(pod)
     volumes = {
-        wish: frozenset((group, volume) for group, some in offers.groups(wish).items() for volume in some)
-        for wish in users
+        requirements: frozenset(
+            (group, volume) for group, members in offers.groups(requirements).items() for volume in members
+        )
+        for requirements in users
     }
     for available in dict.fromkeys(volumes.values()):
         free, amount = np.zeros(cluster.n_nodes, dtype=np.int64), np.zeros(len(cluster.pods), dtype=np.int64)
         for group, count in Counter(group for group, _ in available).items():
             free[offers.masks[group]] += count
-        np.add.at(amount, [pod for wish in users if volumes[wish] <= available for pod in users[wish]], 1)
+        np.add.at(
+            amount,
+            [
+                pod
+                for requirements in users
+                if volumes[requirements] <= available
+                for pod in users[requirements]
+            ],
+            1,
+        )
         yield Dimension("persistentVolumes", free, amount)
 
 
@@ -75,38 +86,38 @@ def _shares(
         requests = [
             (
                 pod,
-                min(want.count for want in wants),
+                min(alternative.count for alternative in alternatives),
                 min(
-                    Fraction((want.consumption(d) or {}).get(name, 0))
-                    for want in wants
+                    Fraction((alternative.consumption(d) or {}).get(name, 0))
+                    for alternative in alternatives
                     for d in kinds.values()
                 ),
             )
-            for pod, wants in selection.requests
+            for pod, alternatives in selection.requests
         ]
         sizes = sorted({size for _, _, size in requests if size > 0})
         usable = {(node, device.id): stock[device.stock][name].value for node, device in selection.devices}
-        held: list[tuple[int, Fraction]] = []
+        victim_shares: list[tuple[int, Fraction]] = []
         for key, allocation in claims.allocations.items():
             consumers = [pod for pod in claims.reserved.get(key, ()) if isinstance(pod, int)]
             for pod in sorted(consumers, key=lambda pod: (evictable[pod], pod))[:1]:
                 for result in allocation.results:
                     if (slot := (cluster.pods[pod].initial_node, result.id)) in usable and not result.admin:
                         size = dict(result.consumed).get(name, Fraction(0))
-                        held += [(pod, size)] if evictable[pod] else []
+                        victim_shares += [(pod, size)] if evictable[pod] else []
                         usable[slot] -= 0 if evictable[pod] else size
         largest = max(usable.values())
         finest = Fraction(1, math.lcm(*(size.denominator for size in sizes)))
         large = [next((size for size in sizes if size * k > largest), finest) for k in _DIVISORS]
         for unit in dict.fromkeys([finest, *large]):
-            if max([largest, *sizes, *(size for _, size in held)]) > _MAX_AMOUNT * unit:
+            if max([largest, *sizes, *(size for _, size in victim_shares)]) > _MAX_AMOUNT * unit:
                 continue
             free, amount = np.zeros(cluster.n_nodes, np.int64), np.zeros(len(cluster.pods), np.int64)
             for (node, _), capacity in usable.items():
                 free[node] += max(capacity // unit, 0)
             for pod, count, size in requests:
                 amount[pod] += count * (size // unit)
-            for pod, size in held:
+            for pod, size in victim_shares:
                 amount[pod] += size // unit
                 free[cluster.pods[pod].initial_node] -= size // unit
             yield Dimension(f"{name}/{unit}", free, amount)

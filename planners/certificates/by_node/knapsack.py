@@ -132,11 +132,11 @@ class Knapsack:
         needed = (self._weights > 0) | (shares > self._surrogate(self._demand)[:, None] / 2**_BITS).any(
             axis=0
         )
-        kept = np.flatnonzero(needed)[np.argsort(self._capacity[needed], kind="stable")]
+        retained = np.flatnonzero(needed)[np.argsort(self._capacity[needed], kind="stable")]
         self._capacity, self._demand, self._weights = (
-            self._capacity[kept],
-            self._demand[:, kept],
-            self._weights[kept],
+            self._capacity[retained],
+            self._demand[:, retained],
+            self._weights[retained],
         )
 
     def _copies_above(self, target: int) -> tuple[Ints, Ints]:
@@ -157,18 +157,18 @@ class Knapsack:
         A state is a column: minus each rule's carriers, each rule's spare count, and the free capacity.
         """
         spend(4 * _STEP_WORK)
-        fewest, most = self._copies_above(best)
+        min_copies, max_copies = self._copies_above(best)
         uses, n_rules = np.hstack((rules.carries, rules.counts, self._demand)), len(rules.spare)
         start = np.concatenate((np.zeros_like(rules.spare), rules.spare, self._capacity))
-        start = start - fewest @ uses[self._order].astype(object)  # the sum may exceed 64 bits
+        start = start - min_copies @ uses[self._order].astype(object)  # the sum may exceed 64 bits
         if not _is_feasible(start[:, None], n_rules).all():
             return best, 0
-        states, profits = start.astype(np.int64)[:, None], np.array([fewest @ self._profit[self._order]])
+        states, profits = start.astype(np.int64)[:, None], np.array([min_copies @ self._profit[self._order]])
         demand = self._demand[self._order]
         fitting = (states[2 * n_rules :, 0] // np.maximum(demand, 1)).min(
             axis=1, where=demand > 0, initial=2**62
         )
-        items, counts = _bundles(self._order, np.minimum(most - fewest, fitting))
+        items, counts = _bundles(self._order, np.minimum(max_copies - min_copies, fitting))
         linear, uses = self._linear_bound(items, counts), uses[items] * counts[:, None]
         rule_ends = ((uses[:, : 2 * n_rules] > 0) * np.arange(len(items))[:, None]).max(axis=0, initial=0)
         rule_ends = np.tile(np.maximum(rule_ends[:n_rules], rule_ends[n_rules:]), 2)
@@ -185,15 +185,15 @@ class Knapsack:
             states[: 2 * n_rules][rule_ends <= step] = 0
             best = max(best, int(profits.max()))
             bounds = profits + linear.from_item(step + 1, self._surrogate(states[2 * n_rules :].T))
-            kept = np.flatnonzero(bounds > best)
-            if len(kept) > _WIDTHS[0] // 4:
-                kept = kept[_undominated(states[:, kept], profits[kept])]
-            if len(kept) > width:
-                kept = kept[np.argsort(-bounds[kept], kind="stable")]
-                kept, dropped = kept[:width], max(dropped, int(bounds[kept[width]]))
-            if not len(kept):
+            retained = np.flatnonzero(bounds > best)
+            if len(retained) > _WIDTHS[0] // 4:
+                retained = retained[_undominated(states[:, retained], profits[retained])]
+            if len(retained) > width:
+                retained = retained[np.argsort(-bounds[retained], kind="stable")]
+                retained, dropped = retained[:width], max(dropped, int(bounds[retained[width]]))
+            if not len(retained):
                 break
-            states, profits = states[:, kept], profits[kept]
+            states, profits = states[:, retained], profits[retained]
         return best, dropped
 
 

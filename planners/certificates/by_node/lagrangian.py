@@ -59,7 +59,7 @@ class Lagrangian:
         self._model, self._placements, self._unused = model, placements, dict(multipliers)
         self._class_profit = np.zeros(len(model.classes), dtype=np.int64)
         self._local_profit: dict[int, Ints] = defaultdict(lambda: np.zeros(len(model.free), np.int64))
-        self._eviction_cost = np.zeros(len(model.homes), dtype=np.int64)
+        self._eviction_cost = np.zeros(len(model.initial_nodes), dtype=np.int64)
         limits = {**model.limits, **given}
         prices = {name: self._unused.pop(name, 0) for name in limits}
         self.constant = -sum(prices[name] * limit for name, limit in limits.items())
@@ -84,8 +84,8 @@ class Lagrangian:
         copies = (placements.copies[classes] * (profits > 0)).T
         first_pods = np.array([model.classes[cls][0] for cls in classes.tolist()], dtype=np.int64)
         victims = placements.victims[self._eviction_cost[placements.victims] > 0]
-        victims = victims[np.argsort(model.homes[victims], kind="stable")]
-        starts = np.searchsorted(model.homes[victims], np.arange(model.cluster.n_nodes + 1))
+        victims = victims[np.argsort(model.initial_nodes[victims], kind="stable")]
+        starts = np.searchsorted(model.initial_nodes[victims], np.arange(model.cluster.n_nodes + 1))
         for node, capacity in enumerate(placements.capacity):
             new, running = np.flatnonzero(copies[node]), victims[starts[node] : starts[node + 1]]
             if not len(new):  # all victims can stay
@@ -179,7 +179,7 @@ class Lagrangian:
             self.constant -= sum(
                 y * limit for y, limit in zip(multipliers.tolist(), limits.tolist(), strict=True)
             )
-        growth = sum(y * room for y, room in zip(skew.tolist(), (at_high - at_low).tolist(), strict=True))
+        growth = sum(y * slack for y, slack in zip(skew.tolist(), (at_high - at_low).tolist(), strict=True))
         if last_step:
             intercept, slope = self._last_step_line(ceiling)
             self.constant -= last_step * intercept
@@ -190,7 +190,9 @@ class Lagrangian:
             self._local_profit[cls] -= (absolute + skew)[ceiling.domain]
         for cls in ceiling.raising or ():
             self._local_profit[cls] += minimum[ceiling.domain]
-        self._eviction_cost[ceiling.running] -= skew[ceiling.domain[self._model.homes[ceiling.running]]]
+        self._eviction_cost[ceiling.running] -= skew[
+            ceiling.domain[self._model.initial_nodes[ceiling.running]]
+        ]
 
     def _last_step_line(self, ceiling: Ceiling) -> tuple[int, int]:
         """Return a line above the carriers that all domains admit, for each whole rise of the minimum.

@@ -38,7 +38,7 @@ class NodeModel:
         Equivalent pending pods. The first pod names the class.
     masks : bool[K, N]
         The nodes that pass a class's static filters.
-    homes : int64[P]
+    initial_nodes : int64[P]
     evictable : bool[P]
     free, amounts : int64[N, D], int64[P, D]
         As in `Dimension`.
@@ -52,7 +52,7 @@ class NodeModel:
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
-        self.homes = np.array([info.initial_node for info in cluster.pods], dtype=np.int64)
+        self.initial_nodes = np.array([info.initial_node for info in cluster.pods], dtype=np.int64)
         masks = {pod: framework_for(cluster, pod).static_mask(pod) for pod in cluster.pending}
         self.evictable = _evictable(cluster, masks)
         dimensions = node_dimensions(cluster, self.evictable)

@@ -46,10 +46,10 @@ class Placements:
 
     def __init__(self, model: NodeModel, ceilings: Sequence[Ceiling], victims: Ints) -> None:
         self._model, self.victims = model, victims
-        self.is_victim = np.zeros(len(model.homes), dtype=np.bool_)
+        self.is_victim = np.zeros(len(model.initial_nodes), dtype=np.bool_)
         self.is_victim[victims] = True
         released = np.zeros_like(model.free)
-        np.add.at(released, model.homes[victims], model.amounts[victims])
+        np.add.at(released, model.initial_nodes[victims], model.amounts[victims])
         self.capacity = np.maximum(model.free, 0) + released
         self.copies = self._fitting(np.maximum(model.free + released, 0))
         self.occupancy = {ceiling: self._occupancy(ceiling) for ceiling in ceilings}
@@ -100,8 +100,8 @@ class Placements:
     def _occupancy(self, ceiling: Ceiling) -> Occupancy:
         """The minimum counts victims, which may leave late. New pods at best fill the lowest domains."""
         model, pods = self._model, np.array(ceiling.running, dtype=np.int64)
-        running = ceiling.by_domain(model.homes[pods])
-        staying = ceiling.by_domain(model.homes[pods[~self.is_victim[pods]]])
+        running = ceiling.by_domain(model.initial_nodes[pods])
+        staying = ceiling.by_domain(model.initial_nodes[pods[~self.is_victim[pods]]])
         if ceiling.raising is None:
             return Occupancy(0, 0, running, staying)
         exists, reachable = ceiling.by_domain(np.arange(len(ceiling.domain))) > 0, running.copy()
@@ -137,7 +137,7 @@ class Placements:
             matches = partial(matches_all, cluster, terms)
             classes, running = model.select(terms[0].namespaces, terms[0].selector, matches)
             hosts = (self.copies[classes].sum(axis=0) > 0) | matches(pod)
-            hosts[model.homes[running]] = True
+            hosts[model.initial_nodes[running]] = True
             for term in terms:
                 domain = cluster.domains(term.topology_key).ids
                 self.copies[cls] *= (domain >= 0) & np.isin(domain, domain[hosts])

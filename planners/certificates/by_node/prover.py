@@ -36,8 +36,8 @@ class Prover:
     """Certifies a plan's bounds in any order, with the search's relaxation of the round if there is one."""
 
     def __init__(self, cluster: Cluster, plan: Plan) -> None:
-        self._cluster, self._plan, kept = cluster, plan, kept_relaxations(cluster)
-        self._relaxation = kept.pop() if kept else None
+        self._cluster, self._plan, cached = cluster, plan, kept_relaxations(cluster)
+        self._relaxation = cached.pop() if cached else None
         self._verifier = NodeVerifier(cluster)
         self._refused: set[str] = set()
 

@@ -76,11 +76,11 @@ class NodeVerifier:
             raise InvalidCertificate("its multipliers do not prove the bound")
 
     def _lagrangian(self, tier: Tier, above: Sequence[Tier], multipliers: Mapping[str, int]) -> Lagrangian:
-        known = [
+        modelled = [
             each for each in above if certifiable(self.model.cluster, each) or each.name in self.model.gains
         ]
-        given = {each.name: cost_of(each, each.value) for each in known} | {tier.name: 0}
-        evictions = self.model.possible_evictions([each.name for each in known if each.value == 0])
+        given = {each.name: cost_of(each, each.value) for each in modelled} | {tier.name: 0}
+        evictions = self.model.possible_evictions([each.name for each in modelled if each.value == 0])
         victims = np.array(sorted(pod for pods in evictions.values() for pod in pods), dtype=np.int64)
         if self._placements is None or not np.array_equal(self._placements.victims, victims):
             self._placements = Placements(self.model, self.ceilings, victims)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from ....framework.dra.capacity import consumption
 from ....framework.dra.checker_capacity import can_give
-from .model import MOST_CHOICES, TooLarge
+from .model import MAX_CHOICES, TooLarge
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -17,124 +17,135 @@ if TYPE_CHECKING:
     from ....framework.dra.capacity import Amounts
     from ....framework.dra.checker_view import AnyRequest, Id, PublishedDevice, ServedDevices
     from ....models.kubernetes import resource_api as api
-    from .model import Booleans, Linear
+    from .model import BooleanModel, Linear
 
-_MOST_RESULTS = 32
+_MAX_RESULTS = 32
 
 
 @dataclass(eq=False)
-class Choice:
+class RequestChoice:
     """A way to serve a request: the request itself, or one of its alternatives.
 
     Attributes
     ----------
     parent : str
         The name of the request.
-    want : ExactDeviceRequest or DeviceSubRequest
+    request : ExactDeviceRequest or DeviceSubRequest
     amounts : dict
         For each shareable device, the amounts consumed of its capacities.
-    most : int
+    max_uses : int
         How many times one device may serve it.
     """
 
     parent: str
-    want: AnyRequest
-    most: int
+    request: AnyRequest
+    max_uses: int
     amounts: dict[Id, Amounts] = field(default_factory=dict)
 
     @property
     def admin(self) -> bool:
         """Whether it ignores the claims of others."""
-        return bool(getattr(self.want, "admin_access", False))
+        return bool(getattr(self.request, "admin_access", False))
 
     @property
     def all_devices(self) -> bool:
         """Whether it wants every device that matches."""
-        return self.want.allocation_mode == "All"
+        return self.request.allocation_mode == "All"
 
 
-class Claim:
+class ClaimVariables:
     """The Booleans of a claim.
 
     Attributes
     ----------
     key : str
-    asked : DeviceClaim
-    home : dict
+    spec : DeviceClaim
+    on_node : dict
         Node -> whether the claim gets devices for a pod there.
     choices : dict
         The choices for its requests, by their names in an allocation.
-    has : dict
+    uses : dict
         (name of a choice, device) -> how many times the device serves it.
     """
 
     def __init__(
         self,
-        made: Booleans,
+        booleans: BooleanModel,
         devices: ServedDevices,
         key: str,
-        asked: api.DeviceClaim,
+        spec: api.DeviceClaim,
         pods: Sequence[int],
         nodes: Sequence[int] | None = None,
     ) -> None:
-        self.key, self.asked = key, asked
-        self._made, self._devices = made, devices
-        where = sorted({n for i in pods for n in made.nodes_of(i)}) if nodes is None else nodes
-        self.home = {n: made.model.new_bool_var(f"{key} for {n}") for n in where}
-        for n, home in self.home.items():
-            made.model.add(home <= made.placed(pods, [n]))
-        made.model.add_at_most_one(self.home.values())
-        self._reached = {n: devices.reached(made.cluster.nodes[n]) for n in where}
-        self._served = {id_: served for there in self._reached.values() for id_, served in there.items()}
+        self.key, self.spec = key, spec
+        self._booleans, self._devices = booleans, devices
+        candidates = sorted({n for i in pods for n in booleans.nodes_of(i)}) if nodes is None else nodes
+        self.on_node = {n: booleans.model.new_bool_var(f"{key} for {n}") for n in candidates}
+        for n, on_node in self.on_node.items():
+            booleans.model.add(on_node <= booleans.placed(pods, [n]))
+        booleans.model.add_at_most_one(self.on_node.values())
+        self._reached = {n: devices.reached(booleans.cluster.nodes[n]) for n in candidates}
+        self._served = {
+            id_: served
+            for devices_on_node in self._reached.values()
+            for id_, served in devices_on_node.items()
+        }
         self.choices = dict(self._choices())
-        self.has: dict[tuple[str, Id], cp_model.IntVar] = {}
-        self._takers: dict[Id, list[str]] = {}
+        self.uses: dict[tuple[str, Id], cp_model.IntVar] = {}
+        self._choices_by_device: dict[Id, list[str]] = {}
         for name, choice in self.choices.items():
             self._serve(name, choice)
         self._requests()
-        made.model.add(sum(self.has.values()) <= _MOST_RESULTS)
-        for constraint in asked.constraints:
+        booleans.model.add(sum(self.uses.values()) <= _MAX_RESULTS)
+        for constraint in spec.constraints:
             self._constrain(constraint)
 
-    def takers(self, id_: Id) -> Sequence[str]:
+    def choices_for(self, id_: Id) -> Sequence[str]:
         """Return the choices that a device may serve."""
-        return self._takers.get(id_, ())
+        return self._choices_by_device.get(id_, ())
 
-    def _choices(self) -> Iterator[tuple[str, Choice]]:
+    def _choices(self) -> Iterator[tuple[str, RequestChoice]]:
         repeated = self._devices.release.repeated_shares
-        for request in self.asked.requests:
+        for request in self.spec.requests:
             if request.exactly is not None:
-                want = request.exactly
-                yield request.name, Choice(request.name, want, want.count if repeated else 1)
+                device_request = request.exactly
+                yield (
+                    request.name,
+                    RequestChoice(request.name, device_request, device_request.count if repeated else 1),
+                )
             for other in request.first_available:
-                most = other.count if repeated else 1
-                yield f"{request.name}/{other.name}", Choice(request.name, other, most)
+                max_uses = other.count if repeated else 1
+                yield f"{request.name}/{other.name}", RequestChoice(request.name, other, max_uses)
 
-    def _serve(self, name: str, choice: Choice) -> None:
-        """Let the devices serve a choice that it may have, for a pod on a node that reaches them."""
-        made = self._made
+    def _serve(self, name: str, choice: RequestChoice) -> None:
+        """Add a variable for each device that can serve a choice, given a node that can access it."""
+        booleans = self._booleans
         for id_, served in self._served.items():
             if not self._may_serve(choice, served):
                 continue
-            if len(self.has) >= MOST_CHOICES:
+            if len(self.uses) >= MAX_CHOICES:
                 raise TooLarge
             shared = self._devices.shared(served.device)
-            most = choice.most if shared else 1
-            times = made.model.new_int_var(0, most, f"{'/'.join(id_)} for {self.key} {name}")
-            self.has[name, id_] = times
-            self._takers.setdefault(id_, []).append(name)
-            reaching = [home for n, home in self.home.items() if id_ in self._reached[n]]
-            made.model.add(times <= most * sum(reaching))
+            max_uses = choice.max_uses if shared else 1
+            times = booleans.model.new_int_var(0, max_uses, f"{'/'.join(id_)} for {self.key} {name}")
+            self.uses[name, id_] = times
+            self._choices_by_device.setdefault(id_, []).append(name)
+            reaching = [on_node for n, on_node in self.on_node.items() if id_ in self._reached[n]]
+            booleans.model.add(times <= max_uses * sum(reaching))
 
-    def _may_serve(self, choice: Choice, served: PublishedDevice) -> bool:
-        devices, want = self._devices, choice.want
-        if not (devices.matches(want, served) and devices.tolerated(want, served) and can_give(want, served)):
+    def _may_serve(self, choice: RequestChoice, served: PublishedDevice) -> bool:
+        devices, device_request = self._devices, choice.request
+        if not (
+            devices.matches(device_request, served)
+            and devices.tolerated(device_request, served)
+            and can_give(device_request, served)
+        ):
             return False
         if served.device.consumes_counters and not devices.partitions:
             return False
         if devices.shared(served.device):
-            asked = want.capacity.requests if want.capacity is not None else {}
-            amounts = consumption(served.device, served.driver, asked)
+            spec = device_request.capacity.requests if device_request.capacity is not None else {}
+            amounts = consumption(served.device, served.driver, spec)
             if amounts is None:
                 return False
             choice.amounts[served.id] = amounts
@@ -142,59 +153,61 @@ class Claim:
 
     def _requests(self) -> None:
         """Serve each request once: by itself or by one alternative, with as many devices as it wants."""
-        model = self._made.model
-        allocated = sum(self.home.values())
+        model = self._booleans.model
+        allocated = sum(self.on_node.values())
         chosen = {name: model.new_bool_var(f"{self.key} {name}") for name in self.choices}
-        for request in self.asked.requests:
-            mine = [chosen[name] for name, choice in self.choices.items() if choice.parent == request.name]
-            model.add(sum(mine) == allocated)
+        for request in self.spec.requests:
+            alternatives = [
+                chosen[name] for name, choice in self.choices.items() if choice.parent == request.name
+            ]
+            model.add(sum(alternatives) == allocated)
         for name, choice in self.choices.items():
-            devices = [times for (taker, _), times in self.has.items() if taker == name]
+            devices = [times for (choice_name, _), times in self.uses.items() if choice_name == name]
             if choice.all_devices:
                 model.add(sum(devices) >= chosen[name])
-                model.add(sum(devices) <= _MOST_RESULTS * chosen[name])
-                self._all(name, choice, chosen[name])
+                model.add(sum(devices) <= _MAX_RESULTS * chosen[name])
+                self._require_all(name, choice, chosen[name])
             else:
-                model.add(sum(devices) == choice.want.count * chosen[name])
+                model.add(sum(devices) == choice.request.count * chosen[name])
 
-    def _all(self, name: str, choice: Choice, chosen: cp_model.IntVar) -> None:
+    def _require_all(self, name: str, choice: RequestChoice, chosen: cp_model.IntVar) -> None:
         """Take every device of the node that matches, if its pools are complete."""
-        made, devices = self._made, self._devices
-        for n, home in self.home.items():
-            lacking: list[Linear] = []
-            if not all(pool.complete for pool in devices.pools(made.cluster.nodes[n])):
-                lacking.append(0)
+        booleans, devices = self._booleans, self._devices
+        for n, on_node in self.on_node.items():
+            required: list[Linear] = []
+            if not all(pool.complete for pool in devices.pools(booleans.cluster.nodes[n])):
+                required.append(0)
             for id_, served in self._reached[n].items():
-                wanted = devices.matches(choice.want, served) and can_give(choice.want, served)
-                if wanted and not devices.shared(served.device):
-                    lacking.append(self.has.get((name, id_), 0))
-            for taken_ in lacking:
-                made.model.add(chosen + home <= 1 + taken_)
+                is_selected = devices.matches(choice.request, served) and can_give(choice.request, served)
+                if is_selected and not devices.shared(served.device):
+                    required.append(self.uses.get((name, id_), 0))
+            for uses in required:
+                booleans.model.add(chosen + on_node <= 1 + uses)
 
     def _constrain(self, constraint: api.DeviceConstraint) -> None:
-        """Let devices agree in an attribute, or differ in it."""
-        model = self._made.model
-        having: dict[Any, list[cp_model.IntVar]] = {}
-        shown: list[tuple[cp_model.IntVar, set[Any], int]] = []
-        for (name, id_), times in self.has.items():
+        """Add the rows of a matchAttribute or distinctAttribute constraint."""
+        model = self._booleans.model
+        uses_by_value: dict[Any, list[cp_model.IntVar]] = {}
+        candidates: list[tuple[cp_model.IntVar, set[Any], int]] = []
+        for (name, id_), times in self.uses.items():
             choice = self.choices[name]
             if constraint.requests and not {name, choice.parent} & {*constraint.requests}:
                 continue
             values = self._values(constraint, self._served[id_])
-            shown.append((times, values, choice.most))
+            candidates.append((times, values, choice.max_uses))
             for value in values:
-                having.setdefault(value, []).append(times)
+                uses_by_value.setdefault(value, []).append(times)
         if constraint.match_attribute is not None:
-            agreed = {value: model.new_bool_var(f"{self.key} agrees in {value}") for value in having}
+            agreed = {value: model.new_bool_var(f"{self.key} agrees in {value}") for value in uses_by_value}
             model.add_at_most_one(agreed.values())
-            for times, values, most in shown:
-                model.add(times <= most * sum(agreed[value] for value in values))
+            for times, values, max_uses in candidates:
+                model.add(times <= max_uses * sum(agreed[value] for value in values))
             return
-        for times, values, _ in shown:
+        for times, values, _ in candidates:
             if not values:
                 model.add(times == 0)
-        for alike in having.values():
-            model.add(sum(alike) <= 1)
+        for same_value in uses_by_value.values():
+            model.add(sum(same_value) <= 1)
 
     def _values(self, constraint: api.DeviceConstraint, served: PublishedDevice) -> set[Any]:
         """Return the values of a device that a constraint compares; none if it lacks the attribute."""

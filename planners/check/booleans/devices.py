@@ -15,7 +15,7 @@ from ....framework.dra.checker_view import NodeAccess, ServedDevices
 from ....framework.dra.extended import claim_for, requested, served_resources
 from ....framework.dra.index import device_index
 from ....framework.dra.pod_claims import ClaimProblem, extended_claim
-from .claim import Claim
+from .claim import ClaimVariables
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -28,81 +28,81 @@ if TYPE_CHECKING:
     from ....framework.dra.index import DeviceIndex
     from ....framework.dra.state import ClaimState
     from ....models.kubernetes import resource_api as api
-    from .model import Booleans, Linear
+    from .model import BooleanModel, Linear
 
     Counter: TypeAlias = tuple[str, ...]
     Draws: TypeAlias = list[tuple[Fraction, Id]]
 
 
-def add_devices(made: Booleans) -> list[Claim]:
-    """Add the rows; return the claims of the pods that wait, each with its Booleans."""
-    index, claims = device_index(made.cluster), made.start.claims
+def add_devices(booleans: BooleanModel) -> list[ClaimVariables]:
+    """Add the rows; return the claims of the pending pods, each with its Booleans."""
+    index, claims = device_index(booleans.cluster), booleans.start.claims
     if index is None or claims is None:
         return []
-    return _Devices(made, index, claims).add()
+    return _Devices(booleans, index, claims).add()
 
 
 class _Devices:
     """The rows of a round."""
 
-    def __init__(self, made: Booleans, index: DeviceIndex, claims: ClaimState) -> None:
-        snapshot = made.cluster.snapshot
-        self._made, self._index, self._claims = made, index, claims
+    def __init__(self, booleans: BooleanModel, index: DeviceIndex, claims: ClaimState) -> None:
+        snapshot = booleans.cluster.snapshot
+        self._booleans, self._index, self._claims = booleans, index, claims
         self._devices = ServedDevices(snapshot)
-        self._reach = NodeAccess({node.name: node for node in snapshot.nodes})
+        self._access = NodeAccess({node.name: node for node in snapshot.nodes})
         self._freed = {key: self._freed_of(key) for key in claims.allocations}
         self._served: dict[Id, PublishedDevice] = {}
         for node in snapshot.nodes:
             self._served.update(self._devices.reached(node))
 
-    def add(self) -> list[Claim]:
-        found = [*self._claims_of_pods(), *self._extended()]
+    def add(self) -> list[ClaimVariables]:
+        claims = [*self._claims_of_pods(), *self._extended()]
         for id_, served in self._served.items():
-            having = [(claim, name) for claim in found for name in claim.takers(id_)]
+            users = [(claim, name) for claim in claims for name in claim.choices_for(id_)]
             if self._devices.shared(served.device):
-                self._shares(served, having)
+                self._shares(served, users)
             else:
-                self._alone(id_, having)
+                self._exclusive(id_, users)
         if self._devices.partitions:
-            self._counters(found)
-        return found
+            self._counters(claims)
+        return claims
 
     # -- claims --
 
     def _freed_of(self, key: str) -> Linear:
-        """Return whether the allocation that a claim has in the input is given back."""
-        made, consumers = self._made, self._claims.reserved.get(key, frozenset())
-        waiting = frozenset(made.cluster.pending)
-        victims = [v for v in consumers if isinstance(v, int) and v in made.gone]
-        if any(c not in waiting and c not in made.gone for c in consumers):
+        """Return whether the allocation that a claim has in the input is released."""
+        booleans, consumers = self._booleans, self._claims.reserved.get(key, frozenset())
+        waiting = frozenset(booleans.cluster.pending)
+        victims = [v for v in consumers if isinstance(v, int) and v in booleans.evicted]
+        if any(c not in waiting and c not in booleans.evicted for c in consumers):
             return 0
         if not victims and not self._claims.idle(key):
             return 0
-        freed = made.model.new_bool_var(f"{key} is given back")
+        freed = booleans.model.new_bool_var(f"{key} is given back")
         for v in victims:
-            made.model.add(freed <= made.gone[v])
+            booleans.model.add(freed <= booleans.evicted[v])
         return freed
 
-    def _claims_of_pods(self) -> Iterator[Claim]:
-        made, index = self._made, self._index
+    def _claims_of_pods(self) -> Iterator[ClaimVariables]:
+        booleans, index = self._booleans, self._index
         users: dict[str, list[int]] = {}
-        for i in made.cluster.pending:
+        for i in booleans.cluster.pending:
             if not index.needs_devices(i):
                 continue
             try:
-                for named in index.claims_of(i):
-                    users.setdefault(named.key, []).append(i)
+                for reference in index.claims_of(i):
+                    users.setdefault(reference.key, []).append(i)
             except ClaimProblem:
-                made.model.add(made.placed([i]) == 0)
+                booleans.model.add(booleans.placed([i]) == 0)
         for key, pods in users.items():
             freed = self._freed.get(key, 1)
-            claim = Claim(made, self._devices, key, index.claims[key].spec.devices, pods)
-            made.model.add(sum(claim.home.values()) <= (0 if self._is_refused(key) else freed))
+            claim = ClaimVariables(booleans, self._devices, key, index.claims[key].spec.devices, pods)
+            booleans.model.add(sum(claim.on_node.values()) <= (0 if self._is_refused(key) else freed))
             reached = self._reached_as_allocated(key)
             for i in pods:
-                for n in made.nodes_of(i):
+                for n in booleans.nodes_of(i):
                     kept = 1 - freed if n in reached else 0
-                    made.model.add(made.at[i, n] <= sum(claim.home.values()) + kept)
+                    booleans.model.add(booleans.placement[i, n] <= sum(claim.on_node.values()) + kept)
             if len(pods) > 1:
                 self._reached_by_all(claim, pods)
             yield claim
@@ -110,9 +110,9 @@ class _Devices:
     def _is_refused(self, key: str) -> bool:
         """Whether a claim is rejected outright, for a missing class or a disabled gate."""
         spec = self._index.spec(key)
-        wants = (want for request in spec.requests for want in request.alternatives)
+        alternatives = (alternative for request in spec.requests for alternative in request.alternatives)
         return spec.constraint_error is not None or any(
-            want.error is not None or want.selection is None for want in wants
+            alternative.error is not None or alternative.selection is None for alternative in alternatives
         )
 
     def _reached_as_allocated(self, key: str) -> frozenset[int]:
@@ -120,24 +120,26 @@ class _Devices:
         allocation = self._claims.allocations.get(key)
         if allocation is None:
             return frozenset()
-        reach = self._index.accessible_nodes(allocation)
-        return frozenset(n for n in range(self._made.cluster.n_nodes) if reach is None or reach[n])
+        accessible = self._index.accessible_nodes(allocation)
+        return frozenset(
+            n for n in range(self._booleans.cluster.n_nodes) if accessible is None or accessible[n]
+        )
 
-    def _reached_by_all(self, claim: Claim, pods: list[int]) -> None:
-        """Let every pod of a claim be where its devices are reached."""
-        made = self._made
-        nodes = {n for i in pods for n in made.nodes_of(i)}
-        for (_, id_), times in claim.has.items():
-            reaching = self._reach.serving(self._served[id_])
+    def _reached_by_all(self, claim: ClaimVariables, pods: list[int]) -> None:
+        """Require that every pod of a claim is on a node that can access its devices."""
+        booleans = self._booleans
+        nodes = {n for i in pods for n in booleans.nodes_of(i)}
+        for (_, id_), times in claim.uses.items():
+            reaching = self._access.serving(self._served[id_])
             for n in nodes:
-                if made.cluster.node_names[n] not in reaching:
+                if booleans.cluster.node_names[n] not in reaching:
                     for i in pods:
-                        if (i, n) in made.at:
-                            made.model.add(times == 0).only_enforce_if(made.at[i, n])
+                        if (i, n) in booleans.placement:
+                            booleans.model.add(times == 0).only_enforce_if(booleans.placement[i, n])
 
-    def _extended(self) -> Iterator[Claim]:
-        """Yield the claims that are made up for extended resources, one for each set that devices serve."""
-        made, cluster = self._made, self._made.cluster
+    def _extended(self) -> Iterator[ClaimVariables]:
+        """Yield the claims that are generated for extended resources, one for each set that devices serve."""
+        booleans, cluster = self._booleans, self._booleans.cluster
         for i in cluster.pending:
             info = cluster.pods[i]
             if not requested(cluster, i) or not self._index.needs_devices(i):
@@ -145,15 +147,15 @@ class _Devices:
             if extended_claim(info.pod, self._index.claims) is not None:
                 continue  # an earlier attempt's leftovers add no row
             served: dict[tuple[tuple[str, str], ...], list[int]] = {}
-            for n in made.nodes_of(i):
+            for n in booleans.nodes_of(i):
                 resources = tuple(sorted(served_resources(cluster, i, n).items()))
                 served.setdefault(resources, []).append(n)
             for resources, nodes in served.items():
                 if resources:
-                    key, asked = f"{info.key}-extended-resources", claim_for(info.pod, dict(resources))
-                    claim = Claim(made, self._devices, key, asked, [i], nodes)
+                    key, spec = f"{info.key}-extended-resources", claim_for(info.pod, dict(resources))
+                    claim = ClaimVariables(booleans, self._devices, key, spec, [i], nodes)
                     for n in nodes:
-                        made.model.add(made.at[i, n] == claim.home[n])
+                        booleans.model.add(booleans.placement[i, n] == claim.on_node[n])
                     yield claim
 
     # -- devices --
@@ -166,45 +168,45 @@ class _Devices:
                 if tuple(result.id) == id_ and not result.admin and share == shares:
                     yield key, result
 
-    def _alone(self, id_: Id, having: list[tuple[Claim, str]]) -> None:
+    def _exclusive(self, id_: Id, users: list[tuple[ClaimVariables, str]]) -> None:
         """Give a device to one claim at most."""
-        model = self._made.model
-        for claim in {id(claim): claim for claim, _ in having}.values():
-            model.add(sum(claim.has[name, id_] for name in claim.takers(id_)) <= 1)
-        taking = [claim.has[name, id_] for claim, name in having if not claim.choices[name].admin]
-        if taking:
-            model.add_at_most_one(taking)
+        model = self._booleans.model
+        for claim in {id(claim): claim for claim, _ in users}.values():
+            model.add(sum(claim.uses[name, id_] for name in claim.choices_for(id_)) <= 1)
+        uses = [claim.uses[name, id_] for claim, name in users if not claim.choices[name].admin]
+        if uses:
+            model.add_at_most_one(uses)
             for key, _ in self._holders(id_, shares=False):
-                model.add(sum(taking) <= self._freed[key])
+                model.add(sum(uses) <= self._freed[key])
 
-    def _shares(self, served: PublishedDevice, having: list[tuple[Claim, str]]) -> None:
-        """Hold the shares of a device to its capacities."""
-        made, id_ = self._made, served.id
-        taking = [
-            (claim.has[name, id_], claim.choices[name])
-            for claim, name in having
+    def _shares(self, served: PublishedDevice, users: list[tuple[ClaimVariables, str]]) -> None:
+        """Limit the shares of a device to its capacities."""
+        booleans, id_ = self._booleans, served.id
+        uses = [
+            (claim.uses[name, id_], claim.choices[name])
+            for claim, name in users
             if not claim.choices[name].admin
         ]
         for key, _ in self._holders(id_, shares=False):
-            for times, choice in taking:
-                made.model.add(times <= choice.most * self._freed[key])
-        held = list(self._holders(id_, shares=True))
+            for times, choice in uses:
+                booleans.model.add(times <= choice.max_uses * self._freed[key])
+        existing_shares = list(self._holders(id_, shares=True))
         for name, capacity in capacities(served.device, served.driver).items():
-            taken = [(dict(result.consumed).get(name), key) for key, result in held]
-            kept = [(amount, 1 - self._freed[key]) for amount, key in taken if amount]
+            consumed = [(dict(result.consumed).get(name), key) for key, result in existing_shares]
+            kept = [(amount, 1 - self._freed[key]) for amount, key in consumed if amount]
             terms: list[tuple[Fraction | int, Linear]] = [*kept]
-            terms += [(choice.amounts[id_][name], times) for times, choice in taking]
+            terms += [(choice.amounts[id_][name], times) for times, choice in uses]
             if len(terms) > len(kept):
-                made.at_most(terms, max(capacity.value, sum(amount for amount, _ in kept)))
+                booleans.at_most(terms, max(capacity.value, sum(amount for amount, _ in kept)))
 
-    def _counters(self, claims: list[Claim]) -> None:
-        """Hold devices to the counters that they draw on: all that are in use, each once.
+    def _counters(self, claims: list[ClaimVariables]) -> None:
+        """Limit the consumption of shared counters, counting each used device once.
 
         Admin access consumes them in addition to the claims of the input.
         """
-        made, model = self._made, self._made.model
-        have, drawn = _counters_of(self._devices.slices)
-        ids = {id_ for devices in drawn.values() for _, id_ in devices}
+        booleans, model = self._booleans, self._booleans.model
+        totals, consumers = _counters_of(self._devices.slices)
+        ids = {id_ for devices in consumers.values() for _, id_ in devices}
         used = {id_: model.new_bool_var(f"{'/'.join(id_)} is used") for id_ in ids}
         kept: dict[Id, cp_model.IntVar] = {}
         for id_ in ids:
@@ -214,41 +216,41 @@ class _Devices:
                 model.add(kept[id_] >= 1 - self._freed[key])
                 model.add(kept[id_] <= used[id_])
             for claim in claims:
-                for name in claim.takers(id_):
+                for name in claim.choices_for(id_):
                     choice = claim.choices[name]
                     if not choice.admin:
-                        model.add(claim.has[name, id_] <= choice.most * used[id_])
-        looking = [claim for claim in claims if any(choice.admin for choice in claim.choices.values())]
-        for counter, devices in drawn.items():
-            most = have.get(counter, Fraction(0))
+                        model.add(claim.uses[name, id_] <= choice.max_uses * used[id_])
+        admin_claims = [claim for claim in claims if any(choice.admin for choice in claim.choices.values())]
+        for counter, devices in consumers.items():
+            limit = totals.get(counter, Fraction(0))
             before = [(amount, kept[id_]) for amount, id_ in devices if id_ in kept]
-            most = max(most, sum((amount for amount, _ in before), Fraction(0)))
-            made.at_most([(amount, used[id_]) for amount, id_ in devices], most)
-            for claim in looking:
-                own = [
-                    (amount, claim.has[name, id_])
+            limit = max(limit, sum((amount for amount, _ in before), Fraction(0)))
+            booleans.at_most([(amount, used[id_]) for amount, id_ in devices], limit)
+            for claim in admin_claims:
+                admin_terms = [
+                    (amount, claim.uses[name, id_])
                     for amount, id_ in devices
-                    for name in claim.takers(id_)
+                    for name in claim.choices_for(id_)
                     if not self._devices.shared(self._served[id_].device)
                 ]
-                made.at_most([*before, *own], most)
+                booleans.at_most([*before, *admin_terms], limit)
 
 
 def _counters_of(slices: Iterable[api.ResourceSlice]) -> tuple[dict[Counter, Fraction], dict[Counter, Draws]]:
     """Return each counter's value, and the devices that consume it, with their amounts."""
-    have: dict[Counter, Fraction] = {}
-    drawn: dict[Counter, Draws] = {}
+    totals: dict[Counter, Fraction] = {}
+    consumers: dict[Counter, Draws] = {}
     for item in slices:
         spec = item.spec
         pool = (spec.driver, spec.pool.name, str(spec.pool.generation))
-        home = (*pool, item.name) if spec.devices else pool
+        scope = (*pool, item.name) if spec.devices else pool
         for counter_set in spec.shared_counters:
             for name, value in counter_set.counters.items():
-                have[*home, counter_set.name, name] = value.value
-        home = (*pool, item.name) if spec.shared_counters else pool
+                totals[*scope, counter_set.name, name] = value.value
+        scope = (*pool, item.name) if spec.shared_counters else pool
         for device in spec.devices:
-            for taken in device.consumes_counters:
-                for name, value in taken.counters.items():
+            for consumed in device.consumes_counters:
+                for name, value in consumed.counters.items():
                     id_ = (spec.driver, spec.pool.name, device.name)
-                    drawn.setdefault((*home, taken.counter_set, name), []).append((value.value, id_))
-    return have, drawn
+                    consumers.setdefault((*scope, consumed.counter_set, name), []).append((value.value, id_))
+    return totals, consumers

@@ -1,6 +1,6 @@
 """The Booleans of a round, and the check's only solver call.
 
-Rows are added through `Booleans`, which holds the shared placement and eviction variables.
+Rows are added through `BooleanModel`, which holds the shared placement and eviction variables.
 """
 
 from __future__ import annotations
@@ -26,10 +26,10 @@ if TYPE_CHECKING:
 
 Linear: TypeAlias = "cp_model.LinearExpr | int"
 
-MOST_CHOICES = 100_000
+MAX_CHOICES = 100_000
 """Rounds with more pod-node or claim-device pairs are not checked."""
 
-_WIDEST = 2**30
+_MAX_ROW_WEIGHT = 2**30
 
 _EFFORT = 60.0
 """The solver's deterministic seconds."""
@@ -37,14 +37,14 @@ _EFFORT = 60.0
 # These filters have no rows, because placed or remaining pods may help another pod pass them.
 _HELPED = frozenset({names.DYNAMIC_RESOURCES, names.POD_TOPOLOGY_SPREAD})
 _DISKS = tuple(InTreeSources.model_fields)
-_OF_VOLUMES = frozenset({names.VOLUME_BINDING, names.VOLUME_RESTRICTIONS, names.NODE_VOLUME_LIMITS})
+_VOLUME_FILTERS = frozenset({names.VOLUME_BINDING, names.VOLUME_RESTRICTIONS, names.NODE_VOLUME_LIMITS})
 
 
 class TooLarge(Exception):
     """A round with too many choices to check."""
 
 
-class Booleans:
+class BooleanModel:
     """The model, with the variables that its families share.
 
     Attributes
@@ -53,9 +53,9 @@ class Booleans:
     model : CpModel
     victims : list of int
         The running pods that may leave.
-    at : dict
-        (pod, node) -> whether the pod is bound there; pairs that no filter lets pass are not in it.
-    gone : dict
+    placement : dict
+        (pod, node) -> whether the pod is bound there; pairs that a filter rejects are omitted.
+    evicted : dict
         Victim -> whether it leaves.
     start, emptied : State
         The unchanged round, and the round without the victims and the claims that may be released.
@@ -67,39 +67,39 @@ class Booleans:
         self.start = State.initial(cluster)
         self.victims = _victims(cluster)
         self.emptied = self._emptied()
-        self.at: dict[tuple[int, int], cp_model.IntVar] = {}
+        self.placement: dict[tuple[int, int], cp_model.IntVar] = {}
         for i in cluster.pending:
-            here = [self._variable(f"{i} on {n}", (i, n)) for n in self._nodes(i)]
-            self.model.add_at_most_one(here)
-        self.gone = {v: self.model.new_bool_var(f"{v} leaves") for v in self.victims}
+            choices = [self._variable(f"{i} on {n}", (i, n)) for n in self._nodes(i)]
+            self.model.add_at_most_one(choices)
+        self.evicted = {v: self.model.new_bool_var(f"{v} leaves") for v in self.victims}
 
     def placed(self, pods: Iterable[int], nodes: Iterable[int] | None = None) -> Linear:
         """Count the pods that are bound, on some nodes or on any."""
-        where = range(self.cluster.n_nodes) if nodes is None else nodes
-        return sum(self.at[i, n] for i in pods for n in where if (i, n) in self.at)
+        candidates = range(self.cluster.n_nodes) if nodes is None else nodes
+        return sum(self.placement[i, n] for i in pods for n in candidates if (i, n) in self.placement)
 
     def nodes_of(self, i: int) -> list[int]:
         """Return the nodes on which a pod may be."""
-        return [n for n in range(self.cluster.n_nodes) if (i, n) in self.at]
+        return [n for n in range(self.cluster.n_nodes) if (i, n) in self.placement]
 
-    def at_most(self, terms: Sequence[tuple[Fraction | int, Linear]], most: Fraction | int) -> None:
-        """Add a row: the sum of numbers times expressions that are not negative is at most a number.
+    def at_most(self, terms: Sequence[tuple[Fraction | int, Linear]], limit: Fraction | int) -> None:
+        """Add the row `Σ coefficient·expression <= limit`, for non-negative expressions.
 
         Fractions are scaled to integers. A row that is too wide for CP-SAT's presolve (google/or-tools#5293)
         is scaled down; rounding makes it weaker, never invalid.
         """
-        scale = reduce(lcm, (value.denominator for value in (most, *(number for number, _ in terms))), 1)
-        whole = [int(number * scale) for number, _ in terms]
-        divisor = max(reduce(gcd, whole, 0), 1)
-        divisor = max(divisor, -(-sum(map(abs, whole)) // _WIDEST))
-        row = sum(number // divisor * term for number, (_, term) in zip(whole, terms, strict=True))
-        self.model.add(row <= int(most * scale) // divisor)
+        scale = reduce(lcm, (value.denominator for value in (limit, *(number for number, _ in terms))), 1)
+        coefficients = [int(number * scale) for number, _ in terms]
+        divisor = max(reduce(gcd, coefficients, 0), 1)
+        divisor = max(divisor, -(-sum(map(abs, coefficients)) // _MAX_ROW_WEIGHT))
+        row = sum(number // divisor * term for number, (_, term) in zip(coefficients, terms, strict=True))
+        self.model.add(row <= int(limit * scale) // divisor)
 
-    def solve(self, *, few: Sequence[Linear]) -> cp_model.CpSolver | Literal[False] | None:
+    def solve(self, *, counts: Sequence[Linear]) -> cp_model.CpSolver | Literal[False] | None:
         """Find a solution that minimises a count: False if there is none, None if undecided."""
         from ....solver.backends.cpsat import cp_solver
 
-        self.model.minimize(sum(few))
+        self.model.minimize(sum(counts))
         solver = cp_solver()
         solver.parameters.max_deterministic_time = _EFFORT
         status = solver.solve(self.model)
@@ -110,10 +110,10 @@ class Booleans:
     # -- where pods may go --
 
     def _variable(self, name: str, key: tuple[int, int]) -> cp_model.IntVar:
-        if len(self.at) >= MOST_CHOICES:
+        if len(self.placement) >= MAX_CHOICES:
             raise TooLarge
-        self.at[key] = self.model.new_bool_var(name)
-        return self.at[key]
+        self.placement[key] = self.model.new_bool_var(name)
+        return self.placement[key]
 
     def _emptied(self) -> State:
         state = self.start.copy()
@@ -128,14 +128,14 @@ class Booleans:
         """Return the nodes on which a pod passes the filters that other pods cannot help with."""
         helped = self._helped(i)
         cycle = framework_for(self.cluster, i).pre_filter(self.emptied, i)
-        every = list(range(self.cluster.n_nodes))
+        all_nodes = list(range(self.cluster.n_nodes))
         if cycle.rejected is not None:
-            return every if cycle.rejected.plugin in helped else []
-        found = [n for n in every if cycle.outside is None or not cycle.outside[n]]
+            return all_nodes if cycle.rejected.plugin in helped else []
+        passing = [n for n in all_nodes if cycle.outside is None or not cycle.outside[n]]
         for plugin, data in cycle.entries:
             if plugin.name not in helped:
-                found = [n for n in found if not plugin.permits(plugin.fork(data, self.emptied, i, n))]
-        return found
+                passing = [n for n in passing if not plugin.permits(plugin.fork(data, self.emptied, i, n))]
+        return passing
 
     def _helped(self, i: int) -> frozenset[str]:
         """Return the filters that may let a pod pass because of a pod that is not gone."""
@@ -144,21 +144,21 @@ class Booleans:
         if info.terms.required_affinity:
             helped |= {names.INTER_POD_AFFINITY}
         if _shares_volumes(self.cluster, i):
-            helped |= _OF_VOLUMES
+            helped |= _VOLUME_FILTERS
         return helped
 
 
 def _victims(cluster: Cluster) -> list[int]:
-    pods, stay = cluster.pods, never_evict_mask(cluster)
-    reach = max((pods[i].priority for i in cluster.pending if pods[i].preempts), default=None)
-    if reach is None:
+    pods, never_evict = cluster.pods, never_evict_mask(cluster)
+    max_priority = max((pods[i].priority for i in cluster.pending if pods[i].preempts), default=None)
+    if max_priority is None:
         return []
-    removable = (v for v in cluster.bound if min_preemptor_priority(cluster, v) <= reach)
-    return [v for v in removable if stay is None or not stay[v]]
+    removable = (v for v in cluster.bound if min_preemptor_priority(cluster, v) <= max_priority)
+    return [v for v in removable if never_evict is None or not never_evict[v]]
 
 
 def _shares_volumes(cluster: Cluster, i: int) -> bool:
-    """Whether another pod may have a volume of a pod: it has the same claim, or names a disk by itself."""
+    """Whether another pod may have a volume of a pod: they share a claim, or the pod has an inline disk."""
     claims = _volume_claims(cluster, i)
     disks = (getattr(volume, source) for volume in cluster.pods[i].pod.spec.volumes for source in _DISKS)
     others = (j for j in range(len(cluster.pods)) if j != i)
@@ -169,5 +169,5 @@ def _shares_volumes(cluster: Cluster, i: int) -> bool:
 
 def _volume_claims(cluster: Cluster, i: int) -> frozenset[tuple[str, str]]:
     info = cluster.pods[i]
-    named = (volume.persistent_volume_claim for volume in info.pod.spec.volumes)
-    return frozenset((info.namespace, item.claim_name) for item in named if item is not None)
+    sources = (volume.persistent_volume_claim for volume in info.pod.spec.volumes)
+    return frozenset((info.namespace, item.claim_name) for item in sources if item is not None)

@@ -18,7 +18,7 @@ from ....solver.plans.objective import evaluate_outcome
 from ....solver.plans.outcome import Outcome
 from ....solver.plans.replay import follow, inadmissible
 from .devices import add_devices
-from .model import Booleans, TooLarge
+from .model import BooleanModel, TooLarge
 from .pods import add_pods
 
 if TYPE_CHECKING:
@@ -29,76 +29,82 @@ if TYPE_CHECKING:
     from ....framework.dra.allocation import Allocation
     from ....framework.index.cluster import Cluster
     from ....framework.state.moves import Move
-    from .claim import Claim
+    from .claim import ClaimVariables
 
-UNSEEN = frozenset({"topologySpread", "podAffinity", "podAntiAffinity", "volumeClaim", "minGroupCount"})
+UNMODELLED_KINDS = frozenset(
+    {"topologySpread", "podAffinity", "podAntiAffinity", "volumeClaim", "minGroupCount"}
+)
 """Kinds of rules that have no rows, or not all of them."""
 
 
 def solved_again(cluster: Cluster) -> bool | None:
     """Whether an admissible plan places a pod of `Snapshot.asked`; None if the model leaves it open."""
     try:
-        made = Booleans(cluster)
-        add_pods(made)
-        claims = add_devices(made)
+        booleans = BooleanModel(cluster)
+        add_pods(booleans)
+        claims = add_devices(booleans)
     except TooLarge:
         return None
-    asked = [i for i in cluster.pending if i in cluster.asked]
-    made.model.add(made.placed(asked) >= 1)
+    targets = [i for i in cluster.pending if i in cluster.asked]
+    booleans.model.add(booleans.placed(targets) >= 1)
     others = [i for i in cluster.pending if i not in cluster.asked]
-    found = made.solve(few=[made.placed(others), *made.gone.values()])
-    if found is None or found is False:
-        return found
-    outcome = _outcome(made, claims, found)
+    solution = booleans.solve(counts=[booleans.placed(others), *booleans.evicted.values()])
+    if solution is None or solution is False:
+        return solution
+    outcome = _outcome(booleans, claims, solution)
     return True if any(_is_plan(cluster, outcome, order) for order in _orders(cluster, outcome)) else None
 
 
-def _outcome(made: Booleans, claims: Sequence[Claim], found: cp_model.CpSolver) -> Outcome:
+def _outcome(
+    booleans: BooleanModel, claims: Sequence[ClaimVariables], solution: cp_model.CpSolver
+) -> Outcome:
     """Read a solution: the placements, the victims and the devices of each claim."""
-    placed = {i: n for (i, n), at in made.at.items() if found.value(at)}
-    victims = dict.fromkeys(v for v, gone in made.gone.items() if found.value(gone))
-    given: dict[str, Allocation] = {}
+    placed = {i: n for (i, n), is_placed in booleans.placement.items() if solution.value(is_placed)}
+    victims = dict.fromkeys(v for v, is_evicted in booleans.evicted.items() if solution.value(is_evicted))
+    allocations: dict[str, Allocation] = {}
     for claim in claims:
-        for n, home in claim.home.items():
-            if found.value(home):
-                given[claim.key] = _allocation(made.cluster, claim, n, found)
-    return Outcome((), placed, {}, victims, given, admissible=True)
+        for n, on_node in claim.on_node.items():
+            if solution.value(on_node):
+                allocations[claim.key] = _allocation(booleans.cluster, claim, n, solution)
+    return Outcome((), placed, {}, victims, allocations, admissible=True)
 
 
-def _allocation(cluster: Cluster, claim: Claim, n: int, found: cp_model.CpSolver) -> Allocation:
+def _allocation(cluster: Cluster, claim: ClaimVariables, n: int, solution: cp_model.CpSolver) -> Allocation:
     index = device_index(cluster)
     assert index is not None
     newest = {tuple(id_): device for id_, device in newest_devices(index).items()}
-    wants = {
-        want.result: want for request in index.specs.of(claim.asked).requests for want in request.alternatives
+    alternatives = {
+        alternative.result: alternative
+        for request in index.specs.of(claim.spec).requests
+        for alternative in request.alternatives
     }
     picks = [
-        Pick(wants[name], newest[id_], claim.choices[name].amounts.get(id_))
+        Pick(alternatives[name], newest[id_], claim.choices[name].amounts.get(id_))
         for name in claim.choices
-        for (taker, id_), times in claim.has.items()
-        if taker == name
-        for _ in range(found.value(times))
+        for (choice_name, id_), times in claim.uses.items()
+        if choice_name == name
+        for _ in range(solution.value(times))
     ]
     return write(claim.key, picks, cluster.node_names[n])
 
 
 def _orders(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[Move, ...]]:
     """Yield the steps in a few orders, with the pods in question last or first."""
-    keys, held = claim_keys(cluster), State.initial(cluster).claims
+    keys, claims = claim_keys(cluster), State.initial(cluster).claims
     idle = (
         []
-        if held is None
-        else [key for key in outcome.allocations if key in held.allocations and held.idle(key)]
+        if claims is None
+        else [key for key in outcome.allocations if key in claims.allocations and claims.idle(key)]
     )
-    begun: list[Move] = [Deallocate(keys.index(key)) for key in idle]
+    prefix: list[Move] = [Deallocate(keys.index(key)) for key in idle]
     for v in outcome.victims:
-        begun += [Leave(v)] if cluster.pods[v].terminating else [Mark(v), Leave(v)]
-    for asked_last in (True, False):
-        comers = sorted(
+        prefix += [Leave(v)] if cluster.pods[v].terminating else [Mark(v), Leave(v)]
+    for targets_last in (True, False):
+        incoming = sorted(
             (i for i in cluster.pending if i in outcome.placed),
-            key=lambda i: (i in cluster.asked) == asked_last,
+            key=lambda i: (i in cluster.asked) == targets_last,
         )
-        yield *begun, *(Bind(i, outcome.placed[i]) for i in comers)
+        yield *prefix, *(Bind(i, outcome.placed[i]) for i in incoming)
 
 
 def _is_plan(cluster: Cluster, outcome: Outcome, moves: tuple[Move, ...]) -> bool:

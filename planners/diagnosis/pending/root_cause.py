@@ -67,21 +67,21 @@ _QUOTED_NAME: Final = re.compile(r' "[^"]*"')
 
 def root_cause(cluster: Cluster, state: State, i: int) -> RootCause:
     """Return why pod i is on no node in the final state of a round."""
-    if held := _held(cluster, i):
-        return RootCause("held", held)
+    if hold_reason := _hold_reason(cluster, i):
+        return RootCause("held", hold_reason)
     if i in state.nominated:
         return RootCause("terminating", "waiting for terminating pods on their nominated node")
     if not cluster.n_nodes:
         return RootCause("nodes", "the cluster has no nodes")
     framework = framework_for(cluster, i)
     cycle = framework.pre_filter(state, i)
-    refusal = cycle.rejected or framework.binding_error(state, i)
-    if refusal is not None and refusal.plugin != names.QUEUE_QUOTA:
-        return RootCause("rejected", _QUOTED_NAME.sub("", refusal.message))
+    rejection = cycle.rejected or framework.binding_error(state, i)
+    if rejection is not None and rejection.plugin != names.QUEUE_QUOTA:
+        return RootCause("rejected", _QUOTED_NAME.sub("", rejection.message))
     if exceeded := quota_causes(cluster, state, i):
         return RootCause("quota", f"over quota: {exceeded[0].what}")
-    if refusal is not None:
-        return RootCause("quota", refusal.message)
+    if rejection is not None:
+        return RootCause("quota", rejection.message)
     nodes = np.ones(cluster.n_nodes, dtype=np.bool_) if cycle.outside is None else ~cycle.outside
     if not nodes.any():
         return RootCause("nodes", "the node that they name does not exist")
@@ -101,7 +101,7 @@ def _rank(plugin: FilterPlugin) -> tuple[bool, int]:
     return plugin.in_turn, _ORDER.index(plugin.name) if plugin.name in _ORDER else len(_ORDER)
 
 
-def _held(cluster: Cluster, i: int) -> str:
+def _hold_reason(cluster: Cluster, i: int) -> str:
     """Return why the scheduler does not try a pod; empty if it does."""
     info = cluster.pods[i]
     if gates := info.pod.spec.scheduling_gates:
@@ -126,52 +126,54 @@ def _cause_of(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bool
         return RootCause("constraint", f"{rule} excludes every eligible node with free capacity")
     if plugin.name == names.NODE_UNSCHEDULABLE:
         return RootCause("nodes", f"all {_eligible(cluster, i)} are cordoned")
-    if plugin.name in (names.VOLUME_ZONE, names.VOLUME_BINDING) and (places := _empty_locations(cluster, i)):
-        if _is_node(places[0]):
+    if plugin.name in (names.VOLUME_ZONE, names.VOLUME_BINDING) and (
+        locations := _empty_locations(cluster, i)
+    ):
+        if _is_node(locations[0]):
             return RootCause("nodes", "their local volumes are on nodes that do not exist")
-        return RootCause("nodes", f"their volumes are in {places[0]}, which has no nodes")
-    fork = plugin.fork(data, state, i, int(nodes.argmax()))
-    verdict = plugin.check(fork)
+        return RootCause("nodes", f"their volumes are in {locations[0]}, which has no nodes")
+    node_state = plugin.fork(data, state, i, int(nodes.argmax()))
+    verdict = plugin.check(node_state)
     if plugin.name == names.TAINT_TOLERATION:
-        taints = plugin.missing(fork, verdict, state, i)[0].facts["taint"]
+        taints = plugin.missing(node_state, verdict, state, i)[0].facts["taint"]
         return RootCause("nodes", f"taints such as {taints} exclude all {_eligible(cluster, i)}")
     if plugin.name == names.NODE_AFFINITY:
         scope = (
             "no node" if nodes.all() or not _locations(cluster, i) else "no node that reaches their volumes"
         )
         return RootCause("nodes", f"{scope} matches {_selector(cluster, i) or 'their node affinity'}")
-    return RootCause("nodes", ", ".join(plugin.reasons(fork, verdict)))
+    return RootCause("nodes", ", ".join(plugin.reasons(node_state, verdict)))
 
 
-def _shortage(wanted: ResourceRequests, state: State, i: int, nodes: Bools) -> RootCause:
+def _shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) -> RootCause:
     """Name the resources that the eligible nodes lack, in total or free."""
-    cluster, where = state.cluster, _eligible(state.cluster, i)
+    cluster, eligible = state.cluster, _eligible(state.cluster, i)
     checked = [
-        (r, need)
-        for r, need, served in zip(wanted.rows, wanted.amounts, wanted.served, strict=True)
+        (r, demand)
+        for r, demand, served in zip(requests.rows, requests.amounts, requests.served, strict=True)
         if not served
     ]
     if oversized := [
-        cluster.resources[r] for r, need in checked if (cluster.allocatable[r, nodes] < need).all()
+        cluster.resources[r] for r, demand in checked if (cluster.allocatable[r, nodes] < demand).all()
     ]:
-        return RootCause("size", f"request more {' and '.join(oversized)} than any of the {where} has")
+        return RootCause("size", f"request more {' and '.join(oversized)} than any of the {eligible} has")
     short = {
-        cluster.resources[r]: cluster.allocatable[r, nodes] - state.requested[r, nodes] < need
-        for r, need in checked
+        cluster.resources[r]: cluster.allocatable[r, nodes] - state.requested[r, nodes] < demand
+        for r, demand in checked
     }
     short["pod slots"] = state.pod_count[nodes] >= cluster.allowed_pods[nodes]
     pinned = _names_its_node(cluster, i) or any(map(_is_node, _locations(cluster, i)))
     kind: CauseKind = "pinned" if pinned else "capacity"
     if everywhere := [name for name, lacks in short.items() if lacks.all()]:
-        return RootCause(kind, f"not enough free {everywhere[-1]} on {where}")
-    return RootCause(kind, f"none of the {where} has all their requests free at once")
+        return RootCause(kind, f"not enough free {everywhere[-1]} on {eligible}")
+    return RootCause(kind, f"none of the {eligible} has all their requests free at once")
 
 
 def _eligible(cluster: Cluster, i: int) -> str:
     """Describe the nodes that a pod may use, as a plural noun."""
-    if places := _locations(cluster, i):
-        local = any(map(_is_node, places))
-        return "nodes that hold their local volumes" if local else f"eligible nodes in {places[0]}"
+    if locations := _locations(cluster, i):
+        local = any(map(_is_node, locations))
+        return "nodes that hold their local volumes" if local else f"eligible nodes in {locations[0]}"
     if _names_its_node(cluster, i):
         return "nodes that they name"
     return f"nodes with {selector}" if (selector := _selector(cluster, i)) else "eligible nodes"
@@ -201,15 +203,15 @@ def _locations(cluster: Cluster, i: int) -> list[str]:
 
 def _empty_locations(cluster: Cluster, i: int) -> list[str]:
     """Return the locations of a pod's volumes in which the cluster has no node."""
-    known = _has_nodes_by_location(cluster)
-    places = []
+    has_nodes = _has_nodes_by_location(cluster)
+    locations = []
     for volume in _bound_volumes(cluster, i):
-        place = location_of(volume)
-        if place and place not in known:
-            known[place] = any(is_in_location(node, volume) for node in cluster.nodes)
-        if place and not known[place]:
-            places.append(place)
-    return places
+        location = location_of(volume)
+        if location and location not in has_nodes:
+            has_nodes[location] = any(is_in_location(node, volume) for node in cluster.nodes)
+        if location and not has_nodes[location]:
+            locations.append(location)
+    return locations
 
 
 def _is_node(location: str) -> bool:

@@ -1,1 +1,1 @@
-"""The least change of a cluster after which a pod or a group is placed."""
+"""The cheapest change to a cluster after which a pod or a group is placed."""

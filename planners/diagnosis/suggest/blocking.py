@@ -52,22 +52,22 @@ def core_of(subject: Subject, options: SolveOptions | None, cutoff: Deadline) ->
     if len(subject.pods) == 1 and (permanent := next(filter(_is_permanent, reasons), None)):
         return (permanent,)
     if (
-        (counted := covering(subject, reasons) or covering_of_group(subject, reasons))
+        (counting_core := covering(subject, reasons) or covering_of_group(subject, reasons))
         or options is None
         or cutoff.expired
     ):
-        return tuple(counted or ())
-    asked = replace(cluster.snapshot, asked=tuple(sorted(subject.keys)))
-    if placeable(asked, options, cluster).verdict is not Verdict.NO:
+        return tuple(counting_core or ())
+    snapshot = replace(cluster.snapshot, asked=tuple(sorted(subject.keys)))
+    if placeable(snapshot, options, cluster).verdict is not Verdict.NO:
         return ()
     try:
-        core = CoreSearch(asked, reasons, options, cluster, cutoff).first(None)
+        core = CoreSearch(snapshot, reasons, options, cluster, cutoff).first(None)
     except OutOfTime:
         return ()
     return core.reasons if core.proven else ()
 
 
-def affecting(core: Sequence[Reason], steps: Sequence[Step]) -> list[Step] | None:
+def steps_affecting(core: Sequence[Reason], steps: Sequence[Step]) -> list[Step] | None:
     """Return the steps that may lift a core; None if any change may, as with topology spread."""
     if not core or any(reason.kind in COUNTING_DOMAINS for reason in core):
         return None

@@ -1,4 +1,4 @@
-"""The sets of steps that are worth a trial in a large round, judged on the final state of the best plan.
+"""The sets of steps to try in a large round, screened against the final state of the best plan.
 
 Changes of the pod's own rules are screened together: one round has a copy of the pod for each set.
 """
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ....solver.plans.outcome import SolvedRound
-    from .step import Asked, Menu, Step
+    from .step import Menu, MenuInputs, Step
 
 _MAX_COPIES: Final = 200
 _MAX_STEPS: Final = 3
@@ -32,9 +32,9 @@ _EVICTING: Final = (step_costs.PRIORITY, step_costs.BUDGET)
 _OF_GROUPS: Final = (step_costs.MIN_COUNT, step_costs.TOPOLOGY_WIDER, step_costs.TOPOLOGY_DROPPED)
 
 
-def candidates(asked: Asked, menu: Menu, before: SolvedRound) -> list[tuple[Step, ...]]:
+def candidates(inputs: MenuInputs, menu: Menu, before: SolvedRound) -> list[tuple[Step, ...]]:
     """Return small sets of the pod's own steps, and single other steps, cheapest first."""
-    if not (pods := placeable_pods(asked)):
+    if not (pods := placeable_pods(inputs)):
         return []
     cluster = before.cluster
     allowed = framework_for(cluster, pods[0]).static_mask(pods[0])
@@ -43,25 +43,25 @@ def candidates(asked: Asked, menu: Menu, before: SolvedRound) -> list[tuple[Step
         for n, node in enumerate(cluster.nodes)
         if not (allowed[n] or node.spec.unschedulable)
     }
-    own = [step for step in menu.steps if step.own and step.kind not in _OF_GROUPS]
+    own_steps = [step for step in menu.steps if step.own and step.kind not in _OF_GROUPS]
     others = [
         (step,)
         for step in menu.steps
-        if step not in own
+        if step not in own_steps
         and step.kind not in _EVICTING
         and not (isinstance(step.change, AddNodes) and step.change.source in useless)
     ]
-    sets = (steps for size in range(1, _MAX_STEPS + 1) for steps in combinations(own, size))
+    sets = (steps for size in range(1, _MAX_STEPS + 1) for steps in combinations(own_steps, size))
     distinct = (steps for steps in sets if len({step.series for step in steps}) == len(steps))
-    fitting = _fitting(asked, pods[0], list(islice(distinct, _MAX_COPIES)), before)
+    fitting = _fitting(inputs, pods[0], list(islice(distinct, _MAX_COPIES)), before)
     return sorted([*fitting, *others], key=lambda steps: (sum(step.cost for step in steps), len(steps)))
 
 
 def _fitting(
-    asked: Asked, i: int, sets: Sequence[tuple[Step, ...]], before: SolvedRound
+    inputs: MenuInputs, i: int, sets: Sequence[tuple[Step, ...]], before: SolvedRound
 ) -> Iterator[tuple[Step, ...]]:
     """Yield the sets with which pod i passes the filters after the best plan."""
-    snapshot, pod = asked.snapshot, before.cluster.pods[i].pod
+    snapshot, pod = inputs.snapshot, before.cluster.pods[i].pod
     alone = replace(snapshot, pods=(pod,))
     copies = [
         renamed_pod(changed_fields(alone, steps).pods[0], f"{pod.name}~{k}") for k, steps in enumerate(sets)

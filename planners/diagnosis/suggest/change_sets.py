@@ -36,7 +36,7 @@ def change_set_of(
 
 
 def changed_fields(snapshot: Snapshot, steps: Sequence[Step]) -> Snapshot:
-    """Return the snapshot in which the fields are changed that steps change."""
+    """Return the snapshot with the field changes of the steps applied."""
     for step in steps:
         if step.lift is not None:
             snapshot = step.lift(snapshot)
@@ -48,20 +48,27 @@ def _patches(before: Snapshot, after: Snapshot) -> Iterator[Patch]:
         old, new = getattr(before, field.name), getattr(after, field.name)
         if old is new or not isinstance(old, tuple):
             continue
-        for one, other in zip(old, new, strict=True):
-            if one is not other and isinstance(one, KubeObject) and one != other:
-                yield Patch(f"{one.kind}/{one.key}", difference(one.to_manifest(), other.to_manifest()))
+        for old_object, new_object in zip(old, new, strict=True):
+            if (
+                old_object is not new_object
+                and isinstance(old_object, KubeObject)
+                and old_object != new_object
+            ):
+                yield Patch(
+                    f"{old_object.kind}/{old_object.key}",
+                    difference(old_object.to_manifest(), new_object.to_manifest()),
+                )
 
 
 def difference(old: Mapping[str, Any], new: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the JSON merge patch (RFC 7386) that makes one object of another; lists change as a whole."""
-    found: dict[str, Any] = {key: None for key in old if key not in new}
+    """Return the JSON merge patch (RFC 7386) that turns `old` into `new`; lists are replaced whole."""
+    patch: dict[str, Any] = {key: None for key in old if key not in new}
     for key, value in new.items():
         before = old.get(key)
         if value == before and key in old:
             continue
         if isinstance(value, dict) and isinstance(before, dict):
-            found[key] = difference(before, value)
+            patch[key] = difference(before, value)
         else:
-            found[key] = value
-    return found
+            patch[key] = value
+    return patch

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ....framework.rules.budgets import budgets
 from ....models.inputs import step_costs
 from ....models.inputs.changes import LIKE, AddNodes, CordonNode, DeletePod
-from .pod_steps import counted, honours_taints, placeable_pods
+from .pod_steps import changes_spread_counts, honours_taints, placeable_pods
 from .step import Step
 
 if TYPE_CHECKING:
@@ -19,25 +19,25 @@ if TYPE_CHECKING:
     from ....models.kubernetes.policy import PodDisruptionBudget
     from ....models.kubernetes.resource_api import ResourceClaim
     from ....models.snapshot import Snapshot
-    from .step import Asked
+    from .step import MenuInputs
 
 _HOST = "kubernetes.io/hostname"
 
 
-def cluster_steps(asked: Asked) -> Iterator[Step]:
-    """Yield the steps."""
-    yield from _uncordoned(asked)
-    yield from _gone(asked)
-    yield from _claims(asked)
-    yield from _budgets(asked)
-    yield from _nodes(asked)
+def cluster_steps(inputs: MenuInputs) -> Iterator[Step]:
+    """Yield the steps that change nodes, other pods, claims and PodDisruptionBudgets."""
+    yield from _uncordon_steps(inputs)
+    yield from _force_delete_steps(inputs)
+    yield from _deallocate_steps(inputs)
+    yield from _budget_steps(inputs)
+    yield from _add_node_steps(inputs)
 
 
-def _uncordoned(asked: Asked) -> Iterator[Step]:
-    cost = asked.costs.of(step_costs.UNCORDON)
-    counts = counted(asked, asked.subject.cluster.pending, honours_taints)
-    for_it = counted(asked, placeable_pods(asked), honours_taints)
-    for node in asked.snapshot.nodes if cost is not None else ():
+def _uncordon_steps(inputs: MenuInputs) -> Iterator[Step]:
+    cost = inputs.costs.of(step_costs.UNCORDON)
+    counts = changes_spread_counts(inputs, inputs.subject.cluster.pending, honours_taints)
+    counts_for_subject = changes_spread_counts(inputs, placeable_pods(inputs), honours_taints)
+    for node in inputs.snapshot.nodes if cost is not None else ():
         if node.spec.unschedulable and cost is not None:
             yield Step(
                 kind=step_costs.UNCORDON,
@@ -47,16 +47,16 @@ def _uncordoned(asked: Asked) -> Iterator[Step]:
                 series=f"{step_costs.UNCORDON} {node.name}",
                 change=CordonNode(node.name, on=False),
                 counts=counts,
-                counts_for_it=for_it,
+                counts_for_subject=counts_for_subject,
             )
 
 
-def _gone(asked: Asked) -> Iterator[Step]:
-    cost = asked.costs.of(step_costs.TERMINATING)
-    cluster = asked.subject.cluster
-    budgeted = bool(asked.snapshot.pod_disruption_budgets)
+def _force_delete_steps(inputs: MenuInputs) -> Iterator[Step]:
+    cost = inputs.costs.of(step_costs.TERMINATING)
+    cluster = inputs.subject.cluster
+    budgeted = bool(inputs.snapshot.pod_disruption_budgets)
     counts = budgeted or any(cluster.pods[i].terms.required_affinity for i in cluster.pending)
-    for_it = budgeted or any(info.terms.required_affinity for info in asked.subject.infos)
+    counts_for_subject = budgeted or any(info.terms.required_affinity for info in inputs.subject.infos)
     for v in cluster.bound if cost is not None else ():
         info = cluster.pods[v]
         if info.terminating and cost is not None:
@@ -68,13 +68,13 @@ def _gone(asked: Asked) -> Iterator[Step]:
                 series=f"{step_costs.TERMINATING} {info.key}",
                 change=DeletePod(f"pod/{info.key}"),
                 counts=counts,
-                counts_for_it=for_it,
+                counts_for_subject=counts_for_subject,
             )
 
 
-def _claims(asked: Asked) -> Iterator[Step]:
-    cost = asked.costs.of(step_costs.DEALLOCATE)
-    for claim in asked.snapshot.resource_claims if cost is not None else ():
+def _deallocate_steps(inputs: MenuInputs) -> Iterator[Step]:
+    cost = inputs.costs.of(step_costs.DEALLOCATE)
+    for claim in inputs.snapshot.resource_claims if cost is not None else ():
         if claim.status.allocation is not None and not claim.status.reserved_for and cost is not None:
             yield Step(
                 kind=step_costs.DEALLOCATE,
@@ -95,11 +95,11 @@ def _deallocated(key: str, snapshot: Snapshot) -> Snapshot:
     return replace(snapshot, resource_claims=tuple(map(freed, snapshot.resource_claims)))
 
 
-def _budgets(asked: Asked) -> Iterator[Step]:
+def _budget_steps(inputs: MenuInputs) -> Iterator[Step]:
     """Yield steps that allow more disruptions in the budgets of evictable pods."""
-    cost = asked.costs.of(step_costs.BUDGET)
-    cluster = asked.subject.cluster
-    movable = [cluster.pod_index[key] for key in sorted(asked.movable) if key in cluster.pod_index]
+    cost = inputs.costs.of(step_costs.BUDGET)
+    cluster = inputs.subject.cluster
+    movable = [cluster.pod_index[key] for key in sorted(inputs.movable) if key in cluster.pod_index]
     for budget in budgets(cluster) if cost is not None else ():
         if cost is not None and any(budget.charges(cluster, v) for v in movable):
             template = Step(
@@ -111,15 +111,15 @@ def _budgets(asked: Asked) -> Iterator[Step]:
             )
             texts = [
                 (
-                    f"disruptions allowed {budget.allowed + more} instead of {budget.allowed}",
-                    partial(_allowing, budget.key, budget.allowed + more),
+                    f"disruptions allowed {budget.allowed + extra} instead of {budget.allowed}",
+                    partial(_with_disruptions_allowed, budget.key, budget.allowed + extra),
                 )
-                for more in range(1, asked.costs.budget + 1)
+                for extra in range(1, inputs.costs.budget + 1)
             ]
-            yield from asked.levels(template, cost, texts)
+            yield from inputs.levels(template, cost, texts)
 
 
-def _allowing(key: str, allowed: int, snapshot: Snapshot) -> Snapshot:
+def _with_disruptions_allowed(key: str, allowed: int, snapshot: Snapshot) -> Snapshot:
     def changed(budget: PodDisruptionBudget) -> PodDisruptionBudget:
         if budget.key != key:
             return budget
@@ -129,30 +129,36 @@ def _allowing(key: str, allowed: int, snapshot: Snapshot) -> Snapshot:
     return replace(snapshot, pod_disruption_budgets=tuple(map(changed, snapshot.pod_disruption_budgets)))
 
 
-def _nodes(asked: Asked) -> Iterator[Step]:
-    cost = asked.costs.of(step_costs.ADD_NODE)
+def _add_node_steps(inputs: MenuInputs) -> Iterator[Step]:
+    cost = inputs.costs.of(step_costs.ADD_NODE)
     if cost is None:
         return
-    budgeted = bool(asked.snapshot.daemon_sets and asked.snapshot.pod_disruption_budgets)
-    counts = budgeted or counted(asked, asked.subject.cluster.pending, lambda constraint: True)
-    for_it = budgeted or counted(asked, placeable_pods(asked), lambda constraint: True)
-    sources = asked.node_groups or tuple(LIKE + name for name in _kinds_of_nodes(asked.snapshot))
+    budgeted = bool(inputs.snapshot.daemon_sets and inputs.snapshot.pod_disruption_budgets)
+    counts = budgeted or changes_spread_counts(
+        inputs, inputs.subject.cluster.pending, lambda constraint: True
+    )
+    counts_for_subject = budgeted or changes_spread_counts(
+        inputs, placeable_pods(inputs), lambda constraint: True
+    )
+    sources = inputs.node_groups or tuple(LIKE + name for name in _distinct_nodes(inputs.snapshot))
     for source in sources:
-        what = f"Node {source.removeprefix(LIKE)}" if source.startswith(LIKE) else f"node group {source}"
+        description = (
+            f"Node {source.removeprefix(LIKE)}" if source.startswith(LIKE) else f"node group {source}"
+        )
         yield Step(
             kind=step_costs.ADD_NODE,
-            object=what,
+            object=description,
             text="one more node like it" if source.startswith(LIKE) else "add one node to it",
             cost=cost,
             series=f"{step_costs.ADD_NODE} {source}",
             change=AddNodes(source),
             counts=counts,
-            counts_for_it=for_it,
+            counts_for_subject=counts_for_subject,
         )
 
 
-def _kinds_of_nodes(snapshot: Snapshot) -> Iterator[str]:
-    """Yield the first node of each kind: of the same labels, taints, amounts and devices."""
+def _distinct_nodes(snapshot: Snapshot) -> Iterator[str]:
+    """Yield one node for each combination of labels, taints, allocatable resources and devices."""
     devices: dict[str, list[tuple[str, int]]] = {}
     for item in snapshot.resource_slices:
         if item.spec.node_name:
@@ -160,13 +166,13 @@ def _kinds_of_nodes(snapshot: Snapshot) -> Iterator[str]:
             devices.setdefault(item.spec.node_name, []).append(pool)
     seen = set()
     for node in snapshot.nodes:
-        kind = _kind(node), tuple(sorted(devices.get(node.name, ())))
+        kind = _node_signature(node), tuple(sorted(devices.get(node.name, ())))
         if kind not in seen:
             seen.add(kind)
             yield node.name
 
 
-def _kind(node: Node) -> object:
+def _node_signature(node: Node) -> object:
     labels = node.metadata.labels.items()
     return (
         frozenset((key, value) for key, value in labels if key != _HOST and value != node.name),

@@ -11,35 +11,37 @@ from ....framework.build import build_cluster
 from ....solver.plans.outcome import Outcome as Decisions
 from ....solver.plans.replay import follow, inadmissible
 from ....solver.warm import start_from
-from ..why.helpers import together
-from ..why.witness import by_themselves
+from ..why.helpers import co_scheduled
+from ..why.witness import direct_plans
 from .candidates import candidates
-from .trial import Feasibility, Outcome, Trial, Trials
+from .trial import Feasibility, StepTrial, TrialOutcome, TrialRunner
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ....framework.index.cluster import Cluster
     from ....solver.plans.outcome import SolvedRound
-    from .step import Asked, Menu, Step
+    from .step import Menu, MenuInputs, Step
 
 
 class Extensions:
     """Trials that extend the plan of the unchanged round."""
 
-    def __init__(self, trials: Trials, before: SolvedRound, keys: frozenset[str]) -> None:
+    def __init__(self, trials: TrialRunner, before: SolvedRound, keys: frozenset[str]) -> None:
         self._trials, self._before, self._keys = trials, before, keys
         self.seconds_left, self.after = trials.seconds_left, trials.after
 
-    def candidates(self, asked: Asked, menu: Menu) -> list[tuple[Step, ...]]:
+    def candidates(self, inputs: MenuInputs, menu: Menu) -> list[tuple[Step, ...]]:
         """Return the sets to try, cheapest first."""
-        return candidates(asked, menu, self._before)
+        return candidates(inputs, menu, self._before)
 
     def feasibility(self, steps: Sequence[Step]) -> Feasibility:
         """Return whether the plan can be extended."""
-        return Feasibility.FEASIBLE if self.run(tuple(steps)).outcome is Outcome.HELPS else Feasibility.OPEN
+        return (
+            Feasibility.FEASIBLE if self.run(tuple(steps)).outcome is TrialOutcome.HELPS else Feasibility.OPEN
+        )
 
-    def run(self, steps: tuple[Step, ...]) -> Trial:
+    def run(self, steps: tuple[Step, ...]) -> StepTrial:
         """Try a set of steps."""
         changes = self._trials.change_set(steps)
         changed = None if self._trials.cutoff.expired else self._trials.changed_round(changes)
@@ -49,8 +51,8 @@ class Extensions:
             moved = [step.moves for step in steps if step.moves]
             placed = self._extended(build_cluster(changed, like=self._before.cluster), moved)
         if placed is None:
-            return Trial(steps, Outcome.OPEN, frozenset(), changes)
-        return Trial(steps, Outcome.HELPS, frozenset(), changes, placed=placed, proven=False)
+            return StepTrial(steps, TrialOutcome.OPEN, frozenset(), changes)
+        return StepTrial(steps, TrialOutcome.HELPS, frozenset(), changes, placed=placed, proven=False)
 
     def _extended(self, cluster: Cluster, moved: Sequence[str]) -> dict[str, str] | None:
         """Return the node of each pod in a plan that also places the subject and the moved pods."""
@@ -58,18 +60,20 @@ class Extensions:
         moves, allocations = plan.moves, dict(plan.allocations)
         placed, (state, fault) = self._before.plan.placed(), follow(cluster, moves, allocations)
         for keys in (self._keys, *({key} for key in moved)):
-            wanted = {cluster.pod_index.get(key, -1) for key in keys}.intersection(cluster.pending)
-            if fault or not wanted:
+            targets = {cluster.pod_index.get(key, -1) for key in keys}.intersection(cluster.pending)
+            if fault or not targets:
                 return None
-            unit = [i for i in together(cluster, frozenset(wanted)) if state.node_of[i] < 0]
-            for more in by_themselves(cluster, sorted(unit, key=lambda i: i not in wanted), after=state):
-                if not wanted.isdisjoint(more.placed) and not next(
-                    inadmissible(cluster, moves + more.moves), ""
+            unit = [i for i in co_scheduled(cluster, frozenset(targets)) if state.node_of[i] < 0]
+            for extension in direct_plans(cluster, sorted(unit, key=lambda i: i not in targets), after=state):
+                if not targets.isdisjoint(extension.placed) and not next(
+                    inadmissible(cluster, moves + extension.moves), ""
                 ):
                     break
             else:
                 return None
-            moves, allocations = moves + more.moves, allocations | dict(more.allocations)
-            placed = placed | {cluster.pods[i].key: cluster.node_names[n] for i, n in more.placed.items()}
+            moves, allocations = moves + extension.moves, allocations | dict(extension.allocations)
+            placed = placed | {
+                cluster.pods[i].key: cluster.node_names[n] for i, n in extension.placed.items()
+            }
             state, fault = follow(cluster, moves, allocations)
         return None if fault else placed

@@ -1,4 +1,4 @@
-"""Steps that change a pod group: how many start together, where, and how important pods are."""
+"""Steps that change a pod group: its minCount, its topology constraints, and its pods' priority."""
 
 from __future__ import annotations
 
@@ -19,27 +19,27 @@ if TYPE_CHECKING:
     from ....models.kubernetes.pod import PodSpec
     from ....models.kubernetes.scheduling import GroupSpec
     from ....models.snapshot import Snapshot
-    from .step import Asked
+    from .step import MenuInputs
 
 
-def group_steps(asked: Asked) -> Iterator[Step]:
-    """Yield the steps of the groups whose rules bear on the pods."""
-    for group in asked.subject.groups:
-        yield from _fewer(asked, group)
+def group_steps(inputs: MenuInputs) -> Iterator[Step]:
+    """Yield the steps of the groups whose rules apply to the subject."""
+    for group in inputs.subject.groups:
+        yield from _min_count_steps(inputs, group)
         for key in group.topology_keys:
-            yield from _elsewhere(asked, group, key)
+            yield from _topology_steps(inputs, group, key)
 
 
-def _is_own(asked: Asked, group: Group) -> bool:
-    """Whether a group's rules speak of no pods but those in question."""
-    return asked.subject.whole and not group.parent
+def _is_own(inputs: MenuInputs, group: Group) -> bool:
+    """Whether a group's rules apply only to the subject's pods."""
+    return inputs.subject.whole and not group.parent
 
 
-# -- how many start together --
+# -- minCount --
 
 
-def _fewer(asked: Asked, group: Group) -> Iterator[Step]:
-    cost = asked.costs.of(step_costs.MIN_COUNT)
+def _min_count_steps(inputs: MenuInputs, group: Group) -> Iterator[Step]:
+    cost = inputs.costs.of(step_costs.MIN_COUNT)
     if cost is None or group.min_count is None:
         return
     template = Step(
@@ -48,19 +48,19 @@ def _fewer(asked: Asked, group: Group) -> Iterator[Step]:
         text="",
         cost=cost,
         series=f"{step_costs.MIN_COUNT} {group.key}",
-        own=_is_own(asked, group),
+        own=_is_own(inputs, group),
     )
     texts = [
         (
             f"minCount {count} instead of {group.min_count}",
-            partial(on_group, group.key, partial(_gang_of, count)),
+            partial(on_group, group.key, partial(_with_min_count, count)),
         )
         for count in range(group.min_count - 1, 0, -1)
     ]
-    yield from asked.levels(template, cost, texts)
+    yield from inputs.levels(template, cost, texts)
 
 
-def _gang_of(count: int, spec: GroupSpec) -> dict[str, Any]:
+def _with_min_count(count: int, spec: GroupSpec) -> dict[str, Any]:
     policy = spec.scheduling_policy
     if policy.gang is None:
         return {}
@@ -68,22 +68,22 @@ def _gang_of(count: int, spec: GroupSpec) -> dict[str, Any]:
     return {"scheduling_policy": policy.model_copy(update={"gang": gang})}
 
 
-# -- where --
+# -- topology --
 
 
-def _elsewhere(asked: Asked, group: Group, key: str) -> Iterator[Step]:
-    """Yield the step to the next wider key and the one without any, as far as they have a price."""
-    wider = _next_wider(asked, key)
-    dropped = asked.costs.of(step_costs.TOPOLOGY_DROPPED)
-    widened = None if wider is None else asked.costs.of(step_costs.TOPOLOGY_WIDER)
-    found: list[tuple[str, int, str, str | None]] = []
+def _topology_steps(inputs: MenuInputs, group: Group, key: str) -> Iterator[Step]:
+    """Yield the steps that widen and drop a topology key, if they have a cost."""
+    wider = _next_wider_key(inputs, key)
+    dropped = inputs.costs.of(step_costs.TOPOLOGY_DROPPED)
+    widened = None if wider is None else inputs.costs.of(step_costs.TOPOLOGY_WIDER)
+    options: list[tuple[str, int, str, str | None]] = []
     if wider is not None and widened is not None:
-        words = f"the whole group in one {wider} instead of one {key}"
-        found.append((step_costs.TOPOLOGY_WIDER, widened, words, wider))
+        description = f"the whole group in one {wider} instead of one {key}"
+        options.append((step_costs.TOPOLOGY_WIDER, widened, description, wider))
     if dropped is not None:
-        words = f"let the group span more than one {key}"
-        found.append((step_costs.TOPOLOGY_DROPPED, dropped, words, None))
-    for level, (kind, cost, text, other) in enumerate(found, start=1):
+        description = f"let the group span more than one {key}"
+        options.append((step_costs.TOPOLOGY_DROPPED, dropped, description, None))
+    for level, (kind, cost, text, new_key) in enumerate(options, start=1):
         yield Step(
             kind=kind,
             object=f"PodGroup {group.key}",
@@ -91,79 +91,82 @@ def _elsewhere(asked: Asked, group: Group, key: str) -> Iterator[Step]:
             cost=cost,
             series=f"topology {group.key} {key}",
             level=level,
-            own=_is_own(asked, group),
-            lift=partial(on_group, group.key, partial(_in_one, key, other)),
+            own=_is_own(inputs, group),
+            lift=partial(on_group, group.key, partial(_with_topology_key, key, new_key)),
         )
 
 
-def _in_one(key: str, other: str | None, spec: GroupSpec) -> dict[str, Any]:
+def _with_topology_key(key: str, new_key: str | None, spec: GroupSpec) -> dict[str, Any]:
     constraints = [
-        item if item.key != key else item.model_copy(update={"key": other})
+        item if item.key != key else item.model_copy(update={"key": new_key})
         for item in spec.scheduling_constraints.topology
-        if item.key != key or other is not None
+        if item.key != key or new_key is not None
     ]
     return {"scheduling_constraints": SchedulingConstraints(topology=tuple(constraints))}
 
 
-def _next_wider(asked: Asked, key: str) -> str | None:
-    """Return the label with the most domains of those whose domains are unions of this one's, and fewer."""
+def _next_wider_key(inputs: MenuInputs, key: str) -> str | None:
+    """Return the finest label whose domains are strictly coarser unions of this key's domains."""
     labels = [
-        node.metadata.labels for node in asked.snapshot.nodes if node.metadata.labels.get(key) is not None
+        node.metadata.labels for node in inputs.snapshot.nodes if node.metadata.labels.get(key) is not None
     ]
     narrow = {each[key] for each in labels}
-    found: list[tuple[int, str]] = []
+    wider_keys: list[tuple[int, str]] = []
     for other in sorted({name for each in labels for name in each} - {key}):
         pairs = {(each[key], each.get(other)) for each in labels}
         wide = {value for _, value in pairs}
         if None not in wide and len(pairs) == len(narrow) and len(wide) < len(narrow):
-            found.append((-len(wide), other))
-    return min(found)[1] if found else None
+            wider_keys.append((-len(wide), other))
+    return min(wider_keys)[1] if wider_keys else None
 
 
 # -- priority --
 
 
-def priority_steps(asked: Asked) -> Iterator[Step]:
+def priority_steps(inputs: MenuInputs) -> Iterator[Step]:
     """Yield one step for each priority that changes the pods' rank relative to others.
 
-    Of priorities that are the same in this the value of a PriorityClass is taken, else the lowest.
+    Among priorities with the same rank, a PriorityClass's value is preferred, then the lowest.
     """
-    cost = asked.costs.of(step_costs.PRIORITY)
+    cost = inputs.costs.of(step_costs.PRIORITY)
     if cost is None:
         return
-    subject, pods = asked.subject, asked.subject.cluster.pods
-    own = max(info.priority for info in subject.infos)
+    subject, pods = inputs.subject, inputs.subject.cluster.pods
+    current = max(info.priority for info in subject.infos)
     others = [info for info in pods if info.key not in subject.keys]
-    marks = sorted(
+    thresholds = sorted(
         {info.priority for info in others} | {info.guard for info in others if info.guard is not None}
     )
     classes = {
         item.value: item.name
-        for item in asked.snapshot.priority_classes
-        if own < item.value <= asked.costs.priority
+        for item in inputs.snapshot.priority_classes
+        if current < item.value <= inputs.costs.priority
     }
-    tried = [*sorted(classes), *sorted({own + 1, *marks, *(mark + 1 for mark in marks)})]
-    found: dict[tuple[int, int], int] = {}
-    for value in tried:
-        if own < value <= asked.costs.priority:
-            found.setdefault((bisect_left(marks, value), bisect_right(marks, value)), value)
-    here = bisect_left(marks, own), bisect_right(marks, own)
-    levels = sorted(value for place, value in found.items() if place != here)
+    candidates = [
+        *sorted(classes),
+        *sorted({current + 1, *thresholds, *(threshold + 1 for threshold in thresholds)}),
+    ]
+    value_by_rank: dict[tuple[int, int], int] = {}
+    for value in candidates:
+        if current < value <= inputs.costs.priority:
+            value_by_rank.setdefault((bisect_left(thresholds, value), bisect_right(thresholds, value)), value)
+    current_rank = bisect_left(thresholds, current), bisect_right(thresholds, current)
+    levels = sorted(value for rank, value in value_by_rank.items() if rank != current_rank)
     group = subject.group if subject.whole else None
     for level, value in enumerate(levels, start=1):
-        called = f" ({classes[value]})" if value in classes else ""
+        class_suffix = f" ({classes[value]})" if value in classes else ""
         yield Step(
             kind=step_costs.PRIORITY,
             object=subject.name,
-            text=f"priority {value}{called} instead of {own}",
+            text=f"priority {value}{class_suffix} instead of {current}",
             cost=cost,
             series=step_costs.PRIORITY,
             level=level,
-            lift=partial(_raised, subject.keys, group, value, classes.get(value)),
+            lift=partial(_with_priority, subject.keys, group, value, classes.get(value)),
         )
 
 
-def _raised(
+def _with_priority(
     keys: frozenset[str], group: Group | None, value: int, name: str | None, snapshot: Snapshot
 ) -> Snapshot:
     changed = {"priority": value, "priority_class_name": name}

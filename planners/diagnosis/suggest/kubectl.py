@@ -67,35 +67,36 @@ def _lines(snapshot: Snapshot, change: Change) -> Iterator[str]:
         case CordonNode(node, on):
             yield f"kubectl {'cordon' if on else 'uncordon'} {_name(node)}"
         case DeletePod(target):
-            command = f"kubectl delete pod {_named(target)}"
+            command = f"kubectl delete pod {_name_arguments(target)}"
             yield f"{command} --grace-period=0 --force" if _is_terminating(snapshot, target) else command
         case AddNodes(source, count):
             plural = "" if count == 1 else "s"
             kind = "like" if source.startswith(LIKE) else "of group"
             yield f"# add {count} node{plural} {kind} {_text(source.removeprefix(LIKE))}"
         case Patch(target, merge):
-            yield from _patched(snapshot, target, merge)
+            yield from _patch_lines(snapshot, target, merge)
 
 
 def _is_terminating(snapshot: Snapshot, target: str) -> bool:
     return any(pod.is_terminating for pod in snapshot.pods if pod.key == target.partition("/")[2])
 
 
-def _named(target: str) -> str:
+def _name_arguments(target: str) -> str:
     """Write the name of an object `KIND/NAMESPACE/NAME` with its namespace as an option."""
     _, namespace, name = target.split("/", 2)
     return f"{_name(name)} -n {_name(namespace)}"
 
 
-def _patched(snapshot: Snapshot, target: str, merge: Mapping[str, Any]) -> Iterator[str]:
+def _patch_lines(snapshot: Snapshot, target: str, merge: Mapping[str, Any]) -> Iterator[str]:
     kind, _, key = target.partition("/")
     if kind == "Pod":
         pod = next(item for item in snapshot.pods if item.key == key)
-        yield from _pod(snapshot, pod, merge["spec"])
+        yield from _pod_lines(snapshot, pod, merge["spec"])
     elif kind == "PodDisruptionBudget":
         budget = next(item for item in snapshot.pod_disruption_budgets if item.key == key)
         allowed = merge["status"]["disruptionsAllowed"]
-        yield f"kubectl patch poddisruptionbudget {_named(target)} {_merge(_limit(budget, allowed))}"
+        patch = _merge(_budget_spec(budget, allowed))
+        yield f"kubectl patch poddisruptionbudget {_name_arguments(target)} {patch}"
     elif kind in ("ClusterQueue", "Queue"):
         queue = next(item for item in snapshot.custom_resources if (item.kind, item.key) == (kind, key))
         group, _, version = queue.api_version.partition("/")
@@ -103,9 +104,9 @@ def _patched(snapshot: Snapshot, target: str, merge: Mapping[str, Any]) -> Itera
     elif system := _translated_from(snapshot, kind, key):
         yield f"# change the job behind the {system} gang {_text(key)}, as in: {_json(merge)}"
     elif kind == "ResourceClaim":
-        yield f"kubectl patch resourceclaim {_named(target)} --subresource=status {_merge(merge)}"
+        yield f"kubectl patch resourceclaim {_name_arguments(target)} --subresource=status {_merge(merge)}"
     else:
-        yield f"kubectl patch {kind.lower()} {_named(target)} {_merge(merge)}"
+        yield f"kubectl patch {kind.lower()} {_name_arguments(target)} {_merge(merge)}"
 
 
 def _translated_from(snapshot: Snapshot, kind: str, key: str) -> str | None:
@@ -141,7 +142,7 @@ def _without_empty(item: Any) -> Any:
     }
 
 
-def _limit(budget: PodDisruptionBudget, allowed: int) -> dict[str, Any]:
+def _budget_spec(budget: PodDisruptionBudget, allowed: int) -> dict[str, Any]:
     """Return the spec with which a budget allows this many disruptions, given its status."""
     status = budget.status
     healthy = max(status.current_healthy - allowed, 0)
@@ -153,7 +154,7 @@ def _limit(budget: PodDisruptionBudget, allowed: int) -> dict[str, Any]:
 # -- pods --
 
 
-def _pod(snapshot: Snapshot, pod: Pod, spec: Mapping[str, Any]) -> Iterator[str]:
+def _pod_lines(snapshot: Snapshot, pod: Pod, spec: Mapping[str, Any]) -> Iterator[str]:
     changed = as_submitted({name: value for name, value in spec.items() if name not in _CONTAINERS})
     if "priority" in changed:
         if not changed.get("priorityClassName"):
@@ -162,16 +163,17 @@ def _pod(snapshot: Snapshot, pod: Pod, spec: Mapping[str, Any]) -> Iterator[str]
         # Admission derives these from the class, and rejects other values.
         changed |= {"priority": None, "preemptionPolicy": None}
     requests = [
-        f"-c {_name(container)} --requests={quote(asked)}" for container, asked in _amounts(pod, spec)
+        f"-c {_name(container)} --requests={quote(amounts)}"
+        for container, amounts in _changed_requests(pod, spec)
     ]
     admitted, owner, controller = pod.spec.to_manifest(), owner_of(snapshot, pod), pod.metadata.controller
     if changed.keys() == {"tolerations"} and not requests and (not owner or owner.workload.kind == "Job"):
         if controller:
             yield f"# later pods of {_text(f'{controller.kind}/{controller.name}')} need the toleration too"
-        yield _tolerating(pod, admitted["tolerations"], changed["tolerations"])
+        yield _toleration_command(pod, admitted["tolerations"], changed["tolerations"])
     elif owner:
         patch = rebased(changed, as_submitted(admitted), owner.spec.to_manifest())
-        yield from _workload(owner.workload, pod, patch, requests)
+        yield from _workload_lines(owner.workload, pod, patch, requests)
     elif controller:
         edits = " ".join([_json({"spec": changed}), *requests] if changed else requests)
         workload = _text(f"{controller.kind}/{controller.name}")
@@ -185,7 +187,7 @@ def _object(item: KubeObject) -> str:
     return f"{item.kind.lower()} {_name(item.name)} -n {_name(item.namespace)}"
 
 
-def _tolerating(pod: Pod, before: list[Any], after: list[Any]) -> str:
+def _toleration_command(pod: Pod, before: list[Any], after: list[Any]) -> str:
     """Add tolerations in place. Existing ones must stay exactly as stored, so they are not rewritten."""
     if not before:
         return f"kubectl patch {_object(pod)} {_merge({'spec': {'tolerations': after}})}"
@@ -193,10 +195,10 @@ def _tolerating(pod: Pod, before: list[Any], after: list[Any]) -> str:
     return f"kubectl patch {_object(pod)} --type=json -p {_json(added)}"
 
 
-def _workload(
+def _workload_lines(
     workload: KubeObject, pod: Pod, patch: Mapping[str, Any], requests: Sequence[str]
 ) -> Iterator[str]:
-    where = _object(workload)
+    target = _object(workload)
     if parent := workload.metadata.controller:
         yield f"# also change {_text(f'{parent.kind}/{parent.name}')}, which manages {workload.name}"
     if workload.kind == "Job":
@@ -205,21 +207,21 @@ def _workload(
         yield f"# the template of a Job is immutable: this restarts {workload.name} from the beginning"
         yield _replacement(workload, [{"metadata": {"labels": _JOB_LABELS}, "spec": spec}], requests)
         return
-    commands = [f"kubectl patch {where} {_merge({'spec': {'template': {'spec': patch}}})}"] if patch else []
-    commands += [f"kubectl set resources {where} {request}" for request in requests]
+    commands = [f"kubectl patch {target} {_merge({'spec': {'template': {'spec': patch}}})}"] if patch else []
+    commands += [f"kubectl set resources {target} {request}" for request in requests]
     if not isinstance(workload, Deployment):
         # These controllers may keep the pending pod. The selector spares it if it has been bound meanwhile.
         selector = f"metadata.name={_name(pod.name)},spec.nodeName="
         delete = f"kubectl delete pod -n {pod.namespace} --field-selector {selector} --ignore-not-found"
-        generation = f"$(kubectl get {where} -o jsonpath={{.metadata.generation}})"
-        commands.append(f'kubectl wait {where} "--for=jsonpath={{.status.observedGeneration}}={generation}"')
+        generation = f"$(kubectl get {target} -o jsonpath={{.metadata.generation}})"
+        commands.append(f'kubectl wait {target} "--for=jsonpath={{.status.observedGeneration}}={generation}"')
         yield " && ".join((*commands, f"{delete} --wait=false"))
         return
     if workload.spec.replicas > 1 and workload.spec.strategy.type == "RollingUpdate":
         yield f"# this rolls all pods of {workload.name}, which needs spare capacity or maxUnavailable"
     yield from commands
     if workload.spec.paused:
-        yield f"kubectl rollout resume {where}"
+        yield f"kubectl rollout resume {target}"
 
 
 def _replacement(item: KubeObject, patches: Sequence[Mapping[str, Any]], requests: Sequence[str]) -> str:
@@ -235,13 +237,13 @@ def _replacement(item: KubeObject, patches: Sequence[Mapping[str, Any]], request
     )
 
 
-def _amounts(pod: Pod, spec: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+def _changed_requests(pod: Pod, spec: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
     """Yield the requests of containers that change, as `kubectl set resources` takes them."""
     before = {item.name: item for item in (*pod.spec.containers, *pod.spec.init_containers)}
     for field in _CONTAINERS:
         for item in spec.get(field, ()):
-            asked = item.get("resources", {}).get("requests", {})
+            requests = item.get("resources", {}).get("requests", {})
             old = before[item["name"]].model_dump(mode="json", by_alias=True)["resources"]["requests"]
-            new = {name: amount for name, amount in asked.items() if old.get(name) != amount}
+            new = {name: amount for name, amount in requests.items() if old.get(name) != amount}
             if new:
                 yield item["name"], ",".join(f"{name}={amount}" for name, amount in sorted(new.items()))

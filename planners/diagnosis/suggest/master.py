@@ -4,7 +4,7 @@ The trial of one set of steps also rules out other sets: those that relax no rul
 step in certain series (`exact`). The trial's no-good cut requires that some step goes further, or that one of
 those series is at another level.
 
-Of sets that cost the same the one with fewer steps comes first, then the one whose steps go less far.
+Ties in cost are broken by the number of steps, then by their levels.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ from ....solver.backends.cpsat import cp_solver
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from .step import Menu, Profile, Step
+    from .step import Menu, Step, StepLevels
 
 
-class Master:
+class MasterProblem:
     """The model of all sets of steps.
 
     Parameters
@@ -34,17 +34,17 @@ class Master:
 
     def __init__(self, menu: Menu, seed: int) -> None:
         self._model = cp_model.CpModel()
-        self._taken = {step: self._model.new_bool_var(step.text) for step in menu.steps}
+        self._selected = {step: self._model.new_bool_var(step.text) for step in menu.steps}
         self._solver = cp_solver(seed=seed)
         for series in menu.series:
-            self._model.add_at_most_one(self._of(series))
+            self._model.add_at_most_one(self._variables_of(series))
         count = len(menu.steps) + 1
         highest = max((step.level for step in menu.steps), default=0)
         weights = {step: (step.cost * count + 1) * (count * highest + 1) + step.level for step in menu.steps}
-        self._model.minimize(sum(weights[step] * taken for step, taken in self._taken.items()))
+        self._model.minimize(sum(weights[step] * selected for step, selected in self._selected.items()))
 
-    def _of(self, series: str) -> list[cp_model.IntVar]:
-        return [taken for step, taken in self._taken.items() if step.series == series]
+    def _variables_of(self, series: str) -> list[cp_model.IntVar]:
+        return [selected for step, selected in self._selected.items() if step.series == series]
 
     def cheapest(self) -> tuple[Step, ...] | None:
         """Return the cheapest remaining set, in the order of the menu; None if there is none."""
@@ -52,30 +52,34 @@ class Master:
         if result.infeasible:
             return None
         assert result.optimal
-        return tuple(step for step, taken in self._taken.items() if self._solver.boolean_value(taken))
+        return tuple(
+            step for step, selected in self._selected.items() if self._solver.boolean_value(selected)
+        )
 
     def require_one(self, steps: Sequence[Step]) -> None:
         """Rule out the sets that have none of these steps."""
-        self._model.add_bool_or([self._taken[step] for step in steps])
+        self._model.add_bool_or([self._selected[step] for step in steps])
 
-    def rule_out(self, tried: Profile, exact: Collection[str]) -> None:
-        """Rule out the sets that go no further than a trial did, and of some series just as far."""
+    def rule_out(self, profile: StepLevels, exact: Collection[str]) -> None:
+        """Rule out the sets with no higher level than a trial, and the same level in the `exact` series."""
         row: list[cp_model.LiteralT] = []
-        for step, taken in self._taken.items():
-            level = tried.level(step.series)
+        for step, selected in self._selected.items():
+            level = profile.level(step.series)
             if step.level > level:
-                row.append(taken)
+                row.append(selected)
             elif step.series in exact and step.level == level:
-                row.append(taken.negated())
+                row.append(selected.negated())
         self._model.add_bool_or(row)
 
-    def demand_better(self, found: Sequence[Step]) -> None:
+    def demand_better(self, steps: Sequence[Step]) -> None:
         """Rule out the sets that are no cheaper than a known one in any kind of step that it takes."""
         row: list[cp_model.LiteralT] = []
-        for kind, cost in costs_by_kind(found).items():
+        for kind, cost in costs_by_kind(steps).items():
             cheaper = self._model.new_bool_var("")
-            spent = sum(step.cost * taken for step, taken in self._taken.items() if step.kind == kind)
-            self._model.add(spent <= cost - 1).only_enforce_if(cheaper)
+            kind_cost = sum(
+                step.cost * selected for step, selected in self._selected.items() if step.kind == kind
+            )
+            self._model.add(kind_cost <= cost - 1).only_enforce_if(cheaper)
             row.append(cheaper)
         self._model.add_bool_or(row)
 

@@ -1,4 +1,4 @@
-"""The menu: every step that a round has for a pod or a group, at the prices that were given."""
+"""The menu: all steps that are available for a pod or group, with their configured costs."""
 
 from __future__ import annotations
 
@@ -13,19 +13,19 @@ from .requests import request_steps
 from .step import Menu
 
 if TYPE_CHECKING:
-    from .step import Asked
+    from .step import MenuInputs
 
 
-def menu_of(asked: Asked) -> Menu:
-    """Return all steps, those of a series one after the other."""
+def menu_of(inputs: MenuInputs) -> Menu:
+    """Return all steps, grouped by series."""
     return Menu(
         (
-            *pod_steps(asked),
-            *request_steps(asked),
-            *group_steps(asked),
-            *priority_steps(asked),
-            *cluster_steps(asked),
-            *quota_steps(asked),
-            *move_steps(asked),
+            *pod_steps(inputs),
+            *request_steps(inputs),
+            *group_steps(inputs),
+            *priority_steps(inputs),
+            *cluster_steps(inputs),
+            *quota_steps(inputs),
+            *move_steps(inputs),
         )
     )

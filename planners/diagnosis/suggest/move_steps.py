@@ -23,19 +23,19 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ....framework.index.cluster import Cluster
-    from .step import Asked
+    from .step import MenuInputs
 
 _MAX_STEPS: Final = 3
 _MAX_EXAMINED: Final = 64
 
 
-def move_steps(asked: Asked) -> Iterator[Step]:
+def move_steps(inputs: MenuInputs) -> Iterator[Step]:
     """Yield alternatives: the smallest movable pods that free enough capacity and fit on another node."""
-    cost, cluster = asked.costs.of(step_costs.MOVE), asked.subject.cluster
-    if cost is None or not (pods := placeable_pods(asked)):
+    cost, cluster = inputs.costs.of(step_costs.MOVE), inputs.subject.cluster
+    if cost is None or not (pods := placeable_pods(inputs)):
         return
     state = State.initial(cluster)
-    candidates = (v for v in _in_the_way(cluster, state, pods[0]) if _can_move(cluster, state, v))
+    candidates = (v for v in _blocking_pods(cluster, state, pods[0]) if _can_move(cluster, state, v))
     for level, v in enumerate(islice(candidates, _MAX_STEPS), start=1):
         info = cluster.pods[v]
         yield Step(
@@ -47,33 +47,33 @@ def move_steps(asked: Asked) -> Iterator[Step]:
             level=level,
             change=DeletePod(f"pod/{info.key}"),
             counts=True,
-            counts_for_it=True,
+            counts_for_subject=True,
             moves=info.key,
         )
 
 
-def _in_the_way(cluster: Cluster, state: State, i: int) -> list[int]:
+def _blocking_pods(cluster: Cluster, state: State, i: int) -> list[int]:
     """Return the pods without which pod i has enough capacity on their node, smallest first."""
     request = np.array(cluster.pods[i].request)[:, None]
     shortage = np.where(request > 0, request - (cluster.allocatable - state.requested), 0)
     full = framework_for(cluster, i).static_mask(i) & (shortage > 0).any(axis=0)
     running = (cluster.pods[v] for v in cluster.bound)
-    enough = (
+    sufficient = (
         info
         for info in running
         if full[info.initial_node]
         and not info.terminating
         and (np.asarray(cluster.usage[info.index]) >= shortage[:, info.initial_node]).all()
     )
-    return [info.index for info in sorted(enough, key=lambda info: tuple(info.request))[:_MAX_EXAMINED]]
+    return [info.index for info in sorted(sufficient, key=lambda info: tuple(info.request))[:_MAX_EXAMINED]]
 
 
 def _can_move(cluster: Cluster, state: State, v: int) -> bool:
     """Whether a pod may be evicted, and another node that it selects has the capacity; a trial decides."""
     info = cluster.pods[v]
     request, selector = np.array(info.request)[:, None], info.pod.spec.node_selector.items()
-    roomy = ((request == 0) | (cluster.allocatable - state.requested >= request)).all(axis=0)
-    others = (cluster.nodes[n] for n in np.flatnonzero(roomy).tolist() if n != info.initial_node)
+    has_capacity = ((request == 0) | (cluster.allocatable - state.requested >= request)).all(axis=0)
+    others = (cluster.nodes[n] for n in np.flatnonzero(has_capacity).tolist() if n != info.initial_node)
     return (
         group_of(cluster, v) is None
         and any(selector <= node.metadata.labels.items() for node in others)

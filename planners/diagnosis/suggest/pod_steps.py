@@ -1,4 +1,4 @@
-"""Steps that change which rules the pods bring: spread, terms, tolerations."""
+"""Steps that change the subject's own rules: topology spread, affinity terms and tolerations."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ....framework.rules.spread import SpreadConstraint
     from ....models.kubernetes.pod import PodSpec, TopologySpreadConstraint
     from ..why.reasons import Reason
-    from .step import Asked
+    from .step import MenuInputs
 
 _REVISION: Final = "pod-template-hash"
 _KINDS: Final = {
@@ -31,23 +31,25 @@ _KINDS: Final = {
     "podAntiAffinity": step_costs.POD_ANTI_AFFINITY,
     "topologySpread": step_costs.SCHEDULE_ANYWAY,
 }
-"""Kinds of reasons of which each is lifted by one step, and the step's kind."""
+"""For each kind of reason that a single step lifts, the kind of that step."""
 
 
-def pod_steps(asked: Asked) -> Iterator[Step]:
+def pod_steps(inputs: MenuInputs) -> Iterator[Step]:
     """Yield the steps, merging those that are equivalent for pods of several classes."""
-    subject = asked.subject
+    subject = inputs.subject
     for info in subject.kinds:
-        yield from _skews(asked, info)
+        yield from _max_skew_steps(inputs, info)
     for reason in reasons_of(subject):
-        yield from _lifting(asked, reason)
+        yield from _lifting_steps(inputs, reason)
     for info in subject.kinds:
-        yield from _narrower_counts(asked, info)
+        yield from _narrower_count_steps(inputs, info)
 
 
-def counted(asked: Asked, pods: Iterable[int], honours: Callable[[SpreadConstraint], bool]) -> bool:
+def changes_spread_counts(
+    inputs: MenuInputs, pods: Iterable[int], honours: Callable[[SpreadConstraint], bool]
+) -> bool:
     """Whether some pod has a spread constraint that counts other nodes once a step is taken."""
-    cluster = asked.subject.cluster
+    cluster = inputs.subject.cluster
     return any(honours(constraint) for i in pods for constraint in hard_constraints(cluster, i))
 
 
@@ -63,16 +65,16 @@ def _honours_affinity(constraint: SpreadConstraint) -> bool:
 # -- rules that are lifted --
 
 
-def _lifting(asked: Asked, reason: Reason) -> Iterator[Step]:
+def _lifting_steps(inputs: MenuInputs, reason: Reason) -> Iterator[Step]:
     kind = _KINDS.get(reason.kind)
-    cost = None if kind is None else asked.costs.of(kind)
+    cost = None if kind is None else inputs.costs.of(kind)
     if kind is None or cost is None:
         return
-    if kind == step_costs.NODE_AFFINITY and any(is_daemon(info.pod) for info in asked.subject.kinds):
+    if kind == step_costs.NODE_AFFINITY and any(is_daemon(info.pod) for info in inputs.subject.kinds):
         return  # the controller pins the pod to its node; the term is not in the template
-    if reason.kind in ("nodeSelector", "nodeAffinity") and _selects_flavor(asked, reason):
+    if reason.kind in ("nodeSelector", "nodeAffinity") and _selects_flavor(inputs, reason):
         return
-    where = asked.where if reason.kind == "taint" else reason.object
+    target = inputs.subject_name if reason.kind == "taint" else reason.object
     text = reason.text
     if kind == step_costs.TOLERATION:
         facts = reason.facts
@@ -81,29 +83,29 @@ def _lifting(asked: Asked, reason: Reason) -> Iterator[Step]:
     elif kind == step_costs.SCHEDULE_ANYWAY:
         if "constraint" not in reason.facts:
             return  # the scheduler's default, not the pod's
-        if not all(_may_be_soft(info, reason.facts["constraint"]) for info in asked.subject.kinds):
+        if not all(_may_be_soft(info, reason.facts["constraint"]) for info in inputs.subject.kinds):
             return
         text = f"whenUnsatisfiable ScheduleAnyway for {text}"
     else:
         text = f"without {text}"
     honours = _WIDENING.get(reason.kind)
-    counts = honours is not None and counted(asked, placeable_pods(asked), honours)
+    counts = honours is not None and changes_spread_counts(inputs, placeable_pods(inputs), honours)
     yield Step(
         kind=kind,
-        object=where,
+        object=target,
         text=text,
         cost=cost,
         series=f"{kind} {reason.object} {reason.field} {reason.text}",
         own=True,
         lift=reason.lift,
         counts=counts,
-        counts_for_it=counts,
+        counts_for_subject=counts,
     )
 
 
-def _selects_flavor(asked: Asked, reason: Reason) -> bool:
+def _selects_flavor(inputs: MenuInputs, reason: Reason) -> bool:
     """Whether a rule keeps a pod on the flavors of its queue. Elsewhere, it would be charged no quota."""
-    queueings = (info.pod.spec.queueing for info in asked.subject.kinds)
+    queueings = (info.pod.spec.queueing for info in inputs.subject.kinds)
     charges = (charge for item in queueings if item for choice in item.charges for charge in choice)
     keys = {key for charge in charges for key, _ in charge.node_labels}
     return bool(keys) and ("key" not in reason.facts or reason.facts["key"] in keys)
@@ -116,10 +118,10 @@ def _may_be_soft(info: PodInfo, index: int) -> bool:
     return not any(item.topology_key == key and not item.is_hard for item in constraints)
 
 
-def placeable_pods(asked: Asked) -> list[int]:
-    """Return the pods in question that have a profile: of the others no rule is known."""
-    profiles = asked.subject.cluster.profiles
-    return [info.index for info in asked.subject.infos if info.scheduler in profiles]
+def placeable_pods(inputs: MenuInputs) -> list[int]:
+    """Return the subject's pods that have a scheduler profile; the rules of the others are unknown."""
+    profiles = inputs.subject.cluster.profiles
+    return [info.index for info in inputs.subject.infos if info.scheduler in profiles]
 
 
 _WIDENING: Final = {
@@ -127,23 +129,23 @@ _WIDENING: Final = {
     "nodeSelector": _honours_affinity,
     "nodeAffinity": _honours_affinity,
 }
-"""Kinds of reasons of which each keeps nodes out, and which spread constraints count without these."""
+"""For each kind of reason that excludes nodes, a test for the spread constraints that lifting it affects."""
 
 
 # -- topology spread --
 
 
-def _skews(asked: Asked, info: PodInfo) -> Iterator[Step]:
-    cost = asked.costs.of(step_costs.MAX_SKEW)
-    written = info.pod.spec.topology_spread_constraints
-    if cost is None or info.scheduler not in asked.subject.cluster.profiles:
+def _max_skew_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
+    cost = inputs.costs.of(step_costs.MAX_SKEW)
+    constraints = info.pod.spec.topology_spread_constraints
+    if cost is None or info.scheduler not in inputs.subject.cluster.profiles:
         return
-    for parsed in hard_constraints(asked.subject.cluster, info.index) if written else ():
-        own = written[parsed.index]
-        keys = asked.subject.like(info)
+    for parsed in hard_constraints(inputs.subject.cluster, info.index) if constraints else ():
+        constraint = constraints[parsed.index]
+        keys = inputs.subject.like(info)
         template = Step(
             kind=step_costs.MAX_SKEW,
-            object=asked.like(info),
+            object=inputs.class_name(info),
             text="",
             cost=cost,
             series=f"{step_costs.MAX_SKEW} {info.key} {parsed.index}",
@@ -151,48 +153,53 @@ def _skews(asked: Asked, info: PodInfo) -> Iterator[Step]:
         )
         texts = [
             (
-                f"maxSkew {own.max_skew + more} instead of {own.max_skew} over {own.topology_key}",
-                on_specs(keys, partial(_with_fields, parsed.index, {"max_skew": own.max_skew + more})),
+                f"maxSkew {constraint.max_skew + extra} instead of {constraint.max_skew} "
+                f"over {constraint.topology_key}",
+                on_specs(
+                    keys, partial(_with_fields, parsed.index, {"max_skew": constraint.max_skew + extra})
+                ),
             )
-            for more in range(1, asked.costs.max_skew + 1)
+            for extra in range(1, inputs.costs.max_skew + 1)
         ]
-        yield from asked.levels(template, cost, texts)
+        yield from inputs.levels(template, cost, texts)
 
 
-def _narrower_counts(asked: Asked, info: PodInfo) -> Iterator[Step]:
+def _narrower_count_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
     """Yield the steps that keep a constraint hard, but count only this revision or only usable nodes."""
-    cluster, spec = asked.subject.cluster, info.pod.spec
+    cluster, spec = inputs.subject.cluster, info.pod.spec
     if info.scheduler not in cluster.profiles or not spec.topology_spread_constraints:
         return
     revision = _REVISION if _REVISION in info.labels else ""
     taints = {taint for node in cluster.nodes for taint in node.spec.taints if taint.effect in HARD_EFFECTS}
-    repelled = not all(any(tolerates(t, taint, cluster.gates) for t in spec.tolerations) for taint in taints)
+    has_untolerated_taint = not all(
+        any(tolerates(t, taint, cluster.gates) for t in spec.tolerations) for taint in taints
+    )
     for parsed in hard_constraints(cluster, info.index):
-        own, options = spec.topology_spread_constraints[parsed.index], []
-        if revision and own.label_selector and revision not in str(own.to_manifest()):
-            keys: dict[str, Any] = {"match_label_keys": (*own.match_label_keys, revision)}
+        constraint, options = spec.topology_spread_constraints[parsed.index], []
+        if revision and constraint.label_selector and revision not in str(constraint.to_manifest()):
+            keys: dict[str, Any] = {"match_label_keys": (*constraint.match_label_keys, revision)}
             options.append((step_costs.MATCH_LABEL_KEYS, f"matchLabelKeys {revision}", keys))
-        if repelled and not honours_taints(parsed):
+        if has_untolerated_taint and not honours_taints(parsed):
             policy = {"node_taints_policy": "Honor"}
             options.append((step_costs.NODE_TAINTS_POLICY, "nodeTaintsPolicy Honor", policy))
         for kind, text, fields in options:
-            if (cost := asked.costs.of(kind)) is not None:
+            if (cost := inputs.costs.of(kind)) is not None:
                 yield Step(
                     kind=kind,
-                    object=asked.like(info),
-                    text=f"{text} for the spread over {own.topology_key}",
+                    object=inputs.class_name(info),
+                    text=f"{text} for the spread over {constraint.topology_key}",
                     cost=cost,
                     series=f"{kind} {info.key} {parsed.index}",
                     own=True,
-                    lift=on_specs(asked.subject.like(info), partial(_with_fields, parsed.index, fields)),
+                    lift=on_specs(inputs.subject.like(info), partial(_with_fields, parsed.index, fields)),
                     counts=True,
-                    counts_for_it=True,
+                    counts_for_subject=True,
                 )
 
 
 def _with_fields(index: int, fields: dict[str, Any], spec: PodSpec) -> dict[str, Any]:
-    def changed(place: int, item: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        return item.model_copy(update=fields) if place == index else item
+    def changed(position: int, item: TopologySpreadConstraint) -> TopologySpreadConstraint:
+        return item.model_copy(update=fields) if position == index else item
 
     constraints = tuple(changed(*each) for each in enumerate(spec.topology_spread_constraints))
     return {"topology_spread_constraints": constraints}

@@ -24,13 +24,13 @@ from ....solver.plans.document import limits_of
 from ...assumptions import of_suggestions
 from ..why.placeable import within
 from ..why.subjects import find_subject, group_subject, pod_subject
-from .blocking import affecting, core_of
+from .blocking import core_of, steps_affecting
 from .extensions import Extensions
 from .kubectl import kubectl_lines
 from .menu import menu_of
-from .search import Found, Search
-from .step import Asked, Menu
-from .trial import Trials
+from .search import StepSetSearch, SuggestResults
+from .step import Menu, MenuInputs
+from .trial import TrialRunner
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -43,22 +43,22 @@ if TYPE_CHECKING:
     from ....solver.plans.outcome import SolvedRound
     from ..why.reasons import Subject
     from .suggest_options import SuggestOptions
-    from .trial import Make, Trial
+    from .trial import ApplyChanges, StepTrial
 
-_SHARE: Final = 0.4
+_FIRST_ROUND_SHARE: Final = 0.4
 """The share of the time for the best plan of the unchanged round."""
 _CORE_SHARE: Final = 0.15
 _SMALL_NODES: Final = 30
-_FEWEST_ROUNDS: Final = 20
+_MIN_ROUNDS: Final = 20
 """A larger round is solved again for each trial only if a question has time for this many rounds."""
 
 
 def suggest(
     snapshot: Snapshot,
     names: Sequence[str] | None,
-    wanted: SuggestOptions,
+    options: SuggestOptions,
     search: SolveOptions,
-    make: Make,
+    apply_changes: ApplyChanges,
     progress: ProgressCallback | None = None,
     *,
     watch: ProgressListener = ignore_progress,
@@ -73,8 +73,8 @@ def suggest(
         unscheduled, with equivalent ones merged.
     search : SolveOptions
         `time_limit` is for everything. No step starts after it, and the subjects that remain stay open.
-    make : function
-        Makes changes on a snapshot (`instances.what_if.apply.apply_changes`).
+    apply_changes : function
+        Applies changes to a snapshot (`instances.what_if.apply.apply_changes`).
     waited : float
         Seconds that it took to read the input.
 
@@ -84,12 +84,12 @@ def suggest(
         If a name matches nothing pending, or the round needs an unsupported feature.
     """
     start, cutoff = monotonic(), Deadline.after(search.time_limit)
-    _group_names(wanted.node_groups)  # invalid groups are an error even if no time is left
+    _group_names(options.node_groups)  # invalid groups are an error even if no time is left
     if search.limits:
         snapshot = replace(snapshot, limits=search.limits)
     search = replace(search, limits=EvictionLimits(), prefer="none")
-    first = replace(search, time_limit=_SHARE * search.time_limit)
-    before = solve_round(snapshot, first, progress, watch=watch)
+    first_options = replace(search, time_limit=_FIRST_ROUND_SHARE * search.time_limit)
+    before = solve_round(snapshot, first_options, progress, watch=watch)
     subjects = list(subjects_of(before, names))
     placed = before.plan.placed()
     answers = [_unexamined(subject, alike, placed) for subject, alike in subjects]
@@ -99,13 +99,15 @@ def suggest(
         if interrupted or cutoff.expired:
             break
         seconds = cutoff.remaining / (len(subjects) - examined)
-        question = question_of(snapshot, before, *subjects[k], wanted, search, make, seconds, cutoff=cutoff)
+        question = question_of(
+            snapshot, before, *subjects[k], options, search, apply_changes, seconds, cutoff=cutoff
+        )
         interrupted = question.run(watch)
         answers[k] = question.answer()
     return SuggestDocument(
         instance=snapshot.name,
         status=before.plan.status,
-        others_may_wait=wanted.others_may_wait,
+        others_may_wait=options.others_may_wait,
         answers=tuple(answers),
         limits=limits_of(before.cluster),
         wall_seconds=round(waited + monotonic() - start, 3),
@@ -142,16 +144,18 @@ def subjects_of(
         return
     placed = before.plan.placed()
     alike: dict[object, list[str]] = {}
-    for left in before.plan.unschedulable:
-        i = cluster.pod_index[left.pod]
+    for unscheduled in before.plan.unschedulable:
+        i = cluster.pod_index[unscheduled.pod]
         group = group_of(cluster, i)
-        whole = group is not None and placed.keys().isdisjoint(cluster.pods[j].key for j in group.members)
-        alike.setdefault(("group", group.key) if whole and group else cluster.pods[i].cls, []).append(
-            left.pod
+        is_whole_group = group is not None and placed.keys().isdisjoint(
+            cluster.pods[j].key for j in group.members
         )
-    for which, pods in alike.items():
+        alike.setdefault(
+            ("group", group.key) if is_whole_group and group else cluster.pods[i].cls, []
+        ).append(unscheduled.pod)
+    for group_or_class, pods in alike.items():
         group = group_of(cluster, cluster.pod_index[pods[0]])
-        if isinstance(which, tuple) and group is not None:
+        if isinstance(group_or_class, tuple) and group is not None:
             yield group_subject(cluster, group), ()
         else:
             yield pod_subject(cluster, cluster.pod_index[pods[0]]), tuple(pods[1:])
@@ -162,39 +166,50 @@ def question_of(
     before: SolvedRound,
     subject: Subject,
     alike: tuple[str, ...],
-    wanted: SuggestOptions,
+    options: SuggestOptions,
     search: SolveOptions,
-    make: Make,
+    apply_changes: ApplyChanges,
     seconds: float,
     choose: Callable[[Menu], Menu] = lambda menu: menu,
     *,
     cutoff: Deadline = NEVER,
-) -> Question:
+) -> SuggestQuestion:
     """Set up a question.
 
     Parameters
     ----------
     seconds : float
-        From now on, for the answer.
+        The time limit of this question.
     choose : function
-        Returns the menu with some of its steps.
+        Returns the subset of the menu to search.
     cutoff : Deadline
         The end of the whole command. A question may overrun its own seconds, but starts no step after this.
     """
     plan, cluster = before.plan, before.cluster
     running = frozenset(cluster.pods[v].key for v in cluster.bound if not cluster.pods[v].terminating)
     on_nodes = (running - {item.pod for item in plan.evictions}) | plan.placed().keys()
-    kept = frozenset[str]() if wanted.others_may_wait else on_nodes - subject.keys
-    names = _group_names(wanted.node_groups)
-    asked = Asked(snapshot, subject, wanted.costs, names, movable=running - kept)
-    menu = choose(menu_of(asked))
+    protected = frozenset[str]() if options.others_may_wait else on_nodes - subject.keys
+    names = _group_names(options.node_groups)
+    inputs = MenuInputs(snapshot, subject, options.costs, names, movable=running - protected)
+    menu = choose(menu_of(inputs))
     deadline = min(Deadline.after(seconds), cutoff)
-    trials = Trials(
-        snapshot, cluster, subject.keys, kept, menu, search, make, deadline, cutoff, wanted.node_groups
+    trials = TrialRunner(
+        snapshot,
+        cluster,
+        subject.keys,
+        protected,
+        menu,
+        search,
+        apply_changes,
+        deadline,
+        cutoff,
+        options.node_groups,
     )
-    slow = plan.status != "OPTIMAL" or _FEWEST_ROUNDS * plan.stats.wall_seconds > seconds
-    extensions = Extensions(trials, before, subject.keys) if slow and cluster.n_nodes > _SMALL_NODES else None
-    return Question(plan, asked, alike, menu, trials, search, wanted.alternatives, extensions)
+    is_slow = plan.status != "OPTIMAL" or _MIN_ROUNDS * plan.stats.wall_seconds > seconds
+    extensions = (
+        Extensions(trials, before, subject.keys) if is_slow and cluster.n_nodes > _SMALL_NODES else None
+    )
+    return SuggestQuestion(plan, inputs, alike, menu, trials, search, options.alternatives, extensions)
 
 
 def _group_names(groups: Sequence[Mapping[str, Any]]) -> tuple[str, ...]:
@@ -205,45 +220,45 @@ def _group_names(groups: Sequence[Mapping[str, Any]]) -> tuple[str, ...]:
 
 
 @dataclass(frozen=True, eq=False)
-class Question:
+class SuggestQuestion:
     """A question about one pod or one group.
 
     Attributes
     ----------
     before : Plan
         The best plan of the unchanged round.
-    asked : Asked
+    inputs : MenuInputs
     alike : tuple of str
-        Keys of pods of the same class that wait.
+        Keys of the other pending pods of the same class.
     menu : Menu
-    trials : Trials
+    trials : TrialRunner
     options : SolveOptions
     alternatives : int
     extensions : Extensions or None
         Quicker trials, which come first.
-    found : Found
+    results : SuggestResults
         The results so far.
     """
 
     before: Plan
-    asked: Asked
+    inputs: MenuInputs
     alike: tuple[str, ...]
     menu: Menu
-    trials: Trials
+    trials: TrialRunner
     options: SolveOptions
     alternatives: int
     extensions: Extensions | None = None
-    found: Found = field(default_factory=Found)
+    results: SuggestResults = field(default_factory=SuggestResults)
 
     @property
     def snapshot(self) -> Snapshot:
         """The unchanged round."""
-        return self.asked.snapshot
+        return self.inputs.snapshot
 
     @property
     def subject(self) -> Subject:
         """The pod or the group."""
-        return self.asked.subject
+        return self.inputs.subject
 
     @property
     def is_placed(self) -> bool:
@@ -256,21 +271,23 @@ class Question:
             return False
         phase = f"trying changes for {self.subject.name}: sets of steps"
 
-        def report_tried(tried: int) -> None:
-            watch(phase, tried)
+        def report_tried(n_tried: int) -> None:
+            watch(phase, n_tried)
 
-        asked, found, seed = self.asked, self.found, self.options.seed
+        inputs, results, seed = self.inputs, self.results, self.options.seed
         try:
             limited = within(self.options, self.trials.deadline, _CORE_SHARE)
-            found.core = core_of(self.subject, None if self.extensions else limited, self.trials.cutoff)
-            needed = affecting(found.core, self.menu.steps)
+            results.core = core_of(self.subject, None if self.extensions else limited, self.trials.cutoff)
+            needed = steps_affecting(results.core, self.menu.steps)
             if self.extensions and needed != [] and self.trials.seconds_left() > 0:
-                sets = self.extensions.candidates(asked, self.menu)
+                sets = self.extensions.candidates(inputs, self.menu)
                 useful = (steps for steps in sets if needed is None or not set(steps).isdisjoint(needed))
-                search = Search(asked, self.menu, self.extensions, seed, found, report_tried)
+                search = StepSetSearch(inputs, self.menu, self.extensions, seed, results, report_tried)
                 search.run_among(useful, self.alternatives)
-            if not found.trials:
-                Search(asked, self.menu, self.trials, seed, found, report_tried).run(self.alternatives)
+            if not results.trials:
+                StepSetSearch(inputs, self.menu, self.trials, seed, results, report_tried).run(
+                    self.alternatives
+                )
         except BaseException as error:
             if not is_interrupt(error):
                 raise
@@ -279,12 +296,12 @@ class Question:
 
     def answer(self) -> Suggestions:
         """Return the results so far."""
-        as_it_is = self.is_placed or any(not trial.steps for trial in self.found.trials)
-        suggestions = () if as_it_is else tuple(self._suggestions())
-        answer: SuggestAnswer = "nothing" if self.found.complete else "open"
+        needs_no_change = self.is_placed or any(not trial.steps for trial in self.results.trials)
+        suggestions = () if needs_no_change else tuple(self._suggestions())
+        answer: SuggestAnswer = "nothing" if self.results.complete else "open"
         if suggestions:
             answer = "suggestions"
-        if as_it_is:
+        if needs_no_change:
             answer = "placed"
         return Suggestions(
             subject=self.subject.name,
@@ -292,20 +309,20 @@ class Question:
             pods=tuple(info.key for info in self.subject.infos),
             alike=self.alike,
             answer=answer,
-            complete=as_it_is or self.found.complete,
+            complete=needs_no_change or self.results.complete,
             suggestions=suggestions,
-            blocking=() if as_it_is else tuple(reason.text for reason in self.found.core),
+            blocking=() if needs_no_change else tuple(reason.text for reason in self.results.core),
             menu=len(self.menu.steps),
-            trials=self.found.tried,
+            trials=self.results.n_tried,
             rounds=self.trials.rounds,
         )
 
     def _suggestions(self) -> Iterator[Suggestion]:
-        both = zip(self.found.trials, self.found.cheapest, strict=True)
-        for number, (trial, cheapest) in enumerate(both, start=1):
+        pairs = zip(self.results.trials, self.results.cheapest, strict=True)
+        for number, (trial, cheapest) in enumerate(pairs, start=1):
             yield self._suggestion(trial, cheapest, f"suggestion-{number}")
 
-    def _suggestion(self, trial: Trial, cheapest: bool, name: str) -> Suggestion:
+    def _suggestion(self, trial: StepTrial, cheapest: bool, name: str) -> Suggestion:
         changes = replace(trial.changed, name=name, title="; ".join(step.text for step in trial.steps))
         placed, evicted = trial.placed, trial.evicted
         return Suggestion(

@@ -19,25 +19,25 @@ if TYPE_CHECKING:
 
     from ....instances.gangs.quota_edits import Increase
     from ....models.quota_tree import Quota
-    from .step import Asked
+    from .step import MenuInputs
 
 
-def quota_steps(asked: Asked) -> Iterator[Step]:
+def quota_steps(inputs: MenuInputs) -> Iterator[Step]:
     """Yield a series for each flavor: enough for the subject, then for all pending pods that share it."""
-    cluster, cost = asked.subject.cluster, asked.costs.of(step_costs.QUOTA)
-    quotas = State.initial(cluster).quotas if asked.snapshot.quotas else None
+    cluster, cost = inputs.subject.cluster, inputs.costs.of(step_costs.QUOTA)
+    quotas = State.initial(cluster).quotas if inputs.snapshot.quotas else None
     if cost is None or quotas is None:
         return
-    pods = starting_with(cluster, asked.subject.pods[0])
-    everyone = demands(cluster, cluster.pending)
+    pods = starting_with(cluster, inputs.subject.pods[0])
+    all_demands = demands(cluster, cluster.pending)
     for demand in demands(cluster, pods):
         roots = {[name, *quotas.usage.path(name)][-1] for name in demand}
-        crowd = max(everyone, key=lambda total: sum(name in total for name in demand), default=demand)
-        shared = Counter({name: max(n, crowd[name]) for name, n in demand.items()})
-        crowded = quotas.usage.copy()
-        crowded.charge((name, n) for name, n in crowd.items() if name not in demand)
-        both = (increases_for(quotas.usage, demand), increases_for(crowded, shared))
-        for level, increases in enumerate(filter(None, dict.fromkeys(map(tuple, both))), start=1):
+        competing = max(all_demands, key=lambda total: sum(name in total for name in demand), default=demand)
+        shared = Counter({name: max(n, competing[name]) for name, n in demand.items()})
+        usage_with_others = quotas.usage.copy()
+        usage_with_others.charge((name, n) for name, n in competing.items() if name not in demand)
+        levels = (increases_for(quotas.usage, demand), increases_for(usage_with_others, shared))
+        for level, increases in enumerate(filter(None, dict.fromkeys(map(tuple, levels))), start=1):
             step = Step(
                 kind=step_costs.QUOTA,
                 object=increases[0].quota.owner,
@@ -46,11 +46,11 @@ def quota_steps(asked: Asked) -> Iterator[Step]:
                 series=f"{step_costs.QUOTA} {sorted(roots)}",
                 level=level,
             )
-            yield raising(step, increases)
+            yield with_quota_increases(step, increases)
 
 
-def raising(step: Step, increases: Iterable[Increase]) -> Step:
-    """Return a step with other increases."""
+def with_quota_increases(step: Step, increases: Iterable[Increase]) -> Step:
+    """Return a copy of a step with the given quota increases."""
     needed = tuple(item for item in increases if item.amount)
     text = ", ".join(f"{quota.name} by {quota.text(amount)}" for quota, amount in needed)
     return replace(
@@ -58,9 +58,9 @@ def raising(step: Step, increases: Iterable[Increase]) -> Step:
     )
 
 
-def charge_unit(asked: Asked, quota: Quota) -> int:
+def charge_unit(inputs: MenuInputs, quota: Quota) -> int:
     """Return the largest amount that divides every pod's charge of a quota's resource."""
-    names = {item.name for item in asked.snapshot.quotas if item.resource == quota.resource}
-    queueings = (pod.spec.queueing for pod in asked.snapshot.pods)
+    names = {item.name for item in inputs.snapshot.quotas if item.resource == quota.resource}
+    queueings = (pod.spec.queueing for pod in inputs.snapshot.pods)
     charges = (charge for item in queueings if item for choice in item.charges for charge in choice)
     return gcd(*(amount for charge in charges for name, amount in charge.amounts if name in names)) or 1

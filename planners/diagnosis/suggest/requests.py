@@ -20,7 +20,7 @@ from ....framework.index.shortfalls import readable
 from ....framework.state.state import State
 from ....models.inputs import step_costs
 from ..why.reasons.base import on_specs
-from .step import Request, Step
+from .step import RequestRange, Step
 from .templates import injected_containers
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ....framework.index.podinfo import PodInfo
     from ....models.kubernetes.pod import Container, PodSpec, ResourceRequirements
     from ....models.snapshot import Snapshot
-    from .step import Asked
+    from .step import MenuInputs
 
 _UNITS: Final = {
     "cpu": (1000, Fraction(1, 1000)),
@@ -39,55 +39,57 @@ _UNITS: Final = {
 """Resources whose requests may be lowered: index units per manifest unit, and the grid of amounts."""
 
 
-def request_steps(asked: Asked) -> Iterator[Step]:
+def request_steps(inputs: MenuInputs) -> Iterator[Step]:
     """Yield one step for each resource that the pods of a class request."""
-    for info in asked.subject.kinds:
-        yield from _lowering(asked, info)
+    for info in inputs.subject.kinds:
+        yield from _lowering_steps(inputs, info)
 
 
-def _lowering(asked: Asked, info: PodInfo) -> Iterator[Step]:
-    cost = asked.costs.of(step_costs.REQUEST)
+def _lowering_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
+    cost = inputs.costs.of(step_costs.REQUEST)
     if cost is None:
         return
     for resource, (_, unit) in _UNITS.items():
-        wanted, overhead = _amounts(asked, info, resource)
-        floor = overhead + (wanted - overhead) * asked.costs.request
-        least, most = math.ceil(floor / unit), math.ceil(wanted / unit) - 1
-        found = Request(pod=info.index, resource=resource, unit=unit, least=least, most=most)
-        if found.least <= found.most:
+        requested, overhead = _amounts(inputs, info, resource)
+        floor = overhead + (requested - overhead) * inputs.costs.request
+        min_units, max_units = math.ceil(floor / unit), math.ceil(requested / unit) - 1
+        request = RequestRange(
+            pod=info.index, resource=resource, unit=unit, min_units=min_units, max_units=max_units
+        )
+        if request.min_units <= request.max_units:
             template = Step(
                 kind=step_costs.REQUEST,
-                object=asked.like(info),
+                object=inputs.class_name(info),
                 text="",
                 cost=cost,
                 series=f"{step_costs.REQUEST} {info.key} {resource}",
                 own=True,
-                request=found,
+                request=request,
             )
-            yield with_amount(asked, template, found.least)
+            yield with_amount(inputs, template, request.min_units)
 
 
-def _amounts(asked: Asked, info: PodInfo, resource: str) -> tuple[Fraction, Fraction]:
+def _amounts(inputs: MenuInputs, info: PodInfo, resource: str) -> tuple[Fraction, Fraction]:
     """Return a pod's request for a resource, and its fixed part: overhead and injected sidecars."""
-    row = asked.subject.cluster.resources.index(resource)
-    wanted = Fraction(int(info.request[row]), _UNITS[resource][0])
-    spec, injected = info.pod.spec, injected_containers(asked.snapshot, info.pod)
+    row = inputs.subject.cluster.resources.index(resource)
+    requested = Fraction(int(info.request[row]), _UNITS[resource][0])
+    spec, injected = info.pod.spec, injected_containers(inputs.snapshot, info.pod)
     running = (*spec.containers, *(item for item in spec.init_containers if item.restart_policy == "Always"))
     sidecars = sum(item.resources.requests.get(resource, 0) for item in running if item.name in injected)
-    return wanted, spec.overhead.get(resource, Fraction(0)) + sidecars
+    return requested, spec.overhead.get(resource, Fraction(0)) + sidecars
 
 
-def with_amount(asked: Asked, step: Step, amount: int) -> Step:
+def with_amount(inputs: MenuInputs, step: Step, amount: int) -> Step:
     """Return a step that lowers a request to an amount, in the units of its grid."""
     assert step.request is not None
     resource = step.request.resource
-    info = asked.subject.cluster.pods[step.request.pod]
-    wanted, overhead = _amounts(asked, info, resource)
-    left = amount * step.request.unit
-    share = (left - overhead) / (wanted - overhead)
-    fixed = injected_containers(asked.snapshot, info.pod)
-    lift = on_specs(asked.subject.like(info), partial(_lowered, resource, share, fixed))
-    return replace(step, text=_describe(resource, wanted, left), lift=lift)
+    info = inputs.subject.cluster.pods[step.request.pod]
+    requested, overhead = _amounts(inputs, info, resource)
+    new_amount = amount * step.request.unit
+    share = (new_amount - overhead) / (requested - overhead)
+    fixed = injected_containers(inputs.snapshot, info.pod)
+    lift = on_specs(inputs.subject.like(info), partial(_lowered, resource, share, fixed))
+    return replace(step, text=_describe(resource, requested, new_amount), lift=lift)
 
 
 def _describe(resource: str, before: Fraction, after: Fraction) -> str:
@@ -121,37 +123,37 @@ def _lowered(resource: str, share: Fraction, fixed: frozenset[str], spec: PodSpe
     }
 
 
-# -- how much --
+# -- estimate --
 
 
-def likely_most(asked: Asked, request: Request, snapshot: Snapshot) -> int:
+def estimate_largest_request(inputs: MenuInputs, request: RequestRange, snapshot: Snapshot) -> int:
     """Return the largest request, in units of its grid, with which the pods fit in free capacity.
 
     Parameters
     ----------
-    request : Request
+    request : RequestRange
     snapshot : Snapshot
-        The round in which the request is lowered to the least.
+        The round in which the request is lowered to its minimum.
 
     Returns
     -------
     int
-        From `request.least` to `request.most`.
+        From `request.min_units` to `request.max_units`.
     """
-    base = asked.subject.cluster
+    base = inputs.subject.cluster
     cluster = build_cluster(snapshot, like=base)
     i = cluster.pod_index[base.pods[request.pod].key]
-    group = asked.subject.group if asked.subject.whole else None
+    group = inputs.subject.group if inputs.subject.whole else None
     copies = 1 if group is None else max(1, (group.min_count or 1) - len(group.running))
-    wanted = np.array(cluster.pods[i].request)
+    requested = np.array(cluster.pods[i].request)
     free: Any = cluster.allocatable - State.initial(cluster).requested
     row = cluster.resources.index(request.resource)
     fits = framework_for(cluster, i).static_mask(i)
-    for r in np.flatnonzero(wanted).tolist():
+    for r in np.flatnonzero(requested).tolist():
         if r != row:
-            fits = fits & (free[r] >= wanted[r])
+            fits = fits & (free[r] >= requested[r])
     units = np.maximum(free[row][fits] // int(request.unit * _UNITS[request.resource][0]), 0)
-    low, high = request.least, request.most
+    low, high = request.min_units, request.max_units
     while low < high:
         middle = (low + high + 1) // 2
         if int((units // middle).sum()) >= copies:

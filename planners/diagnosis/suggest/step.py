@@ -29,7 +29,7 @@ class Step:
     kind : str
         The kind of step, which determines its cost (`models.inputs.step_costs`).
     object : str
-        Whose field changes: kind and name of the object.
+        The kind and name of the changed object.
     text : str
         A description of the change.
     cost : int
@@ -37,19 +37,19 @@ class Step:
         The rule that is changed. At most one step of a series is taken, and each relaxes its rule further
         than the previous ones.
     level : int
-        The place in the series, from 1 on.
+        The position in the series, starting at 1.
     own : bool
         Whether only the subject's own rules change, so that plans without it are unaffected.
     lift : function or None
-        From the round to the changed round, if fields of objects change.
+        Applies the step to a snapshot, if it changes fields of objects.
     change : Change or None
         The change itself, if it is not a change of fields.
     counts : bool
         Whether the step may also harm a pod, by changing the pods that a spread constraint, an affinity term
         or a budget counts.
-    counts_for_it : bool
+    counts_for_subject : bool
         Whether it may harm the subject, ignoring other pending pods.
-    request : Request or None
+    request : RequestRange or None
         The range of a lowered request, between its minimum and its current value.
     increases : tuple of Increase
         The quotas that are raised.
@@ -68,47 +68,47 @@ class Step:
     lift: Lift | None = None
     change: Change | None = None
     counts: bool = False
-    counts_for_it: bool = False
-    request: Request | None = None
+    counts_for_subject: bool = False
+    request: RequestRange | None = None
     increases: tuple[Increase, ...] = ()
     moves: str = ""
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)
-class Request:
+class RequestRange:
     """A request that can be lowered.
 
     Attributes
     ----------
     pod : int
-        One of the pods that ask for it.
+        One of the pods with this request.
     resource : str
     unit : Fraction
         The grid on which amounts are tried, in cores or bytes.
-    least, most : int
+    min_units, max_units : int
         In units: the smallest allowed amount, and the largest amount below the current one.
     """
 
     pod: int
     resource: str
     unit: Fraction
-    least: int
-    most: int
+    min_units: int
+    max_units: int
 
 
 @dataclass(frozen=True, eq=False)
-class Profile:
+class StepLevels:
     """A set of steps by series: how far each rule is relaxed, 0 if it is unchanged."""
 
     levels: Mapping[str, int]
 
     @classmethod
-    def of(cls, steps: Iterable[Step]) -> Profile:
+    def of(cls, steps: Iterable[Step]) -> StepLevels:
         """Return the profile of a set of steps."""
         return cls({step.series: step.level for step in steps})
 
-    def goes_further(self, other: Profile, exact: Collection[str]) -> bool:
-        """Whether no rule is taken less far than in another set, and those of some series just as far."""
+    def goes_further(self, other: StepLevels, exact: Collection[str]) -> bool:
+        """Whether every level is at least that of another set, and equal in the `exact` series."""
         series = self.levels.keys() | other.levels.keys()
         return all(
             self.level(name) == other.level(name) if name in exact else self.level(name) >= other.level(name)
@@ -116,7 +116,7 @@ class Profile:
         )
 
     def level(self, series: str) -> int:
-        """Return how far a rule is taken."""
+        """Return the level of a series; 0 if it is unchanged."""
         return self.levels.get(series, 0)
 
 
@@ -138,7 +138,7 @@ class Menu:
 
 
 @dataclass(frozen=True, eq=False)
-class Asked:
+class MenuInputs:
     """The inputs from which a menu is built.
 
     Attributes
@@ -159,11 +159,11 @@ class Asked:
     movable: frozenset[str] = frozenset()
 
     @property
-    def where(self) -> str:
-        """The subject as steps name it."""
+    def subject_name(self) -> str:
+        """The subject's name in the descriptions of steps."""
         return self.subject.name
 
-    def like(self, info: PodInfo) -> str:
+    def class_name(self, info: PodInfo) -> str:
         """Name the pods of one class."""
         pods = sorted(self.subject.like(info))
         return f"Pod {listed(pods)}"

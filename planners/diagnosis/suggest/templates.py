@@ -29,14 +29,14 @@ def owner_of(snapshot: Snapshot, pod: Pod) -> Owner | None:
         "DaemonSet": snapshot.daemon_sets,
         "Job": snapshot.jobs,
     }
-    found, reference = None, pod.metadata.controller
+    owner, reference = None, pod.metadata.controller
     while reference is not None:
         key = f"{pod.namespace}/{reference.name}"
         parent = next((item for item in workloads.pop(reference.kind, ()) if item.key == key), None)
         if parent is None or parent.spec.template is None:
             break
-        found, reference = Owner(parent, parent.spec.template.spec), parent.metadata.controller
-    return found
+        owner, reference = Owner(parent, parent.spec.template.spec), parent.metadata.controller
+    return owner
 
 
 def injected_containers(snapshot: Snapshot, pod: Pod) -> frozenset[str]:
@@ -44,8 +44,8 @@ def injected_containers(snapshot: Snapshot, pod: Pod) -> frozenset[str]:
     owner = owner_of(snapshot, pod)
     if owner is None or not owner.spec.containers:
         return frozenset()
-    own = {item.name for item in (*owner.spec.containers, *owner.spec.init_containers)}
-    return frozenset(item.name for item in (*pod.spec.containers, *pod.spec.init_containers)) - own
+    template_names = {item.name for item in (*owner.spec.containers, *owner.spec.init_containers)}
+    return frozenset(item.name for item in (*pod.spec.containers, *pod.spec.init_containers)) - template_names
 
 
 def as_submitted(value: Any) -> Any:
@@ -70,7 +70,7 @@ def rebased(patch: Mapping[str, Any], pod: Mapping[str, Any], template: Mapping[
             value = rebased(value, pod.get(key, {}), template.get(key, {}))
         elif isinstance(value, list):
             before = pod.get(key, [])
-            kept = [item for item in template.get(key, ()) if item in value or item not in before]
-            value = kept + [item for item in value if item not in before and item not in kept]
+            retained = [item for item in template.get(key, ()) if item in value or item not in before]
+            value = retained + [item for item in value if item not in before and item not in retained]
         result[key] = value
     return result

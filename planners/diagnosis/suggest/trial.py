@@ -2,7 +2,7 @@
 
 A set of steps *helps* if a best plan of the changed round places the subject, and harms no pod that the
 previous best plan placed or kept running (unless others may wait). Three findings rule a set out, and may
-rule out other sets too (`Trial.exact`):
+rule out other sets too (`StepTrial.exact`):
 
 - No plan places the subject without harming those pods. Then none does with fewer steps, because extra steps
   never invalidate a plan, except for steps that change the pods that a rule counts (`Step.counts`).
@@ -24,7 +24,7 @@ from ....solver.deadline import Deadline, OutOfTime
 from ...comparison.what_if import settled
 from ..why.placeable import Verdict, placeable
 from .change_sets import change_set_of, changed_fields
-from .step import Profile
+from .step import StepLevels
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -37,13 +37,13 @@ if TYPE_CHECKING:
     from ....solver.options import SolveOptions
     from .step import Menu, Step
 
-    Make = Callable[[Snapshot, ChangeSet], ChangedCluster]
+    ApplyChanges = Callable[[Snapshot, ChangeSet], ChangedCluster]
 
-_LEAST = 0.2
-"""Seconds that a question gets although time is out: most are answered at once."""
+_MIN_SECONDS = 0.2
+"""The minimum time limit of a query; most queries finish at once."""
 
 
-class Outcome(Enum):
+class TrialOutcome(Enum):
     """The conclusion of a trial."""
 
     HELPS = "helps"
@@ -67,15 +67,15 @@ class Feasibility(Enum):
 
 
 @dataclass(frozen=True, eq=False)
-class Trial:
+class StepTrial:
     """The result of trying a set of steps.
 
     Attributes
     ----------
     steps : tuple of Step
-    outcome : Outcome
+    outcome : TrialOutcome
     exact : frozenset of str
-        The series of which another set has to take the same step to be ruled out with this one.
+        The series in which another set must have the same step to be ruled out with this one.
     changed : ChangeSet
     placed, evicted
         The nodes of placed pods, and the victims, in a replayed plan that shows that it helps.
@@ -86,7 +86,7 @@ class Trial:
     """
 
     steps: tuple[Step, ...]
-    outcome: Outcome
+    outcome: TrialOutcome
     exact: frozenset[str]
     changed: ChangeSet
     placed: Mapping[str, str] = field(default_factory=dict)
@@ -95,8 +95,8 @@ class Trial:
     feasibility: Feasibility = Feasibility.FEASIBLE
 
 
-class Trials:
-    """Trials of sets of steps on one round, each made once.
+class TrialRunner:
+    """Runs the trials of sets of steps on one round.
 
     Parameters
     ----------
@@ -105,12 +105,12 @@ class Trials:
         Its index.
     keys : frozenset of str
         The pods in question.
-    kept : frozenset of str
-        The pods that may not be worse off.
+    protected : frozenset of str
+        The pods that a change must not harm.
     menu : Menu
     options : SolveOptions
-    make : function
-        Makes changes (`instances.what_if.apply.apply_changes`).
+    apply_changes : function
+        Applies changes (`instances.what_if.apply.apply_changes`).
     deadline : Deadline
         The end of this question's share of the time.
     cutoff : Deadline
@@ -124,33 +124,33 @@ class Trials:
         snapshot: Snapshot,
         cluster: Cluster,
         keys: frozenset[str],
-        kept: frozenset[str],
+        protected: frozenset[str],
         menu: Menu,
         options: SolveOptions,
-        make: Make,
+        apply_changes: ApplyChanges,
         deadline: Deadline,
         cutoff: Deadline,
         node_groups: tuple[Mapping[str, Any], ...] = (),
     ) -> None:
         self._snapshot = snapshot
         self._cluster = cluster
-        self._asked = tuple(sorted(keys))
-        self.kept = kept
+        self._subject_keys = tuple(sorted(keys))
+        self.protected = protected
         self._options = replace(options, prefer="none", tiers=None)
-        self._make = make
+        self._apply_changes = apply_changes
         self._node_groups = node_groups
         self.deadline = deadline
         self.cutoff = cutoff
         self.rounds = 0
         series = menu.series.values()
         self._counting = frozenset(step.series for step in series if step.counts)
-        self._counting_for_it = frozenset(step.series for step in series if step.counts_for_it)
+        self._counting_for_subject = frozenset(step.series for step in series if step.counts_for_subject)
         self._not_own = frozenset(step.series for step in series if not step.own)
-        self._all = frozenset(step.series for step in series)
+        self._all_series = frozenset(step.series for step in series)
         running = {pod.key for pod in snapshot.pods if pod.spec.node_name}
         self._menu = frozenset(menu.steps)
-        self._feasible: list[Profile] = []
-        self._kept_running = kept & running
+        self._feasible: list[StepLevels] = []
+        self._protected_running = protected & running
 
     def seconds_left(self) -> float:
         """Seconds until the deadline."""
@@ -161,100 +161,103 @@ class Trials:
         return change_set_of(self._snapshot, steps, name, self._node_groups)
 
     def feasibility(self, steps: Sequence[Step]) -> Feasibility:
-        """Ask whether any plan of the changed round places the subject and evicts none that may not be.
+        """Ask whether any plan of the changed round places the subject and evicts no protected pod.
 
         This does not check whether the API server accepts the changes. Results for other sets are reused: if
         the pods fit under one set, they fit under each set that goes further and has the same steps with
         `counts`.
         """
-        profile = Profile.of(steps)
-        listed = self._menu.issuperset(steps)
-        if listed and any(profile.goes_further(other, self._counting) for other in self._feasible):
+        profile = StepLevels.of(steps)
+        on_menu = self._menu.issuperset(steps)
+        if on_menu and any(profile.goes_further(candidate, self._counting) for candidate in self._feasible):
             return Feasibility.FEASIBLE
         if self.cutoff.expired:
             return Feasibility.OPEN
-        found = self._feasibility_in(self.after(steps), self._kept_running - {step.moves for step in steps})
-        if listed and found is Feasibility.FEASIBLE:
+        feasibility = self._feasibility_in(
+            self.after(steps), self._protected_running - {step.moves for step in steps}
+        )
+        if on_menu and feasibility is Feasibility.FEASIBLE:
             self._feasible.append(profile)
-        return found
+        return feasibility
 
     def after(self, steps: Sequence[Step]) -> Snapshot:
-        """Return the round after steps, whether or not the API server takes them."""
+        """Return the round after steps, whether or not the API server accepts them."""
         changed = changed_fields(self._snapshot, steps)
         others = [step for step in steps if step.change is not None]
         if others:
             changes = change_set_of(changed, others, "trial", self._node_groups)
-            changed, _ = settled(changed, self._make(changed, changes))
+            changed, _ = settled(changed, self._apply_changes(changed, changes))
         return changed
 
-    def run(self, steps: tuple[Step, ...]) -> Trial:
+    def run(self, steps: tuple[Step, ...]) -> StepTrial:
         """Try a set of steps."""
         changes = self.change_set(steps)
         try:
             return self._run(steps, changes)
         except OutOfTime:
-            return Trial(steps, Outcome.OPEN, self._all, changes)
+            return StepTrial(steps, TrialOutcome.OPEN, self._all_series, changes)
 
-    def _run(self, steps: tuple[Step, ...], changes: ChangeSet) -> Trial:
+    def _run(self, steps: tuple[Step, ...], changes: ChangeSet) -> StepTrial:
         changed = self.changed_round(changes)
         moved = {step.moves for step in steps if step.moves}
-        kept, running = tuple(sorted(self.kept | moved)), self._kept_running - moved
+        protected, running = tuple(sorted(self.protected | moved)), self._protected_running - moved
 
-        def trial(outcome: Outcome, exact: frozenset[str], plan: Plan | None = None) -> Trial:
+        def trial(outcome: TrialOutcome, exact: frozenset[str], plan: Plan | None = None) -> StepTrial:
             if plan is None:
-                return Trial(steps, outcome, exact, changes)
+                return StepTrial(steps, outcome, exact, changes)
             evicted = frozenset(item.pod for item in plan.evictions)
-            return Trial(steps, outcome, exact, changes, plan.placed(), evicted, plan.status == "OPTIMAL")
+            return StepTrial(steps, outcome, exact, changes, plan.placed(), evicted, plan.status == "OPTIMAL")
 
         if changed is None:
-            return trial(Outcome.INVALID, self._all)
+            return trial(TrialOutcome.INVALID, self._all_series)
         feasibility = self._feasibility_in(changed, running)
         if feasibility in (Feasibility.INFEASIBLE, Feasibility.NEVER):
-            exact = self._counting if feasibility is Feasibility.INFEASIBLE else self._counting_for_it
-            return replace(trial(Outcome.INFEASIBLE, exact), feasibility=feasibility)
+            exact = self._counting if feasibility is Feasibility.INFEASIBLE else self._counting_for_subject
+            return replace(trial(TrialOutcome.INFEASIBLE, exact), feasibility=feasibility)
         if feasibility is Feasibility.OPEN:
-            return trial(Outcome.OPEN, self._all)
+            return trial(TrialOutcome.OPEN, self._all_series)
         best = self._solve(changed)
-        if self._is_good(best, kept, running):
-            return trial(Outcome.HELPS, self._all, best)
-        forced = self._solve(replace(changed, asked=self._asked, kept=kept))
-        wanted = [tier for tier in forced.tiers if tier.name in (KEPT, ASKED)]
-        full = {KEPT: len(kept) - len(running), ASKED: 1}
-        lacking = next((tier for tier in wanted if tier.value < full[tier.name]), None)
-        if lacking is not None:
-            known = lacking.proven
+        if self._is_good(best, protected, running):
+            return trial(TrialOutcome.HELPS, self._all_series, best)
+        forced = self._solve(replace(changed, asked=self._subject_keys, kept=protected))
+        forced_tiers = [tier for tier in forced.tiers if tier.name in (KEPT, ASKED)]
+        required_values = {KEPT: len(protected) - len(running), ASKED: 1}
+        missed_tier = next((tier for tier in forced_tiers if tier.value < required_values[tier.name]), None)
+        if missed_tier is not None:
+            is_proven = missed_tier.proven
             return trial(
-                Outcome.INFEASIBLE if known else Outcome.OPEN, self._counting if known else self._all
+                TrialOutcome.INFEASIBLE if is_proven else TrialOutcome.OPEN,
+                self._counting if is_proven else self._all_series,
             )
-        compared = _compared(best, forced)
+        compared = _is_also_best(best, forced)
         if compared is None:
-            return trial(Outcome.OPEN, self._all)
+            return trial(TrialOutcome.OPEN, self._all_series)
         if compared:
-            return trial(Outcome.HELPS, self._all, forced)
-        if kept:
-            free = _compared(best, self._solve(replace(changed, asked=self._asked)))
+            return trial(TrialOutcome.HELPS, self._all_series, forced)
+        if protected:
+            free = _is_also_best(best, self._solve(replace(changed, asked=self._subject_keys)))
             if free is not False:
-                return trial(Outcome.AT_OTHERS_COST, self._all)
-        return trial(Outcome.NOT_BEST, self._not_own)
+                return trial(TrialOutcome.AT_OTHERS_COST, self._all_series)
+        return trial(TrialOutcome.NOT_BEST, self._not_own)
 
     def changed_round(self, changes: ChangeSet) -> Snapshot | None:
         """Return the changed round; None if the API server refuses the changes."""
         try:
-            changed = self._make(self._snapshot, changes)
+            changed = self._apply_changes(self._snapshot, changes)
         except KubestowError:
             return None
         snapshot, _ = settled(self._snapshot, changed)
         return snapshot
 
     def _limited(self) -> SolveOptions:
-        return replace(self._options, time_limit=max(self.seconds_left(), _LEAST))
+        return replace(self._options, time_limit=max(self.seconds_left(), _MIN_SECONDS))
 
     def _feasibility_in(self, changed: Snapshot, running: frozenset[str]) -> Feasibility:
         if self.cutoff.expired:
             return Feasibility.OPEN
         self.rounds += 1
-        asked = replace(changed, asked=self._asked, kept=tuple(sorted(running)))
-        answer = placeable(asked, self._limited(), self._cluster)
+        snapshot = replace(changed, asked=self._subject_keys, kept=tuple(sorted(running)))
+        answer = placeable(snapshot, self._limited(), self._cluster)
         match answer.verdict:
             case Verdict.YES:
                 return Feasibility.FEASIBLE
@@ -272,24 +275,24 @@ class Trials:
             raise KeyboardInterrupt
         return plan
 
-    def _is_good(self, plan: Plan, kept: Sequence[str], running: frozenset[str]) -> bool:
-        """Whether a plan places the subject and leaves no pod worse off that may not be."""
+    def _is_good(self, plan: Plan, protected: Sequence[str], running: frozenset[str]) -> bool:
+        """Whether a plan places the subject and harms no protected pod."""
         placed = plan.placed()
         evicted = {item.pod for item in plan.evictions}
-        return not placed.keys().isdisjoint(self._asked) and all(
-            key not in evicted if key in running else key in placed for key in kept
+        return not placed.keys().isdisjoint(self._subject_keys) and all(
+            key not in evicted if key in running else key in placed for key in protected
         )
 
 
-def _compared(best: Plan, forced: Plan) -> bool | None:
-    """Return whether a plan with other tiers first is a best plan; None if that is not proven."""
-    theirs = [tier for tier in forced.tiers if tier.name not in (KEPT, ASKED)]
-    for ours, other in zip(best.tiers, theirs, strict=True):
-        if ours.value != other.value:
-            return False if _proven(ours, other) else None
+def _is_also_best(best: Plan, forced: Plan) -> bool | None:
+    """Return whether the plan that forces the subject is optimal too; None if that is not proven."""
+    forced_tiers = [tier for tier in forced.tiers if tier.name not in (KEPT, ASKED)]
+    for best_tier, candidate in zip(best.tiers, forced_tiers, strict=True):
+        if best_tier.value != candidate.value:
+            return False if _proven(best_tier, candidate) else None
     return True
 
 
-def _proven(ours: Tier, other: Tier) -> bool:
+def _proven(best_tier: Tier, candidate: Tier) -> bool:
     """Whether two values of a tier that differ are both proven to be the best."""
-    return ours.proven and other.proven
+    return best_tier.proven and candidate.proven

@@ -1,4 +1,4 @@
-"""A minimal core of reasons: rules that together keep a pod waiting, none of which is needless.
+"""A minimal core of reasons: rules that together keep a pod pending, none of which is redundant.
 
 A set of reasons is a core if no admissible plan places the pod while they apply and all other reasons are
 lifted. It is minimal if lifting any one of them makes the pod placeable. Reasons are dropped one at a time
@@ -38,7 +38,7 @@ class Witness(NamedTuple):
 
 
 COUNTING_DOMAINS = ("topologySpread", "podAffinity", "terminating")
-"""Kinds of reasons of rounds in which a rule that is lifted may make a pod less placeable."""
+"""With a reason of these kinds, lifting a rule may make a pod less placeable."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -52,15 +52,15 @@ class Core:
     witnesses : tuple of Witness
         For each reason, the plan without it.
     proven : bool
-        Whether it is proven that the core keeps the pod waiting, and that each removal places it.
-    asked : int
+        Whether it is proven that the core keeps the pod pending, and that each removal places it.
+    n_rounds : int
         How many rounds were solved.
     """
 
     reasons: tuple[Reason, ...]
     witnesses: tuple[Witness, ...]
     proven: bool
-    asked: int
+    n_rounds: int
 
 
 def find_core(
@@ -77,7 +77,7 @@ def find_core(
     reasons : sequence of Reason
         All reasons, in the order in which they are dropped.
     start : collection of Reason, optional
-        A core that is known already by proof, to be made smaller.
+        A proven core to minimise.
     like : Cluster, optional
         The index of the round.
     """
@@ -103,7 +103,7 @@ class CoreSearch:
         self._snapshot = snapshot
         self.reasons = tuple(reasons)
         self._options, self._deadline = options, Deadline.after(options.time_limit)
-        self._known: dict[frozenset[int], Placeability] = {}
+        self._answers: dict[frozenset[int], Placeability] = {}
         # If no rule counts pods by domain, lifting a rule never makes a pod less placeable.
         self.monotone = not any(reason.kind in COUNTING_DOMAINS for reason in reasons)
 
@@ -113,7 +113,7 @@ class CoreSearch:
         return not self._deadline.expired
 
     def first(self, start: Collection[Reason] | None) -> Core:
-        """Find the core that is shown first; `start` is one that is known already by proof."""
+        """Find the core that is shown first; `start` is a proven core to minimise."""
         if start is None:
             return self.run(list(self.reasons))
         return self.run([reason for reason in self.reasons if reason in start], known=True)
@@ -129,23 +129,23 @@ class CoreSearch:
             settled = True
             witnesses.clear()
             for reason in tuple(active):
-                less = [item for item in active if item is not reason]
-                witness = self._witness(reason, less)
+                remaining = [item for item in active if item is not reason]
+                witness = self._witness(reason, remaining)
                 if witness is None:
-                    active, settled = less, False
+                    active, settled = remaining, False
                 else:
                     witnesses[id(reason)] = witness
         answers = tuple(witnesses[id(reason)] for reason in active)
-        holds = (known and first == tuple(active)) or self.ask(active).verdict is Verdict.NO
-        proven = holds and all(witness.answer.verdict is Verdict.YES for witness in answers)
-        return Core(tuple(active), answers, proven, len(self._known))
+        is_core = (known and first == tuple(active)) or self.query(active).verdict is Verdict.NO
+        proven = is_core and all(witness.answer.verdict is Verdict.YES for witness in answers)
+        return Core(tuple(active), answers, proven, len(self._answers))
 
-    def _witness(self, reason: Reason, less: Sequence[Reason]) -> Witness | None:
+    def _witness(self, reason: Reason, remaining: Sequence[Reason]) -> Witness | None:
         """Return the answer without a reason; None if the reason is redundant, as the rest is a core."""
-        alone = self.ask([item for item in self.reasons if item is not reason])
+        alone = self.query([item for item in self.reasons if item is not reason])
         if alone.verdict is Verdict.YES and self.monotone:
             return Witness(alone, alone=True)
-        answer = self.ask(less)
+        answer = self.query(remaining)
         if answer.verdict is Verdict.NO:
             return None
         return Witness(alone, alone=True) if alone.verdict is Verdict.YES else Witness(answer, alone=False)
@@ -155,22 +155,22 @@ class CoreSearch:
         size = len(active) // 2
         while size > 1:
             for first in range(0, len(active), size):
-                less = active[:first] + active[first + size :]
-                if less and self.ask(less).verdict is Verdict.NO:
-                    active = less
+                remaining = active[:first] + active[first + size :]
+                if remaining and self.query(remaining).verdict is Verdict.NO:
+                    active = remaining
                     break
             else:
                 size //= 2
             size = min(size, len(active) // 2)
         return active
 
-    def ask(self, active: Collection[Reason]) -> Placeability:
+    def query(self, active: Collection[Reason]) -> Placeability:
         """Decide whether the pods can be placed while only these reasons apply."""
-        kept = frozenset(map(id, active))
-        if kept not in self._known:
+        active_ids = frozenset(map(id, active))
+        if active_ids not in self._answers:
             if self._cutoff is not NEVER and self._cutoff.expired:
                 raise OutOfTime
-            gone = [reason for reason in self.reasons if id(reason) not in kept]
+            inactive = [reason for reason in self.reasons if id(reason) not in active_ids]
             options = within(self._options, self._deadline)
-            self._known[kept] = placeable(lifted(self._snapshot, gone), options, self._like)
-        return self._known[kept]
+            self._answers[active_ids] = placeable(lifted(self._snapshot, inactive), options, self._like)
+        return self._answers[active_ids]

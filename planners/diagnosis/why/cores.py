@@ -24,34 +24,34 @@ class OtherCores(NamedTuple):
     complete: bool
 
 
-def other_cores(search: CoreSearch, first: Core, most: int) -> OtherCores:
-    """Find up to `most` further minimal cores.
+def other_cores(search: CoreSearch, first: Core, max_cores: int) -> OtherCores:
+    """Find up to `max_cores` further minimal cores.
 
     The list is reported as complete only if every query finished in time, and lifting a rule never makes a
     pod less placeable.
     """
-    found = [first]
-    waiting: deque[frozenset[int]] = deque([frozenset()])
+    cores = [first]
+    queue: deque[frozenset[int]] = deque([frozenset()])
     seen, complete = {frozenset[int]()}, search.monotone and bool(first.reasons)
-    while waiting and len(found) <= most:
-        gone = waiting.popleft()
-        core = next((item for item in found if gone.isdisjoint(map(id, item.reasons))), None)
+    while queue and len(cores) <= max_cores:
+        lifted_ids = queue.popleft()
+        core = next((item for item in cores if lifted_ids.isdisjoint(map(id, item.reasons))), None)
         if core is None:
             if not search.in_time:
-                return OtherCores(tuple(found[1:]), complete=False)
-            left = [reason for reason in search.reasons if id(reason) not in gone]
-            verdict = search.ask(left).verdict
+                return OtherCores(tuple(cores[1:]), complete=False)
+            remaining = [reason for reason in search.reasons if id(reason) not in lifted_ids]
+            verdict = search.query(remaining).verdict
             complete &= verdict is not Verdict.OPEN
             if verdict is not Verdict.NO:
                 continue
-            core = search.run(left)
+            core = search.run(remaining)
             complete &= core.proven
             if not core.proven:
                 continue
-            found.append(core)
+            cores.append(core)
         for reason in core.reasons:
-            more = gone | {id(reason)}
-            if more not in seen:
-                seen.add(more)
-                waiting.append(more)
-    return OtherCores(tuple(found[1:]), complete=complete and not waiting)
+            extended = lifted_ids | {id(reason)}
+            if extended not in seen:
+                seen.add(extended)
+                queue.append(extended)
+    return OtherCores(tuple(cores[1:]), complete=complete and not queue)

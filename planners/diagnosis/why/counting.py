@@ -21,7 +21,7 @@ from ....framework.rules.budgets import budgets, charged_budgets
 from ....framework.rules.preemptor_priority import min_preemptor_priority
 from ....framework.volumes.claims import claims_of
 from ....models.kubernetes.label_selectors import requirement
-from .counting_pods import keeps_distance, lacks_company, spread_bounds
+from .counting_pods import excluded_by_affinity, excluded_by_anti_affinity, spread_bounds
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
@@ -33,12 +33,12 @@ if TYPE_CHECKING:
 EVERYWHERE = ("schedulingGate", "schedulerName")
 """Kinds of reasons that keep a pod from every node."""
 
-BEARING = ("preemptionPolicy", "guard", "budget", "terminating")
+EVICTION_KINDS = ("preemptionPolicy", "guard", "budget", "terminating")
 """Kinds of reasons that decide which running pods stay."""
 
 
 @dataclass(frozen=True, eq=False)
-class Staying:
+class FixedPods:
     """The pods that stay on their nodes in every plan, while some reasons apply.
 
     Attributes
@@ -56,76 +56,78 @@ class Staying:
     count: Ints
 
 
-def staying(subject: Subject, active: Collection[Reason]) -> Staying:
+def fixed_pods_of(subject: Subject, active: Collection[Reason]) -> FixedPods:
     """Return the pods that no preemptor of the round may evict while only the given reasons apply."""
     cluster = subject.cluster
     kinds = {reason.kind for reason in active}
-    own = set(subject.pods)
+    subject_pods = set(subject.pods)
     # A pod in question may preempt unless its policy is among the reasons; other pods keep their policy.
-    able = [
+    priorities = [
         info.priority
-        for i in {*cluster.pending, *own}
-        if (info := cluster.pods[i]).preempts or (i in own and "preemptionPolicy" not in kinds)
+        for i in {*cluster.pending, *subject_pods}
+        if (info := cluster.pods[i]).preempts or (i in subject_pods and "preemptionPolicy" not in kinds)
     ]
-    reach = max(able, default=None)
+    max_priority = max(priorities, default=None)
     guards = {reason.facts["guard"] for reason in active if reason.kind == "guard"}
-    spent = {reason.object.partition(" ")[2] for reason in active if reason.kind == "budget"}
-    exhausted = {b.index for b in budgets(cluster) if b.key in spent and b.allowed <= 0}
-    kept = []
+    budget_keys = {reason.object.partition(" ")[2] for reason in active if reason.kind == "budget"}
+    exhausted = {b.index for b in budgets(cluster) if b.key in budget_keys and b.allowed <= 0}
+    fixed_pods = []
     for v in cluster.bound:
         info = cluster.pods[v]
         if info.terminating:
-            stays = "terminating" in kinds and (reach is None or min_preemptor_priority(cluster, v) > reach)
-        elif reach is None or info.priority >= reach:
+            stays = "terminating" in kinds and (
+                max_priority is None or min_preemptor_priority(cluster, v) > max_priority
+            )
+        elif max_priority is None or info.priority >= max_priority:
             stays = True
         else:
-            guarded = info.guard is not None and info.guard in guards and reach < info.guard
+            guarded = info.guard is not None and info.guard in guards and max_priority < info.guard
             stays = guarded and not exhausted.isdisjoint(charged_budgets(cluster, v))
         if stays:
-            kept.append(v)
+            fixed_pods.append(v)
     used: Any = np.zeros((len(cluster.resources), cluster.n_nodes), dtype=cluster.dtype)
     count = np.zeros(cluster.n_nodes, dtype=np.int64)
-    for v in kept:
+    for v in fixed_pods:
         node = cluster.pods[v].initial_node
         used[:, node] += cluster.usage[v]
         count[node] += 1
-    return Staying(tuple(kept), used, count)
+    return FixedPods(tuple(fixed_pods), used, count)
 
 
-def rejected(subject: Subject, reason: Reason, stays: Staying) -> Bools | None:
+def rejected(subject: Subject, reason: Reason, stays: FixedPods) -> Bools | None:
     """Return the nodes that a reason excludes for a pod in every plan, bool[N]; None if unknown."""
-    judge = _JUDGES.get(reason.kind)
+    exclusion = _EXCLUSIONS.get(reason.kind)
     if reason.kind in EVERYWHERE:
         return np.ones(subject.cluster.n_nodes, dtype=np.bool_)
-    return None if judge is None else judge(subject, reason, stays)
+    return None if exclusion is None else exclusion(subject, reason, stays)
 
 
 def covering(subject: Subject, reasons: Sequence[Reason]) -> list[Reason] | None:
-    """Return reasons that together keep a single pod from every node by counting, none needless; or None.
+    """Return a minimal set of reasons under which counting excludes every node for one pod, or None.
 
-    They are given up in the order of the list, as a core is.
+    Reasons are dropped in list order, as in the search for a core.
     """
     if len(subject.pods) != 1:
         return None
-    bearing = [reason for reason in reasons if reason.kind in BEARING]
+    bearing = [reason for reason in reasons if reason.kind in EVICTION_KINDS]
     for active in ([], bearing):
-        stays = staying(subject, active)
+        stays = fixed_pods_of(subject, active)
         masks = [(r, mask) for r in reasons if (mask := rejected(subject, r, stays)) is not None]
         if masks and np.logical_or.reduce([mask for _, mask in masks]).all():
-            kept = _fewer(masks)
-            return [reason for reason in reasons if reason in active or reason in kept]
+            minimal = _minimal_cover(masks)
+            return [reason for reason in reasons if reason in active or reason in minimal]
     return None
 
 
-def _fewer(masks: list[tuple[Reason, Bools]]) -> list[Reason]:
+def _minimal_cover(masks: list[tuple[Reason, Bools]]) -> list[Reason]:
     hits = np.sum([mask for _, mask in masks], axis=0)
-    kept = []
+    minimal = []
     for reason, mask in masks:
         if (hits[mask] > 1).all():
             hits -= mask
         else:
-            kept.append(reason)
-    return kept
+            minimal.append(reason)
+    return minimal
 
 
 def counting_proof(subject: Subject, core: Sequence[Reason]) -> dict[str, Any] | None:
@@ -136,34 +138,34 @@ def counting_proof(subject: Subject, core: Sequence[Reason]) -> dict[str, Any] |
     """
     if len(subject.pods) != 1:
         return None
-    cluster, stays = subject.cluster, staying(subject, core)
-    found: list[dict[str, Any] | None] = [None] * cluster.n_nodes
-    for place, reason in enumerate(core):
+    cluster, stays = subject.cluster, fixed_pods_of(subject, core)
+    rows: list[dict[str, Any] | None] = [None] * cluster.n_nodes
+    for position, reason in enumerate(core):
         mask = rejected(subject, reason, stays)
         for n in [] if mask is None else np.flatnonzero(mask).tolist():
-            if found[n] is None:
-                found[n] = {
+            if rows[n] is None:
+                rows[n] = {
                     "node": cluster.node_names[n],
-                    "reason": place,
-                    **_sums(subject, reason, stays, n),
+                    "reason": position,
+                    **_row_figures(subject, reason, stays, n),
                 }
-    if any(row is None for row in found):
+    if any(row is None for row in rows):
         return None
     return {
         "kind": "counting",
         "staying": [cluster.pods[v].key for v in stays.pods],
-        "nodes": found,
+        "nodes": rows,
     }
 
 
-def _sums(subject: Subject, reason: Reason, stays: Staying, n: int) -> dict[str, Any]:
+def _row_figures(subject: Subject, reason: Reason, stays: FixedPods, n: int) -> dict[str, Any]:
     if reason.kind == "topologySpread":
         bounds = spread_bounds(subject, reason, stays.pods)
-        return {} if bounds is None else bounds.sums(n)
+        return {} if bounds is None else bounds.figures(n)
     cluster = subject.cluster
     if reason.kind == "slot":
         offered, used = int(cluster.allowed_pods[n]), int(stays.count[n])
-        return {"resource": "pods", "wanted": "1", **_written("pods", offered, used)}
+        return {"resource": "pods", "wanted": "1", **_amounts("pods", offered, used)}
     if reason.kind != "request":
         return {}
     resource = reason.facts["resource"]
@@ -172,39 +174,39 @@ def _sums(subject: Subject, reason: Reason, stays: Staying, n: int) -> dict[str,
     return {
         "resource": resource,
         "wanted": reason.facts["wanted"],
-        **_written(resource, offered, used),
+        **_amounts(resource, offered, used),
     }
 
 
-def _written(resource: str, offered: int, used: int) -> dict[str, str]:
+def _amounts(resource: str, offered: int, used: int) -> dict[str, str]:
     numbers = {"allocatable": offered, "held": used, "free": offered - used}
     return {name: amount(resource, number) for name, number in numbers.items()}
 
 
-# -- what each kind of reason says of nodes --
+# -- excluded nodes, by kind of reason --
 
 
-def _taint(subject: Subject, reason: Reason, stays: Staying) -> Bools:
-    return _named(subject.cluster, reason.facts["nodes"])
+def _taint(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
+    return _node_mask(subject.cluster, reason.facts["nodes"])
 
 
-def _named(cluster: Cluster, names: Iterable[str]) -> Bools:
+def _node_mask(cluster: Cluster, names: Iterable[str]) -> Bools:
     mask = np.zeros(cluster.n_nodes, dtype=np.bool_)
     mask[[cluster.node_index[name] for name in names]] = True
     return mask
 
 
-def _by_labels(cluster: Cluster, takes: Callable[[Mapping[str, str], str], bool]) -> Bools:
+def _by_labels(cluster: Cluster, accepts: Callable[[Mapping[str, str], str], bool]) -> Bools:
     nodes = ((node.metadata.labels, node.name) for node in cluster.nodes)
-    return np.array([not takes(labels, name) for labels, name in nodes], dtype=np.bool_)
+    return np.array([not accepts(labels, name) for labels, name in nodes], dtype=np.bool_)
 
 
-def _selector(subject: Subject, reason: Reason, stays: Staying) -> Bools:
-    wanted = requirement(reason.facts["key"], "In", (reason.facts["value"],))
-    return _by_labels(subject.cluster, lambda labels, _: wanted.matches(labels))
+def _selector(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
+    required = requirement(reason.facts["key"], "In", (reason.facts["value"],))
+    return _by_labels(subject.cluster, lambda labels, _: required.matches(labels))
 
 
-def _affinity(subject: Subject, reason: Reason, stays: Staying) -> Bools | None:
+def _affinity(subject: Subject, reason: Reason, stays: FixedPods) -> Bools | None:
     affinity = subject.infos[0].pod.spec.affinity
     required = affinity.node_affinity.required if affinity and affinity.node_affinity else None
     if required is None:
@@ -218,7 +220,7 @@ def _affinity(subject: Subject, reason: Reason, stays: Staying) -> Bools | None:
     return _by_labels(subject.cluster, lambda labels, _: wanted.matches(labels))
 
 
-def _request(subject: Subject, reason: Reason, stays: Staying) -> Bools | None:
+def _request(subject: Subject, reason: Reason, stays: FixedPods) -> Bools | None:
     cluster, resource, i = subject.cluster, reason.facts["resource"], subject.pods[0]
     if resource in requested(cluster, i):
         return None  # devices may serve it
@@ -227,22 +229,22 @@ def _request(subject: Subject, reason: Reason, stays: Staying) -> Bools | None:
     return np.asarray(short, dtype=np.bool_)
 
 
-def _slot(subject: Subject, reason: Reason, stays: Staying) -> Bools:
+def _slot(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
     return np.asarray(subject.cluster.allowed_pods - stays.count < 1, dtype=np.bool_)
 
 
-def _port(subject: Subject, reason: Reason, stays: Staying) -> Bools:
+def _port(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
     facts, cluster = reason.facts, subject.cluster
-    wanted = HostPort(facts["hostIP"] or ANY_ADDRESS, facts["protocol"], facts["port"])
-    taken = [v for v in stays.pods if conflict([wanted], cluster.pods[v].ports)]
-    return _at(cluster, taken)
+    required = HostPort(facts["hostIP"] or ANY_ADDRESS, facts["protocol"], facts["port"])
+    holders = [v for v in stays.pods if conflict([required], cluster.pods[v].ports)]
+    return _nodes_of(cluster, holders)
 
 
-def _at(cluster: Cluster, pods: Iterable[int]) -> Bools:
-    return _named(cluster, {cluster.node_names[cluster.pods[v].initial_node] for v in pods})
+def _nodes_of(cluster: Cluster, pods: Iterable[int]) -> Bools:
+    return _node_mask(cluster, {cluster.node_names[cluster.pods[v].initial_node] for v in pods})
 
 
-def _reach(subject: Subject, reason: Reason, stays: Staying) -> Bools | None:
+def _volume_reach(subject: Subject, reason: Reason, stays: FixedPods) -> Bools | None:
     if not subject.cluster.profile(subject.pods[0]).filters(names.VOLUME_BINDING):
         return None
     claims = claims_of(subject.cluster)
@@ -250,41 +252,41 @@ def _reach(subject: Subject, reason: Reason, stays: Staying) -> Bools | None:
     return None if number is None else ~claims.accessible_nodes(number)
 
 
-def _running_terms(subject: Subject, reason: Reason, stays: Staying) -> Bools:
-    """Return the nodes of the domains in which a pod with the term stays."""
+def _running_terms(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
+    """Return the nodes of the domains in which a fixed pod has the anti-affinity term."""
     cluster = subject.cluster
     info = subject.infos[0]
     mask = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    named = frozenset(reason.facts["pods"])
+    keys = frozenset(reason.facts["pods"])
     for v in stays.pods:
         other = cluster.pods[v].pod
-        if other.key not in named or not other.spec.affinity or not other.spec.affinity.pod_anti_affinity:
+        if other.key not in keys or not other.spec.affinity or not other.spec.affinity.pod_anti_affinity:
             continue
-        for written in other.spec.affinity.pod_anti_affinity.required:
-            term = parse_term(written, other.namespace, cluster.namespaces)
-            if written.topology_key == reason.facts["topologyKey"] and term.accepts(
+        for spec_term in other.spec.affinity.pod_anti_affinity.required:
+            term = parse_term(spec_term, other.namespace, cluster.namespaces)
+            if spec_term.topology_key == reason.facts["topologyKey"] and term.accepts(
                 info.namespace, info.labels, cluster.namespaces
             ):
-                ids = cluster.domains(written.topology_key).ids
-                here = ids[cluster.pods[v].initial_node]
-                mask |= (ids == here) & (here >= 0)
+                ids = cluster.domains(spec_term.topology_key).ids
+                domain = ids[cluster.pods[v].initial_node]
+                mask |= (ids == domain) & (domain >= 0)
     return mask
 
 
-def _company(subject: Subject, reason: Reason, stays: Staying) -> Bools:
-    return lacks_company(subject, reason)
+def _pod_affinity(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
+    return excluded_by_affinity(subject, reason)
 
 
-def _distance(subject: Subject, reason: Reason, stays: Staying) -> Bools:
-    return keeps_distance(subject, reason, stays.pods)
+def _pod_anti_affinity(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
+    return excluded_by_anti_affinity(subject, reason, stays.pods)
 
 
-def _spread(subject: Subject, reason: Reason, stays: Staying) -> Bools | None:
+def _spread(subject: Subject, reason: Reason, stays: FixedPods) -> Bools | None:
     bounds = spread_bounds(subject, reason, stays.pods)
     return None if bounds is None else bounds.rejects
 
 
-_JUDGES: dict[str, Callable[[Subject, Reason, Staying], Bools | None]] = {
+_EXCLUSIONS: dict[str, Callable[[Subject, Reason, FixedPods], Bools | None]] = {
     "taint": _taint,
     "unschedulable": _taint,
     "nodeSelector": _selector,
@@ -292,9 +294,9 @@ _JUDGES: dict[str, Callable[[Subject, Reason, Staying], Bools | None]] = {
     "request": _request,
     "slot": _slot,
     "hostPort": _port,
-    "volumeReach": _reach,
+    "volumeReach": _volume_reach,
     "runningAntiAffinity": _running_terms,
-    "podAffinity": _company,
-    "podAntiAffinity": _distance,
+    "podAffinity": _pod_affinity,
+    "podAntiAffinity": _pod_anti_affinity,
     "topologySpread": _spread,
 }

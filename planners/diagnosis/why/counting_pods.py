@@ -1,4 +1,4 @@
-"""Counting proofs with other pods: nodes that affinity, its contrary or a spread constraint rule out.
+"""Counting proofs with other pods: nodes that affinity, anti-affinity or topology spread exclude.
 
 Counts err in the pod's favour: other pending pods may go to any domain, evictable pods may be gone, and nodes
 may join a count from which a lifted rule excluded them.
@@ -31,37 +31,37 @@ if TYPE_CHECKING:
     from .reasons import Reason, Subject
 
 
-def lacks_company(subject: Subject, reason: Reason) -> Bools:
+def excluded_by_affinity(subject: Subject, reason: Reason) -> Bools:
     """Return the nodes where no pod matching an affinity term of the pod runs or can be placed; bool[N]."""
     cluster, info = subject.cluster, subject.infos[0]
     term = info.terms.required_affinity[reason.facts["term"]]
     ids = cluster.domains(term.topology_key).ids
-    if any(_matches(term, cluster, j) for j in (info.index, *_waiting(subject))):
+    if any(_matches(term, cluster, j) for j in (info.index, *_other_pending(subject))):
         return np.asarray(ids < 0)
-    there = {int(ids[cluster.pods[v].initial_node]) for v in cluster.bound if _matches(term, cluster, v)}
-    return np.asarray((ids < 0) | ~np.isin(ids, list(there)))
+    occupied = {int(ids[cluster.pods[v].initial_node]) for v in cluster.bound if _matches(term, cluster, v)}
+    return np.asarray((ids < 0) | ~np.isin(ids, list(occupied)))
 
 
-def keeps_distance(subject: Subject, reason: Reason, stays: tuple[int, ...]) -> Bools:
-    """Return the nodes of domains where a pod stays that a term of the anti-affinity avoids; bool[N]."""
+def excluded_by_anti_affinity(subject: Subject, reason: Reason, stays: tuple[int, ...]) -> Bools:
+    """Return the nodes of domains in which a fixed pod matches an anti-affinity term; bool[N]."""
     cluster = subject.cluster
     term = subject.infos[0].terms.required_anti_affinity[reason.facts["term"]]
     ids = cluster.domains(term.topology_key).ids
-    there = {int(ids[cluster.pods[v].initial_node]) for v in stays if _matches(term, cluster, v)}
-    return np.asarray((ids >= 0) & np.isin(ids, list(there)))
+    occupied = {int(ids[cluster.pods[v].initial_node]) for v in stays if _matches(term, cluster, v)}
+    return np.asarray((ids >= 0) & np.isin(ids, list(occupied)))
 
 
 def _matches(term: AffinityTerm, cluster: Cluster, j: int) -> bool:
     return term.matches(cluster.pods[j].namespace, cluster.pods[j].labels)
 
 
-def _waiting(subject: Subject) -> list[int]:
+def _other_pending(subject: Subject) -> list[int]:
     """Return all other pods without a node, including those that no plan places."""
-    own = frozenset(subject.pods)
+    subject_pods = frozenset(subject.pods)
     return [
         info.index
         for info in subject.cluster.pods
-        if info.initial_node < 0 and not info.terminating and info.index not in own
+        if info.initial_node < 0 and not info.terminating and info.index not in subject_pods
     ]
 
 
@@ -78,7 +78,7 @@ class SpreadBounds:
     low : int64[D]
         Pods that are counted in each domain in every plan.
     minimum : int
-        The most that the smallest count can be.
+        An upper bound on the smallest count.
     rejects : bool[N]
         The nodes that it rules out.
     """
@@ -89,7 +89,7 @@ class SpreadBounds:
     minimum: int
     rejects: Bools
 
-    def sums(self, n: int) -> dict[str, Any]:
+    def figures(self, n: int) -> dict[str, Any]:
         """Return the numbers behind one node that is ruled out, as JSON values."""
         d = int(self.ids[n])
         if d < 0:
@@ -98,7 +98,7 @@ class SpreadBounds:
 
 
 def spread_bounds(subject: Subject, reason: Reason, stays: tuple[int, ...]) -> SpreadBounds | None:
-    """Return the bounds of a constraint of the pod's own; None for the defaults, and if one fell back."""
+    """Return the bounds of a pod's own constraint; None for default constraints or after a fallback."""
     number = reason.facts.get("constraint")
     cluster, i = subject.cluster, subject.pods[0]
     constraint = next((c for c in hard_constraints(cluster, i) if c.index == number), None)
@@ -107,23 +107,28 @@ def spread_bounds(subject: Subject, reason: Reason, stays: tuple[int, ...]) -> S
     domains, eligible = cluster.domains(constraint.topology_key), eligible_nodes(cluster, i, constraint)
     pods = cluster.pods
 
-    def counted(found: tuple[int, ...], takes: Callable[[int], bool]) -> Ints:
+    def counted(candidates: tuple[int, ...], accepts: Callable[[int], bool]) -> Ints:
         counts = np.zeros(len(domains.values), dtype=np.int64)
-        for v in found:
+        for v in candidates:
             d = int(domains.ids[pods[v].initial_node])
-            if d >= 0 and takes(v) and not pods[v].terminating and spread_matches(cluster, constraint, i, v):
+            if (
+                d >= 0
+                and accepts(v)
+                and not pods[v].terminating
+                and spread_matches(cluster, constraint, i, v)
+            ):
                 counts[d] += 1
         return counts
 
     low = counted(stays, lambda v: bool(eligible[pods[v].initial_node]))
-    taking_part = np.unique(domains.ids[eligible])
+    eligible_domains = np.unique(domains.ids[eligible])
     if len(domains.values) < constraint.min_domains:
         minimum = 0
-    elif not len(taking_part):
+    elif not len(eligible_domains):
         return None
     else:
-        waiting = sum(spread_matches(cluster, constraint, i, j) for j in _waiting(subject))
-        minimum = int(counted(cluster.bound, lambda v: True)[taking_part].min()) + waiting
+        n_pending = sum(spread_matches(cluster, constraint, i, j) for j in _other_pending(subject))
+        minimum = int(counted(cluster.bound, lambda v: True)[eligible_domains].min()) + n_pending
     beyond = low + int(constraint.self_match) - minimum > constraint.max_skew
-    rejects = np.append(beyond, True)[domains.ids]  # the last one for nodes of no domain
+    rejects = np.append(beyond, True)[domains.ids]  # the last entry is for nodes without a domain
     return SpreadBounds(domains.ids, tuple(domains.values), low, minimum, rejects)

@@ -13,24 +13,24 @@ import numpy as np
 
 from ....framework.dra.extended import requested
 from ....framework.index.shortfalls import amount
-from .counting import rejected, staying
+from .counting import fixed_pods_of, rejected
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
     from ....framework.definitions.arrays import Ints
     from ....framework.rules.groups import Group
-    from .counting import Staying
+    from .counting import FixedPods
     from .reasons import Reason, Subject
 
 ANYWHERE = "(the whole cluster)"
 
-MARKS = ("taint", "unschedulable", "nodeSelector", "nodeAffinity", "volumeReach")
+NODE_PROPERTY_KINDS = ("taint", "unschedulable", "nodeSelector", "nodeAffinity", "volumeReach")
 """Kinds of reasons that exclude a node for the whole group, if they hold for all members."""
 
 
 def domain_counts(subject: Subject, core: Sequence[Reason]) -> list[dict[str, Any]]:
-    """Return a row for each domain of each required key of a gang, the one that misses least first.
+    """Return a row for each domain of each required key of a gang, smallest shortfall first.
 
     Returns
     -------
@@ -42,7 +42,7 @@ def domain_counts(subject: Subject, core: Sequence[Reason]) -> list[dict[str, An
     group = subject.group
     if group is None or group.min_count is None or not subject.whole:
         return []
-    stays = staying(subject, core)
+    stays = fixed_pods_of(subject, core)
     rows = [
         {**row, "short": max(0, max(1, row["needed"] - row["running"]) - row["room"])}
         for row in _rows(subject, group, core, stays)
@@ -57,25 +57,25 @@ def counting_proof_of_group(subject: Subject, core: Sequence[Reason]) -> dict[st
     if "minCount" not in kinds and not (group_runs(subject) and "topology" in kinds):
         return None
     for key in dict.fromkeys(row["key"] for row in rows):
-        mine = [row for row in rows if row["key"] == key]
-        if all(row["short"] for row in mine):
-            return {"kind": "countingByDomain", "domains": mine}
+        key_rows = [row for row in rows if row["key"] == key]
+        if all(row["short"] for row in key_rows):
+            return {"kind": "countingByDomain", "domains": key_rows}
     return None
 
 
 def covering_of_group(subject: Subject, reasons: Sequence[Reason]) -> list[Reason] | None:
     """Return a minimal set of reasons under which counting excludes every domain for a gang, or None.
 
-    They are given up in the order of the list, as a core is.
+    Reasons are dropped in list order, as in the search for a core.
     """
     if counting_proof_of_group(subject, reasons) is None:
         return None
-    kept = list(reasons)
+    minimal = list(reasons)
     for reason in reasons:
-        less = [item for item in kept if item is not reason]
-        if counting_proof_of_group(subject, less) is not None:
-            kept = less
-    return kept
+        remaining = [item for item in minimal if item is not reason]
+        if counting_proof_of_group(subject, remaining) is not None:
+            minimal = remaining
+    return minimal
 
 
 def group_runs(subject: Subject) -> bool:
@@ -84,16 +84,16 @@ def group_runs(subject: Subject) -> bool:
 
 
 def _rows(
-    subject: Subject, group: Group, core: Collection[Reason], stays: Staying
+    subject: Subject, group: Group, core: Collection[Reason], stays: FixedPods
 ) -> Iterator[dict[str, Any]]:
     cluster = subject.cluster
     capacity, tightest = _member_capacity(subject, core, stays)
     running = np.array([cluster.pods[i].initial_node for i in group.running], dtype=np.int64)
-    most = len(subject.pods)  # gated members too: a gate is a rule of its own, not a lack of capacity
-    held = {
+    n_members = len(subject.pods)  # gated members too: a gate is a rule of its own, not a lack of capacity
+    required_keys = {
         reason.facts["key"] for reason in core if reason.kind == "topology" and group.key in reason.object
     }
-    keys = [key for key in group.topology_keys if key in held]
+    keys = [key for key in group.topology_keys if key in required_keys]
     for key in keys or [""]:
         ids = cluster.domains(key).ids if key else np.zeros(cluster.n_nodes, dtype=np.int32)
         names = cluster.domains(key).values if key else (ANYWHERE,)
@@ -107,44 +107,48 @@ def _rows(
                 "domain": name,
                 "needed": group.min_count,
                 "running": int(np.count_nonzero(inside[running])) if len(running) else 0,
-                "room": 0 if elsewhere else int(min(most, capacity[inside].sum())),
-                "limitedBy": _limit(cluster.resources, tightest, inside, most),
+                "room": 0 if elsewhere else int(min(n_members, capacity[inside].sum())),
+                "limitedBy": _limiting_resource(cluster.resources, tightest, inside, n_members),
             }
 
 
-def _member_capacity(subject: Subject, core: Collection[Reason], stays: Staying) -> tuple[Ints, list[Ints]]:
+def _member_capacity(subject: Subject, core: Collection[Reason], stays: FixedPods) -> tuple[Ints, list[Ints]]:
     """Return an upper bound on the members that fit on each node, int64[N], and one for each resource."""
     cluster = subject.cluster
-    wanted = {
+    core_requests = {
         (reason.facts["resource"], reason.facts["wanted"]) for reason in core if reason.kind == "request"
     }
     served = {name for i in subject.pods for name in requested(cluster, i)}
-    most = len(subject.pods)
-    capacity = np.full(cluster.n_nodes, most, dtype=np.int64)
+    n_members = len(subject.pods)
+    capacity = np.full(cluster.n_nodes, n_members, dtype=np.int64)
     by_resource: list[Ints] = []
     for r, name in enumerate(cluster.resources):
         # A pod whose request is not in the core requests nothing here.
-        asked = [info.request[r] for info in subject.infos]
-        least = min(number if (name, amount(name, number)) in wanted else 0 for number in asked)
-        alone = np.full(cluster.n_nodes, most, dtype=np.int64)
-        if name not in served and least > 0:
+        requests = [info.request[r] for info in subject.infos]
+        min_request = min(
+            number if (name, amount(name, number)) in core_requests else 0 for number in requests
+        )
+        fitting = np.full(cluster.n_nodes, n_members, dtype=np.int64)
+        if name not in served and min_request > 0:
             free = np.maximum(cluster.allocatable[r] - stays.used[r], 0)
-            alone = np.minimum(free // least, most).astype(np.int64)
-        by_resource.append(alone)
-        capacity = np.minimum(capacity, alone)
+            fitting = np.minimum(free // min_request, n_members).astype(np.int64)
+        by_resource.append(fitting)
+        capacity = np.minimum(capacity, fitting)
     if any(reason.kind == "slot" for reason in core):
         capacity = np.minimum(capacity, np.maximum(cluster.allowed_pods - stays.count, 0))
     for reason in core:
-        # A mark keeps all members out only where all members are of one kind.
-        if reason.kind in MARKS and len(subject.kinds) == 1:
+        # A node property excludes all members only if they are of one class.
+        if reason.kind in NODE_PROPERTY_KINDS and len(subject.kinds) == 1:
             mask = rejected(subject, reason, stays)
             if mask is not None:
                 capacity = np.where(mask, 0, capacity)
     return capacity, by_resource
 
 
-def _limit(resources: Sequence[str], by_resource: Sequence[Ints], inside: Any, most: int) -> str | None:
+def _limiting_resource(
+    resources: Sequence[str], by_resource: Sequence[Ints], inside: Any, n_members: int
+) -> str | None:
     """Return the resource that most limits the members in a domain; None if none limits them."""
-    sums = [(int(alone[inside].sum()), r) for r, alone in enumerate(by_resource)]
-    fewest, r = min(sums, default=(most, 0))
-    return resources[r] if fewest < most else None
+    totals = [(int(fitting[inside].sum()), r) for r, fitting in enumerate(by_resource)]
+    fewest, r = min(totals, default=(n_members, 0))
+    return resources[r] if fewest < n_members else None

@@ -27,7 +27,7 @@ def placement(answer: Placeability) -> dict[str, Any]:
     return {"placed": placed, "evicted": evicted, "evidence": evidence}
 
 
-def without(witness: Witness) -> dict[str, Any]:
+def evidence_without(witness: Witness) -> dict[str, Any]:
     """Return how the pods are placed without a reason: the steps of a replayed plan, if one is known."""
     answer, others = witness.answer, "standing" if witness.alone else "lifted"
     if not answer.places:

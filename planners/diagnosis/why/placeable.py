@@ -24,8 +24,8 @@ from ....solver.plans.objective import evaluate_outcome
 from ....solver.plans.outcome import Outcome
 from ....solver.plans.replay import follow, inadmissible
 from ....solver.search.tier_search import RoundSearch
-from .helpers import helpers, looked_at, together
-from .witness import after_another, by_themselves
+from .helpers import co_scheduled, counted_by, helpers
+from .witness import direct_plans, plans_after_another_pod
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -34,12 +34,12 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
 
 
-_FEW = 64
+_FIRST_HELPERS = 64
 """The number of pending pods tried as helpers before all of them are."""
-_SHARE = 0.4
-"""Their share of the time."""
-LEAST = 0.2
-"""Seconds that a step gets although the deadline has passed: most steps finish at once."""
+_FIRST_HELPERS_SHARE = 0.4
+"""The share of the time limit for the search with those helpers."""
+MIN_SECONDS = 0.2
+"""The minimum time limit of a step, even after the deadline: most steps finish at once."""
 
 
 class Verdict(Enum):
@@ -78,7 +78,7 @@ class Placeability:
 
 def within(options: SolveOptions, deadline: Deadline, share: float = 1.0) -> SolveOptions:
     """Return the options for a step that may use a share of the remaining time."""
-    return replace(options, time_limit=max(share * deadline.remaining, LEAST))
+    return replace(options, time_limit=max(share * deadline.remaining, MIN_SECONDS))
 
 
 def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = None) -> Placeability:
@@ -87,7 +87,7 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
     Parameters
     ----------
     snapshot : Snapshot
-        With `asked`; a pod that is in no queue of the round is not placed by any plan. Of `kept` only pods
+        With `targets`; a pod that is in no queue of the round is not placed by any plan. Of `kept` only pods
         that run count.
     options : SolveOptions
         `time_limit` is that of this question.
@@ -97,31 +97,31 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
     start = monotonic()
     cluster = build_cluster(snapshot, like=like)
     require_supported(cluster)
-    asked = cluster.asked.intersection(cluster.pending)
-    if not asked:
+    targets = cluster.asked.intersection(cluster.pending)
+    if not targets:
         return Placeability(Verdict.NO, cluster, Outcome(), alone=True)
     tiers = 2 if cluster.kept else 1
     options = SolveOptions(
         time_limit=options.time_limit, workers=options.workers, seed=options.seed, tiers=tiers
     )
-    unit = together(cluster, asked)
+    unit = co_scheduled(cluster, targets)
     single = unit[0] if len(unit) == 1 else None
-    for plan in by_themselves(cluster, sorted(unit, key=lambda i: i not in asked)):
+    for plan in direct_plans(cluster, sorted(unit, key=lambda i: i not in targets)):
         answer = _replayed(cluster, plan, alone=True)
         if answer.verdict is Verdict.YES:
             return answer
-    part = cluster.with_queue(unit)
-    search = RoundSearch(build_problem(part), options, None, start)
+    subround = cluster.with_queue(unit)
+    search = RoundSearch(build_problem(subround), options, None, start)
     search.run([])
     if search.interrupted:
         raise KeyboardInterrupt
     if search.valuation.by_name()[ASKED]:
-        return _replayed(part, search.best, alone=True)
-    others = helpers(cluster, asked)
+        return _replayed(subround, search.best, alone=True)
+    others = helpers(cluster, targets)
     if search.bounds[ASKED] == 0 and not others:
         return Placeability(Verdict.NO, cluster, Outcome(), alone=True)
-    wanted = frozenset(looked_at(cluster, unit, others))
-    for plan in after_another(cluster, single, others, wanted) if single is not None else ():
+    dependencies = frozenset(counted_by(cluster, unit, others))
+    for plan in plans_after_another_pod(cluster, single, others, dependencies) if single is not None else ():
         answer = _replayed(cluster, plan, alone=False)
         if answer.verdict is Verdict.YES:
             return answer
@@ -131,39 +131,39 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
 def _with_others(
     cluster: Cluster, unit: Sequence[int], others: Sequence[int], options: SolveOptions, start: float
 ) -> Placeability:
-    """Search the round of some pods and all that could help them; of many, a few first."""
-    some = _most_likely(cluster, unit, others)
-    if some:
-        part = cluster.with_queue([*unit, *some])
-        seconds = _SHARE * (options.time_limit - monotonic() + start)
+    """Search the round of some pods and their helpers. With many helpers, try the likely ones first."""
+    likely_helpers = _likely_helpers(cluster, unit, others)
+    if likely_helpers:
+        subround = cluster.with_queue([*unit, *likely_helpers])
+        seconds = _FIRST_HELPERS_SHARE * (options.time_limit - monotonic() + start)
         limited = replace(options, time_limit=max(seconds, 0.1))
-        search = RoundSearch(build_problem(part), limited, None, monotonic())
+        search = RoundSearch(build_problem(subround), limited, None, monotonic())
         search.run([])
         if search.valuation.by_name()[ASKED]:
-            return _replayed(part, search.best, alone=False)
-    part = cluster.with_queue([*unit, *others])
-    found = search_round(part, Outcome(), options, None, start)
-    if found.interrupted:
+            return _replayed(subround, search.best, alone=False)
+    subround = cluster.with_queue([*unit, *others])
+    result = search_round(subround, Outcome(), options, None, start)
+    if result.interrupted:
         raise KeyboardInterrupt
-    if found.valuation.by_name()[ASKED]:
-        return _replayed(part, found.best, alone=False)
-    verdict = Verdict.NO if found.bounds[ASKED][0] == 0 else Verdict.OPEN
+    if result.valuation.by_name()[ASKED]:
+        return _replayed(subround, result.best, alone=False)
+    verdict = Verdict.NO if result.bounds[ASKED][0] == 0 else Verdict.OPEN
     return Placeability(verdict, cluster, Outcome(), alone=False)
 
 
-def _most_likely(cluster: Cluster, unit: Sequence[int], others: Sequence[int]) -> list[int]:
+def _likely_helpers(cluster: Cluster, unit: Sequence[int], others: Sequence[int]) -> list[int]:
     """Return the few other pods that are most likely to help.
 
-    They are the pods that a term or a constraint of the asked ones looks at, and the most important ones that
-    may evict, of the class that asks for the least cpu.
+    These are the pods that the subject's affinity terms or spread constraints count, and the preemptors with
+    the highest priority and the smallest CPU request.
     """
-    if len(others) <= 2 * _FEW:
+    if len(others) <= 2 * _FIRST_HELPERS:
         return []
     pods = cluster.pods
-    seen = looked_at(cluster, unit, others)
-    able = [j for j in others if pods[j].preempts and group_of(cluster, j) is None]
-    able.sort(key=lambda j: (-pods[j].priority, pods[j].request[0], pods[j].cls))
-    return [*dict.fromkeys((*seen[:_FEW], *able[:_FEW]))]
+    dependencies = counted_by(cluster, unit, others)
+    preemptors = [j for j in others if pods[j].preempts and group_of(cluster, j) is None]
+    preemptors.sort(key=lambda j: (-pods[j].priority, pods[j].request[0], pods[j].cls))
+    return [*dict.fromkeys((*dependencies[:_FIRST_HELPERS], *preemptors[:_FIRST_HELPERS]))]
 
 
 def _replayed(cluster: Cluster, outcome: Outcome, *, alone: bool) -> Placeability:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ....solver.options import ProgressCallback, SolveOptions
     from .placeable import Placeability
 
-_FIRST = 0.55
+_BEST_PLAN_SHARE = 0.55
 """The best plan's share of the time; the other plan gets the rest."""
 
 
@@ -52,18 +52,20 @@ def price(
     placeable = {"answer": "placeable", **placement(answer)}
     if deadline.expired:
         return placeable
-    best, greedy = solve_both(replace(snapshot, asked=()), within(options, deadline, _FIRST), progress)
+    best, greedy = solve_both(
+        replace(snapshot, asked=()), within(options, deadline, _BEST_PLAN_SHARE), progress
+    )
     if keys & best.placed().keys():
         return {"answer": "placed", **_placed(best, greedy, keys)}
     if best.stats.interrupted or deadline.expired:
         return placeable
     forced = solve_round(snapshot, within(options, deadline), progress, known=answer.outcome).plan
     if not forced.stats.admissible:
-        return placeable  # greedy's outcome, which is no plan, was better than every plan that was found
+        return placeable  # greedy's inadmissible outcome beat every plan that was found
     tiers = list(zip(best.tiers, (tier for tier in forced.tiers if tier.name != ASKED), strict=True))
     k = next((k for k, (one, other) in enumerate(tiers) if one.value != other.value), None)
     if k is not None and _better(tiers[k][1], tiers[k][0]):
-        return {"answer": "placed", **_placed(forced, greedy, keys)}  # time was out before the best was found
+        return {"answer": "placed", **_placed(forced, greedy, keys)}  # the first search timed out
     return {"answer": "atACost", **_cost(best, forced, tiers, k, keys)}
 
 
@@ -92,12 +94,12 @@ def _cost(
     best: Plan, forced: Plan, tiers: Sequence[tuple[Tier, Tier]], k: int | None, keys: frozenset[str]
 ) -> dict[str, Any]:
     """Compare the best plan with the best one that places the pods; tier k is the first that differs."""
-    ours, placed = best.placed(), forced.placed()
+    best_placed, placed = best.placed(), forced.placed()
     return {
         "status": best.status if best.status == forced.status else "FEASIBLE",
         "tier": None if k is None else difference(tiers, k),
         "placed": {pod: node for pod, node in placed.items() if pod in keys},
-        "leftOut": sorted(ours.keys() - placed.keys()),
+        "leftOut": sorted(best_placed.keys() - placed.keys()),
         "evicted": sorted({e.pod for e in forced.evictions} - {e.pod for e in best.evictions}),
         "spared": sorted({e.pod for e in best.evictions} - {e.pod for e in forced.evictions}),
         "evidence": evidence_of(forced),
@@ -112,16 +114,16 @@ def difference(tiers: Sequence[tuple[Tier, Tier]], k: int) -> dict[str, Any]:
     worse in one of them or respects the second plan's bound.
     """
     before, after = tiers[k]
-    above = all(one.proven and other.proven for one, other in tiers[:k])
-    limit = after.bound if above else None
+    higher_tiers_proven = all(one.proven and other.proven for one, other in tiers[:k])
+    limit = after.bound if higher_tiers_proven else None
     short = limit is not None and (limit < before.value if before.sense == "max" else limit > before.value)
     return {
         "name": before.name,
         "sense": before.sense,
         "best": before.value,
-        "bestBound": before.bound if above else None,
+        "bestBound": before.bound if higher_tiers_proven else None,
         "with": after.value,
         "withBound": limit,
-        "proven": above and before.proven and after.proven,
+        "proven": higher_tiers_proven and before.proven and after.proven,
         "certain": short,
     }

@@ -19,8 +19,8 @@ from .core import CoreSearch, find_core
 from .cores import other_cores
 from .counting import counting_proof, covering
 from .domains import counting_proof_of_group, covering_of_group, domain_counts
-from .evidence import placement, without
-from .helpers import together
+from .evidence import evidence_without, placement
+from .helpers import co_scheduled
 from .placeable import Verdict, placeable, within
 from .price import price
 from .reasons import reasons_of
@@ -47,7 +47,7 @@ def why(
     headline: bool = False,
     cores: int = 1,
 ) -> dict[str, Any]:
-    """Answer why a pod or a group waits.
+    """Explain why a pod or a group is pending.
 
     Parameters
     ----------
@@ -58,7 +58,7 @@ def why(
     on_placeable : callable, optional
         Called with a preliminary answer once the pod is known to be placeable, before its cost is known.
     headline : bool
-        Whether that is enough.
+        Whether to return that preliminary answer, without computing the cost.
     cores : int
         How many minimal sets of rules to report if no plan places it.
 
@@ -79,7 +79,7 @@ def why(
     cluster = build_cluster(snapshot)
     require_supported(cluster)
     subject = find_subject(cluster, name)
-    asked = replace(snapshot, asked=tuple(sorted(subject.keys)))
+    query = replace(snapshot, asked=tuple(sorted(subject.keys)))
     document: dict[str, Any] = {
         "instance": snapshot.name,
         "subject": subject.name,
@@ -88,23 +88,26 @@ def why(
         **_limits(cluster),
     }
     reasons = reasons_of(subject)
-    counted = covering(subject, reasons) or covering_of_group(subject, reasons)
-    if counted is None:
-        answer = placeable(asked, within(options, deadline), cluster)
+    counting_core = covering(subject, reasons) or covering_of_group(subject, reasons)
+    if counting_core is None:
+        answer = placeable(query, within(options, deadline), cluster)
         if answer.verdict is Verdict.YES:
-            found = {"answer": "placeable", **placement(answer)}
+            preliminary = {"answer": "placeable", **placement(answer)}
             if on_placeable is not None:
-                on_placeable({**document, **found})
-            return {**document, **(found if headline else price(asked, answer, options, deadline, progress))}
+                on_placeable({**document, **preliminary})
+            return {
+                **document,
+                **(preliminary if headline else price(query, answer, options, deadline, progress)),
+            }
         if answer.verdict is Verdict.OPEN:
-            return {**document, **_by_itself(asked, subject, options, deadline)}
-    search = CoreSearch(asked, reasons, within(options, deadline), cluster)
-    core = search.first(counted)
+            return {**document, **_without_other_pending(query, subject, options, deadline)}
+    search = CoreSearch(query, reasons, within(options, deadline), cluster)
+    core = search.first(counting_core)
     document |= _impossible(subject, core)
     if cores > 1 and core.proven:
-        more = other_cores(search, core, cores - 1)
-        document["otherCores"] = [_core(subject, other) for other in more.cores]
-        document["allCores"] = more.complete
+        further = other_cores(search, core, cores - 1)
+        document["otherCores"] = [_core(subject, other) for other in further.cores]
+        document["allCores"] = further.complete
     return document
 
 
@@ -121,7 +124,7 @@ def _impossible(subject: Subject, core: Core) -> dict[str, Any]:
     return {
         "answer": "impossible" if core.proven else "open",
         **_core(subject, core),
-        "roundsAsked": core.asked,
+        "roundsAsked": core.n_rounds,
         **({"domains": domains} if domains else {}),
     }
 
@@ -129,22 +132,22 @@ def _impossible(subject: Subject, core: Core) -> dict[str, Any]:
 def _core(subject: Subject, core: Core) -> dict[str, Any]:
     proof = counting_proof(subject, core.reasons) or counting_proof_of_group(subject, core.reasons)
     rows = [
-        {**reason.document(), **counts_of(subject, reason), "without": without(witness)}
+        {**reason.document(), **counts_of(subject, reason), "without": evidence_without(witness)}
         for reason, witness in zip(core.reasons, core.witnesses, strict=True)
     ]
     return {"core": rows, "proof": proof or {"kind": "search"}}
 
 
-def _by_itself(
-    asked: Snapshot, subject: Subject, options: SolveOptions, deadline: Deadline
+def _without_other_pending(
+    query: Snapshot, subject: Subject, options: SolveOptions, deadline: Deadline
 ) -> dict[str, Any]:
     """Answer with only the running pods present, if the effect of other pending pods is undecided.
 
     If the pods can be placed there, they can in the whole round too, and the core is empty.
     """
-    unit = frozenset(subject.cluster.pods[i].key for i in together(subject.cluster, subject.pods))
-    kept = tuple(pod for pod in asked.pods if pod.spec.node_name or pod.key in unit | subject.keys)
-    alone = replace(asked, pods=kept)
+    unit = frozenset(subject.cluster.pods[i].key for i in co_scheduled(subject.cluster, subject.pods))
+    pods = tuple(pod for pod in query.pods if pod.spec.node_name or pod.key in unit | subject.keys)
+    alone = replace(query, pods=pods)
     cluster = build_cluster(alone, like=subject.cluster)
     single = find_subject(cluster, subject.name.partition(" ")[2])
     reasons = reasons_of(single)

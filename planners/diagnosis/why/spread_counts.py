@@ -38,12 +38,12 @@ def spread_counts(subject: Subject, number: int) -> dict[str, Any]:
         if mask[info.initial_node] and not info.terminating and spread_matches(cluster, constraint, i, v):
             counts[domains.values[int(domains.ids[info.initial_node])]] += 1
     enough = len(counts) >= constraint.min_domains
-    least = min(counts.values(), default=0)
+    minimum = min(counts.values(), default=0)
     return {
         "maxSkew": constraint.max_skew,
         "minDomains": constraint.min_domains,
         "topologyKey": constraint.topology_key,
         "domains": [{"domain": name, "pods": count} for name, count in sorted(counts.items())],
-        "minimum": least if enough else 0,
-        "minimumAt": sorted(name for name, count in counts.items() if count == least) if enough else [],
+        "minimum": minimum if enough else 0,
+        "minimumAt": sorted(name for name, count in counts.items() if count == minimum) if enough else [],
     }

@@ -19,24 +19,26 @@ if TYPE_CHECKING:
 
 
 def find_subject(cluster: Cluster, name: str) -> Subject:
-    """Return the waiting pod or the group that a user means; of one name a pod before a group.
+    """Return the pending pod or the group with a name; if both match, the pod.
 
     Raises
     ------
     KubestowError
-        If it is neither, or if no member of the group waits.
+        If it is neither, or if the group has no pending member.
     """
-    here = {pod.key for pod in cluster.snapshot.pods} | {pod.name for pod in cluster.snapshot.pods}
-    named = [group for group in groups(cluster) if name in (group.key, group.name)]
+    pod_names = {pod.key for pod in cluster.snapshot.pods} | {pod.name for pod in cluster.snapshot.pods}
+    matching_groups = [group for group in groups(cluster) if name in (group.key, group.name)]
     trees = [item for root in composites(cluster) for item in root.inner() if name in (item.key, item.name)]
-    if name not in here and not named and len(trees) == 1:
-        return _tree(cluster, trees[0])
-    if name in here or not named:
+    if name not in pod_names and not matching_groups and len(trees) == 1:
+        return _composite_subject(cluster, trees[0])
+    if name in pod_names or not matching_groups:
         return pod_subject(cluster, find_pod(cluster, name))
-    if len(named) > 1:
-        keys = ", ".join(group.key for group in named)
-        raise KubestowError(f"{cluster.snapshot.name}: '{name}' matches {len(named)} groups: {keys}")
-    return group_subject(cluster, named[0])
+    if len(matching_groups) > 1:
+        keys = ", ".join(group.key for group in matching_groups)
+        raise KubestowError(
+            f"{cluster.snapshot.name}: '{name}' matches {len(matching_groups)} groups: {keys}"
+        )
+    return group_subject(cluster, matching_groups[0])
 
 
 def pod_subject(cluster: Cluster, i: int) -> Subject:
@@ -45,28 +47,28 @@ def pod_subject(cluster: Cluster, i: int) -> Subject:
 
 
 def group_subject(cluster: Cluster, group: Group) -> Subject:
-    """Return the waiting members of a group.
+    """Return the pending members of a group as a subject.
 
     Raises
     ------
     KubestowError
-        If none waits.
+        If it has none.
     """
-    waiting = _waiting(cluster, f"PodGroup {group.key}", group.members)
-    return Subject(cluster, f"PodGroup {group.key}", waiting, group, whole=True)
+    pending = _pending_members(cluster, f"PodGroup {group.key}", group.members)
+    return Subject(cluster, f"PodGroup {group.key}", pending, group, whole=True)
 
 
-def _tree(cluster: Cluster, tree: Composite) -> Subject:
-    """Return all waiting pods below a CompositePodGroup."""
+def _composite_subject(cluster: Cluster, tree: Composite) -> Subject:
+    """Return all pending pods below a CompositePodGroup."""
     leaves = tuple(tree.leaves())
-    called = f"CompositePodGroup {tree.key}"
-    waiting = _waiting(cluster, called, [i for group in leaves for i in group.members])
-    return Subject(cluster, called, waiting, whole=True, leaves=leaves)
+    name = f"CompositePodGroup {tree.key}"
+    pending = _pending_members(cluster, name, [i for group in leaves for i in group.members])
+    return Subject(cluster, name, pending, whole=True, leaves=leaves)
 
 
-def _waiting(cluster: Cluster, called: str, members: Iterable[int]) -> tuple[int, ...]:
+def _pending_members(cluster: Cluster, name: str, members: Iterable[int]) -> tuple[int, ...]:
     pods = cluster.pods
-    waiting = tuple(i for i in members if pods[i].initial_node < 0 and not pods[i].terminating)
-    if not waiting:
-        raise KubestowError(f"{cluster.snapshot.name}: {called} has no pending pods")
-    return waiting
+    pending = tuple(i for i in members if pods[i].initial_node < 0 and not pods[i].terminating)
+    if not pending:
+        raise KubestowError(f"{cluster.snapshot.name}: {name} has no pending pods")
+    return pending

@@ -35,12 +35,12 @@ if TYPE_CHECKING:
 
 _CLASSES: Final = 12
 _NODES: Final = 12
-"""Classes of others, and nodes for each, that are tried before the pod."""
+"""The numbers of helper classes, and of nodes for each, that are tried."""
 _DOMAINS: Final = 16
-"""Domains that are tried for a group."""
+"""The number of domains that are tried for a group."""
 
 
-def by_themselves(cluster: Cluster, unit: Sequence[int], after: State | None = None) -> Iterator[Outcome]:
+def direct_plans(cluster: Cluster, unit: Sequence[int], after: State | None = None) -> Iterator[Outcome]:
     """Yield plans that place the pods one after another, with evictions if needed.
 
     Parameters
@@ -51,19 +51,19 @@ def by_themselves(cluster: Cluster, unit: Sequence[int], after: State | None = N
         The end of another plan, which is continued without evictions.
     """
     initial = State.initial(cluster) if after is None else after
-    trial = _Trial(cluster, initial)
-    found = {group_of(cluster, i) for i in unit}
-    group = found.pop()
-    if found or (group is not None and group.parent):
+    builder = _WitnessBuilder(cluster, initial)
+    unit_groups = {group_of(cluster, i) for i in unit}
+    group = unit_groups.pop()
+    if unit_groups or (group is not None and group.parent):
         return
     everywhere = [np.ones(cluster.n_nodes, dtype=np.bool_)]
     for evicting in (False, True) if after is None else (False,):
         free = cluster.allocatable - initial.requested
         if evicting:
-            trial.add_freed(free, max(unit, key=lambda i: cluster.pods[i].priority))
+            builder.add_freed(free, max(unit, key=lambda i: cluster.pods[i].priority))
         keyed = group is not None and bool(group.topology_keys)
         for inside in _domains(cluster, unit, group, free) if group is not None and keyed else everywhere:
-            yield from trial.in_turn(unit, inside, evicting=evicting)
+            yield from builder.in_turn(unit, inside, evicting=evicting)
 
 
 def _domains(cluster: Cluster, unit: Sequence[int], group: Group, free: Any) -> Iterator[Bools]:
@@ -72,52 +72,54 @@ def _domains(cluster: Cluster, unit: Sequence[int], group: Group, free: Any) -> 
     free = np.maximum(free, 0)
     masks = [framework_for(cluster, i).static_mask(i) for i in unit]
     capacity = np.where(np.logical_or.reduce(masks), len(unit), 0).astype(np.int64)
-    for r, wanted in enumerate(np.array([cluster.pods[i].request for i in unit]).min(axis=0)):
-        if wanted > 0:
-            capacity = np.minimum(capacity, (free[r] // wanted).astype(np.int64))
-    places, of_node = np.unique(ids, axis=1, return_inverse=True)
-    total = np.bincount(of_node.ravel(), weights=capacity, minlength=places.shape[1])
-    least = max(1, (group.min_count or 1) - len(group.running))
-    for place in np.argsort(-total, kind="stable")[:_DOMAINS]:
-        if (places[:, place] >= 0).all() and total[place] >= least:
-            yield np.asarray(of_node.ravel() == place)
+    for r, request in enumerate(np.array([cluster.pods[i].request for i in unit]).min(axis=0)):
+        if request > 0:
+            capacity = np.minimum(capacity, (free[r] // request).astype(np.int64))
+    domains, of_node = np.unique(ids, axis=1, return_inverse=True)
+    total = np.bincount(of_node.ravel(), weights=capacity, minlength=domains.shape[1])
+    needed = max(1, (group.min_count or 1) - len(group.running))
+    for domain in np.argsort(-total, kind="stable")[:_DOMAINS]:
+        if (domains[:, domain] >= 0).all() and total[domain] >= needed:
+            yield np.asarray(of_node.ravel() == domain)
 
 
-def after_another(
-    cluster: Cluster, pod: int, others: Iterable[int], wanted: Collection[int]
+def plans_after_another_pod(
+    cluster: Cluster, pod: int, others: Iterable[int], dependencies: Collection[int]
 ) -> Iterator[Outcome]:
-    """Yield plans in which one of the others comes first, by itself or with evictions of its own.
+    """Yield plans that first place one other pod, with or without evictions.
 
     Parameters
     ----------
     others : iterable of int
         Pods of the queue that could help; one of each class is tried.
-    wanted : collection of int
-        Those of them that the pod's own rules look for: they come first.
+    dependencies : collection of int
+        The subset that the pod's own rules count; these are tried first.
     """
     initial = State.initial(cluster)
     kinds: dict[int, int] = {}
     for other in others:
         if group_of(cluster, other) is None:
             kinds.setdefault(cluster.pods[other].cls, other)
-    tried = sorted(kinds.values(), key=lambda j: (j not in wanted, sum(cluster.pods[j].request), j))
-    trial = _Trial(cluster, initial)
-    for other in tried[:_CLASSES]:
+    candidates = sorted(
+        kinds.values(), key=lambda j: (j not in dependencies, sum(cluster.pods[j].request), j)
+    )
+    builder = _WitnessBuilder(cluster, initial)
+    for other in candidates[:_CLASSES]:
         for node in framework_for(cluster, other).bindable(initial, other)[:_NODES].tolist():
-            yield from trial.then_anywhere(other, node, pod)
-    for other in sorted(tried, key=lambda j: -cluster.pods[j].priority)[:_CLASSES]:
+            yield from builder.then_anywhere(other, node, pod)
+    for other in sorted(candidates, key=lambda j: -cluster.pods[j].priority)[:_CLASSES]:
         if cluster.pods[other].preempts:
-            for node in trial.fitting_after(other, pod)[:_NODES]:
-                yield from trial.on_one_node(other, pod, node)
+            for node in builder.fitting_after(other, pod)[:_NODES]:
+                yield from builder.on_one_node(other, pod, node)
 
 
-class _Trial:
-    """Steps that are tried one after the other, from the state of the input on."""
+class _WitnessBuilder:
+    """Builds candidate plans step by step from an initial state."""
 
     def __init__(self, cluster: Cluster, initial: State) -> None:
         self._cluster = cluster
         self._initial = initial
-        self._spared = never_evict_mask(cluster)
+        self._never_evict = never_evict_mask(cluster)
 
     def with_steps(self, victims: Sequence[int], bindings: Sequence[tuple[int, int]]) -> Outcome | None:
         """Return the plan with the given evictions and placements; None if a pod does not fit."""
@@ -134,62 +136,62 @@ class _Trial:
             framework = framework_for(cluster, pod)
             if not framework.filter_node(state, pod, node).ok:
                 return None
-            brought = dict(framework.reserve(state, pod, node))
-            state.place(pod, node, brought)
-            chosen.update(brought)
+            allocations = dict(framework.reserve(state, pod, node))
+            state.place(pod, node, allocations)
+            chosen.update(allocations)
             moves.append(Bind(pod, node))
         return derive_nominations(cluster, self._initial, moves, chosen)
 
     def in_turn(self, unit: Sequence[int], inside: Bools, *, evicting: bool) -> Iterator[Outcome]:
         """Yield the plan that places each pod in turn on a feasible node, if there is such a plan."""
         cluster, state = self._cluster, self._initial.copy()
-        ledger, gone, bindings = PdbTracker(cluster), list[int](), list[tuple[int, int]]()
+        pdb_tracker, evicted, bindings = PdbTracker(cluster), list[int](), list[tuple[int, int]]()
         bound = set[int]()
         failed = set[tuple[int, int]]()
         for i in unit:
             attempt = (cluster.pods[i].cls, state.version)
             if attempt in failed:
-                continue  # one like it found no node, and nothing has changed
+                continue  # an equivalent pod found no node, and nothing has changed
             framework = framework_for(cluster, i)
             nodes = framework.bindable(state, i)
             nodes = nodes[inside[nodes]]
             node = int(nodes[0]) if len(nodes) else -1
             if node < 0 and evicting:
-                node, victims = self._evicting(state, i, inside, ledger)
+                node, victims = self._evicting(state, i, inside, pdb_tracker)
                 if not bound.isdisjoint(victims):
                     return  # no plan evicts a pod that it binds
                 for v in victims:
                     state.remove(v)
-                gone += victims
+                evicted += victims
             if node >= 0:
                 state.place(i, node, framework.reserve(state, i, node))
                 bindings.append((i, node))
                 bound.add(i)
             else:
                 failed.add(attempt)
-        if bindings and (plan := self.with_steps(gone, bindings)):
+        if bindings and (plan := self.with_steps(evicted, bindings)):
             yield plan
 
     def _evicting(
-        self, state: State, i: int, inside: Bools, ledger: PdbTracker
+        self, state: State, i: int, inside: Bools, pdb_tracker: PdbTracker
     ) -> tuple[int, tuple[int, ...]]:
         """Return a node for a pod and its victims there; -1 if there is none."""
         framework = framework_for(self._cluster, i)
         if inside.all():
-            cycle = schedule_one(framework, state, i, ledger)
-            found = cycle.outcome == "nominated" and not cycle.deallocated
-            return (cycle.node, cycle.victims) if found else (-1, ())
+            cycle = schedule_one(framework, state, i, pdb_tracker)
+            is_nominated = cycle.outcome == "nominated" and not cycle.deallocated
+            return (cycle.node, cycle.victims) if is_nominated else (-1, ())
         result = framework.filter_all(state, i)
-        tried = np.flatnonzero(inside & (result.codes == Code.UNSCHEDULABLE))
-        for n in tried[:_NODES].tolist() if self._cluster.pods[i].preempts else ():
-            candidate = dry_run(framework, state, i, n, result, ledger)
+        candidates = np.flatnonzero(inside & (result.codes == Code.UNSCHEDULABLE))
+        for n in candidates[:_NODES].tolist() if self._cluster.pods[i].preempts else ():
+            candidate = dry_run(framework, state, i, n, result, pdb_tracker)
             if not isinstance(candidate, Status):
                 return n, candidate.victims
         return -1, ()
 
     def add_freed(self, free: Any, first: int) -> None:
         """Add the usage of a pod's possible victims to each node's free capacity, int[R, N]."""
-        for v in self._below(first):
+        for v in self._possible_victims(first):
             free[:, self._cluster.pods[v].initial_node] += self._cluster.usage[v]
 
     def then_anywhere(self, first: int, node: int, pod: int) -> Iterator[Outcome]:
@@ -206,33 +208,37 @@ class _Trial:
         free = cluster.allocatable - self._initial.requested
         self.add_freed(free, first)
         pairs = zip(pods[first].request, pods[pod].request, strict=True)
-        asked: Ints = np.array([one + other for one, other in pairs], dtype=cluster.dtype)
+        request: Ints = np.array([one + other for one, other in pairs], dtype=cluster.dtype)
         masks = [framework_for(cluster, i).static_mask(i) for i in (first, pod)]
-        fits = (free >= asked[:, None]).all(axis=0) & masks[0] & masks[1]
+        fits = (free >= request[:, None]).all(axis=0) & masks[0] & masks[1]
         return [int(n) for n in np.flatnonzero(fits)]
 
-    def _below(self, first: int) -> list[int]:
+    def _possible_victims(self, first: int) -> list[int]:
         """Return the pods that a pod may evict, ignoring budgets."""
-        pods, kept, priority = self._cluster.pods, self._spared, self._cluster.pods[first].priority
+        pods, never_evict, priority = (
+            self._cluster.pods,
+            self._never_evict,
+            self._cluster.pods[first].priority,
+        )
         return [
             v
             for v in self._cluster.bound
             if min_preemptor_priority(self._cluster, v) <= priority
-            and (kept is None or not kept[v])
+            and (never_evict is None or not never_evict[v])
             and ((guard := pods[v].guard) is None or guard <= priority or pods[v].terminating)
         ]
 
     def on_one_node(self, first: int, pod: int, node: int) -> Iterator[Outcome]:
         """Yield the plan that places both on a node where the first preempts, with the fewest victims."""
         pods = self._cluster.pods
-        gone = [v for v in self._below(first) if pods[v].initial_node == node]
+        evicted = [v for v in self._possible_victims(first) if pods[v].initial_node == node]
         steps = [(first, node), (pod, node)]
-        plan = self.with_steps(gone, steps)
+        plan = self.with_steps(evicted, steps)
         if plan is None:
             return
-        for v in sorted(gone, key=lambda v: (-pods[v].priority, pods[v].start)):
-            fewer = self.with_steps([other for other in gone if other != v], steps)
+        for v in sorted(evicted, key=lambda v: (-pods[v].priority, pods[v].start)):
+            fewer = self.with_steps([other for other in evicted if other != v], steps)
             if fewer is not None:
-                gone.remove(v)
+                evicted.remove(v)
                 plan = fewer
         yield plan

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ....models.snapshot import Snapshot
     from .moving import Moving
-    from .task import Task
+    from .task import DrainTask
 
 
 def of_moves(
@@ -73,16 +73,16 @@ def of_moves(
 
 def _blocking_predecessors(snapshot: Snapshot, moving: Moving) -> set[str]:
     """Return the unready pods because of which other pods of their StatefulSet stay."""
-    staying = [
+    blocked = [
         moving.cluster.pods[i].key
         for i, why in moving.movable.reasons.items()
         if why == "unready-predecessor"
     ]
-    predecessors = unready_predecessors(snapshot, Owners(snapshot)) if staying else {}
-    return {predecessors[key] for key in staying if key in predecessors}
+    predecessors = unready_predecessors(snapshot, Owners(snapshot)) if blocked else {}
+    return {predecessors[key] for key in blocked if key in predecessors}
 
 
-def of_drain(snapshot: Snapshot, task: Task, *, possible: bool) -> Iterator[str]:
+def of_drain(snapshot: Snapshot, task: DrainTask, *, possible: bool) -> Iterator[str]:
     """Yield the assumptions of a drain's verdict."""
     if not possible:
         yield "no node is added, no eviction is forced, and pods on other nodes stay where they are"

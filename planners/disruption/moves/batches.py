@@ -41,48 +41,48 @@ class Batches:
         # Removing pods does not undo the other bindings made with them.
         self._undone_by_copy = state.volumes is not None or state.claims is not None
         self._start = state.copy() if self._undone_by_copy else None
-        self._homes: list[int] = []
+        self._sources: list[int] = []
 
-    def run(self, pods: Iterable[int], *, whole: bool = False) -> list[int]:
+    def run(self, pods: Iterable[int], *, stop_if_stuck: bool = False) -> list[int]:
         """Move running pods, in order as far as possible; return those that could not move.
 
         Parameters
         ----------
-        whole : bool
+        stop_if_stuck : bool
             Whether to stop at a pod that cannot move although its budget allows it. Then not all pods can
             move, unless others must first make way for it in a particular order.
         """
         waiting = list(pods)
         while waiting:
             allowed = self._allowances.batch(self.state, waiting)
-            done = self._batch(allowed)
-            if whole and len(done) < len(allowed):
+            moved = self._move_batch(allowed)
+            if stop_if_stuck and len(moved) < len(allowed):
                 # Try again, now that the others have moved.
-                late = frozenset(done)
-                done = [*done, *self._batch([pod for pod in allowed if pod not in late])]
-                if len(done) < len(allowed):
-                    gone = frozenset(done)
-                    return [pod for pod in waiting if pod not in gone]
-            done = done or self._one(waiting)
-            if not done:
+                first_moved = frozenset(moved)
+                moved = [*moved, *self._move_batch([pod for pod in allowed if pod not in first_moved])]
+                if len(moved) < len(allowed):
+                    moved_set = frozenset(moved)
+                    return [pod for pod in waiting if pod not in moved_set]
+            moved = moved or self._move_one_unit(waiting)
+            if not moved:
                 break
-            gone = frozenset(done)
-            waiting = [pod for pod in waiting if pod not in gone]
+            moved_set = frozenset(moved)
+            waiting = [pod for pod in waiting if pod not in moved_set]
         return waiting
 
     def run_at_once(self, pods: Iterable[int]) -> bool:
-        """Move running pods, the first ones first; stop, and return false, as soon as one finds no place."""
+        """Move running pods in order; return False as soon as one finds no node."""
         waiting = list(pods)
         while waiting:
             batch = self._allowances.batch(self.state, waiting)
-            if not batch or len(self._try(batch)) < len(batch):
+            if not batch or len(self._try_batch(batch)) < len(batch):
                 return False
-            gone = frozenset(batch)
-            waiting = [pod for pod in waiting if pod not in gone]
+            moved_set = frozenset(batch)
+            waiting = [pod for pod in waiting if pod not in moved_set]
         return True
 
     def undo(self) -> State:
-        """Take all moves back; return the state of the start."""
+        """Undo all moves; return the initial state."""
         if self._start is not None:
             return self._start
         state = self.state
@@ -90,14 +90,14 @@ class Batches:
             if isinstance(change, Bind):
                 state.remove(change.pod)
             elif isinstance(change, Leave):
-                state.place(change.pod, self._homes.pop())
+                state.place(change.pod, self._sources.pop())
         self.changes = []
         return state
 
-    def _batch(self, batch: Sequence[int]) -> Sequence[int]:
+    def _move_batch(self, batch: Sequence[int]) -> Sequence[int]:
         """Move as many pods of a batch at once as the filters allow; return them."""
         while batch:
-            bound = self._try(batch)
+            bound = self._try_batch(batch)
             if len(bound) == len(batch):
                 break
             batch = [
@@ -105,21 +105,21 @@ class Batches:
             ]
         return batch
 
-    def _one(self, waiting: Sequence[int]) -> Sequence[int]:
+    def _move_one_unit(self, waiting: Sequence[int]) -> Sequence[int]:
         units = (self._allowances.batch(self.state, [pod]) for pod in waiting)
-        return next((unit for unit in units if unit and len(self._try(unit)) == len(unit)), [])
+        return next((unit for unit in units if unit and len(self._try_batch(unit)) == len(unit)), [])
 
-    def _try(self, batch: Sequence[int]) -> dict[int, int]:
+    def _try_batch(self, batch: Sequence[int]) -> dict[int, int]:
         """Evict a batch and bind its replacements, keeping it only if all pass; return those that do."""
         moving, state = self._moving, self.state
         before = state.copy() if self._undone_by_copy else None
-        homes = {pod: int(state.node_of[pod]) for pod in batch}
+        sources = {pod: int(state.node_of[pod]) for pod in batch}
         steps: list[Change] = []
         for pod in batch:
             steps += leave(state, pod)
         bound: dict[int, int] = {}
         old = {moving.replaced_by(pod): pod for pod in batch}
-        avoided = {pod: -1 if pod in self._allowances.restarts else home for pod, home in homes.items()}
+        avoided = {pod: -1 if pod in self._allowances.restarts else source for pod, source in sources.items()}
         while pending := {new: avoided[pod] for new, pod in old.items() if pod not in bound}:
             binds = place_replacements(moving.rules, state, pending, self._choose, self._uncordoned)
             if not binds:
@@ -128,19 +128,19 @@ class Batches:
             bound.update((old[bind.pod], bind.node) for bind in binds)
         if len(bound) == len(batch):
             self.changes += steps
-            self._homes += homes.values()
+            self._sources += sources.values()
         elif before is not None:
             self.state = before
         else:
             for pod in reversed(bound):
                 state.remove(moving.replaced_by(pod))
-            for pod, home in homes.items():
-                state.place(pod, home)
+            for pod, source in sources.items():
+                state.place(pod, source)
         return bound
 
 
 def leave(state: State, pod: int) -> list[Change]:
-    """Mark a pod and take it away; return the steps."""
+    """Mark a pod as terminating and remove it; return the steps."""
     state.mark(pod)
     state.remove(pod)
     return [Mark(pod), Leave(pod)]

@@ -1,6 +1,6 @@
 """Remedies for a budget that allows no disruption: the smallest sufficient change of each field.
 
-Each is tried with the disruption controller's own sums (`models.kubernetes.budgets`).
+Each is tried with the disruption controller's arithmetic (`models.kubernetes.budgets`).
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def remedies(snapshot: Snapshot, budget: PodDisruptionBudget) -> tuple[Remedy, ...]:
-    """Return single changes after which a budget allows one disruption, as far as there are any."""
+    """Return single changes after which a budget allows one disruption, if any exist."""
     scales = Scales(
         deployments=snapshot.deployments,
         replica_sets=snapshot.replica_sets,
@@ -28,7 +28,7 @@ def remedies(snapshot: Snapshot, budget: PodDisruptionBudget) -> tuple[Remedy, .
     )
     pods = [pod for pod in snapshot.pods if pod.namespace == budget.namespace]
 
-    def counted(**spec: object) -> PodDisruptionBudgetStatus:
+    def status_with(**spec: object) -> PodDisruptionBudgetStatus:
         changed = budget.model_copy(
             update={
                 "spec": budget.spec.model_copy(update=spec),
@@ -37,35 +37,35 @@ def remedies(snapshot: Snapshot, budget: PodDisruptionBudget) -> tuple[Remedy, .
         )
         return fill_status([changed], pods, scales, snapshot.now)[0].status
 
-    found = []
-    for remedy in _candidates(budget, counted()):
+    effective = []
+    for remedy in _candidates(budget, status_with()):
         changed = (
-            counted(max_unavailable=remedy.value, min_available=None)
+            status_with(max_unavailable=remedy.value, min_available=None)
             if remedy.field == "maxUnavailable"
-            else counted(min_available=remedy.value, max_unavailable=None)
+            else status_with(min_available=remedy.value, max_unavailable=None)
             if remedy.field == "minAvailable"
             else None
         )
         if changed is None or changed.disruptions_allowed:
-            found.append(remedy)
-    return tuple(found)
+            effective.append(remedy)
+    return tuple(effective)
 
 
-def _candidates(budget: PodDisruptionBudget, now: PodDisruptionBudgetStatus) -> Iterator[Remedy]:
-    healthy, expected, desired = now.current_healthy, now.expected_pods, now.desired_healthy
-    lacking = desired + 1 - healthy
-    if lacking <= 0:
-        return  # its pods allow a disruption: the status is that of another moment
-    if lacking <= expected - healthy:
-        words = f"{_pods(lacking)} healthy again"
-        yield Remedy(field="healthy", value=lacking, words=words)
+def _candidates(budget: PodDisruptionBudget, status: PodDisruptionBudgetStatus) -> Iterator[Remedy]:
+    healthy, expected, desired = status.current_healthy, status.expected_pods, status.desired_healthy
+    shortfall = desired + 1 - healthy
+    if shortfall <= 0:
+        return  # the pods allow a disruption, so the status is stale
+    if shortfall <= expected - healthy:
+        description = f"{_pods(shortfall)} healthy again"
+        yield Remedy(field="healthy", value=shortfall, words=description)
     if budget.spec.max_unavailable is not None:
         value = expected - healthy + 1
         yield Remedy(field="maxUnavailable", value=value, words=f"maxUnavailable {value}")
     elif budget.spec.min_available is not None and healthy:
         yield Remedy(field="minAvailable", value=healthy - 1, words=f"minAvailable {healthy - 1}")
-        if isinstance(budget.spec.min_available, int) and healthy == expected and lacking > 0:
-            value = expected + lacking
+        if isinstance(budget.spec.min_available, int) and healthy == expected and shortfall > 0:
+            value = expected + shortfall
             yield Remedy(field="replicas", value=value, words=f"{value} replicas")
 
 

@@ -23,9 +23,9 @@ from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from . import in_name_order
 from .assumptions import of_drain
-from .drained import check_drained, faults_of_drain, stages_of
-from .emptying import Emptying
-from .proofs import certain_obstacles, searched_obstacles, tried_orders
+from .drain_steps import check_drained, faults_of_drain, stages_of
+from .emptying import NodeEmptier
+from .proofs import certain_obstacles, search_all_orders, searched_obstacles
 from .replay import follow
 from .steps import steps_of
 from .task import DrainOptions, task_of
@@ -39,15 +39,15 @@ if TYPE_CHECKING:
     from ....models.results.drain import Obstacle, Verdict
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
-    from .task import Task
+    from .task import DrainTask
 
 __all__ = ["DrainOptions", "drain"]
 
 # Seconds of a search for which no time is left.
 _INSTANT: Final = 1e-6
 
-# Movable pods up to which all orders are gone through.
-_FEW: Final = 12
+# The maximum number of movable pods for an exhaustive search over orders.
+_MAX_EXHAUSTIVE_PODS: Final = 12
 
 
 def drain(
@@ -85,24 +85,26 @@ def drain(
     start = monotonic()
     search = search or SolveOptions()
     task = task_of(snapshot, nodes, wanted, watch)
-    decision = _Decision(snapshot, task, search, progress, watch, start)
-    named = in_name_order.InNameOrder(task)
+    decision = _DrainSearch(snapshot, task, search, progress, watch, start)
+    baseline = in_name_order.InNameOrder(task)
     watch("draining in name order")
-    by_name = named.run()
-    interrupted = not _until_interrupted(decision, by_name)
+    baseline_run = baseline.run()
+    interrupted = not _until_interrupted(decision, baseline_run)
     original, task = task, decision.task
     if decision.changes is not None:
         order = decision.changes
-        _, again = run_to_the_end(lambda: check_drained(task, order, watch))
-        interrupted |= again
+        _, check_interrupted = run_to_the_end(lambda: check_drained(task, order, watch))
+        interrupted |= check_interrupted
     changes = decision.changes or ()
     stages = stages_of(task, changes)
     once_open = None
     if not interrupted and decision.obstacles and all(each.kind == "budget" for each in decision.obstacles):
         closed = frozenset(each.budget for each in decision.obstacles)
-        left = max(search.time_limit - (monotonic() - start), _INSTANT)
-        easier = replace(search, time_limit=left)
-        opened = drain(_opened(snapshot, closed), nodes, wanted, easier, progress, watch=watch)
+        seconds_left = max(search.time_limit - (monotonic() - start), _INSTANT)
+        remaining_search = replace(search, time_limit=seconds_left)
+        opened = drain(
+            _with_one_disruption(snapshot, closed), nodes, wanted, remaining_search, progress, watch=watch
+        )
         interrupted = opened.stats.interrupted
         once_open = None if interrupted else opened.verdict
     moves = [move for stage in stages for batch in stage.batches for move in batch.moves]
@@ -119,9 +121,9 @@ def drain(
         staying=staying,
         obstacles=decision.obstacles,
         once_open=once_open,
-        uncordoned=tuple(map(task.name, sorted(task.shut))) if decision.changes is not None else (),
+        uncordoned=tuple(map(task.name, sorted(task.cordoned))) if decision.changes is not None else (),
         in_name_order=_document(
-            original, named, by_name, [each for each in _staying(original) if each.blocks]
+            original, baseline, baseline_run, [each for each in _staying(original) if each.blocks]
         ),
         assumptions=tuple(of_drain(snapshot, task, possible=decision.changes is not None)),
         stats=DrainStats(
@@ -132,19 +134,19 @@ def drain(
     )
 
 
-def _until_interrupted(decision: _Decision, by_name: in_name_order.NamedRun) -> bool:
+def _until_interrupted(decision: _DrainSearch, baseline_run: in_name_order.NameOrderResult) -> bool:
     """Decide; on Ctrl-C, take the drain in name order if it is valid, and return False."""
     try:
-        decision.decide(by_name)
+        decision.decide(baseline_run)
     except BaseException as error:
         if not is_interrupt(error):
             raise
-        decision.take(by_name)
+        decision.accept_baseline(baseline_run)
         return False
     return True
 
 
-def _opened(snapshot: Snapshot, budgets: Collection[str | None]) -> Snapshot:
+def _with_one_disruption(snapshot: Snapshot, budgets: Collection[str | None]) -> Snapshot:
     """Return a cluster in which some budgets allow one disruption each."""
     return replace(
         snapshot,
@@ -157,21 +159,21 @@ def _opened(snapshot: Snapshot, budgets: Collection[str | None]) -> Snapshot:
     )
 
 
-class _Decision:
-    """The way to the verdict.
+class _DrainSearch:
+    """The search for a valid order, or for a proof that none exists.
 
     Attributes
     ----------
     changes : sequence or None
-        An order; None for none found.
+        A valid order, if one was found.
     obstacles : tuple
-        The proof that there is none; empty for none found.
+        The proof that no order exists, if one was found.
     """
 
     def __init__(
         self,
         snapshot: Snapshot,
-        task: Task,
+        task: DrainTask,
         search: SolveOptions,
         progress: ProgressCallback | None,
         watch: ProgressListener,
@@ -194,9 +196,9 @@ class _Decision:
             return "possible"
         return "impossible" if any(not each.operator for each in self.obstacles) else "undecided"
 
-    def decide(self, by_name: in_name_order.NamedRun) -> None:
+    def decide(self, baseline_run: in_name_order.NameOrderResult) -> None:
         """Find an order or a proof."""
-        self._decide(by_name)
+        self._decide(baseline_run)
         if self.changes is None and not self.task.rolling:
             self._move_whole_gangs()
         if self.changes is not None:
@@ -209,12 +211,12 @@ class _Decision:
         if self._reordered and self._deadline.expired:
             return None
         self._reordered = True
-        emptied = Emptying(task, partial(self._places, task), self._deadline, self._watch).run()
-        changes = None if emptied.left else emptied.changes
-        if changes is None and len(task.pods) <= _FEW:
-            changes, _ = tried_orders(task)
+        emptied = NodeEmptier(task, partial(self._targets, task), self._deadline, self._watch).run()
+        changes = None if emptied.remaining else emptied.changes
+        if changes is None and len(task.pods) <= _MAX_EXHAUSTIVE_PODS:
+            changes, _ = search_all_orders(task)
         recount = task.rolling and task.moving.rules.allowances.jobs
-        if changes is None or (recount and not self._holds(changes)):
+        if changes is None or (recount and not self._is_valid(changes)):
             return None
         return (*task.first_steps, *changes)
 
@@ -224,15 +226,15 @@ class _Decision:
         gangs = [frozenset(task.moving.cluster.pods[i].key for i in pods) for pods in task.gangs_elsewhere()]
         if not gangs or any(each.shortage or each.kind == "budget" for each in self.obstacles):
             return
-        for companions in dict.fromkeys((*gangs[:_FEW], frozenset[str]().union(*gangs))):
+        for companions in dict.fromkeys((*gangs[:_MAX_EXHAUSTIVE_PODS], frozenset[str]().union(*gangs))):
             if self._deadline.expired:
                 return
             wider = task_of(
                 self._snapshot, list(map(task.name, task.nodes)), task.options, self._watch, companions
             )
             if not certain_obstacles(wider):
-                emptied = Emptying(wider, partial(self._places, wider), self._deadline, self._watch).run()
-                if not emptied.left:
+                emptied = NodeEmptier(wider, partial(self._targets, wider), self._deadline, self._watch).run()
+                if not emptied.remaining:
                     self.task, self.changes, self.obstacles = (
                         wider,
                         (*wider.first_steps, *emptied.changes),
@@ -240,68 +242,68 @@ class _Decision:
                     )
                     return
 
-    def _decide(self, by_name: in_name_order.NamedRun) -> None:
+    def _decide(self, baseline_run: in_name_order.NameOrderResult) -> None:
         task = self.task
         self.obstacles = certain_obstacles(task)
         if self.obstacles:
             return
-        emptied = Emptying(task, partial(self._places, task), self._deadline, self._watch).run()
+        emptied = NodeEmptier(task, partial(self._targets, task), self._deadline, self._watch).run()
         # A rolling drain can evict a Job's pod twice, which only the replay counts.
         recount = task.rolling and task.moving.rules.allowances.jobs
-        if not emptied.left and (not recount or self._holds(emptied.changes)):
+        if not emptied.remaining and (not recount or self._is_valid(emptied.changes)):
             self.changes = (*task.first_steps, *emptied.changes)
-        elif not self.take(by_name):
-            self.obstacles = searched_obstacles(task, self._most_places)
-            if not self.obstacles and len(task.pods) <= _FEW:
-                found, self.obstacles = tried_orders(task)
-                if found is not None and (not recount or self._holds(found)):
-                    self.changes = (*task.first_steps, *found)
+        elif not self.accept_baseline(baseline_run):
+            self.obstacles = searched_obstacles(task, self._max_placeable)
+            if not self.obstacles and len(task.pods) <= _MAX_EXHAUSTIVE_PODS:
+                order, self.obstacles = search_all_orders(task)
+                if order is not None and (not recount or self._is_valid(order)):
+                    self.changes = (*task.first_steps, *order)
 
-    def take(self, by_name: in_name_order.NamedRun) -> bool:
+    def accept_baseline(self, baseline_run: in_name_order.NameOrderResult) -> bool:
         """Take the drain in name order as the answer if it is valid; return whether it is."""
-        if by_name.finished and self._holds(by_name.changes):
-            self.changes = (*self.task.first_steps, *by_name.changes)
+        if baseline_run.finished and self._is_valid(baseline_run.changes):
+            self.changes = (*self.task.first_steps, *baseline_run.changes)
         return self.changes is not None
 
-    def _holds(self, changes: Sequence[Change]) -> bool:
+    def _is_valid(self, changes: Sequence[Change]) -> bool:
         """Whether some steps are a drain in the sense of docs/model.md."""
         task = self.task
-        fault = follow(task.moving, (*task.first_steps, *changes), task.shut).fault
+        fault = follow(task.moving, (*task.first_steps, *changes), task.cordoned).fault
         return not fault and not any(faults_of_drain(task, changes))
 
-    def _left(self) -> SolveOptions | None:
-        """Return the search that there is time for; None for no more."""
-        left = self._deadline.remaining
-        return replace(self._search, time_limit=left) if left > 0 else None
+    def _remaining_options(self) -> SolveOptions | None:
+        """Return the options with the remaining time; None if no time is left."""
+        seconds_left = self._deadline.remaining
+        return replace(self._search, time_limit=seconds_left) if seconds_left > 0 else None
 
-    def _places(
-        self, task: Task, state: State, pods: Collection[int], closed: Collection[int]
+    def _targets(
+        self, task: DrainTask, state: State, pods: Collection[int], closed: Collection[int]
     ) -> dict[int, int]:
-        from .rounds import places
+        from .rounds import find_targets
 
-        search = self._left()
+        search = self._remaining_options()
         if search is None:
             return {}
-        return places(task.moving, state, pods, closed, search, self._progress)
+        return find_targets(task.moving, state, pods, closed, search, self._progress)
 
-    def _most_places(self, state: State, pods: Collection[int], closed: Collection[int]) -> int:
-        from .rounds import most_places
+    def _max_placeable(self, state: State, pods: Collection[int], closed: Collection[int]) -> int:
+        from .rounds import max_placeable
 
-        search = self._left()
+        search = self._remaining_options()
         if search is None:
             return len(pods)
-        return most_places(
+        return max_placeable(
             self.task.moving,
             state,
             pods,
             closed,
             search,
             self._progress,
-            others_stand=(self.task.rolling or 1) == 1,
+            others_stay=(self.task.rolling or 1) == 1,
         )
 
 
-def _staying(task: Task) -> Iterator[Staying]:
+def _staying(task: DrainTask) -> Iterator[Staying]:
     cluster, nodes = task.moving.cluster, frozenset(task.nodes)
     for i, reason in task.moving.movable.reasons.items():
         info = cluster.pods[i]
@@ -316,16 +318,19 @@ def _staying(task: Task) -> Iterator[Staying]:
 
 
 def _document(
-    task: Task, named: in_name_order.InNameOrder, run: in_name_order.NamedRun, blocking: Sequence[Staying]
+    task: DrainTask,
+    baseline: in_name_order.InNameOrder,
+    run: in_name_order.NameOrderResult,
+    blocking: Sequence[Staying],
 ) -> InNameOrder:
-    never = {each.node for each in blocking}
+    blocked_nodes = {each.node for each in blocking}
     keys = [info.key for info in task.moving.cluster.pods]
     return InNameOrder(
         finished=run.finished and not blocking,
-        emptied=tuple(name for name in map(task.name, run.emptied) if name not in never),
+        emptied=tuple(name for name in map(task.name, run.emptied) if name not in blocked_nodes),
         moves=run.moves,
         stranded=tuple(
-            Stranded(pod=keys[i], node=task.name(n), message=named.message(i))
+            Stranded(pod=keys[i], node=task.name(n), message=baseline.message(i))
             for i, n in run.stranded.items()
         ),
         refused=tuple(

@@ -17,8 +17,8 @@ import numpy as np
 from ....framework.planning.moves.placement import place_replacements
 from ....framework.state.moves import Cordon, Uncordon
 from .batches import Batches, leave
-from .obstacles import lack_of_places, lack_of_room
-from .placing import by_scores, largest_first, relocating, tightly
+from .obstacles import capacity_shortage, slot_shortage
+from .placing import by_best_fit, by_scores, largest_first, relocating
 from .sequence import sequence
 
 if TYPE_CHECKING:
@@ -28,121 +28,123 @@ if TYPE_CHECKING:
     from ....framework.state.state import State
     from ....models.progress import ProgressListener
     from ....solver.deadline import Deadline
-    from .task import Task
+    from .task import DrainTask
 
     Placing = Callable[[State, Collection[int], Collection[int]], dict[int, int]]
     """The targets of pods in a state, given the cordoned nodes; pods without one are omitted."""
 
-# Nodes that a rolling drain looks at before one is taken whose pods have to wait for it, those with the least
-# on them first, and those of them that are tried with the round's best plan.
-_TRIED: Final = 16
-_PLANNED: Final = 4
+# How many of the least loaded nodes a rolling drain tries before it lets pods wait for their node to return,
+# and how many of these it tries with the round's best plan.
+_MAX_CANDIDATES: Final = 16
+_MAX_PLANNED: Final = 4
 
 
 @dataclass(frozen=True)
-class Emptied:
+class EmptyingResult:
     """The result of emptying nodes.
 
     Attributes
     ----------
     changes : tuple
-        The steps, as far as it went.
-    left : tuple of int
+        The steps found, even after a failure.
+    remaining : tuple of int
         Nodes that could not be emptied; empty on success.
     """
 
     changes: tuple[Change, ...]
-    left: tuple[int, ...]
+    remaining: tuple[int, ...]
 
 
-class Emptying:
-    """The nodes of a drain.
+class NodeEmptier:
+    """Empties the nodes of a drain.
 
     Parameters
     ----------
-    task : Task
+    task : DrainTask
     placing : callable
         The round's best plan, used if greedy placement fails.
     deadline : Deadline
-        When to stop asking for it (`monotonic`).
+        The time after which `placing` is no longer called.
     watch : ProgressListener
     """
 
-    def __init__(self, task: Task, placing: Placing, deadline: Deadline, watch: ProgressListener) -> None:
+    def __init__(
+        self, task: DrainTask, placing: Placing, deadline: Deadline, watch: ProgressListener
+    ) -> None:
         moving = task.moving
         self._task = task
         self._moving = moving
         self._state = task.start()
         self._nodes = task.nodes
-        self._shut = task.shut
+        self._cordoned = task.cordoned
         self._rolling = task.rolling
         self._placing = placing
         self._deadline = deadline
         self._watch = watch
         # How many nodes are tried, and how many together: fewer after a failure, more after a success.
-        self._tried = _TRIED
-        self._together = task.rolling or 1
+        self._n_candidates = _MAX_CANDIDATES
+        self._group_size = task.rolling or 1
         # How often each node has failed on its own; nodes with fewer failures come first.
-        self._vain: Counter[int] = Counter()
+        self._failures: Counter[int] = Counter()
         n = moving.cluster.n_nodes
         self._open = np.ones(n, dtype=np.bool_)
-        self._open[list(task.shut)] = False
+        self._open[list(task.cordoned)] = False
         self._settled = np.ones(n, dtype=np.bool_)
         self._settled[list(task.nodes)] = False
-        self._choices = [relocating(choice, self._settled) for choice in (by_scores, tightly)]
+        self._choices = [relocating(choice, self._settled) for choice in (by_scores, by_best_fit)]
 
-    def run(self) -> Emptied:
+    def run(self) -> EmptyingResult:
         """Empty the nodes."""
         if not self._rolling:
             steps = self._greedily(self._nodes)
             steps = self._by_plan(self._nodes) if steps is None else steps
-            return Emptied(steps or (), () if steps is not None else self._nodes)
-        found: list[Change] = []
+            return EmptyingResult(steps or (), () if steps is not None else self._nodes)
+        changes: list[Change] = []
         names = self._moving.cluster.node_names
         todo = sorted(self._nodes, key=lambda n: (len(self._pods_on(n)), names[n]))
         while todo:
             self._watch("draining: nodes", len(self._nodes) - len(todo), len(self._nodes))
-            stage = self._next(sorted(todo, key=self._vain.__getitem__))
+            stage = self._next_stage(sorted(todo, key=self._failures.__getitem__))
             if stage is None:
                 break
             group, steps = stage
-            found += steps
+            changes += steps
             self._open[list(group)] = self._settled[list(group)] = True
-            gone = frozenset(group)
-            todo = [n for n in todo if n not in gone]
-        return Emptied(tuple(found), tuple(todo))
+            emptied = frozenset(group)
+            todo = [n for n in todo if n not in emptied]
+        return EmptyingResult(tuple(changes), tuple(todo))
 
     def _cordons(self, nodes: Sequence[int]) -> Iterator[Change]:
-        return (Cordon(n) for n in nodes if n not in self._shut)
+        return (Cordon(n) for n in nodes if n not in self._cordoned)
 
     def _pods_on(self, node: int) -> list[int]:
         return self._task.movable_on(self._state, node)
 
-    def _leaving(self, nodes: Sequence[int]) -> list[int]:
+    def _pods_to_move(self, nodes: Sequence[int]) -> list[int]:
         if not self._rolling:
             return list(self._task.pods)
         evicted_with = partial(self._moving.rules.allowances.evicted_with, self._state)
         return list(dict.fromkeys(i for n in nodes for pod in self._pods_on(n) for i in evicted_with(pod)))
 
-    def _next(self, todo: Sequence[int]) -> tuple[tuple[int, ...], tuple[Change, ...]] | None:
+    def _next_stage(self, todo: Sequence[int]) -> tuple[tuple[int, ...], tuple[Change, ...]] | None:
         """Empty as many of the next nodes together as is allowed and possible; None if none can be."""
-        first = max(self._tried, self._together)
+        first = max(self._n_candidates, self._group_size)
         for nodes in (todo[:first], todo[first:]):
-            able = [n for n in nodes if self._may_have_room((n,))]
-            found = self._first_greedily(self._groups(able)) or self._first_greedily(
-                ((node,) for node in able), thoroughly=True
+            candidates = [n for n in nodes if self._may_have_capacity((n,))]
+            stage = self._first_greedily(self._groups(candidates)) or self._first_greedily(
+                ((node,) for node in candidates), thoroughly=True
             )
-            if found is not None:
-                self._tried = min(2 * self._tried, _TRIED)
-                self._together = min(2 * len(found[0]), self._rolling or 1)
-                return found
-            self._tried, self._together = max(self._tried // 2, 1), 1
-            for node in able[:_PLANNED]:
+            if stage is not None:
+                self._n_candidates = min(2 * self._n_candidates, _MAX_CANDIDATES)
+                self._group_size = min(2 * len(stage[0]), self._rolling or 1)
+                return stage
+            self._n_candidates, self._group_size = max(self._n_candidates // 2, 1), 1
+            for node in candidates[:_MAX_PLANNED]:
                 steps = self._by_plan((node,))
                 if steps is not None:
                     return (node,), (*steps, Uncordon(node))
             for node in nodes:
-                steps = self._waiting(node)
+                steps = self._with_waiting_pods(node)
                 if steps is not None:
                     return (node,), steps
         return None
@@ -150,30 +152,30 @@ class Emptying:
     def _first_greedily(
         self, groups: Iterable[tuple[int, ...]], *, thoroughly: bool = False
     ) -> tuple[tuple[int, ...], tuple[Change, ...]] | None:
-        """Empty the first of some groups of nodes that greedy placing empties; None for none."""
+        """Empty the first group of nodes for which greedy placement succeeds; None if all fail."""
         for group in groups:
             steps = self._greedily(group, thoroughly=thoroughly)
             if steps is not None:
                 return group, (*steps, *(Uncordon(n) for n in group))
             if len(group) == 1:
-                self._vain[group[0]] += 1
+                self._failures[group[0]] += 1
         return None
 
-    def _groups(self, able: Sequence[int]) -> Iterator[tuple[int, ...]]:
+    def _groups(self, candidates: Sequence[int]) -> Iterator[tuple[int, ...]]:
         """Yield the node sets to try: ever shorter prefixes, then each node alone."""
-        size = min(self._together, len(able))
+        size = min(self._group_size, len(candidates))
         while size > 1:
-            yield tuple(able[:size])
+            yield tuple(candidates[:size])
             size //= 2
-        yield from ((node,) for node in able)
+        yield from ((node,) for node in candidates)
 
-    def _may_have_room(self, nodes: tuple[int, ...]) -> bool:
+    def _may_have_capacity(self, nodes: tuple[int, ...]) -> bool:
         """Whether total capacity allows all pods of some nodes to be placed elsewhere."""
         pods = [i for n in nodes for i in self._pods_on(n)]
         open_ = self._open.copy()
         open_[list(nodes)] = False
-        short = lack_of_places(self._moving, self._state, pods, len(pods), open_)
-        return short is None and lack_of_room(self._moving, self._state, pods, open_) is None
+        shortage = slot_shortage(self._moving, self._state, pods, len(pods), open_)
+        return shortage is None and capacity_shortage(self._moving, self._state, pods, open_) is None
 
     def _greedily(self, nodes: tuple[int, ...], *, thoroughly: bool = True) -> tuple[Change, ...] | None:
         """Move all pods of some nodes greedily; None if that does not move them all.
@@ -183,22 +185,22 @@ class Emptying:
         thoroughly : bool
             Whether to also try the second choice, and to retry pods that found no place.
         """
-        pods = self._leaving(nodes)
-        was = self._open[list(nodes)].copy()
+        pods = self._pods_to_move(nodes)
+        was_open = self._open[list(nodes)].copy()
         self._open[list(nodes)] = False
         for choose in self._choices if thoroughly else self._choices[:1]:
             batches = Batches(self._moving, self._state, choose, self._open)
             order = largest_first(self._moving.cluster, pods)
-            if not batches.run(order, whole=True) if thoroughly else batches.run_at_once(order):
+            if not batches.run(order, stop_if_stuck=True) if thoroughly else batches.run_at_once(order):
                 self._state = batches.state
                 return (*self._cordons(nodes), *batches.changes)
             self._state = batches.undo()
-        self._open[list(nodes)] = was
+        self._open[list(nodes)] = was_open
         return None
 
     def _by_plan(self, nodes: tuple[int, ...]) -> tuple[Change, ...] | None:
         """Move all pods of some nodes according to the round's best plan; None if that fails."""
-        pods = self._leaving(nodes)
+        pods = self._pods_to_move(nodes)
         if self._deadline.expired:
             return None
         closed = {*nodes, *np.flatnonzero(~self._open).tolist()}
@@ -212,31 +214,31 @@ class Emptying:
         self._open[list(nodes)] = False
         return (*self._cordons(nodes), *ordered.changes)
 
-    def _waiting(self, node: int) -> tuple[Change, ...] | None:
-        """Empty a node of which some pods wait until it is back, as few as greedy placing leaves.
+    def _with_waiting_pods(self, node: int) -> tuple[Change, ...] | None:
+        """Empty a node, letting the pods that greedy placement cannot move wait until it is uncordoned.
 
         None if their budgets forbid it, one of them migrates, or one has no place even then.
         """
-        pods = self._leaving((node,))
+        pods = self._pods_to_move((node,))
         before = self._state.copy()
-        was = bool(self._open[node])
+        was_open = bool(self._open[node])
         self._open[node] = False
         scores, tight = self._choices
         batches = Batches(self._moving, self._state, tight, self._open)
         rules = self._moving.rules
         order = largest_first(self._moving.cluster, pods)
-        left = batches.run(sorted(order, key=lambda i: i not in rules.migrating))
+        unplaced = batches.run(sorted(order, key=lambda i: i not in rules.migrating))
         state = batches.state
         steps = [*self._cordons((node,)), *batches.changes]
-        if rules.migrating.isdisjoint(left) and rules.allowances.batch(state, left) == left:
-            for pod in left:
+        if rules.migrating.isdisjoint(unplaced) and rules.allowances.batch(state, unplaced) == unplaced:
+            for pod in unplaced:
                 steps += leave(state, pod)
             self._open[node] = True
             steps.append(Uncordon(node))
-            pending = dict.fromkeys(map(self._moving.replaced_by, left), -1)
+            pending = dict.fromkeys(map(self._moving.replaced_by, unplaced), -1)
             binds = place_replacements(rules, state, pending, scores, self._open)
-            if len(binds) == len(left):
+            if len(binds) == len(unplaced):
                 self._state = state
                 return (*steps, *binds)
-        self._state, self._open[node] = before, was
+        self._state, self._open[node] = before, was_open
         return None

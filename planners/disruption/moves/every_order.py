@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from ....framework.state.moves import Change
     from ....framework.state.state import State
-    from .task import Task
+    from .task import DrainTask
 
 #: States expanded before the search gives up.
 EFFORT: Final = 3_000
@@ -41,56 +41,73 @@ class _Position(NamedTuple):
 class EveryOrder:
     """The exhaustive search of a drain."""
 
-    def __init__(self, task: Task, effort: int = EFFORT) -> None:
-        self._task, self._effort, self._shut = task, effort, task.shut
+    def __init__(self, task: DrainTask, effort: int = EFFORT) -> None:
+        self._task, self._effort, self._cordoned = task, effort, task.cordoned
 
     def run(self) -> DfsResult[Change]:
         """Search from the input state."""
         nodes = frozenset(self._task.nodes)
         cordoned = frozenset[int]() if self._task.rolling else nodes
-        found = depth_first(self, _Position(self._task.start(), nodes - cordoned, cordoned, {}), self._effort)
-        if found.verdict is not Verdict.FOUND:
-            return found
-        return DfsResult(found.verdict, (*map(Cordon, sorted(cordoned - self._shut)), *found.moves))
+        result = depth_first(
+            self, _Position(self._task.start(), nodes - cordoned, cordoned, {}), self._effort
+        )
+        if result.verdict is not Verdict.FOUND:
+            return result
+        return DfsResult(result.verdict, (*map(Cordon, sorted(cordoned - self._cordoned)), *result.moves))
 
-    def is_goal(self, at: _Position) -> bool:
+    def is_goal(self, position: _Position) -> bool:
         """Whether every node is drained, and in a rolling drain uncordoned again."""
-        if at.pending or at.below_quorum or at.todo or (self._task.rolling and at.cordoned):
+        if (
+            position.pending
+            or position.below_quorum
+            or position.todo
+            or (self._task.rolling and position.cordoned)
+        ):
             return False
-        return not any(self._task.movable_on(at.state, n) for n in at.cordoned)
+        return not any(self._task.movable_on(position.state, n) for n in position.cordoned)
 
-    def key(self, at: _Position) -> Hashable:
+    def key(self, position: _Position) -> Hashable:
         """Identify a position."""
-        places = at.state.node_of.tobytes()
+        placement = position.state.node_of.tobytes()
         return (
-            places,
-            at.below_quorum,
-            at.todo,
-            at.cordoned,
-            frozenset(at.pending.items()),
-            at.state.bindings(),
+            placement,
+            position.below_quorum,
+            position.todo,
+            position.cordoned,
+            frozenset(position.pending.items()),
+            position.state.bindings(),
         )
 
-    def successors(self, at: _Position) -> Iterator[tuple[Sequence[Change], _Position]]:
+    def successors(self, position: _Position) -> Iterator[tuple[Sequence[Change], _Position]]:
         """Try to bind, uncordon, evict and cordon, in that order."""
-        task, moving, unschedulable = self._task, self._task.moving, at.cordoned | (at.todo & self._shut)
+        task, moving, unschedulable = (
+            self._task,
+            self._task.moving,
+            position.cordoned | (position.todo & self._cordoned),
+        )
         uncordoned = moving.nodes_except(unschedulable)
-        for new, node in product(sorted(at.pending), range(moving.cluster.n_nodes)):
-            if node not in unschedulable and fits(moving, at.state, new, node, uncordoned):
-                rest = {i: origin for i, origin in at.pending.items() if i != new}
-                after = applied(at.state, [Bind(new, node)])
-                short = moving.rules.below_quorum(after, {*at.below_quorum, new})
-                yield [Bind(new, node)], at._replace(state=after, pending=rest, below_quorum=short)
-        if at.below_quorum:
+        for new, node in product(sorted(position.pending), range(moving.cluster.n_nodes)):
+            if node not in unschedulable and fits(moving, position.state, new, node, uncordoned):
+                rest = {i: origin for i, origin in position.pending.items() if i != new}
+                after = applied(position.state, [Bind(new, node)])
+                below_quorum = moving.rules.below_quorum(after, {*position.below_quorum, new})
+                yield (
+                    [Bind(new, node)],
+                    position._replace(state=after, pending=rest, below_quorum=below_quorum),
+                )
+        if position.below_quorum:
             return
-        node_of = {pod: n for n in sorted(at.cordoned) for pod in task.movable_on(at.state, n)}
-        if task.rolling and moving.rules.migrating.isdisjoint(at.pending):
-            for node in sorted(at.cordoned.difference(node_of.values())):
-                yield [Uncordon(node)], at._replace(cordoned=at.cordoned - {node})
-        for pod, steps, after in evictions(moving, at.state, node_of):
-            pending = {**at.pending, moving.replaced_by(pod): (pod, node_of[pod])}
-            yield steps, at._replace(state=after, pending=pending)
-        if task.rolling and len(at.cordoned) < task.rolling:
-            for node in sorted(at.todo):
-                cordon = [] if node in self._shut else [Cordon(node)]
-                yield cordon, at._replace(todo=at.todo - {node}, cordoned=at.cordoned | {node})
+        node_of = {pod: n for n in sorted(position.cordoned) for pod in task.movable_on(position.state, n)}
+        if task.rolling and moving.rules.migrating.isdisjoint(position.pending):
+            for node in sorted(position.cordoned.difference(node_of.values())):
+                yield [Uncordon(node)], position._replace(cordoned=position.cordoned - {node})
+        for pod, steps, after in evictions(moving, position.state, node_of):
+            pending = {**position.pending, moving.replaced_by(pod): (pod, node_of[pod])}
+            yield steps, position._replace(state=after, pending=pending)
+        if task.rolling and len(position.cordoned) < task.rolling:
+            for node in sorted(position.todo):
+                cordon = [] if node in self._cordoned else [Cordon(node)]
+                yield (
+                    cordon,
+                    position._replace(todo=position.todo - {node}, cordoned=position.cordoned | {node}),
+                )

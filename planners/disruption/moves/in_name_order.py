@@ -26,21 +26,21 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ....framework.state.moves import Change
-    from .task import Task
+    from .task import DrainTask
 
 
 @dataclass
-class NamedRun:
+class NameOrderResult:
     """The result of the drain in name order.
 
     Attributes
     ----------
     changes : list
-        The steps as they happened; they are those of a plan where `finished`.
+        The steps as they happened; they form a valid plan if `finished`.
     emptied : list of int
         Nodes that are empty of movable pods, or came back.
     moves : int
-        Pods that were bound again, each time.
+        The number of bindings of replacements.
     stranded : dict
         Pod that left and whose replacement waits -> the node it left.
     refused : dict
@@ -56,23 +56,23 @@ class NamedRun:
 
 
 class InNameOrder:
-    """The run."""
+    """Simulates the drain in name order."""
 
-    def __init__(self, task: Task) -> None:
+    def __init__(self, task: DrainTask) -> None:
         self._moving = task.moving
         self._task = task
         self._state = task.start()
         self._open = np.ones(task.moving.cluster.n_nodes, dtype=np.bool_)
-        self._open[list(task.shut)] = False
-        # A drain that is not prepared prefers no node.
+        self._open[list(task.cordoned)] = False
+        # The baseline has no preferred nodes.
         self._choose = relocating(by_scores, self._open)
-        self._out: dict[int, tuple[int, int]] = {}
+        self._in_transit: dict[int, tuple[int, int]] = {}
         self._rules = task.moving.rules
-        self._found = NamedRun()
+        self._result = NameOrderResult()
 
-    def run(self) -> NamedRun:
+    def run(self) -> NameOrderResult:
         """Drain, and return the result."""
-        run, nodes, rolling = self._found, self._task.nodes, self._task.rolling
+        run, nodes, rolling = self._result, self._task.nodes, self._task.rolling
         if not rolling:
             self._cordon(nodes)
         size = rolling or 1
@@ -81,10 +81,10 @@ class InNameOrder:
                 self._cordon(group)
             while self._evict(group) | self._schedule():
                 pass
-            left = [i for n in group for i in self._pods_on(n)]
-            hosts = {node for pod, node in self._out.values() if pod in self._rules.migrating}
-            if left or hosts:
-                self._refuse(left)
+            remaining = [i for n in group for i in self._pods_on(n)]
+            hosts = {node for pod, node in self._in_transit.values() if pod in self._rules.migrating}
+            if remaining or hosts:
+                self._refuse(remaining)
                 run.emptied += [n for n in group if not self._pods_on(n) and n not in hosts]
                 break
             run.emptied += group
@@ -92,12 +92,12 @@ class InNameOrder:
                 self._open[list(group)] = True
                 run.changes += [Uncordon(n) for n in group]
                 self._schedule()
-        run.stranded = dict(self._out.values())
+        run.stranded = dict(self._in_transit.values())
         run.finished = not run.refused and not run.stranded
         return run
 
     def message(self, old: int) -> str:
-        """Return kube-scheduler's words about a stranded pod's replacement at the end."""
+        """Return kube-scheduler's message for a stranded pod's replacement at the end."""
         cluster, new = self._moving.cluster, self._moving.replaced_by(old)
         with self._rules.reserving(self._state):
             cycle = find_node(framework_for(cluster, new), self._state, new, self._open)
@@ -106,7 +106,7 @@ class InNameOrder:
         return self._rules.refusal(self._state, new, cycle.node, self._open) or "its gang does not fit whole"
 
     def _cordon(self, nodes: Sequence[int]) -> None:
-        self._found.changes += [Cordon(n) for n in nodes if self._open[n]]
+        self._result.changes += [Cordon(n) for n in nodes if self._open[n]]
         self._open[list(nodes)] = False
 
     def _pods_on(self, node: int) -> list[int]:
@@ -115,27 +115,27 @@ class InNameOrder:
 
     def _evict(self, nodes: Sequence[int]) -> bool:
         """Evict the pods that their budgets allow; return whether any left."""
-        any_left = False
+        any_evicted = False
         for node in nodes:
             for pod in self._pods_on(node):
                 if self._rules.allowances.refusing_budget(self._state, pod) is None:
-                    self._out[self._moving.replaced_by(pod)] = pod, node
-                    self._found.changes += leave(self._state, pod)
-                    any_left = True
-        return any_left
+                    self._in_transit[self._moving.replaced_by(pod)] = pod, node
+                    self._result.changes += leave(self._state, pod)
+                    any_evicted = True
+        return any_evicted
 
     def _schedule(self) -> bool:
         """Place the pending pods by priority; return whether any was placed."""
         pods = self._moving.cluster.pods
-        pending = dict.fromkeys(sorted(self._out, key=lambda i: (-pods[i].priority, i)), -1)
+        pending = dict.fromkeys(sorted(self._in_transit, key=lambda i: (-pods[i].priority, i)), -1)
         binds = place_replacements(self._rules, self._state, pending, self._choose, self._open)
-        self._found.changes += binds
-        self._found.moves += len(binds)
+        self._result.changes += binds
+        self._result.moves += len(binds)
         for bind in binds:
-            del self._out[bind.pod]
+            del self._in_transit[bind.pod]
         return bool(binds)
 
     def _refuse(self, pods: Sequence[int]) -> None:
         for pod in pods:
             if budget := self._rules.allowances.refusing_budget(self._state, pod):
-                self._found.refused[pod] = int(self._state.node_of[pod]), budget.key
+                self._result.refused[pod] = int(self._state.node_of[pod]), budget.key

@@ -35,7 +35,7 @@ class Moving:
     cluster : Cluster
         With the replacements among its pending pods, after all pods of the input.
     movable : Movable
-        Of the running pods, by their number in `cluster`.
+        The running pods that may move, by their index in `cluster`.
     replacement, original : mapping
         Running pod to the pod that replaces it, and back.
     """
@@ -47,11 +47,15 @@ class Moving:
     rules: MoveRules
 
     @classmethod
-    def of(cls, rules: MoveRules, found: Movable | None = None) -> Moving:
-        """Wrap the rules; `found` adds why other pods stay."""
+    def of(cls, rules: MoveRules, movable_pods: Movable | None = None) -> Moving:
+        """Wrap the rules; `movable_pods` adds why other pods stay."""
         original = {new: old for old, new in rules.replacement.items()}
         return cls(
-            rules.cluster, found or Movable(tuple(rules.replacement), {}), rules.replacement, original, rules
+            rules.cluster,
+            movable_pods or Movable(tuple(rules.replacement), {}),
+            rules.replacement,
+            original,
+            rules,
         )
 
     def nodes_except(self, closed: Iterable[int]) -> Bools:
@@ -71,7 +75,7 @@ def moving(
     among: Callable[[str, str], bool] = lambda pod, node: True,
     watch: ProgressListener = ignore_progress,
 ) -> Moving:
-    """Number a cluster and the replacements of its movable pods.
+    """Index a cluster and the replacements of its movable pods.
 
     Parameters
     ----------
@@ -94,15 +98,17 @@ def moving_in(
     """Like `moving`, for an indexed cluster. In a `drain`, every selected pod has to move."""
     pods, names = before.pods, before.node_names
     selected = {i for i in before.bound if among(pods[i].key, names[pods[i].initial_node])}
-    named = frozenset(selected)
-    selected.update(i for members in (restart_sets(before, named) if drain else ()) for i in members)
-    found = movable(before, options, selected, all_move=drain, whole_groups=not rolling)
-    with_new = with_replacements(before.snapshot, (pods[i].key for i in found.pods if i in selected))
+    on_selected_nodes = frozenset(selected)
+    selected.update(
+        i for members in (restart_sets(before, on_selected_nodes) if drain else ()) for i in members
+    )
+    movable_pods = movable(before, options, selected, all_move=drain, whole_groups=not rolling)
+    with_new = with_replacements(before.snapshot, (pods[i].key for i in movable_pods.pods if i in selected))
     # The pods of the input keep their numbers: the replacements come after them.
     snapshot = with_movable_groups(with_new.snapshot)
     if drain:
         snapshot = with_opened_budgets(
-            snapshot, lambda pod: rolling or before.pod_index.get(pod.key) not in named
+            snapshot, lambda pod: rolling or before.pod_index.get(pod.key) not in on_selected_nodes
         )
     cluster = build_cluster(snapshot, watch, like=before)
     index = cluster.pod_index
@@ -114,4 +120,4 @@ def moving_in(
     migrating = [index[key] for key in migrating_pods(before.snapshot) if key in with_new.replacement]
     quotas = quota_limits(before, replacement)
     rules = MoveRules(cluster, replacement, atomic_units(before), spread, quotas, restarting, migrating)
-    return Moving.of(rules, found)
+    return Moving.of(rules, movable_pods)

@@ -30,33 +30,33 @@ if TYPE_CHECKING:
     from ....framework.state.state import State
     from .moving import Moving
 
-_PLACES: Final = "pods"
+_POD_SLOTS: Final = "pods"
 
 
 def unmovable(moving: Moving, nodes: Collection[int]) -> Iterator[Obstacle]:
     """Yield the pods that keep nodes from being emptied, an obstacle for each node."""
     cluster = moving.cluster
-    there: dict[int, list[int]] = defaultdict(list)
+    on_nodes: dict[int, list[int]] = defaultdict(list)
     for i in moving.movable.blocking():
-        there[cluster.pods[i].initial_node].append(i)
+        on_nodes[cluster.pods[i].initial_node].append(i)
     for node in nodes:
-        if node in there:
-            pods = tuple(cluster.pods[i].key for i in there[node])
+        if node in on_nodes:
+            pods = tuple(cluster.pods[i].key for i in on_nodes[node])
             yield Obstacle(kind="unmovable", pods=pods, nodes=(cluster.node_names[node],))
 
 
 def closed_budgets(moving: Moving, pods: Iterable[int]) -> Iterator[Obstacle]:
     """Yield the budgets that allow no disruption and cover pods that must move, with their remedies."""
     cluster = moving.cluster
-    held: dict[str, list[int]] = defaultdict(list)
+    pods_by_budget: dict[str, list[int]] = defaultdict(list)
     sources = {}
     for i, budget in never_evictable(cluster, list(pods)).items():
-        held[budget.key].append(i)
+        pods_by_budget[budget.key].append(i)
         sources[budget.key] = budget.source
     pods_of_input = tuple(pod for pod in cluster.snapshot.pods if not _is_replacement(moving, pod.key))
     snapshot = replace(cluster.snapshot, pods=pods_of_input)
     kinds, owners = KindTable(snapshot.custom_resources), Owners(snapshot)
-    for key, covered in held.items():
+    for key, covered in pods_by_budget.items():
         nodes = dict.fromkeys(cluster.node_names[cluster.pods[i].initial_node] for i in covered)
         members = [cluster.pods[i].pod for i in covered]
         operator = managing_kind(kinds, owners, sources[key], members, pods_of_input)
@@ -80,7 +80,7 @@ def _is_replacement(moving: Moving, key: str) -> bool:
     return moving.cluster.pod_index.get(key) in moving.original
 
 
-def lack_of_places(
+def slot_shortage(
     moving: Moving, state: State, pods: Sequence[int], number: int, open_: Bools
 ) -> Shortage | None:
     """Whether fewer of some pods fit than required, counting each kind of pod on its own.
@@ -90,56 +90,58 @@ def lack_of_places(
     pods : sequence of int
         Running pods.
     number : int
-        How many of them have to have a place.
+        How many of them must be placed.
     open_ : bool[N]
         The nodes that take replacements.
     """
     cluster = moving.cluster
     total = 0
-    takers = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    for new, alike in _by_class(moving, pods):
-        mask = _takers(cluster, new, open_)
-        takers |= mask
-        total += min(len(alike), _places(cluster, state, new, mask))
-    return None if total >= number else _shortage(cluster, _PLACES, number, total, np.flatnonzero(takers))
+    feasible = np.zeros(cluster.n_nodes, dtype=np.bool_)
+    for new, members in _by_class(moving, pods):
+        mask = _feasible_nodes(cluster, new, open_)
+        feasible |= mask
+        total += min(len(members), _count_fitting(cluster, state, new, mask))
+    return (
+        None if total >= number else _shortage(cluster, _POD_SLOTS, number, total, np.flatnonzero(feasible))
+    )
 
 
-def lack_of_room(
+def capacity_shortage(
     moving: Moving, state: State, pods: Sequence[int], open_: Bools
 ) -> tuple[list[int], Shortage] | None:
     """Find pods whose replacements together request more than their feasible nodes have free.
 
-    Parameters as for `lack_of_places`; all of the pods have to have a place.
+    The parameters are those of `slot_shortage`, but all pods must be placed.
 
     Returns
     -------
     tuple or None
-        The pods, and the sum; None for none found.
+        The pods and their shortage, if there is one.
     """
     cluster = moving.cluster
     groups: dict[bytes, tuple[Bools, list[int]]] = {}
-    for new, alike in _by_class(moving, pods):
-        mask = _takers(cluster, new, open_)
-        groups.setdefault(mask.tobytes(), (mask, []))[1].extend(alike)
+    for new, members in _by_class(moving, pods):
+        mask = _feasible_nodes(cluster, new, open_)
+        groups.setdefault(mask.tobytes(), (mask, []))[1].extend(members)
     for mask, _ in sorted(groups.values(), key=lambda item: int(item[0].sum())):
-        inside = [i for other, those in groups.values() if not (other & ~mask).any() for i in those]
-        short = _sums(cluster, state, [moving.replaced_by(i) for i in inside], mask)
-        if short is not None:
-            return inside, short
+        inside = [i for other, members in groups.values() if not (other & ~mask).any() for i in members]
+        shortage = _total_shortage(cluster, state, [moving.replaced_by(i) for i in inside], mask)
+        if shortage is not None:
+            return inside, shortage
     return None
 
 
 def _by_class(moving: Moving, pods: Sequence[int]) -> Iterator[tuple[int, list[int]]]:
-    """Yield a replacement of each class, with the pods that such replace."""
-    found: dict[int, list[int]] = defaultdict(list)
+    """Yield a replacement of each class, with the running pods that this class replaces."""
+    by_class: dict[int, list[int]] = defaultdict(list)
     for old in pods:
-        found[moving.cluster.pods[moving.replaced_by(old)].cls].append(old)
-    for alike in found.values():
-        yield moving.replaced_by(alike[0]), alike
+        by_class[moving.cluster.pods[moving.replaced_by(old)].cls].append(old)
+    for members in by_class.values():
+        yield moving.replaced_by(members[0]), members
 
 
-def _takers(cluster: Cluster, new: int, open_: Bools) -> Bools:
-    """Return the nodes that take a pod as far as that does not depend on other pods; bool[N].
+def _feasible_nodes(cluster: Cluster, new: int, open_: Bools) -> Bools:
+    """Return the nodes that pass a pod's static filters; bool[N].
 
     Claims that departing pods release may be allocated elsewhere, so they rule out no node.
     """
@@ -148,42 +150,42 @@ def _takers(cluster: Cluster, new: int, open_: Bools) -> Bools:
     return framework_for(cluster, new).static_mask(new) & open_
 
 
-def _wanted(cluster: Cluster, i: int) -> tuple[int, ...] | None:
+def _demand(cluster: Cluster, i: int) -> tuple[int, ...] | None:
     """Return the free capacity that pod i needs on any node; None if capacity is not checked."""
-    room, served = resource_demand(cluster, i), mapped_resources(cluster)
-    if room is None or not served:
-        return room
-    return tuple(0 if cluster.resources[r] in served else amount for r, amount in enumerate(room))
+    demand, served = resource_demand(cluster, i), mapped_resources(cluster)
+    if demand is None or not served:
+        return demand
+    return tuple(0 if cluster.resources[r] in served else amount for r, amount in enumerate(demand))
 
 
-def _places(cluster: Cluster, state: State, new: int, mask: Bools) -> int:
+def _count_fitting(cluster: Cluster, state: State, new: int, mask: Bools) -> int:
     """Count, node by node, how many pods of one kind fit."""
     nodes = np.flatnonzero(mask)
-    wanted = _wanted(cluster, new)
-    if wanted is None:
+    demand = _demand(cluster, new)
+    if demand is None:
         return len(cluster.pods) if len(nodes) else 0
-    places = np.maximum(cluster.allowed_pods[nodes] - state.pod_count[nodes], 0)
-    for r, amount in enumerate(wanted):
+    copies = np.maximum(cluster.allowed_pods[nodes] - state.pod_count[nodes], 0)
+    for r, amount in enumerate(demand):
         if amount > 0:
             free = np.maximum(cluster.allocatable[r][nodes] - state.requested[r][nodes], 0)
-            places = np.minimum(places, free // amount)
-    return int(places.sum())
+            copies = np.minimum(copies, free // amount)
+    return int(copies.sum())
 
 
-def _sums(cluster: Cluster, state: State, new: Sequence[int], mask: Bools) -> Shortage | None:
+def _total_shortage(cluster: Cluster, state: State, new: Sequence[int], mask: Bools) -> Shortage | None:
     """Sum the pods' requests and the nodes' free capacity."""
     nodes = np.flatnonzero(mask)
-    rooms = [room for i in new if (room := _wanted(cluster, i)) is not None]
+    demands = [demand for i in new if (demand := _demand(cluster, i)) is not None]
     for r, resource in enumerate(cluster.resources):
-        asked = sum(room[r] for room in rooms)
-        if asked:
+        requested = sum(demand[r] for demand in demands)
+        if requested:
             free = int(np.maximum(cluster.allocatable[r][nodes] - state.requested[r][nodes], 0).sum())
-            if asked > free:
-                return _shortage(cluster, resource, asked, free, nodes)
+            if requested > free:
+                return _shortage(cluster, resource, requested, free, nodes)
     free = int(np.maximum(cluster.allowed_pods[nodes] - state.pod_count[nodes], 0).sum())
-    return _shortage(cluster, _PLACES, len(rooms), free, nodes) if len(rooms) > free else None
+    return _shortage(cluster, _POD_SLOTS, len(demands), free, nodes) if len(demands) > free else None
 
 
-def _shortage(cluster: Cluster, resource: str, asked: int, free: int, nodes: Ints) -> Shortage:
-    there = tuple(cluster.node_names[n] for n in nodes)
-    return Shortage(resource=resource, asked=int(asked), free=free, nodes=there)
+def _shortage(cluster: Cluster, resource: str, requested: int, free: int, nodes: Ints) -> Shortage:
+    on_nodes = tuple(cluster.node_names[n] for n in nodes)
+    return Shortage(resource=resource, asked=int(requested), free=free, nodes=on_nodes)

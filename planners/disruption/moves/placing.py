@@ -30,7 +30,7 @@ def by_scores(state: State, pod: int, nodes: Ints) -> int:
     return cycle.node if cycle.outcome == "bound" else -1
 
 
-def tightly(state: State, pod: int, nodes: Ints) -> int:
+def by_best_fit(state: State, pod: int, nodes: Ints) -> int:
     """Choose the node with the smallest free share of the resources that the pod requests."""
     cells = np.ix_(np.flatnonzero(state.cluster.usage[pod]), nodes)
     size = state.cluster.allocatable[cells]

@@ -1,6 +1,6 @@
 """Replay of moves: every step of an order goes through the framework's rules before it is printed.
 
-Nothing here knows how an order was made: no encoder, no solver, no search. Source: docs/model.md, "Moves".
+The replay is independent of the encoders, the solver and the search. Source: docs/model.md, "Moves".
 """
 
 from __future__ import annotations
@@ -26,8 +26,8 @@ if TYPE_CHECKING:
     from .moving import Moving
 
 
-class Run(NamedTuple):
-    """Steps applied one by one: the state after the last that is possible, and why no more are (or empty)."""
+class MoveReplay(NamedTuple):
+    """The state after the last valid step, and the reason why the replay failed; empty if it passed."""
 
     end: State
     fault: str
@@ -53,7 +53,7 @@ def replay(
     Raises
     ------
     ReplayFailure
-        Naming the first step that does not hold.
+        Naming the first invalid step.
     """
     nodes = [moving.cluster.node_index[name] for name in closed]
     run = follow(moving, changes_of(moving, steps), nodes, watch, admit=admit)
@@ -63,7 +63,7 @@ def replay(
 
 
 def changes_of(moving: Moving, steps: Sequence[MoveStep]) -> list[Change | Deallocate]:
-    """Read steps back into numbers.
+    """Convert a document's steps to changes with indices.
 
     Raises
     ------
@@ -71,33 +71,33 @@ def changes_of(moving: Moving, steps: Sequence[MoveStep]) -> list[Change | Deall
         If a step has no action or several, or names an unknown pod or node.
     """
     cluster = moving.cluster
-    found: list[Change | Deallocate] = []
+    changes: list[Change | Deallocate] = []
     claims = {key: claim for claim, key in enumerate(claim_keys(cluster))}
     for number, step in enumerate(steps):
         fields = step.model_dump()
-        named = fields.pop("node", None)
+        node_name = fields.pop("node", None)
         pod = cluster.pod_index.get(step.mark or step.leave or step.bind or "")
-        node = cluster.node_index.get(step.cordon or step.uncordon or named or "")
-        if len(fields) != 1 or (named is not None) != (step.bind is not None):
+        node = cluster.node_index.get(step.cordon or step.uncordon or node_name or "")
+        if len(fields) != 1 or (node_name is not None) != (step.bind is not None):
             raise ReplayFailure(f"the moves fail their replay: step {number} must specify exactly one action")
         match next(iter(fields)):
             case "mark" if pod is not None:
-                found.append(Mark(pod))
+                changes.append(Mark(pod))
             case "leave" if pod is not None:
-                found.append(Leave(pod))
+                changes.append(Leave(pod))
             case "bind" if pod is not None and node is not None:
-                found.append(Bind(pod, node))
+                changes.append(Bind(pod, node))
             case "cordon" if node is not None:
-                found.append(Cordon(node))
+                changes.append(Cordon(node))
             case "uncordon" if node is not None:
-                found.append(Uncordon(node))
+                changes.append(Uncordon(node))
             case "deallocate" if step.deallocate in claims:
-                found.append(Deallocate(claims[step.deallocate]))
+                changes.append(Deallocate(claims[step.deallocate]))
             case _:
                 raise ReplayFailure(
                     f"the moves fail their replay: step {number} names an unknown pod or node"
                 )
-    return found
+    return changes
 
 
 def follow(
@@ -107,7 +107,7 @@ def follow(
     watch: ProgressListener = ignore_progress,
     *,
     admit: bool = False,
-) -> Run:
+) -> MoveReplay:
     """Apply changes one after the other, each only if it is possible at its step.
 
     Parameters
@@ -118,16 +118,16 @@ def follow(
         Whether pods that wait in the input may be bound as well.
     """
     waiting = {i for i in moving.cluster.pending if i not in moving.original} if admit else set()
-    run = _Run(moving, State.initial(moving.cluster), set(closed), waiting)
+    run = _ReplayState(moving, State.initial(moving.cluster), set(closed), waiting)
     for number, change in enumerate(changes):
         watch("replaying: steps", number, len(changes))
         fault = run.step(change)
         if fault:
-            return Run(run.state, f"step {number} {fault}")
-    return Run(run.state, run.fault_of_end())
+            return MoveReplay(run.state, f"step {number} {fault}")
+    return MoveReplay(run.state, run.fault_of_end())
 
 
-class _Run:
+class _ReplayState:
     """The state, the cordoned nodes, and the pods in transit.
 
     A pod is in transit, and counts against its budgets, from its mark until its replacement is bound. One
@@ -139,9 +139,9 @@ class _Run:
         self._moving = moving
         self._cluster = moving.cluster
         self._closed = closed
-        self._waiting, self._came = waiting, set[int]()
+        self._waiting, self._admitted = waiting, set[int]()
         self._marked: set[int] = set()
-        self._left: dict[int, tuple[int, int]] = {}
+        self._in_transit: dict[int, tuple[int, int]] = {}
         self._rules = moving.rules
         self._failures: Counter[str] = Counter()
         self._below_quorum: frozenset[int] = frozenset()
@@ -168,10 +168,13 @@ class _Run:
             case Uncordon(node):
                 name = self._cluster.node_names[node]
                 fault = "" if node in self._closed else f"uncordons {name}, which is not cordoned"
-                if not self._rules.migrating.isdisjoint(self._left):
+                if not self._rules.migrating.isdisjoint(self._in_transit):
                     fault = f"uncordons {name} during a migration"
                 self._closed.discard(node)
-                self._left = {i: (old, home if home != node else -1) for i, (old, home) in self._left.items()}
+                self._in_transit = {
+                    i: (old, source if source != node else -1)
+                    for i, (old, source) in self._in_transit.items()
+                }
         return fault
 
     def _deallocate(self, claim: str) -> str:
@@ -216,42 +219,42 @@ class _Run:
         if pod not in self._marked:
             return f"removes {self._cluster.pods[pod].key} before it is marked"
         self._marked.remove(pod)
-        self._left[self._moving.replaced_by(pod)] = pod, int(self.state.node_of[pod])
+        self._in_transit[self._moving.replaced_by(pod)] = pod, int(self.state.node_of[pod])
         self.state.remove(pod)
         return ""
 
     def _bind(self, pod: int, node: int) -> str:
         cluster, state = self._cluster, self.state
-        where = f"binds {cluster.pods[pod].key} to {cluster.node_names[node]}"
+        action = f"binds {cluster.pods[pod].key} to {cluster.node_names[node]}"
         if pod in self._waiting:
-            return self._admit(pod, node, where)
-        if pod not in self._left:
-            return f"{where}, which replaces no evicted pod"
-        old, home = self._left[pod]
-        if node == home and not self._rules.may_return(pod):
-            return f"{where}, which {cluster.pods[old].key} has just left"
+            return self._admit(pod, node, action)
+        if pod not in self._in_transit:
+            return f"{action}, which replaces no evicted pod"
+        old, source = self._in_transit[pod]
+        if node == source and not self._rules.may_return(pod):
+            return f"{action}, which {cluster.pods[old].key} has just left"
         if node in self._closed:
-            return f"{where}, which is not accepting pods"
+            return f"{action}, which is not accepting pods"
         status = framework_for(cluster, pod).filter_node(state, pod, node)
         if not status.ok:
-            return f"{where}: {status.plugin}: {', '.join(status.reasons)}"
-        if refusal := self._rules.refusal(state, pod, node, self._moving.nodes_except(self._closed)):
-            return f"{where}, where {refusal}"
+            return f"{action}: {status.plugin}: {', '.join(status.reasons)}"
+        if rejection := self._rules.refusal(state, pod, node, self._moving.nodes_except(self._closed)):
+            return f"{action}, where {rejection}"
         apply_moves(cluster, state, [Bind(pod, node)])
-        del self._left[pod]
+        del self._in_transit[pod]
         self._below_quorum |= self._rules.below_quorum(state, [pod])
         return ""
 
-    def _admit(self, pod: int, node: int, where: str) -> str:
-        """Bind a pod that waits in the input; whether its group may have it is a matter of the end."""
+    def _admit(self, pod: int, node: int, action: str) -> str:
+        """Bind a pod that is pending in the input. Group rules are checked at the end."""
         if node in self._closed:
-            return f"{where}, which is not accepting pods"
+            return f"{action}, which is not accepting pods"
         status = framework_for(self._cluster, pod).filter_node(self.state, pod, node)
         if not status.ok:
-            return f"{where}: {status.plugin}: {', '.join(status.reasons)}"
+            return f"{action}: {status.plugin}: {', '.join(status.reasons)}"
         apply_moves(self._cluster, self.state, [Bind(pod, node)])
         self._waiting.remove(pod)
-        self._came.add(pod)
+        self._admitted.add(pod)
         return ""
 
     def fault_of_end(self) -> str:
@@ -259,9 +262,9 @@ class _Run:
         pods = self._cluster.pods
         for pod in sorted(self._marked):
             return f"{pods[pod].key} is marked for eviction but never removed"
-        for old, _ in self._left.values():
+        for old, _ in self._in_transit.values():
             return f"{pods[old].key} is evicted but never rescheduled"
-        back = {i: int(n) for i in self._moving.original if (n := self.state.node_of[i]) >= 0}
-        gone = {self._moving.original[i] for i in back}
-        placed = back | {i: int(self.state.node_of[i]) for i in self._came}
-        return next(faults_of_groups(self._cluster, placed, gone), "")
+        replacements = {i: int(n) for i in self._moving.original if (n := self.state.node_of[i]) >= 0}
+        replaced = {self._moving.original[i] for i in replacements}
+        placed = replacements | {i: int(self.state.node_of[i]) for i in self._admitted}
+        return next(faults_of_groups(self._cluster, placed, replaced), "")

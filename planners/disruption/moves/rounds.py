@@ -38,7 +38,7 @@ _NO_EVICTIONS: Final = EvictionLimits(evictions=0)
 _LEVEL: Final = 0
 
 
-def places(
+def find_targets(
     moving: Moving,
     state: State,
     pods: Collection[int],
@@ -46,7 +46,7 @@ def places(
     options: SolveOptions,
     progress: ProgressCallback | None = None,
 ) -> dict[int, int]:
-    """Find places for the replacements of running pods on nodes that are not cordoned.
+    """Find target nodes for the replacements of running pods on nodes that are not cordoned.
 
     Returns
     -------
@@ -60,13 +60,13 @@ def places(
     lowest = min((cluster.pods[i].priority for i in pods), default=0)
     reserved = {i for i in moving.rules.nominees if cluster.pods[i].priority >= lowest}
     plan = _solved(moving, round_of(moving, state, pods, closed, reserved), options, progress)
-    where = plan.placed()
+    node_of = plan.placed()
     old = {cluster.pods[moving.replaced_by(i)].key: i for i in pods}
     order = [step.bind for step in plan.steps if step.bind is not None]
-    return {old[key]: cluster.node_index[where[key]] for key in order if key in old and key in where}
+    return {old[key]: cluster.node_index[node_of[key]] for key in order if key in old and key in node_of}
 
 
-def most_places(
+def max_placeable(
     moving: Moving,
     state: State,
     pods: Collection[int],
@@ -74,13 +74,13 @@ def most_places(
     options: SolveOptions,
     progress: ProgressCallback | None = None,
     *,
-    others_stand: bool = True,
+    others_stay: bool = True,
 ) -> int:
     """Return an upper bound on the replacements that fit at once, whichever pods are in transit.
 
     Parameters
     ----------
-    others_stand : bool
+    others_stay : bool
         Whether all other pods stay in place until these are placed.
     """
     if _has_hard_defaults(moving.cluster):
@@ -88,12 +88,12 @@ def most_places(
     snapshot = round_of(moving, state, pods, closed)
     bound_claims = {item.key for item in snapshot.persistent_volume_claims if item.spec.volume_name}
     keys = {moving.cluster.pods[moving.replaced_by(i)].key for i in pods}
-    easier = [
+    relaxed = [
         _without_transient_rules(pod, bound_claims) if pod.key in keys else pod for pod in snapshot.pods
     ]
-    if not others_stand:
-        easier = list(map(_apart_from_none, easier))
-    plan = _solved(moving, replace(snapshot, pods=tuple(easier)), options, progress)
+    if not others_stay:
+        relaxed = list(map(_without_anti_affinity, relaxed))
+    plan = _solved(moving, replace(snapshot, pods=tuple(relaxed)), options, progress)
     limits = [tier.bound for tier in plan.tiers if tier.name == scheduled(_LEVEL)]
     return min([len(pods), *(limit for limit in limits if limit is not None)])
 
@@ -127,42 +127,43 @@ def round_of(
     The nominated pods in `reserved` are put on their nodes.
     """
     cluster = moving.cluster
-    leaving = frozenset(pods)
+    departing = frozenset(pods)
     node_names = cluster.node_names
-    wanted = {moving.replaced_by(i) for i in leaving}
-    found: list[Pod] = []
-    gone: set[str] = set()
+    replacements = {moving.replaced_by(i) for i in departing}
+    round_pods: list[Pod] = []
+    removed: set[str] = set()
     for pod in cluster.snapshot.pods:
         i = cluster.pod_index.get(pod.key)
         if i is None:
             continue
         node = int(state.node_of[i])
-        if i in wanted:
-            found.append(moving.rules.spread.strict.get(i, pod))
+        if i in replacements:
+            round_pods.append(moving.rules.spread.strict.get(i, pod))
         elif i in reserved:
-            found.append(with_spec(pod, node_name=node_names[moving.rules.nominees[i]]))
-        elif i in leaving or node < 0:
-            gone.add(pod.key)
-            found.append(pod)
+            round_pods.append(with_spec(pod, node_name=node_names[moving.rules.nominees[i]]))
+        elif i in departing or node < 0:
+            removed.add(pod.key)
+            round_pods.append(pod)
         elif pod.spec.node_name:
-            found.append(pod)
+            round_pods.append(pod)
         else:
             spec = pod.spec.model_copy(update={"node_name": node_names[node]})
-            found.append(pod.model_copy(update={"spec": spec}))
-    shut = {node_names[n] for n in closed}
+            round_pods.append(pod.model_copy(update={"spec": spec}))
+    cordoned_names = {node_names[n] for n in closed}
     snapshot = replace(
         cluster.snapshot,
-        pods=tuple(found),
+        pods=tuple(round_pods),
         nodes=tuple(
-            _without_places(cordoned(node)) if node.name in shut else node for node in cluster.snapshot.nodes
+            _without_pod_slots(cordoned(node)) if node.name in cordoned_names else node
+            for node in cluster.snapshot.nodes
         ),
         limits=_NO_EVICTIONS,
         asked=(),
     )
-    return without_pods(snapshot, gone, ())
+    return without_pods(snapshot, removed, ())
 
 
-def _without_places(node: Node) -> Node:
+def _without_pod_slots(node: Node) -> Node:
     """Return a node that keeps its pods and takes no more."""
     offered = {**node.status.allocatable, "pods": Fraction(0)}
     return node.model_copy(update={"status": node.status.model_copy(update={"allocatable": offered})})
@@ -199,7 +200,7 @@ def _without_transient_rules(pod: Pod, bound_claims: Collection[str]) -> Pod:
     )
 
 
-def _apart_from_none(pod: Pod) -> Pod:
+def _without_anti_affinity(pod: Pod) -> Pod:
     affinity = pod.spec.affinity
     if affinity is None or affinity.pod_anti_affinity is None:
         return pod

@@ -27,12 +27,12 @@ if TYPE_CHECKING:
 
 _EFFORT: Final = 2_000
 
-# Moves beyond which a search of all orders would only spend its effort.
-_MOST_SEARCHED: Final = 100
+# With more moves than this, a search of all orders would only reach its limit.
+_MAX_SEARCHED: Final = 100
 
 
 @dataclass(frozen=True)
-class Ordered:
+class MoveOrder:
     """The result of the search for an order.
 
     Attributes
@@ -57,7 +57,7 @@ def sequence(
     *,
     effort: int = _EFFORT,
     closed: Collection[int] = (),
-) -> Ordered:
+) -> MoveOrder:
     """Find an order of moves.
 
     Parameters
@@ -68,31 +68,31 @@ def sequence(
         Running pod (v, or v' that moves on) to the node of its replacement, in the order in which they are
         preferably moved.
     effort : int
-        The most states that the depth-first search visits.
+        The maximum number of states that the depth-first search visits.
     closed : collection of int
         Cordoned nodes.
     """
     if never_evictable(moving.cluster, moving.replacement).keys() & targets.keys():
-        return Ordered(None, state, proven=True)
+        return MoveOrder(None, state, proven=True)
     uncordoned = moving.nodes_except(closed)
     target_of = {moving.replaced_by(pod): node for pod, node in targets.items()}
 
-    def target(now: State, new: int, allowed: Bools) -> int:
+    def target(current: State, new: int, allowed: Bools) -> int:
         node = target_of[new]
-        return node if allowed[node] and fits(moving, now, new, node, uncordoned) else -1
+        return node if allowed[node] and fits(moving, current, new, node, uncordoned) else -1
 
     batches = Batches(moving, state.copy(), target, uncordoned)
     if not batches.run(targets):
-        return Ordered(tuple(batches.changes), batches.state)
-    if len(targets) > _MOST_SEARCHED or moving.rules.allowances.restarts:  # the search evicts single pods
-        return Ordered(None, state)
-    found = depth_first(
+        return MoveOrder(tuple(batches.changes), batches.state)
+    if len(targets) > _MAX_SEARCHED or moving.rules.allowances.restarts:  # the search evicts single pods
+        return MoveOrder(None, state)
+    result = depth_first(
         _FixedTargets(moving, targets, uncordoned), _Position(state, frozenset(), frozenset(targets)), effort
     )
-    if found.verdict is not Verdict.FOUND:
-        return Ordered(None, state, proven=found.verdict is Verdict.NONE_EXISTS)
-    return Ordered(
-        found.moves, applied(state, (m for m in found.moves if isinstance(m, Bind | Mark | Leave)))
+    if result.verdict is not Verdict.FOUND:
+        return MoveOrder(None, state, proven=result.verdict is Verdict.NONE_EXISTS)
+    return MoveOrder(
+        result.moves, applied(state, (m for m in result.moves if isinstance(m, Bind | Mark | Leave)))
     )
 
 
@@ -136,19 +136,19 @@ class _FixedTargets:
     targets: Mapping[int, int]
     uncordoned: Bools
 
-    def is_goal(self, at: _Position) -> bool:
-        return not (at.away or at.todo or at.below_quorum)
+    def is_goal(self, position: _Position) -> bool:
+        return not (position.away or position.todo or position.below_quorum)
 
-    def key(self, at: _Position) -> Hashable:
-        return at.away, at.todo, at.below_quorum
+    def key(self, position: _Position) -> Hashable:
+        return position.away, position.todo, position.below_quorum
 
-    def successors(self, at: _Position) -> Iterator[tuple[Sequence[Change], _Position]]:
+    def successors(self, position: _Position) -> Iterator[tuple[Sequence[Change], _Position]]:
         for pod, node in self.targets.items():
             bind = Bind(self.moving.replaced_by(pod), node)
-            if pod in at.away and fits(self.moving, at.state, bind.pod, node, self.uncordoned):
-                after = applied(at.state, [bind])
-                short = self.moving.rules.below_quorum(after, {*at.below_quorum, bind.pod})
-                yield [bind], _Position(after, at.away - {pod}, at.todo, short)
-        evictable = (p for p in self.targets if p in at.todo and not at.below_quorum)
-        for pod, steps, after in evictions(self.moving, at.state, evictable):
-            yield steps, _Position(after, at.away | {pod}, at.todo - {pod})
+            if pod in position.away and fits(self.moving, position.state, bind.pod, node, self.uncordoned):
+                after = applied(position.state, [bind])
+                below_quorum = self.moving.rules.below_quorum(after, {*position.below_quorum, bind.pod})
+                yield [bind], _Position(after, position.away - {pod}, position.todo, below_quorum)
+        evictable = (p for p in self.targets if p in position.todo and not position.below_quorum)
+        for pod, steps, after in evictions(self.moving, position.state, evictable):
+            yield steps, _Position(after, position.away | {pod}, position.todo - {pod})

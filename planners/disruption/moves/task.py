@@ -42,23 +42,23 @@ class DrainOptions:
 
 
 @dataclass(frozen=True, eq=False)
-class Task:
-    """The drain.
+class DrainTask:
+    """The nodes to drain and the pods to move.
 
     Attributes
     ----------
     moving : Moving
-        In a rolling drain its nodes are those that come back: none of the drain is cordoned.
+        In a rolling drain, its cluster has the drained nodes uncordoned.
     nodes : tuple of int
-        To be emptied, by name.
-    shut : frozenset of int
-        Those of them that take no pods from the start: they are cordoned in the input, and come back.
+        The nodes to empty, sorted by name.
+    cordoned : frozenset of int
+        The nodes of a rolling drain that are already cordoned in the input.
     options : DrainOptions
     """
 
     moving: Moving
     nodes: tuple[int, ...]
-    shut: frozenset[int]
+    cordoned: frozenset[int]
     options: DrainOptions
 
     @property
@@ -101,7 +101,7 @@ class Task:
         return state
 
     def movable_on(self, state: State, node: int) -> list[int]:
-        """Return the pods on a node that have to leave it, replacements that were bound there among them."""
+        """Return the pods on a node that have to leave it, including replacements that were bound there."""
         moving = self.moving
         return [i for i in state.pods_on(node) if i in moving.replacement or i in moving.original]
 
@@ -116,8 +116,8 @@ def task_of(
     options: DrainOptions,
     watch: ProgressListener,
     companions: Collection[str] = (),
-) -> Task:
-    """Number a drain; `companions` are gang members on other nodes that move too.
+) -> DrainTask:
+    """Index a drain; `companions` are gang members on other nodes that move too.
 
     Raises
     ------
@@ -125,15 +125,17 @@ def task_of(
         If the cluster needs a feature that this release does not support.
     """
     names = frozenset(nodes)
-    shut: frozenset[str] = frozenset()
+    cordoned_names: frozenset[str] = frozenset()
     if options.rolling:
-        shut = frozenset(node.name for node in snapshot.nodes if node.name in names and _is_cordoned(node))
+        cordoned_names = frozenset(
+            node.name for node in snapshot.nodes if node.name in names and _is_cordoned(node)
+        )
     # The move rules track the cordons of a rolling drain, which come and go.
     changed = (
         cordoned(node, on=not options.rolling) if node.name in names else node for node in snapshot.nodes
     )
     before = build_cluster(replace(snapshot, nodes=tuple(changed)), watch)
-    numbered = moving_in(
+    moving = moving_in(
         before,
         options.moves,
         lambda pod, node: node in names or pod in companions,
@@ -141,12 +143,12 @@ def task_of(
         drain=True,
         rolling=bool(options.rolling),
     )
-    cluster = numbered.cluster
+    cluster = moving.cluster
     require_supported(cluster)
-    return Task(
-        numbered,
+    return DrainTask(
+        moving,
         tuple(cluster.node_index[name] for name in sorted(names)),
-        frozenset(cluster.node_index[name] for name in shut),
+        frozenset(cluster.node_index[name] for name in cordoned_names),
         options,
     )
 

@@ -59,7 +59,7 @@ def solution():
 @pytest.mark.parametrize("seed", range(few_or_all(3, 80)))
 @pytest.mark.parametrize("make", ROUNDS)
 def test_no_certificate_excludes_a_replayed_plan(make, seed, monkeypatch):
-    monkeypatch.setattr(relaxation, "MOST_POOLS", (32, 2)[seed % 2])
+    monkeypatch.setattr(relaxation, "MAX_POOLS", (32, 2)[seed % 2])
     snapshot = replace(make(seed), weight_by=("", "gangs", "", "cpu", "")[seed % 5])
     try:
         require_supported(build_cluster(snapshot))

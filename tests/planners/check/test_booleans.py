@@ -31,7 +31,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.models.kubernetes.resource_api import ResourceClaim
 from kubestow.planners.check.booleans.resolve import solved_again
 from kubestow.planners.check.documents import check_document
-from kubestow.planners.check.exhaustive import MOST_NODES
+from kubestow.planners.check.exhaustive import MAX_NODES
 from kubestow.planners.diagnosis.why.question import why
 
 KEEPS = "no plan places it while all of them apply"
@@ -137,11 +137,11 @@ def large(*, members=3, cards=3):
 
     On every node runs a pod that may be evicted for it.
     """
-    nodes = [node(f"n{k}", cpu="8") for k in range(MOST_NODES)]
+    nodes = [node(f"n{k}", cpu="8") for k in range(MAX_NODES)]
     served = [
-        slice_on(f"n{k}", *(gpu(f"g{c}", model=f"m{c % 2}") for c in range(CARDS))) for k in range(MOST_NODES)
+        slice_on(f"n{k}", *(gpu(f"g{c}", model=f"m{c % 2}") for c in range(CARDS))) for k in range(MAX_NODES)
     ]
-    victims = [pod(f"v{k}").req(cpu="1").on(f"n{k}") for k in range(MOST_NODES)]
+    victims = [pod(f"v{k}").req(cpu="1").on(f"n{k}") for k in range(MAX_NODES)]
     gang = [
         part
         for k in range(members)

@@ -18,7 +18,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.models.errors import KubestowError
 from kubestow.models.eviction_limits import EvictionLimits, PodSelector
 from kubestow.planners.check.documents import check_document
-from kubestow.planners.check.exhaustive import MOST_NODES, places_any
+from kubestow.planners.check.exhaustive import MAX_NODES, places_any
 from kubestow.planners.comparison.compare import compare
 from kubestow.planners.diagnosis.why.question import why
 from kubestow.solver.api import solve
@@ -286,7 +286,7 @@ def test_the_tables_of_a_comparison_are_those_of_its_plans(change, claim):
 
 
 def test_a_large_round_is_not_searched():
-    many = cluster(*[node(f"n{k}") for k in range(MOST_NODES + 1)], P)
+    many = cluster(*[node(f"n{k}") for k in range(MAX_NODES + 1)], P)
     assert places_any(build_cluster(replace(many, asked=("default/p",)))) is None
 
 

@@ -76,7 +76,7 @@ def helps(question, steps):
     except KubestowError:
         return False  # the API server refuses it
     after, _ = settled(question.snapshot, changed)
-    kept = tuple(sorted(trials.kept | {step.moves for step in steps if step.moves}))
+    kept = tuple(sorted(trials.protected | {step.moves for step in steps if step.moves}))
     return best_plan_helps(
         build_cluster(replace(after, asked=tuple(sorted(question.subject.keys)), kept=kept))
     )
@@ -102,7 +102,7 @@ def faults(question):
         wrong.append("the answer is open")
     if ours != cheapest:
         wrong.append(f"{answer.answer} costs {ours}, the cheapest of all sets {cheapest}")
-    for trial in question.found.trials:
+    for trial in question.results.trials:
         if not helps(question, trial.steps):
             wrong.append(f"does not help: {[step.text for step in trial.steps]}")
     return wrong, answer.answer

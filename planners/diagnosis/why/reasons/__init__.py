@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from . import devices, evictions, flavors, nodes, pods, queue, quotas, room, volumes
+from . import capacity, devices, evictions, flavors, nodes, pods, queue, quotas, volumes
 from .base import Reason, Subject
 
 if TYPE_CHECKING:
@@ -19,19 +19,19 @@ if TYPE_CHECKING:
 
 __all__ = ["Reason", "Subject", "lifted", "reasons_of"]
 
-_MODULES = (evictions, volumes, pods, devices, nodes, room, quotas, queue)
+_MODULES = (evictions, volumes, pods, devices, nodes, capacity, quotas, queue)
 
 
 def reasons_of(subject: Subject) -> list[Reason]:
-    """Return all rules of the round that speak of the pods, each once."""
-    found: dict[tuple[str, str, str], Reason] = {}
-    for each in _MODULES:
-        for reason in each.reasons(subject):
-            own = reason.object.startswith("Pod ") and reason.field.startswith("spec.")
-            where = "" if own and "pods" not in reason.facts else reason.object
-            key = where, reason.field, reason.text
-            found[key] = _merged(found[key], reason) if key in found else reason
-    return flavors.attributed(subject, found.values())
+    """Return all rules of the round that apply to the pods, each once."""
+    by_identity: dict[tuple[str, str, str], Reason] = {}
+    for module in _MODULES:
+        for reason in module.reasons(subject):
+            is_pod_rule = reason.object.startswith("Pod ") and reason.field.startswith("spec.")
+            owner = "" if is_pod_rule and "pods" not in reason.facts else reason.object
+            key = owner, reason.field, reason.text
+            by_identity[key] = _merged(by_identity[key], reason) if key in by_identity else reason
+    return flavors.attributed(subject, by_identity.values())
 
 
 def _merged(one: Reason, other: Reason) -> Reason:

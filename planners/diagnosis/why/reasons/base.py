@@ -1,4 +1,4 @@
-"""A reason: one rule of a round that speaks of a pod, as its author wrote it, and the round without it."""
+"""A reason: one rule that applies to a pod, as written in the input, with a function that lifts it."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ class Reason:
     kind : str
         The kind of rule; one of `KINDS`.
     object : str
-        Whose rule it is: kind and name of the object, such as `Pod shop/web-0`.
+        The kind and name of the object that has the rule, such as `Pod shop/web-0`.
     field : str
         Its location in the object.
     text : str
         A description of the rule, as it was written.
     lift : function
-        From the round to the round without the rule.
+        Returns a snapshot without the rule.
     location : str
         The nodes that the rule allows, as a selector. It is not part of the rule's identity.
     facts : mapping
@@ -88,7 +88,7 @@ class Subject:
     whole : bool
         Whether the subject is the whole group, not one pod.
     leaves : tuple of Group
-        The groups of a group of groups.
+        The leaf groups of a composite group.
     by_all_labels : bool
         Whether labels that no selector reads separate classes too, as in answers that version 0.2 stored.
     """
@@ -103,7 +103,7 @@ class Subject:
 
     @property
     def groups(self) -> tuple[Group, ...]:
-        """The groups whose rules bear on the pods."""
+        """The groups whose rules apply to the pods."""
         return self.leaves if self.group is None else (self.group,)
 
     @cached_property
@@ -149,11 +149,11 @@ def on_specs(keys: frozenset[str], change: Callable[[PodSpec], Mapping[str, Any]
     return on_pods(keys, apply)
 
 
-def listed(names: Sequence[str], most: int = 4) -> str:
-    """Join names; of many the first ones, and how many more."""
-    if len(names) <= most:
+def listed(names: Sequence[str], max_names: int = 4) -> str:
+    """Join names, replacing the end of a long list with a count."""
+    if len(names) <= max_names:
         return ", ".join(names)
-    return f"{', '.join(names[: most - 1])} and {len(names) - most + 1} more"
+    return f"{', '.join(names[: max_names - 1])} and {len(names) - max_names + 1} more"
 
 
 def filters(subject: Subject, info: PodInfo, plugin: str) -> bool:

@@ -34,19 +34,19 @@ def reasons(subject: Subject) -> Iterator[Reason]:
     claims = {item.key: item for item in cluster.snapshot.resource_claims}
     groups = {item.key: item for item in cluster.snapshot.pod_groups}
     shared = cluster.gates.enabled("DRAWorkloadResourceClaims")
-    known = PodClaims(claims, groups if shared else {})
-    found: dict[str, ResourceClaim] = {}
+    pod_claims = PodClaims(claims, groups if shared else {})
+    used_claims: dict[str, ResourceClaim] = {}
     for info in subject.infos:
         if not info.pod.spec.resource_claims or not filters(subject, info, names.DYNAMIC_RESOURCES):
             continue
         try:
-            found.update((claim.key, claims[claim.key]) for claim in known.of(info.pod))
+            used_claims.update((claim.key, claims[claim.key]) for claim in pod_claims.of(info.pod))
         except ClaimProblem as problem:
             yield from _missing(subject, info, str(problem))
     tainted = _has_taints(cluster.snapshot)
-    for claim in found.values():
+    for claim in used_claims.values():
         if claim.status.allocation is None:
-            yield from _open(claim, tainted=tainted)
+            yield from _unallocated(claim, tainted=tainted)
         elif claim.status.allocation.node_selector is not None:
             yield Reason(
                 kind="claimReach",
@@ -77,29 +77,29 @@ def _has_taints(snapshot: Snapshot) -> bool:
     return bool(snapshot.device_taint_rules) or any(device.taints for device in devices)
 
 
-def _open(claim: ResourceClaim, *, tainted: bool) -> Iterator[Reason]:
+def _unallocated(claim: ResourceClaim, *, tainted: bool) -> Iterator[Reason]:
     """Yield the rules of a claim whose devices are still to be chosen."""
-    where = f"ResourceClaim {claim.key}"
+    owner = f"ResourceClaim {claim.key}"
     for request in claim.spec.devices.requests:
         path = f"spec.devices.requests[{request.name}]"
         yield Reason(
             kind="deviceRequest",
-            object=where,
+            object=owner,
             field=path,
-            text=f"claim {claim.key} requests {_wanted(request)}",
+            text=f"claim {claim.key} requests {_describe(request)}",
             lift=partial(_without_requested, claim.key, request.name),
             facts={"claim": claim.key, "request": request.name},
         )
         expressions = [
             selector.cel.expression
-            for want in _wants(request)
-            for selector in want.selectors
+            for alternative in _alternatives(request)
+            for selector in alternative.selectors
             if selector.cel is not None
         ]
         for expression in dict.fromkeys(expressions):
             yield Reason(
                 kind="deviceSelector",
-                object=where,
+                object=owner,
                 field=f"{path}.selectors",
                 text=f"claim {claim.key}, request {request.name}: selector {expression}",
                 lift=partial(_on_devices, claim.key, partial(_without_selector, request.name, expression)),
@@ -108,7 +108,7 @@ def _open(claim: ResourceClaim, *, tainted: bool) -> Iterator[Reason]:
         if tainted:
             yield Reason(
                 kind="deviceTaint",
-                object=where,
+                object=owner,
                 field=f"{path}.tolerations",
                 text=f"claim {claim.key}, request {request.name} does not tolerate some device taints",
                 lift=partial(_on_devices, claim.key, partial(_tolerant, request.name)),
@@ -116,26 +116,27 @@ def _open(claim: ResourceClaim, *, tainted: bool) -> Iterator[Reason]:
             )
     for constraint in claim.spec.devices.constraints:
         attribute = constraint.match_attribute or constraint.distinct_attribute
-        word = "matchAttribute" if constraint.match_attribute else "distinctAttribute"
+        field_name = "matchAttribute" if constraint.match_attribute else "distinctAttribute"
         yield Reason(
             kind="deviceConstraint",
-            object=where,
+            object=owner,
             field="spec.devices.constraints",
-            text=f"claim {claim.key}: {word} {attribute}",
+            text=f"claim {claim.key}: {field_name} {attribute}",
             lift=partial(_on_devices, claim.key, partial(_without_constraint, constraint)),
-            facts={"claim": claim.key, word: attribute},
+            facts={"claim": claim.key, field_name: attribute},
         )
 
 
-def _wants(request: DeviceRequest) -> tuple[ExactDeviceRequest | DeviceSubRequest, ...]:
+def _alternatives(request: DeviceRequest) -> tuple[ExactDeviceRequest | DeviceSubRequest, ...]:
     return request.first_available if request.exactly is None else (request.exactly,)
 
 
-def _wanted(request: DeviceRequest) -> str:
+def _describe(request: DeviceRequest) -> str:
     """Describe a request: `2 of gpu`, `all of gpu`, alternatives with `or`."""
     return " or ".join(
-        f"{'all' if want.allocation_mode == 'All' else want.count} of class {want.device_class_name}"
-        for want in _wants(request)
+        f"{'all' if alternative.allocation_mode == 'All' else alternative.count} "
+        f"of class {alternative.device_class_name}"
+        for alternative in _alternatives(request)
     )
 
 
@@ -168,8 +169,8 @@ def _without_requested(key: str, name: str, snapshot: Snapshot) -> Snapshot:
     claim = next(item for item in changed.resource_claims if item.key == key)
     if claim.spec.devices.requests:
         return changed
-    made = {
-        item.key: {each.name for each in item.status.resource_claim_statuses if _names(each, claim)}
+    group_entries = {
+        item.key: {each.name for each in item.status.resource_claim_statuses if _refers_to(each, claim)}
         for item in changed.pod_groups
     }
 
@@ -177,20 +178,20 @@ def _without_requested(key: str, name: str, snapshot: Snapshot) -> Snapshot:
         if pod.namespace != claim.namespace or not pod.spec.resource_claims or pod.spec.node_name:
             return pod
         group = pod.spec.scheduling_group
-        entries = {each.name for each in pod.status.resource_claim_statuses if _names(each, claim)}
+        entries = {each.name for each in pod.status.resource_claim_statuses if _refers_to(each, claim)}
         if group is not None:
-            entries |= made.get(f"{pod.namespace}/{group.pod_group_name}", set())
-        kept = tuple(
+            entries |= group_entries.get(f"{pod.namespace}/{group.pod_group_name}", set())
+        remaining = tuple(
             item
             for item in pod.spec.resource_claims
             if item.resource_claim_name != claim.name and item.name not in entries
         )
-        return pod.model_copy(update={"spec": pod.spec.model_copy(update={"resource_claims": kept})})
+        return pod.model_copy(update={"spec": pod.spec.model_copy(update={"resource_claims": remaining})})
 
     return replace(changed, pods=tuple(map(freed, changed.pods)))
 
 
-def _names(status: PodResourceClaimStatus, claim: ResourceClaim) -> bool:
+def _refers_to(status: PodResourceClaimStatus, claim: ResourceClaim) -> bool:
     return status.resource_claim_name == claim.name
 
 
@@ -198,16 +199,16 @@ def _without_request(name: str, devices: DeviceClaim) -> dict[str, Any]:
     constraints = []
     for item in devices.constraints:
         # An empty list would be all requests.
-        left = tuple(each for each in item.requests if each.partition("/")[0] != name)
-        if left or not item.requests:
-            constraints.append(item.model_copy(update={"requests": left}))
+        other_requests = tuple(each for each in item.requests if each.partition("/")[0] != name)
+        if other_requests or not item.requests:
+            constraints.append(item.model_copy(update={"requests": other_requests}))
     return {
         "requests": tuple(item for item in devices.requests if item.name != name),
         "constraints": tuple(constraints),
     }
 
 
-def _changed_wants(
+def _changed_alternatives(
     name: str, change: Callable[[Any], dict[str, Any]], devices: DeviceClaim
 ) -> dict[str, Any]:
     def apply(request: DeviceRequest) -> DeviceRequest:
@@ -218,7 +219,8 @@ def _changed_wants(
             update={
                 "exactly": None if exactly is None else exactly.model_copy(update=change(exactly)),
                 "first_available": tuple(
-                    want.model_copy(update=change(want)) for want in request.first_available
+                    alternative.model_copy(update=change(alternative))
+                    for alternative in request.first_available
                 ),
             }
         )
@@ -227,19 +229,23 @@ def _changed_wants(
 
 
 def _without_selector(name: str, expression: str, devices: DeviceClaim) -> dict[str, Any]:
-    def freed(want: Any) -> dict[str, Any]:
+    def freed(alternative: Any) -> dict[str, Any]:
         return {
             "selectors": tuple(
-                item for item in want.selectors if item.cel is None or item.cel.expression != expression
+                item
+                for item in alternative.selectors
+                if item.cel is None or item.cel.expression != expression
             )
         }
 
-    return _changed_wants(name, freed, devices)
+    return _changed_alternatives(name, freed, devices)
 
 
 def _tolerant(name: str, devices: DeviceClaim) -> dict[str, Any]:
     everything = DeviceToleration(operator="Exists")
-    return _changed_wants(name, lambda want: {"tolerations": (*want.tolerations, everything)}, devices)
+    return _changed_alternatives(
+        name, lambda alternative: {"tolerations": (*alternative.tolerations, everything)}, devices
+    )
 
 
 def _without_constraint(constraint: DeviceConstraint, devices: DeviceClaim) -> dict[str, Any]:

@@ -23,8 +23,8 @@ GUARD = "allowDisruptionByPriorityGreaterThanOrEqual"
 
 
 def reasons(subject: Subject) -> Iterator[Reason]:
-    """Yield the rules about evictions that bear on the pods."""
-    yield from _never(subject)
+    """Yield the rules about evictions that apply to the pods."""
+    yield from _preemption_policies(subject)
     yield from _guards(subject)
     yield from _terminating(subject)
     yield from _limits(subject)
@@ -49,30 +49,32 @@ def _preemptible(snapshot: Snapshot) -> Snapshot:
 def _limits(subject: Subject) -> Iterator[Reason]:
     """Yield each limit that the round was given."""
     limits = subject.cluster.snapshot.limits
-    given: list[tuple[str, str, dict[str, Any]]] = []
+    active_limits: list[tuple[str, str, dict[str, Any]]] = []
     if limits.evictions is not None:
-        given.append(("--max-evictions", f"at most {limits.evictions} evictions", {"evictions": None}))
+        active_limits.append(
+            ("--max-evictions", f"at most {limits.evictions} evictions", {"evictions": None})
+        )
     if limits.violations is not None:
-        words = f"at most {limits.violations} PodDisruptionBudget violations"
-        given.append(("--max-violations", words, {"violations": None}))
+        description = f"at most {limits.violations} PodDisruptionBudget violations"
+        active_limits.append(("--max-violations", description, {"violations": None}))
     if limits.never:
-        words = f"no eviction of {listed([str(pods) for pods in limits.never])}"
-        given.append(("--never-evict", words, {"never": ()}))
-    for option, words, without in given:
+        description = f"no eviction of {listed([str(pods) for pods in limits.never])}"
+        active_limits.append(("--never-evict", description, {"never": ()}))
+    for option, description, cleared in active_limits:
         yield Reason(
             kind="limit",
             object="the limits on evictions",
             field=option,
-            text=f"limit: {words}",
-            lift=partial(_beyond, without),
+            text=f"limit: {description}",
+            lift=partial(_without_limit, cleared),
         )
 
 
-def _beyond(without: Mapping[str, Any], snapshot: Snapshot) -> Snapshot:
-    return replace(snapshot, limits=replace(snapshot.limits, **without))
+def _without_limit(cleared: Mapping[str, Any], snapshot: Snapshot) -> Snapshot:
+    return replace(snapshot, limits=replace(snapshot.limits, **cleared))
 
 
-def _never(subject: Subject) -> Iterator[Reason]:
+def _preemption_policies(subject: Subject) -> Iterator[Reason]:
     cluster = subject.cluster
     lowest = min((min_preemptor_priority(cluster, v) for v in cluster.bound), default=None)
     for info in subject.kinds:
@@ -98,11 +100,11 @@ def _guards(subject: Subject) -> Iterator[Reason]:
     covered: set[int] = set()
     for guard, pods in sorted(guarded.items()):
         charged = {info.index: charged_budgets(cluster, info.index) for info in pods}
-        kept = [info for info in pods if charged[info.index]]
-        if not kept:
+        protected = [info for info in pods if charged[info.index]]
+        if not protected:
             continue
-        covered |= {b for found in charged.values() for b in found}
-        keys = [info.key for info in kept]
+        covered |= {b for indices in charged.values() for b in indices}
+        keys = [info.key for info in protected]
         yield Reason(
             kind="guard",
             object=f"Pod {listed(keys)}",
@@ -131,21 +133,21 @@ def _unguarded(pod: Pod) -> Pod:
 
 
 def _without_budget(key: str, snapshot: Snapshot) -> Snapshot:
-    kept = tuple(item for item in snapshot.pod_disruption_budgets if item.key != key)
-    return replace(snapshot, pod_disruption_budgets=kept)
+    remaining = tuple(item for item in snapshot.pod_disruption_budgets if item.key != key)
+    return replace(snapshot, pod_disruption_budgets=remaining)
 
 
 def _terminating(subject: Subject) -> Iterator[Reason]:
     cluster = subject.cluster
     keys = [cluster.pods[v].key for v in cluster.bound if cluster.pods[v].terminating]
     if keys:
-        gone = frozenset(keys)
+        terminating = frozenset(keys)
         yield Reason(
             kind="terminating",
             object=f"Pod {listed(keys)}",
             field="metadata.deletionTimestamp",
             text="resources held by terminating pods",
-            lift=partial(_without_pods, gone),
+            lift=partial(_without_pods, terminating),
             facts={"pods": keys},
         )
 

@@ -1,4 +1,4 @@
-"""Rules between a pod and a node's marks: taints, cordons, selectors, node affinity."""
+"""Rules between a pod and a node's properties: taints, cordons, selectors, node affinity."""
 
 from __future__ import annotations
 
@@ -39,21 +39,21 @@ def reasons(subject: Subject) -> Iterator[Reason]:
 
 def _taints(subject: Subject) -> Iterator[Reason]:
     cluster = subject.cluster
-    found: dict[tuple[str, str, str], tuple[Taint, list[str]]] = {}
+    nodes_by_taint: dict[tuple[str, str, str], tuple[Taint, list[str]]] = {}
     for node in cluster.nodes:
         for taint in node.spec.taints:
             if taint.effect in HARD_EFFECTS:
                 key = taint.key, taint.value, taint.effect
-                found.setdefault(key, (taint, []))[1].append(node.name)
-    for taint, nodes in found.values():
+                nodes_by_taint.setdefault(key, (taint, []))[1].append(node.name)
+    for taint, nodes in nodes_by_taint.values():
         if _untolerated(subject, taint):
-            written = f"{taint.key}={taint.value}:{taint.effect}" if taint.value else _plain(taint)
+            description = f"{taint.key}={taint.value}:{taint.effect}" if taint.value else _plain(taint)
             toleration = Toleration(key=taint.key, operator="Equal", value=taint.value, effect=taint.effect)
             yield Reason(
                 kind="taint",
                 object=f"Node {listed(nodes)}",
                 field="spec.taints",
-                text=f"taint {written}, which it does not tolerate",
+                text=f"taint {description}, which it does not tolerate",
                 lift=on_specs(subject.keys, partial(_tolerate, toleration)),
                 facts={"key": taint.key, "value": taint.value, "effect": taint.effect, "nodes": nodes},
             )
@@ -97,11 +97,11 @@ def _cordons(subject: Subject) -> Iterator[Reason]:
 def _selectors(subject: Subject, info: PodInfo) -> Iterator[Reason]:
     if not filters(subject, info, names.NODE_AFFINITY):
         return
-    spec, where = info.pod.spec, f"Pod {info.key}"
+    spec, owner = info.pod.spec, f"Pod {info.key}"
     for key, value in spec.node_selector.items():
         yield Reason(
             kind="nodeSelector",
-            object=where,
+            object=owner,
             field=f"spec.nodeSelector[{key}]",
             text=f"nodeSelector {key}={value}",
             lift=on_specs(subject.like(info), partial(_without_label, key, value)),
@@ -115,28 +115,28 @@ def _selectors(subject: Subject, info: PodInfo) -> Iterator[Reason]:
         terms = " or ".join(f"({_term(term)})" for term in required.node_selector_terms)
         yield Reason(
             kind="nodeAffinity",
-            object=where,
+            object=owner,
             field=path,
             text=f"required node affinity {terms if terms.strip('()') else 'with no requirements'}",
             lift=on_specs(subject.like(info), partial(_without_affinity, required)),
         )
         return
     [term] = required.node_selector_terms
-    for place, item in (
+    for field_name, item in (
         *(("matchExpressions", item) for item in term.match_expressions),
         *(("matchFields", item) for item in term.match_fields),
     ):
         yield Reason(
             kind="nodeAffinity",
-            object=where,
-            field=f"{path}.nodeSelectorTerms[0].{place}",
-            text=f"required node affinity {_written(item)}",
+            object=owner,
+            field=f"{path}.nodeSelectorTerms[0].{field_name}",
+            text=f"required node affinity {_describe(item)}",
             lift=on_specs(subject.like(info), partial(_without_requirement, item)),
             facts={
                 "key": item.key,
                 "operator": item.operator,
                 "values": list(item.values),
-                "ofFields": place == "matchFields",
+                "ofFields": field_name == "matchFields",
             },
         )
 
@@ -146,17 +146,17 @@ def _required(spec: PodSpec) -> NodeSelector | None:
     return affinity.required if affinity else None
 
 
-def _written(item: NodeSelectorRequirement) -> str:
+def _describe(item: NodeSelectorRequirement) -> str:
     return condition(requirement(item.key, item.operator, tuple(item.values)))
 
 
 def _term(term: NodeSelectorTerm) -> str:
-    return ", ".join(map(_written, (*term.match_expressions, *term.match_fields)))
+    return ", ".join(map(_describe, (*term.match_expressions, *term.match_fields)))
 
 
 def _without_label(key: str, value: str, spec: PodSpec) -> dict[str, Any]:
-    kept = {k: v for k, v in spec.node_selector.items() if (k, v) != (key, value)}
-    return {"node_selector": kept}
+    remaining = {k: v for k, v in spec.node_selector.items() if (k, v) != (key, value)}
+    return {"node_selector": remaining}
 
 
 def _without_affinity(required: NodeSelector, spec: PodSpec) -> dict[str, Any]:

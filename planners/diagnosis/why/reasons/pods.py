@@ -41,18 +41,18 @@ def reasons(subject: Subject) -> Iterator[Reason]:
 
 
 def _spread(subject: Subject, info: PodInfo) -> Iterator[Reason]:
-    own = info.pod.spec.topology_spread_constraints
+    constraints = info.pod.spec.topology_spread_constraints
     if info.scheduler in subject.cluster.profiles:
         parsed = hard_constraints(subject.cluster, info.index)
     else:
         parsed = tuple(c for c in constraints_of(subject.cluster, info.index) if c.is_hard)
-    if not own:
+    if not constraints:
         if parsed:
             yield Reason(
                 kind="topologySpread",
                 object="KubeSchedulerConfiguration",
                 field="PodTopologySpreadArgs.defaultConstraints",
-                text="default constraints " + ", ".join(map(_written, parsed)),
+                text="default constraints " + ", ".join(map(_describe, parsed)),
                 lift=on_specs(subject.like(info), lambda spec: {"topology_spread_constraints": (_SOFT,)}),
             )
         return
@@ -61,16 +61,16 @@ def _spread(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             kind="topologySpread",
             object=f"Pod {info.key}",
             field=f"spec.topologySpreadConstraints[{constraint.index}]",
-            text=f"topologySpreadConstraint {_written(constraint)}",
-            lift=on_specs(subject.like(info), partial(_softened, own[constraint.index])),
+            text=f"topologySpreadConstraint {_describe(constraint)}",
+            lift=on_specs(subject.like(info), partial(_softened, constraints[constraint.index])),
             facts={"constraint": constraint.index},
         )
 
 
-def _written(constraint: SpreadConstraint) -> str:
-    least = f", minDomains {constraint.min_domains}" if constraint.min_domains > 1 else ""
+def _describe(constraint: SpreadConstraint) -> str:
+    min_domains = f", minDomains {constraint.min_domains}" if constraint.min_domains > 1 else ""
     pods = selected(constraint.selector)
-    return f"maxSkew {constraint.max_skew} over {constraint.topology_key}{least}, pods {pods}"
+    return f"maxSkew {constraint.max_skew} over {constraint.topology_key}{min_domains}, pods {pods}"
 
 
 def _softened(constraint: TopologySpreadConstraint, spec: PodSpec) -> dict[str, Any]:
@@ -78,8 +78,10 @@ def _softened(constraint: TopologySpreadConstraint, spec: PodSpec) -> dict[str, 
     soft = constraint.model_copy(
         update={"when_unsatisfiable": "ScheduleAnyway", "min_domains": None, "fallback_criteria": ()}
     )
-    kept = spec.topology_spread_constraints
-    return {"topology_spread_constraints": tuple(soft if item == constraint else item for item in kept)}
+    constraints = spec.topology_spread_constraints
+    return {
+        "topology_spread_constraints": tuple(soft if item == constraint else item for item in constraints)
+    }
 
 
 # -- inter-pod affinity --
@@ -89,15 +91,15 @@ def _own_terms(subject: Subject, info: PodInfo) -> Iterator[Reason]:
     affinity = info.pod.spec.affinity
     if affinity is None:
         return
-    for attribute, word in (("pod_affinity", "podAffinity"), ("pod_anti_affinity", "podAntiAffinity")):
+    for attribute, field_name in (("pod_affinity", "podAffinity"), ("pod_anti_affinity", "podAntiAffinity")):
         rules = getattr(affinity, attribute)
         for number, term in enumerate(() if rules is None else rules.required):
-            field = f"spec.affinity.{word}.requiredDuringSchedulingIgnoredDuringExecution[{number}]"
+            field = f"spec.affinity.{field_name}.requiredDuringSchedulingIgnoredDuringExecution[{number}]"
             yield Reason(
-                kind=word,
+                kind=field_name,
                 object=f"Pod {info.key}",
                 field=field,
-                text=f"required {word} {_term(subject, info.pod, term)}",
+                text=f"required {field_name} {_term(subject, info.pod, term)}",
                 lift=on_specs(subject.like(info), partial(_without_term, attribute, term)),
                 facts={"term": number},
             )
@@ -105,27 +107,27 @@ def _own_terms(subject: Subject, info: PodInfo) -> Iterator[Reason]:
 
 def _term(subject: Subject, pod: Pod, term: PodAffinityTerm) -> str:
     parsed = parse_term(term, pod.namespace, subject.cluster.namespaces)
-    where = (
+    scope = (
         ""
         if parsed.namespaces == frozenset({pod.namespace})
         else " in " + ("all namespaces" if parsed.namespaces is None else listed(sorted(parsed.namespaces)))
     )
-    return f"over {term.topology_key}, pods {selected(parsed.selector)}{where}"
+    return f"over {term.topology_key}, pods {selected(parsed.selector)}{scope}"
 
 
 def _without_term(attribute: str, term: PodAffinityTerm, spec: PodSpec) -> dict[str, Any]:
     rules = getattr(spec.affinity, attribute) if spec.affinity else None
     if spec.affinity is None or rules is None:
         return {}
-    kept = tuple(item for item in rules.required if item != term)
-    changed = rules.model_copy(update={"required_during_scheduling_ignored_during_execution": kept})
+    remaining = tuple(item for item in rules.required if item != term)
+    changed = rules.model_copy(update={"required_during_scheduling_ignored_during_execution": remaining})
     return {"affinity": spec.affinity.model_copy(update={attribute: changed})}
 
 
 def _terms_of_others(subject: Subject) -> Iterator[Reason]:
     """Yield the anti-affinity terms of running pods that exclude the pods, merging equivalent ones."""
     cluster = subject.cluster
-    found: dict[tuple[str, str], tuple[PodAffinityTerm, list[Pod]]] = {}
+    pods_by_term: dict[tuple[str, str], tuple[PodAffinityTerm, list[Pod]]] = {}
     for v in cluster.bound:
         info = cluster.pods[v]
         rules = info.pod.spec.affinity.pod_anti_affinity if info.pod.spec.affinity else None
@@ -136,19 +138,19 @@ def _terms_of_others(subject: Subject) -> Iterator[Reason]:
                 parsed.accepts(other.namespace, other.labels, cluster.namespaces) for other in subject.infos
             ):
                 text = f"required podAntiAffinity {_term(subject, info.pod, term)}"
-                found.setdefault((info.namespace, text), (term, []))[1].append(info.pod)
-    for (_, text), (term, pods) in found.items():
+                pods_by_term.setdefault((info.namespace, text), (term, []))[1].append(info.pod)
+    for (_, text), (term, pods) in pods_by_term.items():
         keys = [pod.key for pod in pods]
         yield Reason(
             kind="runningAntiAffinity",
             object=f"Pod {listed(keys)}",
             field="spec.affinity.podAntiAffinity",
             text=f"{text} of {'a running pod' if len(keys) == 1 else f'{len(keys)} running pods'}",
-            lift=on_pods(frozenset(keys), partial(_keeping_no_distance, term)),
+            lift=on_pods(frozenset(keys), partial(_without_anti_affinity_term, term)),
             facts={"pods": keys, "topologyKey": term.topology_key},
         )
 
 
-def _keeping_no_distance(term: PodAffinityTerm, pod: Pod) -> Pod:
+def _without_anti_affinity_term(term: PodAffinityTerm, pod: Pod) -> Pod:
     changed = _without_term("pod_anti_affinity", term, pod.spec)
     return pod.model_copy(update={"spec": pod.spec.model_copy(update=changed)})

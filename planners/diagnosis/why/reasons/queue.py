@@ -36,13 +36,14 @@ def reasons(subject: Subject) -> Iterator[Reason]:
 
 
 def _gates(subject: Subject, info: PodInfo) -> Iterator[Reason]:
-    held = info.pod.spec.queueing.held if info.pod.spec.queueing else ""
+    hold_reason = info.pod.spec.queueing.held if info.pod.spec.queueing else ""
     for gate in info.pod.spec.scheduling_gates:
         yield Reason(
             kind="schedulingGate",
             object=f"Pod {info.key}",
             field="spec.schedulingGates",
-            text=f"scheduling gate {gate.name}" + (f": {held}" if held and gate == HELD else ""),
+            text=f"scheduling gate {gate.name}"
+            + (f": {hold_reason}" if hold_reason and gate == HELD else ""),
             lift=on_specs(subject.like(info), partial(_without_gate, gate)),
             facts={"gate": gate.name},
         )
@@ -73,41 +74,41 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
     reference = group_name(cluster.pods[group.members[0]].pod)
     assert reference is not None
     members = frozenset(cluster.pods[i].key for i in group.members)
-    where = f"PodGroup {group.key}"
+    owner = f"PodGroup {group.key}"
     spec = _spec_of(cluster.snapshot, group.key, reference)
     if spec is None:
         yield Reason(
             kind="podGroup",
-            object=where,
+            object=owner,
             field="spec.schedulingGroup" if not reference.workload else "spec.workloadRef",
             text=f"the group {group.key}, which is not in the input",
-            lift=on_specs(members, _by_itself),
+            lift=on_specs(members, _without_group),
         )
         return
     if group.waits not in (None, TOO_FEW) and not _lacks_groups(subject, group):
         yield Reason(
             kind="podGroup",
-            object=where,
+            object=owner,
             field="(all of its members)",
             text=f"the group {group.key}, which is not ready for scheduling: {group.waits}",
-            lift=on_specs(subject.keys, _by_itself),
+            lift=on_specs(subject.keys, _without_group),
         )
     if group.min_count is not None:
         yield Reason(
             kind="minCount",
-            object=where,
+            object=owner,
             field="spec.schedulingPolicy.gang.minCount",
             text=f"gang of at least {group.min_count} pods",
-            lift=partial(on_group, group.key, _alone),
+            lift=partial(on_group, group.key, _without_gang),
             facts={"minCount": group.min_count, "waiting": len(group.pending), "running": len(group.running)},
         )
     for key in group.topology_keys:
         yield Reason(
             kind="topology",
-            object=where,
+            object=owner,
             field="spec.schedulingConstraints.topology",
             text=f"all of the group in one {key}",
-            lift=partial(on_group, group.key, partial(_anywhere, key)),
+            lift=partial(on_group, group.key, partial(_without_topology_key, key)),
             facts={"key": key},
         )
 
@@ -119,7 +120,7 @@ def _lacks_groups(subject: Subject, group: Group) -> bool:
     return tree is not None and bool(path) and tree.complete(path) and (group.waits or "").endswith(QUORUM)
 
 
-def _by_itself(spec: PodSpec) -> dict[str, Any]:
+def _without_group(spec: PodSpec) -> dict[str, Any]:
     return {"scheduling_group": None, "workload_ref": None}
 
 
@@ -133,24 +134,24 @@ def _parents(subject: Subject, group: Group) -> Iterator[Reason]:
         item = composites.get(key)
         if item is None:
             continue
-        where = f"CompositePodGroup {key}"
+        owner = f"CompositePodGroup {key}"
         if item.spec.scheduling_policy.gang is not None:
             yield Reason(
                 kind="minGroupCount",
-                object=where,
+                object=owner,
                 field="spec.schedulingPolicy.gang.minGroupCount",
                 text=f"at least {groups_needed(item.spec)} of its groups start together",
-                lift=partial(on_group, key, _alone),
+                lift=partial(on_group, key, _without_gang),
                 facts={"minGroupCount": groups_needed(item.spec)},
             )
         for constraint in item.spec.scheduling_constraints.topology:
             if constraint.mode == "Required":
                 yield Reason(
                     kind="topology",
-                    object=where,
+                    object=owner,
                     field="spec.schedulingConstraints.topology",
                     text=f"all of its groups in one {constraint.key}",
-                    lift=partial(on_group, key, partial(_anywhere, constraint.key)),
+                    lift=partial(on_group, key, partial(_without_topology_key, constraint.key)),
                     facts={"key": constraint.key},
                 )
 
@@ -197,10 +198,10 @@ def on_group(key: str, change: Callable[[GroupSpec], dict[str, Any]], snapshot: 
     )
 
 
-def _alone(spec: GroupSpec) -> dict[str, Any]:
+def _without_gang(spec: GroupSpec) -> dict[str, Any]:
     return {"scheduling_policy": SchedulingPolicy(basic=BasicPolicy())}
 
 
-def _anywhere(key: str, spec: GroupSpec) -> dict[str, Any]:
-    kept = tuple(item for item in spec.scheduling_constraints.topology if item.key != key)
-    return {"scheduling_constraints": SchedulingConstraints(topology=kept)}
+def _without_topology_key(key: str, spec: GroupSpec) -> dict[str, Any]:
+    remaining = tuple(item for item in spec.scheduling_constraints.topology if item.key != key)
+    return {"scheduling_constraints": SchedulingConstraints(topology=remaining)}

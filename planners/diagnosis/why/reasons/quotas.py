@@ -1,4 +1,4 @@
-"""The rules of job queues: quotas, and who may be preempted."""
+"""The rules of job queues: quotas and preemption policies."""
 
 from __future__ import annotations
 

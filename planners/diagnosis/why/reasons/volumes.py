@@ -1,4 +1,4 @@
-"""Rules of a pod's volumes: the reach of bound ones, claims to be bound, exclusive use, limits of drivers."""
+"""Rules of a pod's volumes: node affinity, unbound claims, exclusive access and attachment limits."""
 
 from __future__ import annotations
 
@@ -50,8 +50,8 @@ def reasons(subject: Subject) -> Iterator[Reason]:
 
 def _inline(info: PodInfo, volume: Volume) -> Iterator[Reason]:
     """Yield the rule that some disks serve one pod, or one node, at a time."""
-    for word in ("gce_persistent_disk", "aws_elastic_block_store", "iscsi", "rbd", "azure_disk"):
-        if getattr(volume, word, None) is not None:
+    for source in ("gce_persistent_disk", "aws_elastic_block_store", "iscsi", "rbd", "azure_disk"):
+        if getattr(volume, source, None) is not None:
             yield _volume(info, volume, "volume", f"volume {volume.name} is an inline disk")
 
 
@@ -82,19 +82,21 @@ def _of_claim(
         text = f"PersistentVolumeClaim {name} {'is being deleted' if claim else 'is not in the input'}"
         yield replace(_volume(info, volume, "volumeClaim", text), permanent=True)
         return
-    behind = volumes.get(claim.spec.volume_name or "")
-    if not is_bound(claim) or behind is None or claim.status.phase == "Lost":
+    persistent_volume = volumes.get(claim.spec.volume_name or "")
+    if not is_bound(claim) or persistent_volume is None or claim.status.phase == "Lost":
         kind = f" of class {claim.spec.storage_class_name}" if claim.spec.storage_class_name else ""
         yield _volume(info, volume, "volumeClaim", f"PersistentVolumeClaim {name}{kind} needs a volume")
-    elif behind.spec.node_affinity is not None or any(key in behind.metadata.labels for key in LABELS):
+    elif persistent_volume.spec.node_affinity is not None or any(
+        key in persistent_volume.metadata.labels for key in LABELS
+    ):
         yield Reason(
             kind="volumeReach",
-            object=f"PersistentVolume {behind.name}",
+            object=f"PersistentVolume {persistent_volume.name}",
             field="spec.nodeAffinity",
-            text=f"volume {behind.name} of claim {name} is restricted to specific nodes",
-            lift=partial(_reached_everywhere, behind.name),
-            facts={"volume": behind.name, "claim": claim.key},
-            location=location_of(behind),
+            text=f"volume {persistent_volume.name} of claim {name} is restricted to specific nodes",
+            lift=partial(_without_node_affinity, persistent_volume.name),
+            facts={"volume": persistent_volume.name, "claim": claim.key},
+            location=location_of(persistent_volume),
         )
     if RWOP in claim.spec.access_modes:
         yield Reason(
@@ -102,12 +104,12 @@ def _of_claim(
             object=f"PersistentVolumeClaim {claim.key}",
             field="spec.accessModes",
             text=f"claim {name} is for one pod at a time ({RWOP})",
-            lift=partial(_for_several, claim.key),
+            lift=partial(_without_exclusive_use, claim.key),
             facts={"claim": claim.key},
         )
 
 
-def _reached_everywhere(name: str, snapshot: Snapshot) -> Snapshot:
+def _without_node_affinity(name: str, snapshot: Snapshot) -> Snapshot:
     def freed(volume: PersistentVolume) -> PersistentVolume:
         if volume.name != name:
             return volume
@@ -122,7 +124,7 @@ def _reached_everywhere(name: str, snapshot: Snapshot) -> Snapshot:
     return replace(snapshot, persistent_volumes=tuple(map(freed, snapshot.persistent_volumes)))
 
 
-def _for_several(key: str, snapshot: Snapshot) -> Snapshot:
+def _without_exclusive_use(key: str, snapshot: Snapshot) -> Snapshot:
     def freed(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
         if claim.key != key:
             return claim

@@ -16,7 +16,7 @@ from kubestow.instances.manifests import load_snapshot
 from kubestow.models.errors import KubestowError
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.planners.check.answers import check_answer
-from kubestow.planners.check.exhaustive import MOST_NODES
+from kubestow.planners.check.exhaustive import MAX_NODES
 from kubestow.planners.diagnosis.why.placeable import Verdict, placeable
 from kubestow.planners.diagnosis.why.question import why
 from kubestow.solver.api import solve
@@ -359,7 +359,7 @@ def unchecked_or_wrong(snapshot):
     only in a large round may that be left to the solver's word.
     """
     found = []
-    judged = ("without it", "while all of them apply")[: 1 + (len(snapshot.nodes) <= MOST_NODES)]
+    judged = ("without it", "while all of them apply")[: 1 + (len(snapshot.nodes) <= MAX_NODES)]
     for left in solve(snapshot, OPTIONS).unschedulable:
         document = why(snapshot, left.pod, OPTIONS)
         assert document["answer"] in ("impossible", "atACost")

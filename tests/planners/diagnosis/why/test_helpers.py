@@ -8,7 +8,7 @@ from support.builders.storage import claim as volume_claim
 
 from kubestow.framework.build import build_cluster
 from kubestow.planners.diagnosis.why.helpers import helpers
-from kubestow.planners.diagnosis.why.witness import after_another, by_themselves
+from kubestow.planners.diagnosis.why.witness import direct_plans, plans_after_another_pod
 from kubestow.solver.plans.replay import follow, inadmissible
 
 P = pod("p").req(cpu="2").priority(10)
@@ -91,7 +91,7 @@ def test_a_plan_without_a_search(objects, placed, evicted):
     built = build_cluster(cluster(*objects))
     p = built.pod_index["default/p"]
     others = [i for i in built.pending if i != p]
-    plan = next(chain(by_themselves(built, [p]), after_another(built, p, others, frozenset())))
+    plan = next(chain(direct_plans(built, [p]), plans_after_another_pod(built, p, others, frozenset())))
     assert {built.pods[i].pod.name for i in plan.placed} == placed
     assert {built.pods[v].pod.name for v in plan.victims} == evicted
     assert not follow(built, plan.moves, plan.allocations).error
@@ -102,6 +102,6 @@ def test_a_gang_goes_to_a_domain_with_room():
     nodes = [node("a", cpu="2").label(rack="r1"), node("b", cpu="4").label(rack="r2")]
     held = pod("v").req(cpu="3").on("b").priority(1)
     built = build_cluster(cluster(*nodes, held, group("g", "rack", gang=2), P.member("g").times(2)))
-    plan = next(by_themselves(built, built.pending))
+    plan = next(direct_plans(built, built.pending))
     assert {built.node_names[n] for n in plan.placed.values()} == {"b"}
     assert [built.pods[v].pod.name for v in plan.victims] == ["v"]

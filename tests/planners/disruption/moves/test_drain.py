@@ -16,7 +16,7 @@ from kubestow.models.moves import MoveOptions
 from kubestow.models.progress import ignore_progress
 from kubestow.models.results.drain import Shortage
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain
-from kubestow.planners.disruption.moves.drained import check_drained, faults_of_drain
+from kubestow.planners.disruption.moves.drain_steps import check_drained, faults_of_drain
 from kubestow.planners.disruption.moves.every_order import EveryOrder
 from kubestow.planners.disruption.moves.task import task_of
 from kubestow.solver.options import SolveOptions

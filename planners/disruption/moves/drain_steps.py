@@ -1,4 +1,4 @@
-"""A drain's steps: their check as a drain, and their words.
+"""Validate a drain's steps, and group them into stages and batches.
 
 The check uses only the steps. They are replayed, and every drained node must be cordoned and then empty. A
 rolling drain must respect its limit on concurrent nodes, and each node must come back empty.
@@ -20,108 +20,108 @@ if TYPE_CHECKING:
 
     from ....framework.state.moves import Change
     from ....models.progress import ProgressListener
-    from .task import Task
+    from .task import DrainTask
 
 
-def check_drained(task: Task, changes: Sequence[Change], watch: ProgressListener) -> None:
-    """Check that steps are those of a drain.
+def check_drained(task: DrainTask, changes: Sequence[Change], watch: ProgressListener) -> None:
+    """Check that the steps are a valid drain.
 
     Raises
     ------
     ReplayFailure
-        Naming the first step or node that does not hold.
+        Naming the first invalid step or node.
     """
-    run = follow(task.moving, changes, task.shut, watch)
+    run = follow(task.moving, changes, task.cordoned, watch)
     fault = run.fault or next(faults_of_drain(task, changes), "")
     if fault:
         raise ReplayFailure(f"the drain fails its replay: {fault}")
 
 
-def faults_of_drain(task: Task, changes: Sequence[Change]) -> Iterator[str]:
+def faults_of_drain(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
     """Yield the reasons why individually valid steps do not drain the task's nodes."""
     moving = task.moving
-    where = {i: moving.cluster.pods[i].initial_node for i in moving.replacement}
-    held = Counter(where.values())
-    closed = set(task.shut)
+    node_of = {i: moving.cluster.pods[i].initial_node for i in moving.replacement}
+    pod_counts = Counter(node_of.values())
+    closed = set(task.cordoned)
     companions = {i for pods in task.gangs_elsewhere() for i in pods if not task.rolling}
-    begun: set[int] = set()
-    done: set[int] = set()
+    started: set[int] = set()
+    finished: set[int] = set()
     for number, change in enumerate(changes):
         match change:
             case Cordon(node):
                 closed.add(node)
-                begun.add(node)
-            case Leave(pod) if pod in where:
-                home = where.pop(pod)
-                held[home] -= 1
+                started.add(node)
+            case Leave(pod) if pod in node_of:
+                source = node_of.pop(pod)
+                pod_counts[source] -= 1
                 if pod in moving.rules.allowances.restarts:
                     continue
-                begun.add(home)
-                if home not in closed and pod not in companions:
+                started.add(source)
+                if source not in closed and pod not in companions:
                     yield (
                         f"step {number} evicts {moving.cluster.pods[pod].key} from a node that is not "
                         "cordoned"
                     )
             case Bind(pod, node):
-                held[node] += 1
-                where[pod] = node
+                pod_counts[node] += 1
+                node_of[pod] = node
             case Uncordon(node):
-                if held[node]:
+                if pod_counts[node]:
                     yield f"step {number} uncordons {task.name(node)} before it is empty"
                 closed.discard(node)
-                done.add(node)
-        if task.rolling and len(begun - done) > task.rolling:
+                finished.add(node)
+        if task.rolling and len(started - finished) > task.rolling:
             yield f"step {number} has more than {task.rolling} nodes drained at a time"
     for node in task.nodes:
-        if node not in done if task.rolling else held[node]:
+        if node not in finished if task.rolling else pod_counts[node]:
             yield f"{task.name(node)} is not emptied"
 
 
-def stages_of(task: Task, changes: Iterable[Change]) -> tuple[Stage, ...]:
+def stages_of(task: DrainTask, changes: Iterable[Change]) -> tuple[Stage, ...]:
     """Return the stages of nodes that are drained together, and the batches of each stage.
 
     A batch is a longest run of marks and leaves before the next bind. A stage of a rolling drain ends when no
     node is being drained; any other drain is one stage.
     """
-    talk = _StageBuilder(task)
+    builder = _StageBuilder(task)
     for change in changes:
-        talk.add(change)
-    return talk.stages()
+        builder.add(change)
+    return builder.stages()
 
 
 class _StageBuilder:
     """Collects stages and batches from a sequence of steps."""
 
-    def __init__(self, task: Task) -> None:
+    def __init__(self, task: DrainTask) -> None:
         self._task = task
-        self._where = {i: task.moving.cluster.pods[i].initial_node for i in task.moving.replacement}
+        self._node_of = {i: task.moving.cluster.pods[i].initial_node for i in task.moving.replacement}
         self._moves: list[tuple[int, int, int]] = []
         self._target: dict[int, int] = {}
-        self._out: dict[int, int] = {}
+        self._in_transit: dict[int, int] = {}
         self._waiting: set[int] = set()
         self._stages: list[tuple[list[int], list[list[int]]]] = []
         self._nodes: dict[int, None] = {}
         self._active: set[int] = set()
         self._batches: list[list[int]] = []
-        self._leaving = False
+        self._in_evictions = False
 
     def add(self, change: Change) -> None:
         match change:
             case Cordon(node):
                 self._begin(node)
-            case Leave(pod) if pod in self._where:
+            case Leave(pod) if pod in self._node_of:
                 restarted = pod in self._task.moving.rules.allowances.restarts
-                if self._where[pod] in self._task.nodes and not restarted:
-                    self._begin(self._where[pod])
+                if self._node_of[pod] in self._task.nodes and not restarted:
+                    self._begin(self._node_of[pod])
                 self._leave(pod)
             case Bind(pod, node):
-                self._leaving = False
-                self._where[pod] = node
-                self._target[self._out.pop(pod)] = node
+                self._in_evictions = False
+                self._node_of[pod] = node
+                self._target[self._in_transit.pop(pod)] = node
             case Uncordon(node):
                 self._begin(node)
                 self._active.discard(node)
-                self._waiting.update(self._out.values())
+                self._waiting.update(self._in_transit.values())
                 if not self._active:
                     self._end()
 
@@ -142,15 +142,15 @@ class _StageBuilder:
 
     def _end(self) -> None:
         self._stages.append(([*self._nodes], self._batches))
-        self._nodes, self._batches, self._leaving = {}, [], False
+        self._nodes, self._batches, self._in_evictions = {}, [], False
 
     def _leave(self, pod: int) -> None:
-        if not self._leaving:
+        if not self._in_evictions:
             self._batches.append([])
-        self._leaving = True
+        self._in_evictions = True
         new = self._task.moving.replaced_by(pod)
-        number = self._out[new] = len(self._moves)
-        self._moves.append((pod, self._where[pod], new))
+        number = self._in_transit[new] = len(self._moves)
+        self._moves.append((pod, self._node_of[pod], new))
         self._batches[-1].append(number)
 
     def _move(self, number: int) -> Move:

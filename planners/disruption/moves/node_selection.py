@@ -1,4 +1,4 @@
-"""Which nodes are to be drained: by name, by their labels, or all."""
+"""Select the nodes to drain: by name, by labels, or all of them."""
 
 from __future__ import annotations
 
@@ -22,19 +22,19 @@ def chosen_nodes(
     Raises
     ------
     InputError
-        For a name that no node has, or labels that none has.
+        If a name or the selector matches no node.
     """
-    known = [node.name for node in snapshot.nodes]
+    existing = [node.name for node in snapshot.nodes]
     for name in names:
-        if name not in known:
-            near = get_close_matches(name, known, n=1)
+        if name not in existing:
+            near = get_close_matches(name, existing, n=1)
             hint = f"; did you mean '{near[0]}'?" if near else ""
             raise InputError(snapshot.name, f"Node {name}", "", f"there is no such node{hint}")
-    found = tuple(
+    selected = tuple(
         node.name
         for node in snapshot.nodes
         if every or node.name in names or (selector is not None and selector.matches(node.metadata.labels))
     )
-    if not found:
+    if not selected:
         raise InputError(snapshot.name, "", "", "no node has these labels")
-    return found
+    return selected

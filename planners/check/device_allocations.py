@@ -1,4 +1,4 @@
-"""Every way in which the claims of a pod could get devices on a node, for the search of a tiny round.
+"""Enumerate the device allocations of a pod's claims on a node, for the exhaustive search.
 
 Devices are read from the objects as served. An allocation counts if `framework.dra.checker` finds no fault in
 it, whichever one the allocator would choose. This covers only unshared claims for exact numbers of whole
@@ -22,16 +22,16 @@ if TYPE_CHECKING:
     from ...framework.state.state import State
     from ...models.kubernetes import resource_api as api
 
-MOST_WAYS = 2_000
-"""Devices for the claims of one pod on one node beyond this number are not tried."""
+MAX_ALLOCATIONS = 2_000
+"""The maximum number of allocations that are tried for one pod on one node."""
 
 
-class TooManyWays(Exception):
+class TooManyAllocations(Exception):
     """There are too many allocations to check."""
 
 
-class DeviceWays:
-    """The devices that claims of a cluster's pending pods could have."""
+class AllocationEnumerator:
+    """Enumerates the possible allocations for the claims of pending pods."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -47,60 +47,66 @@ class DeviceWays:
             The running pods that may leave.
         """
         pods, claims = self._cluster.pods, state.claims
-        asking = [i for i in self._cluster.pending if pods[i].pod.spec.resource_claims]
-        if not asking:
+        with_claims = [i for i in self._cluster.pending if pods[i].pod.spec.resource_claims]
+        if not with_claims:
             return True
         if self._index is None or claims is None:
             return False
         for key in claims.allocations:
-            stay = (c for c in claims.reserved.get(key, ()) if isinstance(c, int) and c not in victims)
-            if not any(state.node_of[c] >= 0 for c in stay):
+            remaining = (c for c in claims.reserved.get(key, ()) if isinstance(c, int) and c not in victims)
+            if not any(state.node_of[c] >= 0 for c in remaining):
                 return False
         served = (device for item in self._checker.devices.slices for device in item.spec.devices)
         if any(device.allow_multiple_allocations for device in served):
             return False
-        named: list[str] = []
-        for i in asking:
+        claim_keys: list[str] = []
+        for i in with_claims:
             try:
-                found = self._index.claims_of(i)
+                pod_claims = self._index.claims_of(i)
             except ClaimProblem:  # no filter lets such a pod pass
                 continue
-            if any(claim.group for claim in found):
+            if any(claim.group for claim in pod_claims):
                 return False
-            named += (claim.key for claim in found)
-        free = all(not claims.reserved.get(key) and key not in claims.allocations for key in named)
-        return free and len(named) == len(set(named)) and all(self._is_exact(key) for key in named)
+            claim_keys += (claim.key for claim in pod_claims)
+        free = all(not claims.reserved.get(key) and key not in claims.allocations for key in claim_keys)
+        return (
+            free
+            and len(claim_keys) == len(set(claim_keys))
+            and all(self._is_exact(key) for key in claim_keys)
+        )
 
     def of(self, state: State, pod: int, node: int) -> Iterator[dict[str, Allocation]]:
         """Yield the possible allocations of a pod's claims on a node; one empty one if it has no claims.
 
         Raises
         ------
-        TooManyWays
-            After `MOST_WAYS` combinations.
+        TooManyAllocations
+            After `MAX_ALLOCATIONS` combinations.
         """
         index, claims = self._index, state.claims
         if index is None or claims is None or not index.needs_devices(pod):
             yield {}
             return
         name = self._cluster.node_names[node]
-        wanted = {claim.key: index.claims[claim.key].spec.devices for claim in index.claims_of(pod)}
-        options = [list(islice(self._of_claim(claim, node), MOST_WAYS + 1)) for claim in wanted.values()]
+        specs = {claim.key: index.claims[claim.key].spec.devices for claim in index.claims_of(pod)}
+        options = [list(islice(self._of_claim(claim, node), MAX_ALLOCATIONS + 1)) for claim in specs.values()]
         for number, chosen in enumerate(product(*options)):
-            if number == MOST_WAYS:
-                raise TooManyWays
-            brought = dict(zip(wanted, chosen, strict=True))
-            new = [NewAllocation(key, wanted[key], given, name) for key, given in brought.items()]
+            if number == MAX_ALLOCATIONS:
+                raise TooManyAllocations
+            allocations = dict(zip(specs, chosen, strict=True))
+            new = [
+                NewAllocation(key, specs[key], allocation, name) for key, allocation in allocations.items()
+            ]
             if not any(True for _ in self._checker.faults(new, claims.allocations)):
-                yield brought
+                yield allocations
 
     def _is_exact(self, key: str) -> bool:
         assert self._index is not None
         requests = self._index.claims[key].spec.devices.requests
         return all(
-            (want := item.exactly) is not None
-            and want.allocation_mode == "ExactCount"
-            and not want.admin_access
+            (exact := item.exactly) is not None
+            and exact.allocation_mode == "ExactCount"
+            and not exact.admin_access
             for item in requests
         )
 
@@ -108,13 +114,17 @@ class DeviceWays:
         """Yield a claim's possible allocations among its selected devices, ignoring other holders."""
         assert self._index is not None
         device_of = {device.id: device for device in self._index.inventory.devices}
-        there = self._checker.devices.reached(self._cluster.snapshot.nodes[node])
+        accessible = self._checker.devices.reached(self._cluster.snapshot.nodes[node])
         choices = []
         for item in claim.requests:
-            want = item.exactly
-            assert want is not None
-            may = [id_ for id_, served in there.items() if self._checker.devices.matches(want, served)]
-            choices.append([[(item.name, *id_) for id_ in ids] for ids in combinations(may, want.count)])
+            exact = item.exactly
+            assert exact is not None
+            matching = [
+                id_ for id_, served in accessible.items() if self._checker.devices.matches(exact, served)
+            ]
+            choices.append(
+                [[(item.name, *id_) for id_ in ids] for ids in combinations(matching, exact.count)]
+            )
         for chosen in product(*choices):
             rows = [
                 {"request": request, "driver": driver, "pool": pool, "device": device}

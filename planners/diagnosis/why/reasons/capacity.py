@@ -76,46 +76,46 @@ def _each_container(spec: PodSpec, change: Callable[[Container], Container]) -> 
 def _requests(subject: Subject, info: PodInfo) -> Iterator[Reason]:
     if not filters(subject, info, names.NODE_RESOURCES_FIT):
         return
-    known = info.scheduler in subject.cluster.profiles
-    request = resource_demand(subject.cluster, info.index) if known else info.request
+    has_profile = info.scheduler in subject.cluster.profiles
+    request = resource_demand(subject.cluster, info.index) if has_profile else info.request
     amounts = zip(subject.cluster.resources, request or (), strict=request is not None)
-    for resource, wanted in reversed(list(amounts)):
-        if wanted > 0:
+    for resource, requested in reversed(list(amounts)):
+        if requested > 0:
             yield Reason(
                 kind="request",
                 object=f"Pod {info.key}",
                 field=f"spec.containers[].resources.requests[{resource}]",
-                text=f"request of {readable(resource, wanted)} {resource}",
+                text=f"request of {readable(resource, requested)} {resource}",
                 lift=on_specs(subject.like(info), partial(_without_request, resource)),
-                facts={"resource": resource, "wanted": amount(resource, wanted)},
+                facts={"resource": resource, "wanted": amount(resource, requested)},
             )
 
 
 def _without_request(resource: str, spec: PodSpec) -> dict[str, Any]:
     def free(amounts: ResourceRequirements) -> ResourceRequirements:
-        return amounts.model_copy(update={"requests": _less(amounts.requests, resource)})
+        return amounts.model_copy(update={"requests": _without_resource(amounts.requests, resource)})
 
     def freed(container: Container) -> Container:
         return container.model_copy(update={"resources": free(container.resources)})
 
     return {
         **_each_container(spec, freed),
-        "overhead": _less(spec.overhead, resource),
+        "overhead": _without_resource(spec.overhead, resource),
         "resources": None if spec.resources is None else free(spec.resources),
     }
 
 
-def _less(amounts: Mapping[str, Fraction], resource: str) -> dict[str, Fraction]:
+def _without_resource(amounts: Mapping[str, Fraction], resource: str) -> dict[str, Fraction]:
     return {name: value for name, value in amounts.items() if name != resource}
 
 
 def _slots(subject: Subject) -> Reason:
     """Return the rule for the nodes' pod limits; lifting it raises them."""
-    more = Fraction(len(subject.pods))
+    extra_slots = Fraction(len(subject.pods))
 
     def roomier(node: Node) -> Node:
         offered = dict(node.status.allocatable)
-        offered["pods"] = offered.get("pods", Fraction(0)) + more
+        offered["pods"] = offered.get("pods", Fraction(0)) + extra_slots
         return node.model_copy(update={"status": node.status.model_copy(update={"allocatable": offered})})
 
     def lift(snapshot: Snapshot) -> Snapshot:

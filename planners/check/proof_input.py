@@ -13,19 +13,19 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
 
 
-class Proved:
+class ProofInput:
     """A counting proof together with its objects.
 
     Attributes
     ----------
     pod : Pod
-        The pod that is kept from every node.
+        The pod that is excluded from every node.
     nodes : dict
         The nodes by name.
     kinds : set of str
         The kinds of the core's reasons.
     gates : FeatureGates
-        Those of the release.
+        The feature gates of the release.
     staying, unknown
         The pods that are said to stay, and the names among them that the input does not have.
     """
@@ -39,23 +39,23 @@ class Proved:
         self.pod = next(pod for pod in snapshot.pods if pod.key == key)
         self.nodes = {node.name: node for node in snapshot.nodes}
         self.gates = snapshot.feature_gates.known_to(snapshot.kube_version)
-        named = frozenset(proof["staying"])
-        self.staying = [pod for pod in snapshot.pods if pod.key in named]
-        self.unknown = named - {pod.key for pod in self.staying}
+        keys = frozenset(proof["staying"])
+        self.staying = [pod for pod in snapshot.pods if pod.key in keys]
+        self.unknown = keys - {pod.key for pod in self.staying}
 
     @property
-    def reach(self) -> int | None:
-        """The highest priority of a waiting pod that may evict others; None without any."""
-        able = [
+    def max_preemptor_priority(self) -> int | None:
+        """The highest priority of a pending pod that may preempt; None if there is none."""
+        priorities = [
             pod.priority
-            for pod in (*self.others_waiting(), self.pod)
+            for pod in (*self.other_pending(), self.pod)
             if pod.spec.preemption_policy != "Never"
             or (pod.key == self.pod.key and "preemptionPolicy" not in self.kinds)
             if not pod.spec.scheduling_gates or pod.key == self.pod.key
         ]
-        return max(able, default=None)
+        return max(priorities, default=None)
 
-    def others_waiting(self) -> Iterator[Pod]:
+    def other_pending(self) -> Iterator[Pod]:
         """Yield the other pods without a node that are not done and not being deleted."""
         for pod in self.snapshot.pods:
             if pod.key != self.pod.key and not (pod.spec.node_name or pod.is_terminal or pod.is_terminating):
@@ -67,19 +67,21 @@ class Proved:
 
     def label(self, pod: Pod, key: str) -> str | None:
         """Return the value of a label of a running pod's node."""
-        home = self.nodes.get(pod.spec.node_name or "")
-        return None if home is None else home.metadata.labels.get(key)
+        host = self.nodes.get(pod.spec.node_name or "")
+        return None if host is None else host.metadata.labels.get(key)
 
     def term_accepts(self, owner: Pod, term: PodAffinityTerm, other: Pod) -> bool:
         """Whether a term of a running pod, `owner`, selects an incoming pod."""
-        spaces = {item.name: item.metadata.labels for item in self.snapshot.namespaces}
-        itself = {"kubernetes.io/metadata.name": other.namespace}
-        return _selects(owner, term, other, {**itself, **spaces.get(other.namespace, {})}, empty=False)
+        namespaces = {item.name: item.metadata.labels for item in self.snapshot.namespaces}
+        name_label = {"kubernetes.io/metadata.name": other.namespace}
+        return _selects(
+            owner, term, other, {**name_label, **namespaces.get(other.namespace, {})}, empty=False
+        )
 
     def term_matches(self, term: PodAffinityTerm, other: Pod) -> bool:
-        """Whether a term of the pod itself selects another; upstream asks it about no labels first."""
-        spaces = {item.name: item.metadata.labels for item in self.snapshot.namespaces}
-        return _selects(self.pod, term, other, spaces.get(other.namespace), empty=True)
+        """Whether a term of the pod itself selects another; upstream first tests empty labels."""
+        namespaces = {item.name: item.metadata.labels for item in self.snapshot.namespaces}
+        return _selects(self.pod, term, other, namespaces.get(other.namespace), empty=True)
 
 
 def _selects(
@@ -95,7 +97,7 @@ def _selects(
 
 
 def tolerates(toleration: Toleration, taint: Taint) -> bool:
-    """Whether a toleration is for a taint."""
+    """Whether a toleration matches a taint."""
     if toleration.effect not in ("", taint.effect) or toleration.key not in ("", taint.key):
         return False
     return toleration.operator == "Exists" or toleration.value == taint.value
