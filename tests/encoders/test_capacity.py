@@ -1,10 +1,10 @@
-"""Room on a node, for the filter NodeResourcesFit and for the capacity rows of the model."""
+"""Node capacity in the NodeResourcesFit filter and in the model's capacity rows."""
 
 import pytest
 from support.builders.core import cluster, node, pod
 from support.oracle.feasibility import Case, both_engines
 
-two = ("p", "q")
+TWO_PODS = ("p", "q")
 
 CASES = [
     Case("a pod that requests nothing needs a slot only", cluster(node("a", cpu="0"), pod("p")), {"a"}),
@@ -18,12 +18,12 @@ CASES = [
     Case("no slot left", cluster(node("a", pods="1"), node("b"), pod("v").on("a"), pod("p")), {"b"}),
     Case("a node that states no slots has none", cluster(node("a", pods="0"), pod("p")), set()),
     Case(
-        "an over-committed node refuses who asks for more of it",
+        "an over-committed node rejects a request for that resource",
         cluster(node("a", cpu="1"), node("b"), pod("v").req(cpu="2").on("a"), pod("p").req(cpu="1m")),
         {"b"},
     ),
     Case(
-        "an over-committed node takes who does not ask for what is short",
+        "an over-committed node accepts requests for other resources",
         cluster(node("a", cpu="1"), pod("v").req(cpu="2").on("a"), pod("p").req(memory="1Gi")),
         {"a"},
     ),
@@ -36,7 +36,7 @@ CASES = [
         "two that fit alone and not together",
         cluster(node("a", cpu="3"), node("b", cpu="2"), pod("p").req(cpu="2"), pod("q").req(cpu="2")),
         {"ab", "ba"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "bytes past 2**31 with no common divisor",
@@ -47,7 +47,7 @@ CASES = [
             pod("q").req(memory="2147483649"),
         ),
         {"aa", "ab", "ba"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "exbibytes",
@@ -59,13 +59,12 @@ CASES = [
         ),
         # b lacks one byte of 6Ei
         {"aa", "ab", "ba"},
-        two,
+        TWO_PODS,
     ),
 ]
 
 
 @both_engines
 @pytest.mark.parametrize("case", CASES, ids=Case.title)
-def test_allowed_nodes(engine, case):
-    """Filter and encoder agree on where the pods may stand."""
+def test_filter_and_model_allow_same_nodes(engine, case):
     assert engine(case) == case.allowed

@@ -1,4 +1,4 @@
-"""Cliques say what the pairs say."""
+"""The clique cover represents exactly the conflicting pairs."""
 
 from itertools import combinations
 
@@ -13,16 +13,16 @@ pairs = st.sets(st.tuples(st.integers(0, 8), st.integers(0, 8)).filter(lambda p:
 
 @pytest.mark.slow
 @given(pairs)
-def test_cliques_hold_exactly_the_pairs(edges):
-    held = {pair for members in cliques(edges) for pair in combinations(members, 2)}
-    assert held == edges
+def test_cliques_cover_exactly_the_pairs(edges):
+    covered = {pair for members in cliques(edges) for pair in combinations(members, 2)}
+    assert covered == edges
 
 
 @given(pairs)
-def test_no_clique_is_a_part_of_another(edges):
-    found = [set(members) for members in cliques(edges)]
-    assert not any(a <= b for a, b in combinations(found, 2))
+def test_no_clique_is_subset_of_another(edges):
+    member_sets = [set(members) for members in cliques(edges)]
+    assert not any(a <= b for a, b in combinations(member_sets, 2))
 
 
-def test_all_in_conflict_are_one_row():
+def test_complete_graph_is_one_clique():
     assert cliques(combinations(range(30), 2)) == [list(range(30))]

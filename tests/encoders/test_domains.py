@@ -1,4 +1,4 @@
-"""The model by domains: what it bounds, which groups are alike in it, and when several are alternatives."""
+"""The domain relaxation: its bounds, equivalent groups and alternative models."""
 
 from collections import Counter
 from dataclasses import replace
@@ -82,7 +82,7 @@ BOUNDS = {
         (composite("root", "block", gang=2), *PAIR, pod("runs").member("p").on("b1")),
         [0, 0],
     ),
-    "what has to be together is not where one of it can only be in another domain": (
+    "groups pinned to different blocks cannot share one": (
         (
             composite("root", gang=1),
             composite("one", "block", gang=2, parent="root"),
@@ -107,9 +107,9 @@ BOUNDS = {
 
 
 @pytest.mark.parametrize("name", BOUNDS)
-def test_what_groups_can_place_at_most(name):
-    objects, found = BOUNDS[name]
-    assert bounds(*objects) == found
+def test_domain_models_bound_placed_pods(name):
+    objects, expected = BOUNDS[name]
+    assert bounds(*objects) == expected
 
 
 # name -> (objects, the groups of each type)
@@ -126,9 +126,12 @@ TYPES = {
         [["p", "q"]],
     ),
     "or without a parent": ((leaf("p", 2, parent=None), leaf("q", 2, parent=None)), [["p", "q"]]),
-    "of other numbers they are not": ((composite("root"), leaf("p", 2), leaf("q", 3)), [["p"], ["q"]]),
-    "nor of other requests": ((composite("root"), leaf("p", 2), leaf("q", 2, cpu="2")), [["p"], ["q"]]),
-    "nor with another quorum": (
+    "different sizes are not equivalent": ((composite("root"), leaf("p", 2), leaf("q", 3)), [["p"], ["q"]]),
+    "different requests are not equivalent": (
+        (composite("root"), leaf("p", 2), leaf("q", 2, cpu="2")),
+        [["p"], ["q"]],
+    ),
+    "different minCounts are not equivalent": (
         (
             composite("root"),
             leaf("p", 2),
@@ -137,8 +140,11 @@ TYPES = {
         ),
         [["p"], ["q"]],
     ),
-    "nor with another key": ((composite("root"), leaf("p", 2), leaf("q", 2, "rack")), [["p"], ["q"]]),
-    "nor on other nodes": (
+    "different keys are not equivalent": (
+        (composite("root"), leaf("p", 2), leaf("q", 2, "rack")),
+        [["p"], ["q"]],
+    ),
+    "different node selectors are not equivalent": (
         (
             composite("root"),
             leaf("p", 2),
@@ -147,7 +153,7 @@ TYPES = {
         ),
         [["p"], ["q"]],
     ),
-    "nor below parents that may choose different domains": (
+    "groups under independently placed parents are not equivalent": (
         (
             composite("root"),
             composite("one", "block", parent="root"),
@@ -157,11 +163,11 @@ TYPES = {
         ),
         [["p"], ["q"]],
     ),
-    "nor where members run": (
+    "a group with running members is not equivalent": (
         (composite("root"), leaf("p", 2), leaf("q", 2), pod("runs").member("q").on("b1")),
         [["p"], ["q"]],
     ),
-    "nor with pods that look at more than room": (
+    "groups with host ports are not equivalent": (
         (
             composite("root"),
             *(
@@ -175,14 +181,14 @@ TYPES = {
 
 
 @pytest.mark.parametrize("name", TYPES)
-def test_which_groups_are_alike(name):
-    objects, found = TYPES[name]
+def test_equivalent_groups_share_a_type(name):
+    objects, expected = TYPES[name]
     [master] = masters(*objects)
-    assert [[group.name for group in kind.groups] for kind in master.types] == found
+    assert [[group.name for group in kind.groups] for kind in master.types] == expected
 
 
-def test_what_is_excluded_is_excluded_of_all_that_are_alike():
-    """Two groups do not fit into one rack each: then not the other way round either."""
+def test_exclusion_applies_to_all_equivalent_groups():
+    """Excluding a pair of racks for two groups also excludes the swapped pair."""
     [master] = masters(leaf("p", 1, "rack", parent=None), leaf("q", 1, "rack", parent=None))
     ids = {name: index for index, name in enumerate(group.name for group in groups(master.problem.cluster))}
     model = master.model.clone()
@@ -200,19 +206,19 @@ def test_what_is_excluded_is_excluded_of_all_that_are_alike():
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_counting_groups_that_are_alike_changes_no_bound(seed, monkeypatch):
-    """Against the model with a type for each group; and what is chosen is within what each group has."""
+def test_merging_equivalent_groups_keeps_bound(seed, monkeypatch):
+    """The reference model has one type per group; the chosen domains must be valid in it."""
     snapshot = replace(snapshot_of(tree(seed, nodes=40)), kube_version=KubeVersion.V1_37)
     problem = build_problem(build_cluster(snapshot))
-    counted = [make() for make in domain_masters(problem)]
+    merged = [make() for make in domain_masters(problem)]
     monkeypatch.setattr(_Shapes, "of", lambda self, cls: cls.index)
-    apart = [make() for make in domain_masters(problem)]
-    assert all(kind.size == 1 for master in apart for kind in master.types)
-    for ours, theirs in zip(counted, apart, strict=True):
-        placed, pairs = optimum(ours)
-        assert placed == optimum(theirs)[0]
+    separate = [make() for make in domain_masters(problem)]
+    assert all(kind.size == 1 for master in separate for kind in master.types)
+    for merged_master, separate_master in zip(merged, separate, strict=True):
+        placed, pairs = optimum(merged_master)
+        assert placed == optimum(separate_master)[0]
         assert max(Counter(index for index, _ in pairs).values(), default=1) == 1
-        assert {(index, domain) for index, domain in pairs} <= allowed(theirs)
+        assert {(index, domain) for index, domain in pairs} <= allowed(separate_master)
 
 
 def allowed(master):

@@ -1,4 +1,4 @@
-"""Which sets of victims the model admits with which placements, and what they cost at least."""
+"""The combinations of victims and placements that the model admits, and their tier values."""
 
 from dataclasses import dataclass, field
 
@@ -15,7 +15,7 @@ from kubestow.models.snapshot import Snapshot
 
 @dataclass(frozen=True)
 class Case:
-    """Pods on nodes, victims that leave, tiers that are claimed: does the model admit it?"""
+    """Placements, victims and tier values, and whether the model admits them."""
 
     name: str
     snapshot: Snapshot
@@ -32,19 +32,19 @@ v = pod("v").label(app="web").req(cpu="1").priority(0).on("a")
 w = v.named("w").on("b")
 p = pod("p").req(cpu="1").priority(100)
 q = p.named("q").priority(50)
-room = node("a", cpu="2")
-full = (node("a", cpu="1"), node("b", cpu="1"))
-none = budget("app", app="web", allowed=0)
-one = budget("app", app="web", allowed=1)
+TWO_CPU_NODE = node("a", cpu="2")
+ONE_CPU_NODES = (node("a", cpu="1"), node("b", cpu="1"))
+EXHAUSTED_PDB = budget("app", app="web", allowed=0)
+PDB_OF_ONE = budget("app", app="web", allowed=1)
 VIOLATIONS, EVICTED = "violations[priority=100]", "evicted[priority=100,victim=0]"
 
 CASES = [
-    Case("a victim with its preemptor", cluster(full, v, p), {"p": "a"}, ("v",), True),
-    Case("a newcomer without the room", cluster(full, v, p), {"p": "a"}, (), False),
-    Case("a victim without any newcomer", cluster(full, v, p), {}, ("v",), False),
-    Case("the preemptor is on another node", cluster(full, v, p), {"p": "b"}, ("v",), False),
-    Case("a newcomer of equal priority", cluster(full, v, p.priority(0)), {"p": "a"}, ("v",), False),
-    Case("a newcomer that does not preempt", cluster(full, v, p.never()), {"p": "a"}, ("v",), False),
+    Case("a victim with its preemptor", cluster(ONE_CPU_NODES, v, p), {"p": "a"}, ("v",), True),
+    Case("a newcomer without the room", cluster(ONE_CPU_NODES, v, p), {"p": "a"}, (), False),
+    Case("a victim without any newcomer", cluster(ONE_CPU_NODES, v, p), {}, ("v",), False),
+    Case("the preemptor is on another node", cluster(ONE_CPU_NODES, v, p), {"p": "b"}, ("v",), False),
+    Case("a newcomer of equal priority", cluster(ONE_CPU_NODES, v, p.priority(0)), {"p": "a"}, ("v",), False),
+    Case("a newcomer that does not preempt", cluster(ONE_CPU_NODES, v, p.never()), {"p": "a"}, ("v",), False),
     Case(
         "one preemptor serves two victims",
         cluster(node("a", cpu="2"), v, v.named("u"), p),
@@ -53,16 +53,41 @@ CASES = [
         True,
         {EVICTED: 2},
     ),
-    Case("an eviction is counted", cluster(full, v, p), {"p": "a"}, ("v",), False, {EVICTED: 0}),
-    Case("a terminating victim is not counted", cluster(full, v.terminating(), p), {"p": "a"}, ("v",), True),
-    Case("within the budget", cluster(full, v, p, one), {"p": "a"}, ("v",), True, {VIOLATIONS: 0}),
-    Case("past the budget", cluster(full, v, p, none), {"p": "a"}, ("v",), False, {VIOLATIONS: 0}),
+    Case("an eviction is counted", cluster(ONE_CPU_NODES, v, p), {"p": "a"}, ("v",), False, {EVICTED: 0}),
     Case(
-        "past the budget, and said so", cluster(full, v, p, none), {"p": "a"}, ("v",), True, {VIOLATIONS: 1}
+        "a terminating victim is not counted",
+        cluster(ONE_CPU_NODES, v.terminating(), p),
+        {"p": "a"},
+        ("v",),
+        True,
+    ),
+    Case(
+        "within the budget",
+        cluster(ONE_CPU_NODES, v, p, PDB_OF_ONE),
+        {"p": "a"},
+        ("v",),
+        True,
+        {VIOLATIONS: 0},
+    ),
+    Case(
+        "past the budget",
+        cluster(ONE_CPU_NODES, v, p, EXHAUSTED_PDB),
+        {"p": "a"},
+        ("v",),
+        False,
+        {VIOLATIONS: 0},
+    ),
+    Case(
+        "past the budget, and said so",
+        cluster(ONE_CPU_NODES, v, p, EXHAUSTED_PDB),
+        {"p": "a"},
+        ("v",),
+        True,
+        {VIOLATIONS: 1},
     ),
     Case(
         "two nodes share one budget",
-        cluster(full, v, w, p.times(2), one),
+        cluster(ONE_CPU_NODES, v, w, p.times(2), PDB_OF_ONE),
         {"p-0": "a", "p-1": "b"},
         ("v", "w"),
         False,
@@ -70,7 +95,7 @@ CASES = [
     ),
     Case(
         "a terminating victim draws on no budget",
-        cluster(full, v.terminating(), w, p.times(2), one),
+        cluster(ONE_CPU_NODES, v.terminating(), w, p.times(2), PDB_OF_ONE),
         {"p-0": "a", "p-1": "b"},
         ("v", "w"),
         True,
@@ -78,7 +103,7 @@ CASES = [
     ),
     Case(
         "a disruption that is paid for",
-        cluster(full, v, p, none.disrupted("v")),
+        cluster(ONE_CPU_NODES, v, p, EXHAUSTED_PDB.disrupted("v")),
         {"p": "a"},
         ("v",),
         True,
@@ -86,7 +111,9 @@ CASES = [
     ),
     Case(
         "a pod under two budgets violates once",
-        cluster(full, v.label(tier="front"), p, none, budget("tier", tier="front", allowed=0)),
+        cluster(
+            ONE_CPU_NODES, v.label(tier="front"), p, EXHAUSTED_PDB, budget("tier", tier="front", allowed=0)
+        ),
         {"p": "a"},
         ("v",),
         True,
@@ -94,14 +121,14 @@ CASES = [
     ),
     Case(
         "guarded, violating, and the newcomer is below the guard",
-        cluster(full, v.guard(101), p, none),
+        cluster(ONE_CPU_NODES, v.guard(101), p, EXHAUSTED_PDB),
         {"p": "a"},
         ("v",),
         False,
     ),
     Case(
         "guarded, violating, and the newcomer reaches the guard",
-        cluster(full, v.guard(100), p, none),
+        cluster(ONE_CPU_NODES, v.guard(100), p, EXHAUSTED_PDB),
         {"p": "a"},
         ("v",),
         True,
@@ -109,7 +136,7 @@ CASES = [
     ),
     Case(
         "guarded and violating: not at the level of the lesser pod",
-        cluster(room, v.guard(100), p, q, none),
+        cluster(TWO_CPU_NODE, v.guard(100), p, q, EXHAUSTED_PDB),
         {"p": "a", "q": "a"},
         ("v",),
         False,
@@ -117,7 +144,7 @@ CASES = [
     ),
     Case(
         "guarded and violating: at the level of the guard, and only there",
-        cluster(room, v.guard(100), p, q, none),
+        cluster(TWO_CPU_NODE, v.guard(100), p, q, EXHAUSTED_PDB),
         {"p": "a", "q": "a"},
         ("v",),
         True,
@@ -125,7 +152,7 @@ CASES = [
     ),
     Case(
         "guarded and honoured: at the level of the lesser pod",
-        cluster(room, v.guard(100), p, q, one),
+        cluster(TWO_CPU_NODE, v.guard(100), p, q, PDB_OF_ONE),
         {"p": "a", "q": "a"},
         ("v",),
         True,
@@ -133,7 +160,7 @@ CASES = [
     ),
     Case(
         "guarded and within the budget",
-        cluster(full, v.guard(101), p, one),
+        cluster(ONE_CPU_NODES, v.guard(101), p, PDB_OF_ONE),
         {"p": "a"},
         ("v",),
         True,
@@ -141,7 +168,7 @@ CASES = [
     ),
     Case(
         "guarded, with the gate off",
-        cluster(full, v.guard(101), p, none, gates="DisruptionPolicyInPriorityClass=false"),
+        cluster(ONE_CPU_NODES, v.guard(101), p, EXHAUSTED_PDB, gates="DisruptionPolicyInPriorityClass=false"),
         {"p": "a"},
         ("v",),
         True,
@@ -151,16 +178,16 @@ CASES = [
 
 
 @pytest.mark.parametrize("case", CASES, ids=Case.title)
-def test_admitted(case):
+def test_model_admits_only_valid_evictions(case):
     """The model admits the evictions, at these values of the tiers."""
     cluster = build_cluster(case.snapshot)
     placed = {cluster.pod_index[f"default/{name}"]: cluster.node_index[n] for name, n in case.placed.items()}
-    left = [cluster.pod_index[f"default/{name}"] for name in case.left]
-    assert admits(cluster, placed, left, case.tiers) == case.admitted
+    victims = [cluster.pod_index[f"default/{name}"] for name in case.left]
+    assert admits(cluster, placed, victims, case.tiers) == case.admitted
 
 
 @pytest.mark.parametrize("restricted, status", [(False, cp_model.INFEASIBLE), (True, cp_model.OPTIMAL)])
-def test_a_victim_needs_no_preemptor_among_the_classes_of_a_restricted_problem(restricted, status):
+def test_restricted_problem_needs_no_preemptor_for_victim(restricted, status):
     snapshot = cluster(
         node("a", cpu="1"), pod("low").req(cpu="1").on("a"), pod("high").req(cpu="1").priority(9)
     )

@@ -1,4 +1,4 @@
-"""What pod groups wish for: the tiers `desiredCount` and `preferredTopology`.
+"""Soft constraints of pod groups: the tiers `desiredCount` and `preferredTopology`.
 
 Three give the same number for every way to place the waiting pods: the framework on the end state, the
 definition, and the least that the model admits.
@@ -23,7 +23,7 @@ RACKS = [
     node(n, cpu=cpu).label(rack=r) for n, cpu, r in (("a", "4", "r1"), ("b", "1", "r2"), ("c", "2", "r2"))
 ]
 member = pod("m").req(cpu="1").priority(10).member("g")
-WISH = {"schedulingConstraints": {"topology": [{"key": "rack", "mode": "Preferred"}]}}
+PREFER_RACK = {"schedulingConstraints": {"topology": [{"key": "rack", "mode": "Preferred"}]}}
 
 ROUNDS = {
     "desiredCount: more than there is room for": cluster(
@@ -71,16 +71,16 @@ ROUNDS = {
         member,
         pod("v").req(cpu="1").priority(0).on("a"),
     ),
-    "preferred: two racks": cluster(RACKS, group("g", **WISH), member.times(3)),
+    "preferred: two racks": cluster(RACKS, group("g", **PREFER_RACK), member.times(3)),
     "preferred: beside a running member": cluster(
-        RACKS, group("g", **WISH), member.named("old").on("a"), member.times(2)
+        RACKS, group("g", **PREFER_RACK), member.named("old").on("a"), member.times(2)
     ),
     "preferred: nodes without the label are one domain": cluster(
-        RACKS[:1], node("x"), node("y"), group("g", **WISH), member.times(2)
+        RACKS[:1], node("x"), node("y"), group("g", **PREFER_RACK), member.times(2)
     ),
     "preferred: two groups, two keys": cluster(
         [node("a").label(rack="r1", row="w1"), node("b").label(rack="r2", row="w1")],
-        group("g", **WISH),
+        group("g", **PREFER_RACK),
         group(
             "h",
             gang=2,
@@ -92,12 +92,12 @@ ROUNDS = {
         pod("n").member("h").times(2),
     ),
     "preferred: a group that gains nobody may be torn": cluster(
-        RACKS, group("g", **WISH), [member.named(f"old-{n}").on(n) for n in "ac"], member
+        RACKS, group("g", **PREFER_RACK), [member.named(f"old-{n}").on(n) for n in "ac"], member
     ),
 }
 
 
-def ends(cluster):
+def end_states(cluster):
     """Yield every way to place the pods or not that no rule forbids, with its end state."""
     nodes = range(cluster.n_nodes + 1)
     for chosen in product(nodes, repeat=len(cluster.pending)):
@@ -111,29 +111,29 @@ def ends(cluster):
 
 
 @pytest.mark.parametrize("name", ROUNDS)
-def test_the_least_cost_of_every_end(name):
+def test_preference_cost_agrees_in_framework_model_and_oracle(name):
     cluster = build_cluster(ROUNDS[name])
     tier, value, defined = (
         (tiers.DESIRED_COUNT, desired_count_shortfall, desired_shortfall)
         if name.startswith("desiredCount")
         else (tiers.PREFERRED_TOPOLOGY, preferred_topology_excess, preferred_excess)
     )
-    found = []
-    for placed, end in ends(cluster):
+    costs = []
+    for placed, end in end_states(cluster):
         cost = value(cluster, end, placed)
         assert cost == defined(cluster, placed, ())
         assert cost == next(k for k in count() if admits(cluster, placed, (), {tier: k})), placed
-        found.append(cost)
-    assert found
+        costs.append(cost)
+    assert costs
 
 
 @pytest.mark.slow
-def test_the_values_differ_where_they_should():
-    """No table of zeros: the rounds above have ends that cost nothing and ends that cost something."""
+def test_sample_rounds_have_varying_costs():
+    """Guards the comparison above against rounds in which every cost is equal."""
     for name in ("desiredCount: more than there is room for", "preferred: two racks"):
         cluster = build_cluster(ROUNDS[name])
         value = desired_count_shortfall if name.startswith("d") else preferred_topology_excess
-        assert len({value(cluster, end, placed) for placed, end in ends(cluster)}) > 1
+        assert len({value(cluster, end, placed) for placed, end in end_states(cluster)}) > 1
 
 
 # name -> (round, pods and their nodes, who leaves, shortfall)
@@ -141,19 +141,19 @@ SHORTFALLS = {
     "nobody comes": (RACKS, {}, 0),
     "r1 has room for four": (RACKS, {"m-0": "a"}, 1),
     "r2 for three": (RACKS, {"m-0": "b"}, 2),
-    "who came took room that he would have had": (RACKS, {"m-0": "a", "m-1": "a"}, 1),
+    "placed members are not counted twice": (RACKS, {"m-0": "a", "m-1": "a"}, 1),
 }
 
 
 @pytest.mark.parametrize("name", SHORTFALLS)
-def test_shortfalls_by_number(name):
+def test_desired_count_shortfall_matches_worked_examples(name):
     nodes, placed, shortfall = SHORTFALLS[name]
     cluster_ = build_cluster(cluster(nodes, group("g", "rack", desired=5), member.times(2)))
     end = State.initial(cluster_)
-    where = {cluster_.pod_index[f"default/{p}"]: cluster_.node_index[n] for p, n in placed.items()}
-    for i, n in where.items():
+    node_of = {cluster_.pod_index[f"default/{p}"]: cluster_.node_index[n] for p, n in placed.items()}
+    for i, n in node_of.items():
         end.place(i, n)
-    assert desired_count_shortfall(cluster_, end, where) == shortfall
+    assert desired_count_shortfall(cluster_, end, node_of) == shortfall
 
 
 @pytest.mark.parametrize(
@@ -161,10 +161,10 @@ def test_shortfalls_by_number(name):
     [("", 0), ("a", 0), ("bc", 0), ("ab", 1), ("abc", 1)],
     ids=["none", "one", "r2", "two", "three"],
 )
-def test_domains_beyond_the_first(nodes, excess):
-    cluster_ = build_cluster(cluster(RACKS, group("g", **WISH), member.times(3)))
+def test_preferred_topology_counts_domains_beyond_first(nodes, excess):
+    cluster_ = build_cluster(cluster(RACKS, group("g", **PREFER_RACK), member.times(3)))
     end = State.initial(cluster_)
-    where = {i: cluster_.node_index[n] for i, n in zip(cluster_.pending, nodes, strict=False)}
-    for i, n in where.items():
+    node_of = {i: cluster_.node_index[n] for i, n in zip(cluster_.pending, nodes, strict=False)}
+    for i, n in node_of.items():
         end.place(i, n)
-    assert preferred_topology_excess(cluster_, end, where) == excess
+    assert preferred_topology_excess(cluster_, end, node_of) == excess

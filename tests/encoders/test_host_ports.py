@@ -4,7 +4,7 @@ import pytest
 from support.builders.core import cluster, node, pod
 from support.oracle.feasibility import Case, both_engines
 
-two = ("p", "q")
+TWO_PODS = ("p", "q")
 
 CASES = [
     Case("no host port", cluster(node("a"), pod("v").host_port(80).on("a"), pod("p")), {"a"}),
@@ -40,7 +40,7 @@ CASES = [
         "two newcomers of one class",
         cluster(node("a"), node("b"), pod("p").host_port(80), pod("q").host_port(80)),
         {"ab", "ba"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "two newcomers with different requests",
@@ -48,13 +48,12 @@ CASES = [
             node("a"), node("b"), pod("p").host_port(80), pod("q").host_port(80).host_port(81).req(cpu="1")
         ),
         {"ab", "ba"},
-        two,
+        TWO_PODS,
     ),
 ]
 
 
 @both_engines
 @pytest.mark.parametrize("case", CASES, ids=Case.title)
-def test_allowed_nodes(engine, case):
-    """Filter and encoder agree on where the pods may stand."""
+def test_filter_and_model_allow_same_nodes(engine, case):
     assert engine(case) == case.allowed

@@ -8,7 +8,7 @@ from support.oracle.feasibility import Case, both_engines
 
 web = pod("p").label(app="web")
 other = pod("q").label(app="web")
-two = ("p", "q")
+TWO_PODS = ("p", "q")
 
 CASES = [
     Case("no terms", cluster(node("a", zone="z1"), web), {"a"}),
@@ -86,7 +86,7 @@ CASES = [
             other.affinity("zone", {"app": "db"}, namespaces=["other"]),
         ),
         set(),
-        two,
+        TWO_PODS,
     ),
     Case(
         "a namespace selector",
@@ -136,7 +136,7 @@ CASES = [
             other.anti("zone"),
         ),
         {"ac", "bc", "ca", "cb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "one repels, the other does not mind: both orders fail",
@@ -147,7 +147,7 @@ CASES = [
             pod("q").label(app="db"),
         ),
         {"ab", "ba"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "one supports the other",
@@ -158,13 +158,13 @@ CASES = [
             pod("q").label(app="db"),
         ),
         {"aa", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a group stays together",
         cluster(node("a", zone="z1"), node("b", zone="z2"), web.affinity("zone"), other.affinity("zone")),
         {"aa", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a group of two classes stays together",
@@ -175,7 +175,7 @@ CASES = [
             other.affinity("zone").req(cpu="1"),
         ),
         {"aa", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a namespace selector that accepts no labels at all means everywhere",
@@ -198,6 +198,5 @@ CASES = [
 
 @both_engines
 @pytest.mark.parametrize("case", CASES, ids=Case.title)
-def test_allowed_nodes(engine, case):
-    """Filter and encoder agree on where the pods may stand."""
+def test_filter_and_model_allow_same_nodes(engine, case):
     assert engine(case) == case.allowed

@@ -1,4 +1,4 @@
-"""Rows of any width are exact: brute force over all assignments says the same, with presolve and without."""
+"""Linear rows with large coefficients match brute force, with and without presolve."""
 
 from itertools import product
 
@@ -26,8 +26,8 @@ def rows(draw):
     count = draw(st.integers(1, 4))
     coefficients = draw(st.lists(amounts, min_size=count, max_size=count))
     uppers = draw(st.lists(st.integers(1, 3), min_size=count, max_size=count))
-    at = [draw(st.integers(0, upper)) for upper in uppers]
-    edge = sum(c * x for c, x in zip(coefficients, at, strict=True))
+    point = [draw(st.integers(0, upper)) for upper in uppers]
+    edge = sum(c * x for c, x in zip(coefficients, point, strict=True))
     return coefficients, uppers, edge + draw(st.sampled_from([-1, 0, 1, GI, -GI]))
 
 
@@ -42,8 +42,8 @@ def model_of(row, *, enforced):
 
 def satisfying(row):
     coefficients, uppers, bound = row
-    everything = product(*(range(upper + 1) for upper in uppers))
-    return {x for x in everything if sum(c * v for c, v in zip(coefficients, x, strict=True)) <= bound}
+    assignments = product(*(range(upper + 1) for upper in uppers))
+    return {x for x in assignments if sum(c * v for c, v in zip(coefficients, x, strict=True)) <= bound}
 
 
 class _Collector(cp_model.CpSolverSolutionCallback):
@@ -86,7 +86,7 @@ def with_edges(test):
 @with_edges
 @settings(max_examples=150)
 @given(row=rows())
-def test_a_row_admits_what_brute_force_admits(row):
+def test_row_solutions_match_brute_force(row):
     model, variables, _ = model_of(row, enforced=False)
     assert all_solutions(model, variables) == satisfying(row)
 
@@ -95,10 +95,10 @@ def test_a_row_admits_what_brute_force_admits(row):
 @settings(max_examples=150)
 @given(row=rows())
 @pytest.mark.slow
-def test_an_enforced_row_binds_only_where_it_is_enforced(row):
+def test_conditional_row_binds_only_when_enforced(row):
     model, variables, when = model_of(row, enforced=True)
-    everything = set(product(*(range(upper + 1) for upper in row[1])))
-    expected = {(0, *x) for x in everything} | {(1, *x) for x in satisfying(row)}
+    assignments = set(product(*(range(upper + 1) for upper in row[1])))
+    expected = {(0, *x) for x in assignments} | {(1, *x) for x in satisfying(row)}
     assert all_solutions(model, [when, *variables]) == expected
 
 
@@ -107,7 +107,7 @@ def test_an_enforced_row_binds_only_where_it_is_enforced(row):
 @with_edges
 @settings(max_examples=60)
 @given(row=rows())
-def test_the_optimum_over_an_enforced_row_is_brute_forces(presolve, row):
+def test_conditional_row_optimum_matches_brute_force(presolve, row):
     """Enforcement pays more than any assignment, so it is chosen wherever the row can hold at all."""
     model, variables, when = model_of(row, enforced=True)
     model.maximize(sum((k + 1) * v for k, v in enumerate(variables)) + 100 * when)
@@ -116,14 +116,16 @@ def test_the_optimum_over_an_enforced_row_is_brute_forces(presolve, row):
     solver.parameters.cp_model_presolve = presolve
     solver.parameters.presolve_inclusion_work_limit = 0
     assert solver.solve(model) == cp_model.OPTIMAL
-    wins = [100 + sum((k + 1) * v for k, v in enumerate(x)) for x in satisfying(row)]
-    free = sum((k + 1) * upper for k, upper in enumerate(row[1]))
-    assert solver.value(sum((k + 1) * v for k, v in enumerate(variables)) + 100 * when) == max([free, *wins])
+    enforced_values = [100 + sum((k + 1) * v for k, v in enumerate(x)) for x in satisfying(row)]
+    unenforced_value = sum((k + 1) * upper for k, upper in enumerate(row[1]))
+    assert solver.value(sum((k + 1) * v for k, v in enumerate(variables)) + 100 * when) == max(
+        [unenforced_value, *enforced_values]
+    )
 
 
 @pytest.mark.parametrize("enforced", [False, True])
-def test_no_term_at_all(enforced):
-    """Nothing <= -1 holds nowhere, nothing <= 0 everywhere."""
+def test_row_without_terms_depends_only_on_bound(enforced):
+    """0 <= -1 is never satisfied, and 0 <= 0 always is."""
     for bound, values in ((-1, set()), (0, {(0,), (1,)})):
         model, variables, when = model_of(([0], [1], bound), enforced=enforced)
         if enforced:
@@ -134,7 +136,7 @@ def test_no_term_at_all(enforced):
 @pytest.mark.slow
 @settings(max_examples=100)
 @given(row=rows(), enforced=st.booleans())
-def test_every_row_of_the_model_is_narrow(row, enforced):
+def test_all_rows_stay_below_width_limit(row, enforced):
     """No row reaches the width from which CP-SAT may lose its enforcement (google/or-tools#5293)."""
     model, _, _ = model_of(row, enforced=enforced)
     uppers = [max(variable.domain) for variable in model.proto.variables]
@@ -143,7 +145,7 @@ def test_every_row_of_the_model_is_narrow(row, enforced):
         assert sum(abs(c) * uppers[v] for c, v in zip(linear.coeffs, linear.vars, strict=True)) < LIMIT
 
 
-def test_a_variable_that_stands_twice_in_a_row_is_one_term():
+def test_repeated_variable_is_merged_into_one_term():
     model = cp_model.CpModel()
     x, y = model.new_int_var(0, 3, "x"), model.new_int_var(0, 3, "y")
     add_row(model, [2, 5, -1], [x, y, x], 6, 7)

@@ -1,4 +1,4 @@
-"""What a node attaches, for the filter NodeVolumeLimits and for its rows in the model."""
+"""Attachment limits in the NodeVolumeLimits filter and in the model."""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -7,7 +7,7 @@ from support.oracle.feasibility import Case, admits, both_engines
 
 from kubestow.framework.build import build_cluster
 
-two, three = ("p", "q"), ("p", "q", "r")
+TWO_PODS, THREE_PODS = ("p", "q"), ("p", "q", "r")
 A, B = node("a"), node("b")
 X, Y, Z = (bound(name) for name in "xyz")
 
@@ -23,7 +23,7 @@ CASES = [
         "two of one class with volumes of their own",
         cluster(A, B, csi_node("a", volumes=1), X, Y, pod("p").claim("x"), pod("q").claim("y")),
         {"ab", "ba", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a volume that a pod brought whose profile has no limits is there for the next",
@@ -44,7 +44,7 @@ CASES = [
             },
         ),
         {"aa"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "two volumes each",
@@ -57,13 +57,13 @@ CASES = [
             pod("q").claim("x2", "x3"),
         ),
         {"ab", "ba", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a volume that both use counts once",
         cluster(A, csi_node("a", volumes=1), X, pod("p").claim("x"), pod("q").claim("x").req(cpu="1")),
         {"aa"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a shared volume and one's own",
@@ -79,13 +79,13 @@ CASES = [
             pod("q").claim("x", "z"),
         ),
         set(),
-        two,
+        TWO_PODS,
     ),
     Case(
         "a shared volume with one's own, room for both",
         cluster(A, csi_node("a", volumes=3), X, Y, Z, pod("p").claim("x", "y"), pod("q").claim("x", "z")),
         {"aa"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a volume of a running pod is there",
@@ -105,7 +105,7 @@ CASES = [
             pod("q").claim("x"),
         ),
         {"ba", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "beyond the limit a pod without volumes may come",
@@ -125,7 +125,7 @@ CASES = [
             pod("q").claim("y"),
         ),
         {"ab", "ba", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "an attachment takes room",
@@ -142,7 +142,7 @@ CASES = [
             pod("q").volume(csi={"driver": "other"}),
         ),
         {"aa"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "three of one class on a node for two",
@@ -159,25 +159,28 @@ CASES = [
             pod("r").claim("z"),
         ),
         {"aab", "aba", "baa"},
-        three,
+        THREE_PODS,
     ),
 ]
 
 
 @both_engines
 @pytest.mark.parametrize("case", CASES, ids=Case.title)
-def test_allowed_nodes(engine, case):
-    """Filter and encoder agree on where the pods may stand."""
+def test_filter_and_model_allow_same_nodes(engine, case):
     assert engine(case) == case.allowed
 
 
 @pytest.mark.parametrize(
-    "running, left, fits",
+    "running, victims, fits",
     [
         pytest.param([pod("v").claim("y")], "", False, id="a volume stays with its pod"),
-        pytest.param([pod("v").claim("y")], "v", True, id="and goes with it"),
-        pytest.param([pod("v").claim("y"), pod("w").claim("y")], "v", False, id="unless another uses it"),
-        pytest.param([pod("v").claim("y"), pod("w").claim("y")], "vw", True, id="all who use it must go"),
+        pytest.param([pod("v").claim("y")], "v", True, id="evicting the pod frees its volume"),
+        pytest.param(
+            [pod("v").claim("y"), pod("w").claim("y")], "v", False, id="a volume with a remaining user stays"
+        ),
+        pytest.param(
+            [pod("v").claim("y"), pod("w").claim("y")], "vw", True, id="evicting all users frees the volume"
+        ),
         pytest.param(
             [pod("v").claim("y"), pod("w").claim("z")], "v", False, id="beyond the limit one is not enough"
         ),
@@ -186,10 +189,10 @@ def test_allowed_nodes(engine, case):
         pytest.param([pod("v").claim("x", "y")], "", True, id="on a node beyond its limit, too"),
     ],
 )
-def test_victims(running, left, fits):
+def test_evicting_all_users_frees_attachment(running, victims, fits):
     running = [item.priority(0).on("a") for item in running]
-    made = build_cluster(
+    cluster_index = build_cluster(
         cluster(A, csi_node("a", volumes=1), X, Y, Z, running, pod("p").claim("x").priority(10))
     )
-    index = {info.pod.name: info.index for info in made.pods}
-    assert admits(made, {index["p"]: 0}, [index[v] for v in left]) == fits
+    index = {info.pod.name: info.index for info in cluster_index.pods}
+    assert admits(cluster_index, {index["p"]: 0}, [index[v] for v in victims]) == fits

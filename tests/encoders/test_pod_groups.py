@@ -34,42 +34,42 @@ class Case:
 
 
 def by_rules(case):
-    """Where the rules of a round's end find no fault, and everyone who leaves has a preemptor."""
+    """Return the placements that satisfy the group rules and give each victim a preemptor."""
 
-    def holds(cluster, placed, left):
+    def is_allowed(cluster, placed, victims):
         pods = cluster.pods
-        return not any(faults_of_groups(cluster, placed, left)) and all(
+        return not any(faults_of_groups(cluster, placed, victims)) and all(
             any(
                 n in preemptor_nodes(cluster, v) and pods[i].priority > pods[v].priority
                 for i, n in placed.items()
             )
-            for v in left
+            for v in victims
         )
 
-    return _wherever(case, holds)
+    return _allowed_placements(case, is_allowed)
 
 
 def by_encoder(case):
-    """Where the model is feasible."""
-    return _wherever(case, admits)
+    """Return the placements for which the model is feasible."""
+    return _allowed_placements(case, admits)
 
 
-def _wherever(case, holds):
+def _allowed_placements(case, is_allowed):
     cluster = build_cluster(case.snapshot)
-    left = [cluster.pod_index[f"default/{name}"] for name in case.left]
+    victims = [cluster.pod_index[f"default/{name}"] for name in case.left]
     names = (*cluster.node_names, "-")
     return {
         "".join(names[n] for n in nodes)
         for nodes in product(range(len(names)), repeat=len(cluster.pending))
-        if holds(
+        if is_allowed(
             cluster,
             {i: n for i, n in zip(cluster.pending, nodes, strict=True) if n < cluster.n_nodes},
-            left,
+            victims,
         )
     }
 
 
-def words(pattern, nodes="abx-"):
+def combinations_of(pattern, nodes="abx-"):
     """Give every combination of letters, one set of them for each pod."""
     return {"".join(word) for word in product(*(nodes if letters == "*" else letters for letters in pattern))}
 
@@ -79,11 +79,15 @@ VICTIMS = [pod(f"v{n}").priority(0).member("g").on(n) for n in "ab"]
 WHOLE = group("g", disruptionMode="PodGroup")
 
 CASES = [
-    Case("the basic policy asks for nothing", cluster(NODES, group("g"), member.times(2)), words("**")),
+    Case(
+        "the basic policy asks for nothing",
+        cluster(NODES, group("g"), member.times(2)),
+        combinations_of("**"),
+    ),
     Case(
         "a gang starts whole or not at all",
         cluster(NODES, group("g", gang=2), member.times(2)),
-        words(["abx", "abx"]) | {"--"},
+        combinations_of(["abx", "abx"]) | {"--"},
     ),
     Case(
         "more than minCount is welcome, less is not",
@@ -116,12 +120,12 @@ CASES = [
         {"-"},
     ),
     Case(
-        "nor does one with too few members",
+        "a gang with too few members gains none",
         cluster(NODES[:1], group("g", gang=3), member.times(2)),
         {"--"},
     ),
     Case(
-        "nor one whose members are at odds",
+        "a group with inconsistent members gains none",
         cluster(
             NODES[:1],
             group("g", version="v1beta1"),
@@ -177,7 +181,7 @@ CASES = [
             group("g", schedulingConstraints={"topology": [{"key": "rack", "mode": "Preferred"}]}),
             member.times(2),
         ),
-        words("**", "ab-"),
+        combinations_of("**", "ab-"),
     ),
     Case(
         "each replica of a Workload's group for itself",
@@ -193,7 +197,7 @@ CASES = [
             ),
             [pod(f"m-{key}").replica("w", "g", key) for key in ("x", "y")],
         ),
-        words("**", "ab-"),
+        combinations_of("**", "ab-"),
     ),
     Case(
         "two gangs for themselves",
@@ -207,7 +211,7 @@ CASES = [
         ("va",),
     ),
     Case(
-        "nor does it hold the rack",
+        "an evicted member pins no rack",
         cluster(NODES[:2], group("g", "rack"), *VICTIMS, pod("p").priority(20), member),
         {"b-", "ba"},
         ("vb",),
@@ -218,7 +222,12 @@ CASES = [
         {"a", "b"},
         ("va", "vb"),
     ),
-    Case("and not in part", cluster(NODES, WHOLE, *VICTIMS, pod("p").priority(20)), set(), ("va",)),
+    Case(
+        "a whole group is not evicted in part",
+        cluster(NODES, WHOLE, *VICTIMS, pod("p").priority(20)),
+        set(),
+        ("va",),
+    ),
     Case(
         "several members on a node leave together",
         cluster(NODES, WHOLE, VICTIMS[0].times(2), pod("p").priority(20)),
@@ -226,7 +235,7 @@ CASES = [
         ("va-0",),
     ),
     Case(
-        "nor where one member is too important",
+        "one important member protects the whole group",
         cluster(NODES, WHOLE, VICTIMS[0], VICTIMS[1].priority(20), pod("p").priority(20)),
         set(),
         ("va", "vb"),
@@ -236,7 +245,7 @@ CASES = [
         cluster(
             NODES, WHOLE, VICTIMS[0], VICTIMS[1].priority(15), [pod(f"p{k}").priority(k) for k in (10, 20)]
         ),
-        words(["ab", "abx-"]),
+        combinations_of(["ab", "abx-"]),
         ("va", "vb"),
     ),
     Case(
@@ -246,13 +255,13 @@ CASES = [
         ("va",),
     ),
     Case(
-        "who is evicted whole gains nobody",
+        "an evicted group gains no member",
         cluster(NODES[:2], WHOLE, *VICTIMS, pod("p").priority(20), member),
         {"a-", "b-"},
         ("va", "vb"),
     ),
     Case(
-        "without its gate who is evicted whole is evicted pod by pod",
+        "without its gate a group is evicted pod by pod",
         cluster(NODES, WHOLE, *VICTIMS, pod("p").priority(20), gates="WorkloadAwarePreemption=false"),
         {"a"},
         ("va",),
@@ -267,13 +276,13 @@ CASES = [
         cluster(
             NODES[:2], group("g", "rack"), member.times(2), gates="TopologyAwareWorkloadScheduling=false"
         ),
-        words("**", "ab-"),
+        combinations_of("**", "ab-"),
     ),
 ]
 
 
 @pytest.mark.parametrize("engine", [by_rules, by_encoder])
 @pytest.mark.parametrize("case", CASES, ids=Case.title)
-def test_allowed_ends(engine, case):
+def test_rules_and_model_allow_same_group_placements(engine, case):
     """Rules and encoder agree on where a group's members may end."""
     assert engine(case) == case.allowed

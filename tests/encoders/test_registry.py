@@ -35,7 +35,7 @@ FOUNDATION = {
     "terms",
 }
 
-ACQUAINTED = {
+ALLOWED_IMPORTS = {
     ("encoders.build", "encoders.devices.build"): "classifies devices and claims before pod classes",
     ("planners.disruption.rebalance.skew_repair", "encoders.moves"): "whose successors are of a class",
     ("planners.packing.priced_model", "encoders.moves"): "whose successors are of a class",
@@ -85,7 +85,7 @@ ACQUAINTED = {
     ("solver.model.round_model", "encoders.devices.variables"): "a nogood holds the devices that were chosen",
     ("solver.model.variable_index", "encoders.devices.variables"): "what a solution keeps of devices",
 }
-"""Who imports a family beside the registry and its own room, and why no function of `Family` serves."""
+"""Imports of a family from outside its package and the registry, with the reason for each."""
 
 
 def modules(package):
@@ -103,25 +103,25 @@ def test_every_family_is_listed_once():
     assert set(listed) == modules(kubestow.encoders) - FOUNDATION
 
 
-def test_every_family_speaks_of_a_plugin():
+def test_every_family_is_named_after_a_plugin():
     """Encoders carry kube-scheduler's names."""
-    known = {value for name, value in vars(names).items() if name.isupper() and isinstance(value, str)}
-    assert {encoder.name for encoder in ENCODERS} <= known
+    plugin_names = {value for name, value in vars(names).items() if name.isupper() and isinstance(value, str)}
+    assert {encoder.name for encoder in ENCODERS} <= plugin_names
 
 
-def test_every_family_says_its_rule_and_source():
+def test_every_family_documents_its_source():
     for family in ENCODERS:
         module = sys.modules[family.encode.__module__]
         assert "Source" in module.__doc__ or "Register" in family.encode.__doc__, module.__name__
 
 
 def test_every_filter_has_an_encoder_or_is_static():
-    """A filter that depends on what is placed has a twin in the model; the others are its mask."""
-    twins = {encoder.name for encoder in ENCODERS}
+    """Filters that depend on placed pods have an encoder; the others form the static mask."""
+    encoded = {encoder.name for encoder in ENCODERS}
     filters = [factory for factory in FACTORIES.values() if issubclass(factory, FilterPlugin)]
     assert filters
-    placed = {factory.name for factory in filters if not issubclass(factory, StaticFilter)}
-    assert placed <= twins
+    dynamic = {factory.name for factory in filters if not issubclass(factory, StaticFilter)}
+    assert dynamic <= encoded
 
 
 def test_every_preference_is_listed():
@@ -129,21 +129,23 @@ def test_every_preference_is_listed():
     assert set(NAMES_OF_PREFERENCES) == {"none", *PREFERENCES}
 
 
-def test_families_are_imported_by_the_registry_alone():
+def test_only_registry_and_listed_modules_import_families():
     families = {family.encode.__module__.removeprefix("kubestow.") for family in ENCODERS}
-    arrows = graph()
-    inside = {module for module in arrows if module in families or room_of(module) == "encoders.devices"}
-    found = {
+    imports = graph()
+    family_modules = {
+        module for module in imports if module in families or room_of(module) == "encoders.devices"
+    }
+    family_imports = {
         (module, target)
-        for module, targets in arrows.items()
-        for target in targets & inside
+        for module, targets in imports.items()
+        for target in targets & family_modules
         if module != "encoders" and room_of(module) != room_of(target)
     }
-    assert found == ACQUAINTED.keys()
+    assert family_imports == ALLOWED_IMPORTS.keys()
 
 
 @pytest.mark.parametrize("module", ["solver.decomposition.components", "solver.ordering.components"])
-def test_parts_and_orders_hear_of_families_from_the_registry(module):
+def test_decomposition_and_ordering_use_only_the_registry(module):
     assert {name for name in graph()[module] if name.startswith("framework")} == set()
     assert {name for name in graph()[module] if name.startswith("encoders")} == {
         "encoders",

@@ -8,7 +8,7 @@ from support.oracle.feasibility import Case, both_engines
 
 CASES = [
     Case(
-        "a pod without wishes goes everywhere",
+        "an unconstrained pod goes everywhere",
         cluster(node("a"), node("b").label(x="y"), pod("p")),
         {"a", "b"},
     ),
@@ -39,6 +39,5 @@ CASES = [
 
 @both_engines
 @pytest.mark.parametrize("case", CASES, ids=Case.title)
-def test_allowed_nodes(engine, case):
-    """Filter and encoder agree on where the pods may stand."""
+def test_filter_and_model_allow_same_nodes(engine, case):
     assert engine(case) == case.allowed

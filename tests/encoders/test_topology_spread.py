@@ -13,7 +13,7 @@ from kubestow.framework.rules.spread import fallen_back_constraints, hard_constr
 
 web = pod("p").label(app="web")
 other = pod("q").label(app="web")
-two = ("p", "q")
+TWO_PODS = ("p", "q")
 
 CASES = [
     Case("no constraint", cluster(node("a", zone="z1"), web.named("v").on("a"), web), {"a"}),
@@ -133,7 +133,7 @@ CASES = [
             other.spread("zone", select={}),
         ),
         {"aa", "ab", "ba", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "matchLabelKeys counts the pod's own version only",
@@ -190,7 +190,7 @@ CASES = [
             pod("q").label(app="api", tier="x").spread("zone", node_taints="Honor"),
         ),
         set(),
-        two,
+        TWO_PODS,
     ),
     Case(
         "pods of another namespace do not count",
@@ -206,13 +206,13 @@ CASES = [
         "two newcomers share the room",
         cluster(node("a", zone="z1"), node("b", zone="z2"), web.spread("zone"), other.spread("zone")),
         {"ab", "ba"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a newcomer without the constraint may come later",
         cluster(node("a", zone="z1"), node("b", zone="z2"), web.spread("zone"), other),
         {"aa", "ab", "ba", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a newcomer without the constraint comes first where that helps",
@@ -221,19 +221,18 @@ CASES = [
         ),
         # p on a needs q on b before it
         {"ab", "ba", "bb"},
-        two,
+        TWO_PODS,
     ),
 ]
 
 
 @both_engines
 @pytest.mark.parametrize("case", CASES, ids=Case.title)
-def test_allowed_nodes(engine, case):
-    """Filter and encoder agree on where the pods may stand."""
+def test_filter_and_model_allow_same_nodes(engine, case):
     assert engine(case) == case.allowed
 
 
-def test_the_groups_of_a_problem_are_gathered_once():
+def test_spread_groups_are_cached_per_constraint_kind():
     """Decomposition and encoding ask for the same groups; those of other constraints are others."""
     problem = build_problem(build_cluster(cluster(node("a", zone="z1"), web.spread("zone"))))
     groups = spread_groups(problem, hard_constraints)

@@ -7,7 +7,7 @@ from support.oracle.feasibility import Case, admits, both_engines, by_filter
 
 from kubestow.framework.build import build_cluster
 
-two, three = ("p", "q"), ("p", "q", "r")
+TWO_PODS, THREE_PODS = ("p", "q"), ("p", "q", "r")
 A, B = node("a", zone="z1"), node("b", zone="z2")
 P, Q, R = (pod(name).claim(claimed) for name, claimed in zip("pqr", "xyz", strict=True))
 
@@ -41,25 +41,25 @@ CASES = [
             Q,
         ),
         {"aa"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a volume is taken once, by pods of one class",
         round_(claim("x"), claim("y"), volume("v", on="a"), volume("w", on="b"), P, Q),
         {"ab", "ba"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a volume is taken once, by pods of two classes",
         round_(claim("x", 1), claim("y", 2), volume("v", 2, on="a"), volume("w", 1, on="b"), P, Q),
         {"ba"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "volumes within reach of all nodes",
         round_([claim(name) for name in "xyz"], volume("v"), volume("w"), P, Q, R),
         set(),
-        three,
+        THREE_PODS,
     ),
     Case(
         "two on one node and one for both",
@@ -67,7 +67,7 @@ CASES = [
             [claim(name) for name in "xyz"], volume("u", on="a"), volume("v", on="b"), volume("w"), P, Q, R
         ),
         {"aab", "aba", "baa", "bba", "bab", "abb"},
-        three,
+        THREE_PODS,
     ),
     Case(
         "two claims of one pod",
@@ -89,25 +89,25 @@ CASES = [
         "a claim that both use has one volume",
         round_(claim("x"), volume("v", on="a"), volume("w", on="b"), P, pod("q").claim("x").req(cpu="1")),
         {"aa", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a claim that both use has its volume made once",
         round_(claim("x", storage="make"), P, pod("q").claim("x")),
         {"aa", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a claim that both use may have a volume within reach of both nodes",
         round_(claim("x"), volume("v"), P, pod("q").claim("x")),
         {"aa", "ab", "ba", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a volume reserved for one is not for the other",
         round_(claim("x"), claim("y"), volume("v", on="a", to="default/y"), volume("w", on="b"), P, Q),
         {"ba"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "where a volume is being made",
@@ -115,7 +115,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "who can have a volume made leaves the others theirs only if it comes later",
+        "a provisionable claim leaves the static volume to the other",
         round_(
             storage_class("both"),
             claim("x", storage="both"),
@@ -126,36 +126,35 @@ CASES = [
             Q,
         ),
         {"aa", "ba"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "the small claim may come second",
         round_(claim("x", 1), claim("y", 5), volume("v", 1, on="a"), volume("w", 5, on="a"), P, Q),
         {"aa"},
-        two,
+        TWO_PODS,
     ),
 ]
 
 
 @both_engines
 @pytest.mark.parametrize("case", CASES, ids=Case.title)
-def test_allowed_nodes(engine, case):
-    """Filter and encoder agree on where the pods may stand."""
+def test_filter_and_model_allow_same_nodes(engine, case):
     assert engine(case) == case.allowed
 
 
-def test_the_model_admits_what_smallest_first_cannot_have():
+def test_model_admits_matching_that_smallest_first_misses():
     """x may take either volume and takes v, the only one for y: there is a matching, and no order has it."""
     x = claim("x", 1, modes=("ReadWriteMany",))
     y = claim("y", 1, select={"media": "ssd"})
     v = volume("v", 1, labels={"media": "ssd"}, modes=("ReadWriteOnce", "ReadWriteMany"))
     w = volume("w", 2, modes=("ReadWriteMany",))
-    case = Case("", cluster(node("a"), WAIT, x, y, v, w, P, Q), set(), two)
+    case = Case("", cluster(node("a"), WAIT, x, y, v, w, P, Q), set(), TWO_PODS)
     assert by_filter(case) == {"aa"}  # y first, then x takes w
     z = claim("z", 1, modes=("ReadWriteMany",))
     # now p brings x and z: the smaller volumes go to the first in order of size, whatever the order of pods
-    both = pod("p").claim("x", "y")
-    alone = cluster(node("a"), WAIT, x, y, z, v, w, both)
-    made = build_cluster(alone)
-    assert admits(made, {made.pod_index["default/p"]: 0})
-    assert by_filter(Case("", alone, set())) == set()
+    two_claim_pod = pod("p").claim("x", "y")
+    snapshot = cluster(node("a"), WAIT, x, y, z, v, w, two_claim_pod)
+    cluster_index = build_cluster(snapshot)
+    assert admits(cluster_index, {cluster_index.pod_index["default/p"]: 0})
+    assert by_filter(Case("", snapshot, set())) == set()

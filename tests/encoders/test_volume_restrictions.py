@@ -7,7 +7,7 @@ from support.oracle.feasibility import Case, admits, both_engines
 
 from kubestow.framework.build import build_cluster
 
-two = ("p", "q")
+TWO_PODS = ("p", "q")
 A, B = node("a"), node("b")
 EXCLUSIVE = bound("x", modes=("ReadWriteOncePod",))
 
@@ -19,19 +19,19 @@ CASES = [
         "two of one class whose disk is written",
         cluster(A, B, pod("p").disk("d"), pod("q").disk("d")),
         {"ab", "ba"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "two of one class whose disk is read",
         cluster(A, B, pod("p").disk("d", read_only=True), pod("q").disk("d", read_only=True)),
         {"aa", "ab", "ba", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "two classes, one of which writes",
         cluster(A, B, pod("p").disk("d", read_only=True), pod("q").disk("d").req(cpu="1")),
         {"ab", "ba"},
-        two,
+        TWO_PODS,
     ),
     Case("an exclusive claim", cluster(A, B, EXCLUSIVE, pod("p").claim("x")), {"a", "b"}),
     Case(
@@ -43,13 +43,13 @@ CASES = [
         "two of one class that want an exclusive claim",
         cluster(A, B, EXCLUSIVE, pod("p").claim("x"), pod("q").claim("x")),
         set(),
-        two,
+        TWO_PODS,
     ),
     Case(
         "two classes that want an exclusive claim",
         cluster(A, B, EXCLUSIVE, pod("p").claim("x"), pod("q").claim("x").req(cpu="1")),
         set(),
-        two,
+        TWO_PODS,
     ),
     Case(
         "exclusive claims of one name in two namespaces",
@@ -73,44 +73,45 @@ CASES = [
             pod("q").claim("x"),
         ),
         set(),
-        two,
+        TWO_PODS,
     ),
 ]
 
 
 @both_engines
 @pytest.mark.parametrize("case", CASES, ids=Case.title)
-def test_allowed_nodes(engine, case):
-    """Filter and encoder agree on where the pods may stand."""
+def test_filter_and_model_allow_same_nodes(engine, case):
     assert engine(case) == case.allowed
 
 
 @pytest.mark.parametrize(
-    "claimed, left, there",
+    "holder, victims, allowed",
     [
         pytest.param(pod("v").disk("d").on("a"), (), "b", id="a disk stays with its pod"),
-        pytest.param(pod("v").disk("d").on("a"), ("v",), "ab", id="and goes with it"),
+        pytest.param(pod("v").disk("d").on("a"), ("v",), "ab", id="evicting the pod frees its disk"),
         pytest.param(pod("v").disk("d").times(2).on("a"), ("v-0",), "b", id="every one that has it must go"),
         pytest.param(pod("v").claim("x").on("a"), (), "", id="an exclusive claim stays with its pod"),
-        pytest.param(pod("v").claim("x").on("a"), ("v",), "ab", id="and is free everywhere once it goes"),
+        pytest.param(
+            pod("v").claim("x").on("a"), ("v",), "ab", id="evicting the pod frees its claim on all nodes"
+        ),
     ],
 )
-def test_victims(claimed, left, there):
-    made = build_cluster(
+def test_eviction_frees_disk_and_exclusive_claim(holder, victims, allowed):
+    cluster_index = build_cluster(
         cluster(
             A,
             B,
             EXCLUSIVE,
-            claimed.priority(0),
+            holder.priority(0),
             pod("p").disk("d").claim("x").priority(10),
             pod("q").priority(10),
         )
     )
-    index = {info.pod.name: info.index for info in made.pods}
+    index = {info.pod.name: info.index for info in cluster_index.pods}
     # q is a preemptor wherever p is none
     admitted = {
         name
-        for name, n in made.node_index.items()
-        if admits(made, {index["p"]: n, index["q"]: 0}, [index[v] for v in left])
+        for name, n in cluster_index.node_index.items()
+        if admits(cluster_index, {index["p"]: n, index["q"]: 0}, [index[v] for v in victims])
     }
-    assert admitted == set(there)
+    assert admitted == set(allowed)

@@ -1,4 +1,4 @@
-"""Gangs that come with all or with none: their rows, counted by hand, and that no plan breaks them."""
+"""Rows for all-or-nothing gangs: hand-computed bounds, and no valid plan is excluded."""
 
 from random import Random
 
@@ -29,7 +29,9 @@ def rows(*objects):
     ctx = Context(build_problem(build_cluster(cluster(*objects))))
     pod_groups.encode(ctx)
     named = {row.name: row.linear.domain[1] for row in ctx.model.proto.constraints if row.name}
-    return {name: most for name, most in named.items() if name.startswith(("gangs[", "beside["))}
+    return {
+        name: upper_bound for name, upper_bound in named.items() if name.startswith(("gangs[", "beside["))
+    }
 
 
 @pytest.mark.parametrize(
@@ -66,13 +68,13 @@ def rows(*objects):
         ),
     ],
 )
-def test_the_rows(objects, expected):
+def test_gang_rows_have_expected_bounds(objects, expected):
     assert rows(*objects) == expected
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(16))
-def test_no_plan_is_lost(seed):
+def test_gang_rows_keep_the_optimum(seed):
     """All tiers are those of the exhaustive search: racks, evictions and other levels beside the gangs."""
     rng = Random(seed)
     nodes = [node(f"n{k}", cpu=rng.choice("345")).label(rack=rng.choice("rs")) for k in range(3)]
@@ -81,7 +83,7 @@ def test_no_plan_is_lost(seed):
         for k in range(3)
         if rng.random() < 0.6
     ]
-    beside = [pod("w").req(cpu=rng.choice("123")).priority(rng.choice((5, 10, 20)))]
+    other_pods = [pod("w").req(cpu=rng.choice("123")).priority(rng.choice((5, 10, 20)))]
     keys = ["rack"] if rng.random() < 0.5 else []
-    snapshot = cluster(*nodes, *running, *beside, *gangs(3, 2, *keys, cpu=rng.choice("12")))
+    snapshot = cluster(*nodes, *running, *other_pods, *gangs(3, 2, *keys, cpu=rng.choice("12")))
     check_optimal(snapshot)

@@ -1,4 +1,4 @@
-"""A plugin is registered whole or not at all: half of one is an error where the registries are imported."""
+"""An incompletely registered plugin raises an error when the registries are imported."""
 
 import re
 
@@ -71,7 +71,7 @@ def test_the_registries_agree():
         ),
     ],
 )
-def test_a_plugin_has_its_class(entries, factories, message):
+def test_plugin_entry_must_match_factory(entries, factories, message):
     if message is None:
         check_factories(PLUGINS | entries, FACTORIES | factories)
         return
@@ -104,7 +104,7 @@ def test_a_plugin_has_its_class(entries, factories, message):
         ),
     ],
 )
-def test_a_plugin_has_the_hints_that_its_entry_says(entries, hints, message):
+def test_plugin_entry_must_match_hints(entries, hints, message):
     if message is None:
         check_hints(PLUGINS | entries, HINT_PLUGINS | hints)
         return
@@ -112,12 +112,12 @@ def test_a_plugin_has_the_hints_that_its_entry_says(entries, hints, message):
         check_hints(PLUGINS | entries, HINT_PLUGINS | hints)
 
 
-def test_a_name_is_registered_once():
+def test_duplicate_plugin_name_raises():
     with pytest.raises(RegistryError, match=r"^FACTORIES: Toy is listed twice; remove one$"):
         by_name("FACTORIES", (Toy, Scorer))
 
 
-def test_whether_a_plugin_has_hints_must_be_said():
+def test_plugin_entry_requires_hints_argument():
     with pytest.raises(TypeError, match="hints"):
         PluginEntry("Toy", frozenset({FILTER}))
 
@@ -129,7 +129,7 @@ def test_whether_a_plugin_has_hints_must_be_said():
         pytest.param(frozenset(), "none", id="no point at all"),
     ],
 )
-def test_a_plugin_that_would_never_be_called(points, named):
+def test_plugin_without_valid_extension_point_raises(points, named):
     toy = PluginEntry("Toy", points, hints=False)
     text = f"PLUGINS: Toy: the extension points are {named}; choose from filter, score"
     with pytest.raises(RegistryError, match=f"^{re.escape(text)}$"):

@@ -33,7 +33,7 @@ def cluster(version, *pods):
         ("1.34", 12, 4, "", 4),
     ],
 )
-def test_pod_level_resize(version, actual, allocated, reason, cpu):
+def test_pod_level_resize_counts_since_1_36(version, actual, allocated, reason, cpu):
     status = {"resources": {"requests": {"cpu": actual}}, "allocatedResources": {"cpu": allocated}}
     status["conditions"] = [{"type": "PodResizePending", "status": "True", "reason": reason}]
     [info] = cluster(version, pod("p", status, nodeName="a", resources={"requests": {"cpu": 4}})).pods
@@ -41,9 +41,9 @@ def test_pod_level_resize(version, actual, allocated, reason, cpu):
 
 
 @pytest.mark.parametrize("version, score", [("1.34", 0), ("1.36", 100), ("1.37", 49)])
-def test_image_volumes(version, score):
+def test_image_volume_score_depends_on_release(version, score):
     pods = [pod(name, volumes=[{"name": "v", "image": {"reference": name}}]) for name in ("model", "other")]
-    built = cluster(version, *pods)
-    plugin = ImageLocality(built, PluginArgs())
+    cluster_index = cluster(version, *pods)
+    plugin = ImageLocality(cluster_index, PluginArgs())
     assert [plugin.score(None, None, i, np.array([0]))[0] for i in (0, 1)] == [score, 0]
-    assert built.pods[0].cls != built.pods[1].cls
+    assert cluster_index.pods[0].cls != cluster_index.pods[1].cls

@@ -1,6 +1,6 @@
 """Inter-pod affinity and host ports where the order or an eviction matters.
 
-Each row is one round with its exact optimum, a comment says why; tiers that a row does not name are 0.
+Each row is a round with its exact optimum, explained by a comment. Tiers that a row omits are 0.
 """
 
 import pytest
@@ -42,7 +42,7 @@ ROWS = [
         {scheduled(10): 2, evicted(10, 0): 1},
     ),
     Row(
-        "support is there before who needs it, whatever the queue says",
+        "the affinity target binds first, whatever the queue order",
         cluster(
             node("a", zone="z1", cpu="2"),
             high.named("p").affinity("zone", {"app": "db"}),
@@ -62,7 +62,7 @@ ROWS = [
         {},
     ),
     Row(
-        "a victim supports who binds before it leaves",
+        "a victim satisfies the affinity of a pod that binds before it leaves",
         cluster(
             node("a", zone="z1", cpu="2"),
             low.named("v").label(app="db").on("a"),
@@ -113,6 +113,6 @@ ROWS = [
 
 @both_engines
 @pytest.mark.parametrize("row", ROWS, ids=Row.title)
-def test_optimum(row, engine):
-    """The row's values are the optimum: for the search of all plans and for the solver."""
+def test_affinity_round_has_expected_optimum(row, engine):
+    """Both the exhaustive search and the solver reach the row's values."""
     assert engine(row.snapshot) == row.tiers

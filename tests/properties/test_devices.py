@@ -67,7 +67,7 @@ ROUNDS = {
         ],
         (2, 0, {"firstAvailable": 1}),
     ),
-    "who can have the first choice has it": (
+    "the first alternative is used if available": (
         [
             node("a"),
             node("b"),
@@ -103,7 +103,7 @@ ROUNDS = {
         ],
         (0, 0, {}),
     ),
-    "unless another claim has one of them, and the search turns back in time": (
+    "the second alternative is reached if another claim holds a device": (
         [
             node("a"),
             GPU,
@@ -189,7 +189,7 @@ ROUNDS = {
         ],
         (1, 1, {}),
     ),
-    "but not by that of one of its two users": (
+    "evicting one of two users frees no device": (
         [
             node("a"),
             GPU,
@@ -213,7 +213,7 @@ ROUNDS = {
         ],
         (1, 0, {}),
     ),
-    "and so does one of a pod that waits, to serve that pod elsewhere": (
+    "a pending pod's claim is reallocated on another node": (
         [
             node("a", cpu="1"),
             node("b"),
@@ -268,11 +268,11 @@ ROUNDS = {
 
 
 @pytest.mark.parametrize("name", ROUNDS)
-def test_rounds_with_a_point(name):
+def test_device_round_has_expected_optimum(name):
     """The optimum is known; both engines find it."""
     objects, (placed, evicted, others) = ROUNDS[name]
     plan, _ = check_optimal(cluster(objects, name=name))
     assert len(plan.placed()) == placed
     assert len(plan.evictions) == evicted
-    rest = {t.name: t.value for t in plan.tiers if t.value and "[" not in t.name}
-    assert rest == others
+    other_tiers = {t.name: t.value for t in plan.tiers if t.value and "[" not in t.name}
+    assert other_tiers == others

@@ -1,4 +1,4 @@
-"""The promises of drains: what is said to be possible or impossible is, by trying every order."""
+"""Drain verdicts agree with an exhaustive search over all orders."""
 
 from collections import Counter
 
@@ -15,27 +15,27 @@ ANSWERS = {True: "possible", False: "impossible"}
 
 def check(seed):
     snapshot, nodes, rolling = drain_round(seed)
-    found = drain(snapshot, nodes, DrainOptions(rolling=rolling), SolveOptions(workers=1))
-    assert found.verdict in ("undecided", ANSWERS[Oracle(snapshot, nodes, rolling).possible()])
-    if found.in_name_order.finished:
-        assert found.verdict == "possible"
-    return found
+    result = drain(snapshot, nodes, DrainOptions(rolling=rolling), SolveOptions(workers=1))
+    assert result.verdict in ("undecided", ANSWERS[Oracle(snapshot, nodes, rolling).possible()])
+    if result.in_name_order.finished:
+        assert result.verdict == "possible"
+    return result
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(15, 2_000)))
-def test_every_order_agrees(seed):
+def test_drain_verdict_matches_exhaustive_search(seed):
     check(seed)
 
 
 @pytest.mark.slow
-def test_every_order_agrees_on_rounds_of_all_kinds():
-    seen = Counter()
+def test_drain_rounds_cover_all_verdicts_and_obstacles():
+    counts = Counter()
     for seed in range(100, 200):
-        found = check(seed)
-        seen[found.verdict] += 1
-        seen.update({each.kind for each in found.obstacles})
-        seen["better than by name"] += found.verdict == "possible" and not found.in_name_order.finished
-        seen["waits"] += found.waits > 0
-    assert min(seen[kind] for kind in ("possible", "budget", "room", "unmovable", "order", "waits")) >= 3
-    assert seen["better than by name"]
-    assert seen["undecided"] <= 5
+        result = check(seed)
+        counts[result.verdict] += 1
+        counts.update({each.kind for each in result.obstacles})
+        counts["better than by name"] += result.verdict == "possible" and not result.in_name_order.finished
+        counts["waits"] += result.waits > 0
+    assert min(counts[kind] for kind in ("possible", "budget", "room", "unmovable", "order", "waits")) >= 3
+    assert counts["better than by name"]
+    assert counts["undecided"] <= 5

@@ -1,4 +1,4 @@
-"""A plan can be carried out: the eviction API, asked step by step, refuses whom the plan names, no others."""
+"""The Eviction API, called step by step, refuses exactly the victims that the plan reports as violations."""
 
 import pytest
 from support.assertions.expected_optima import high, low
@@ -13,41 +13,43 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.budgets import budgets
 
 
-def refused(snapshot, plan, word):
+def refused_evictions(snapshot, plan, action):
     """Evict in the order of one kind of step; return each pod that is refused, with the budgets to blame.
 
     A pod that is granted uses one disruption of each of its budgets; one that is refused is deleted, and uses
     none. Pods that terminate in the input are not asked for.
     """
     cluster = build_cluster(snapshot)
-    left = {b.key: b.allowed for b in budgets(cluster)}
-    found = {}
+    allowed = {b.key: b.allowed for b in budgets(cluster)}
+    refusals = {}
     for step in plan.steps:
-        key = getattr(step, word)
+        key = getattr(step, action)
         if key is None or cluster.pods[cluster.pod_index[key]].terminating:
             continue
-        mine = [b.key for b in budgets(cluster) if b.charges(cluster, cluster.pod_index[key])]
-        if empty := tuple(b for b in mine if left[b] == 0):
-            found[key] = empty
+        pdb_keys = [b.key for b in budgets(cluster) if b.charges(cluster, cluster.pod_index[key])]
+        if exhausted := tuple(b for b in pdb_keys if allowed[b] == 0):
+            refusals[key] = exhausted
         else:
-            left.update({b: left[b] - 1 for b in mine})
-    return found
+            allowed.update({b: allowed[b] - 1 for b in pdb_keys})
+    return refusals
 
 
-def check_carried_out(snapshot, options=OPTIONS):
+def check_refusals(snapshot, options=OPTIONS):
     optimal, _ = solve_and_replay(snapshot, options)
-    stated = {e.pod: e.violates for e in optimal.evictions if e.violates}
+    reported = {e.pod: e.violates for e in optimal.evictions if e.violates}
     if optimal.stats.admissible:
-        assert refused(snapshot, optimal, "mark") == stated
-    return stated
+        assert refused_evictions(snapshot, optimal, "mark") == reported
+    return reported
 
 
 web = pod("v").label(app="web").req(cpu="1").priority(0)
-one = budget("app", app="web", allowed=1)
+PDB_OF_ONE = budget("app", app="web", allowed=1)
 
 ROUNDS = [
     pytest.param(
-        cluster(node("a", cpu="2"), web.named("v").on("a"), web.named("w").on("a"), high.req(cpu="2"), one),
+        cluster(
+            node("a", cpu="2"), web.named("v").on("a"), web.named("w").on("a"), high.req(cpu="2"), PDB_OF_ONE
+        ),
         id="of two like victims the second is refused",
     ),
     pytest.param(
@@ -57,7 +59,7 @@ ROUNDS = [
             web.named("w").priority(60).on("b"),
             high.named("p").nodes("hostname", "In", "b"),
             high.named("q").priority(50).nodes("hostname", "In", "a"),
-            one,
+            PDB_OF_ONE,
         ),
         id="the victim that belongs to the lesser priority is refused",
     ),
@@ -68,7 +70,7 @@ ROUNDS = [
             low.named("v").label(tier="front").on("a"),
             web.named("w").label(tier="front").on("a"),
             high.req(cpu="3"),
-            one,
+            PDB_OF_ONE,
             budget("tier", tier="front", allowed=1),
         ),
         id="the victim under two budgets is refused by both, and comes last",
@@ -79,7 +81,7 @@ ROUNDS = [
             web.named("v").label(tier="front").on("a"),
             web.named("w").on("a"),
             high.req(cpu="2"),
-            one,
+            PDB_OF_ONE,
             budget("tier", tier="front", allowed=2),
         ),
         id="a budget that has something left is not to blame",
@@ -88,18 +90,18 @@ ROUNDS = [
 
 
 @pytest.mark.parametrize("snapshot", ROUNDS)
-def test_who_is_refused_is_named(snapshot):
-    assert check_carried_out(snapshot)
+def test_refused_victims_are_reported_as_violations(snapshot):
+    assert check_refusals(snapshot)
 
 
 @pytest.mark.parametrize("make", [tiny_guards, small, small_groups])
 @pytest.mark.parametrize("seed", range(few_or_all(30, 80)))
-def test_nobody_else_is_refused(make, seed):
+def test_only_reported_victims_are_refused(make, seed):
     """Whatever plan is found in a short time."""
-    check_carried_out(make(seed), SHORT)
+    check_refusals(make(seed), SHORT)
 
 
-def test_the_filters_have_the_first_word():
+def test_filter_order_overrides_eviction_order():
     """p passes its spread constraint only while h runs, and needs v gone: nothing lets h go first."""
     snapshot = cluster(
         node("a", zone="z1", cpu="1"),
@@ -110,7 +112,7 @@ def test_the_filters_have_the_first_word():
         pod("x").label(tier="front").on("c"),
         high.named("p").priority(50).label(tier="front").spread("zone", select={"tier": "front"}),
         high.named("q").nodes("hostname", "In", "b"),
-        one,
+        PDB_OF_ONE,
     )
     optimal, _ = solve_and_replay(snapshot)
     # v counts at priority 50, h would at 100
@@ -118,4 +120,4 @@ def test_the_filters_have_the_first_word():
         "default/v": ("default/app",),
         "default/h": (),
     }
-    assert refused(snapshot, optimal, "mark") == {"default/h": ("default/app",)}
+    assert refused_evictions(snapshot, optimal, "mark") == {"default/h": ("default/app",)}

@@ -1,6 +1,6 @@
 """Limits on evictions: --no-evictions, --max-evictions, --max-violations and --never-evict.
 
-Each row is one round with its exact optimum, a comment says why; tiers that a row does not name are 0.
+Each row is a round with its exact optimum, explained by a comment. Tiers that a row omits are 0.
 """
 
 from dataclasses import replace
@@ -82,7 +82,7 @@ ROWS = [
         {scheduled(100): 1, violations(100): 1, evicted(100, 0): 1},
     ),
     Row(
-        "who terminates already is not evicted",
+        "a terminating pod is not an eviction",
         limited(
             cluster(
                 node("a", cpu="1"),
@@ -115,7 +115,7 @@ ROWS = [
         {},
     ),
     Row(
-        "no violation: who leaves is the victim without a budget",
+        "no violation: the victim is the pod without a PDB",
         limited(
             cluster(
                 node("a", cpu="2"),
@@ -136,60 +136,62 @@ ROWS = [
 
 @both_engines
 @pytest.mark.parametrize("row", ROWS, ids=Row.title)
-def test_the_best_plan_within_the_limits(row, engine):
+def test_limited_round_has_expected_optimum(row, engine):
     assert engine(row.snapshot) == row.tiers
 
 
 @pytest.mark.slow
-def test_the_rounds_are_such_that_limits_bite():
+def test_limits_often_worsen_optimum_of_generated_rounds():
     """Otherwise the comparisons above would hold by themselves."""
     worse = 0
     for seed in range(20):
         snapshot = tiny_limits(seed)
         within, _ = solve_and_replay(snapshot)
-        free, _ = solve_and_replay(replace(snapshot, limits=EvictionLimits()))
-        assert free.vector() <= within.vector()
-        worse += free.vector() < within.vector()
+        unlimited, _ = solve_and_replay(replace(snapshot, limits=EvictionLimits()))
+        assert unlimited.vector() <= within.vector()
+        worse += unlimited.vector() < within.vector()
     assert worse > 5
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(6, 12)))
 @pytest.mark.parametrize("limits", [EvictionLimits(evictions=1), EvictionLimits(violations=0), NONE])
-def test_a_limit_over_the_whole_round_is_kept_by_its_parts(limits, seed):
-    beside = side_by_side(tiny(2 * seed), tiny(2 * seed + 1), name=f"limited-two-{seed}")
-    snapshot = replace(beside, limits=limits)
+def test_decomposition_respects_round_wide_limit(limits, seed):
+    combined = side_by_side(tiny(2 * seed), tiny(2 * seed + 1), name=f"limited-two-{seed}")
+    snapshot = replace(combined, limits=limits)
     check_same(snapshot, solved(snapshot, WHOLE), solved(snapshot, APART))
 
 
-def test_only_a_limit_that_can_be_exceeded_ties_the_parts():
-    one = cluster(node("a", cpu="1"), low.on("a"), high)
-    beside = side_by_side(one, one, one)
-    found = [len(parts_of(replace(beside, limits=EvictionLimits(evictions=k)))) for k in (0, 1, 2, 3)]
-    assert found == [3, 1, 1, 3]
+def test_only_binding_limit_couples_components():
+    single = cluster(node("a", cpu="1"), low.on("a"), high)
+    combined = side_by_side(single, single, single)
+    component_counts = [
+        len(parts_of(replace(combined, limits=EvictionLimits(evictions=k)))) for k in (0, 1, 2, 3)
+    ]
+    assert component_counts == [3, 1, 1, 3]
 
 
-def test_a_comparison_says_what_evictions_are_good_for():
+def test_comparison_includes_plan_without_evictions():
     snapshot = cluster(
         node("a", cpu="1"), node("b", cpu="1"), low.named("v").on("a"), high.named("p"), high.named("q")
     )
-    found = compare(snapshot, OPTIONS, without_evictions=True)
-    [pod] = found.without_evictions.pods
+    comparison = compare(snapshot, OPTIONS, without_evictions=True)
+    [pod] = comparison.without_evictions.pods
     assert pod.optimal == "a"
     assert pod.without_evictions in (None, "b")
-    assert len(found.without_evictions.plan.placed()) == 1
-    assert not found.without_evictions.plan.evictions
-    assert found.without_evictions.plan.status == "OPTIMAL"
-    assert found.model_dump(by_alias=True)["withoutEvictions"]["pods"]
+    assert len(comparison.without_evictions.plan.placed()) == 1
+    assert not comparison.without_evictions.plan.evictions
+    assert comparison.without_evictions.plan.status == "OPTIMAL"
+    assert comparison.model_dump(by_alias=True)["withoutEvictions"]["pods"]
 
 
-def test_an_optimum_that_evicts_nobody_is_the_best_plan_without_evictions():
-    found = compare(cluster(node("a", cpu="1"), low, high), OPTIONS, without_evictions=True)
-    assert found.without_evictions.plan == found.optimal
-    assert found.without_evictions.pods == ()
+def test_optimum_without_victims_is_reused_as_no_eviction_plan():
+    comparison = compare(cluster(node("a", cpu="1"), low, high), OPTIONS, without_evictions=True)
+    assert comparison.without_evictions.plan == comparison.optimal
+    assert comparison.without_evictions.pods == ()
     assert "withoutEvictions" not in compare(FULL, OPTIONS).model_dump(by_alias=True)
 
 
-def test_the_options_of_a_search_are_those_of_the_round():
+def test_plan_records_limits_from_options():
     plan = solve(FULL, replace(OPTIONS, limits=EvictionLimits(1, 2, (PodSelector.parse("app=db"),))))
     assert plan.model_dump(by_alias=True)["limits"] == {
         "maxEvictions": 1,
@@ -200,7 +202,7 @@ def test_the_options_of_a_search_are_those_of_the_round():
 
 
 @pytest.mark.parametrize(
-    "limits, words",
+    "limits, message",
     [
         pytest.param((2, None), "3 pods are evicted, but the limit is 2", id="too many evictions"),
         pytest.param(
@@ -208,12 +210,12 @@ def test_the_options_of_a_search_are_those_of_the_round():
         ),
     ],
 )
-def test_the_replay_refuses_a_plan_that_breaks_a_limit(limits, words):
-    with pytest.raises(ReplayFailure, match=words):
+def test_replay_rejects_plan_that_breaks_limit(limits, message):
+    with pytest.raises(ReplayFailure, match=message):
         replay(build_cluster(limited(FULL, *limits)), solve(FULL, OPTIONS))
 
 
-def test_the_replay_refuses_a_plan_with_too_many_violations():
+def test_replay_rejects_too_many_violations():
     with pytest.raises(ReplayFailure, match="2 victims violate their budgets, but the limit is 1"):
         replay(build_cluster(limited(COVERED, None, 1)), solve(COVERED, OPTIONS))
 
@@ -226,7 +228,7 @@ def test_the_replay_refuses_a_plan_with_too_many_violations():
         pytest.param(False, (None, None, "app=db"), id="one is spared"),
     ],
 )
-def test_a_search_keeps_no_plan_that_breaks_a_limit(within, limits):
+def test_valuation_flags_outcome_that_breaks_limit(within, limits):
     """However it was made: a heuristic need not know the limits."""
     plan = solve(FULL, OPTIONS)
     index = build_cluster(FULL)
@@ -234,27 +236,27 @@ def test_a_search_keeps_no_plan_that_breaks_a_limit(within, limits):
     assert evaluate_outcome(build_cluster(limited(FULL, *limits)), outcome).within_limits is within
 
 
-def test_a_plan_names_the_limits_of_its_round():
+def test_replay_rejects_plan_with_other_limits():
     with pytest.raises(ReplayFailure, match="limits do not match the round's"):
         replay(build_cluster(limited(FULL, 3)), solve(FULL, OPTIONS))
 
 
-def test_greedy_makes_no_preemption_that_would_exceed_a_limit():
+def test_greedy_skips_preemption_that_exceeds_limit():
     """Both pods of node a would have to leave for p, which is left out; q is not."""
     _, greedy = solve_and_replay(limited(FULL, 1))
     assert greedy.placed() == {"default/q": "b"}
-    [left_out] = greedy.unschedulable
-    assert left_out.message.endswith("preemption: skipped: it would exceed the eviction limits.")
+    [unscheduled] = greedy.unschedulable
+    assert unscheduled.message.endswith("preemption: skipped: it would exceed the eviction limits.")
 
 
-def test_greedy_says_that_no_pod_is_to_be_evicted_where_none_may():
+def test_greedy_reports_that_evictions_are_disabled():
     _, greedy = solve_and_replay(limited(FULL, 0))
-    ends = {left_out.message.partition("preemption: ")[2] for left_out in greedy.unschedulable}
-    assert ends == {"skipped: evictions are disabled."}
+    suffixes = {unscheduled.message.partition("preemption: ")[2] for unscheduled in greedy.unschedulable}
+    assert suffixes == {"skipped: evictions are disabled."}
 
 
 @pytest.mark.parametrize("release", ["1.36", "1.37"])
-def test_a_gang_looks_for_no_victims_if_evictions_are_disabled(release, monkeypatch):
+def test_gang_skips_victim_search_if_evictions_are_disabled(release, monkeypatch):
     for module in "preemption", "v1_36.preemption":
         monkeypatch.setattr(f"kubestow.framework.workload.{module}.units_of", lambda *_: pytest.fail(release))
     gang = group("g", gang=2, priority=100), high.req(cpu="1").member("g").times(2)

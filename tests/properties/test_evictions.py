@@ -1,6 +1,6 @@
-"""Who leaves, for whom, and in which steps.
+"""Victims, their preemptors and the order of steps.
 
-Each row is one round with its exact optimum, a comment says why; tiers that a row does not name are 0.
+Each row is a round with its exact optimum, explained by a comment. Tiers that a row omits are 0.
 """
 
 import pytest
@@ -26,7 +26,7 @@ ROWS = [
         {scheduled(100): 1, scheduled(0): 1, evicted(100, 0): 1},
     ),
     Row(
-        "a marked pod lowers the minimum: who still needs it counted binds before the mark",
+        "a pod that needs the victim in the spread minimum binds before the mark",
         cluster(
             node("a", zone="z1", cpu="2"),
             node("b", zone="z2", cpu="2"),
@@ -39,7 +39,7 @@ ROWS = [
         {scheduled(100): 2, evicted(100, 0): 1},
     ),
     Row(
-        "who needs a victim beside it cannot be its preemptor, but another newcomer can",
+        "a pod with affinity to the victim needs another pod as preemptor",
         cluster(
             node("a", cpu="1"),
             node("b", cpu="1"),
@@ -165,6 +165,6 @@ ROWS = [
 
 @both_engines
 @pytest.mark.parametrize("row", ROWS, ids=Row.title)
-def test_optimum(row, engine):
-    """The row's values are the optimum: for the search of all plans and for the solver."""
+def test_eviction_round_has_expected_optimum(row, engine):
+    """Both the exhaustive search and the solver reach the row's values."""
     assert engine(row.snapshot) == row.tiers

@@ -1,6 +1,6 @@
 """Constraints that fell back cost what they exceed (KEP-3990).
 
-Each row is one round with its exact optimum, a comment says why; tiers that a row does not name are 0.
+Each row is a round with its exact optimum, explained by a comment. Tiers that a row omits are 0.
 """
 
 from dataclasses import replace
@@ -111,7 +111,7 @@ ROWS = [
         {scheduled(0): 1, "fallback": 2},
     ),
     Row(
-        "an eviction is dearer than breaking a constraint that fell back",
+        "an eviction costs more than breaking a constraint that fell back",
         cluster(
             node("a", zone="z1", cpu="3"),
             node("b", zone="z2", cpu="1"),
@@ -130,41 +130,44 @@ ROWS = [
 
 @both_engines
 @pytest.mark.parametrize("row", ROWS, ids=Row.title)
-def test_optimum(row, engine):
-    """The row's values are the optimum: for the search of all plans and for the solver."""
+def test_fallback_round_has_expected_optimum(row, engine):
+    """Both the exhaustive search and the solver reach the row's values."""
     assert engine(row.snapshot) == row.tiers
 
 
 two_zones = (node("a", zone="z1"), node("b", zone="z2", cpu="0"))
-fallen = web.req(cpu="1").spread("zone", fallback=["PreemptionFailed"]).unschedulable()
+FALLEN_BACK_POD = web.req(cpu="1").spread("zone", fallback=["PreemptionFailed"]).unschedulable()
 
 
 @pytest.mark.parametrize(
     "snapshot, applied, skew",
     [
-        pytest.param(cluster(two_zones, fallen), False, 1, id="within maxSkew: not needed"),
+        pytest.param(cluster(two_zones, FALLEN_BACK_POD), False, 1, id="within maxSkew: not needed"),
         pytest.param(
-            cluster(two_zones, web.named("v").on("a"), fallen), True, 2, id="its step breaks maxSkew"
+            cluster(two_zones, web.named("v").on("a"), FALLEN_BACK_POD), True, 2, id="its step breaks maxSkew"
         ),
         pytest.param(
-            cluster(node("c").without("zone"), two_zones[1], fallen), True, None, id="a node without the key"
+            cluster(node("c").without("zone"), two_zones[1], FALLEN_BACK_POD),
+            True,
+            None,
+            id="a node without the key",
         ),
-        pytest.param(cluster(two_zones[1], fallen), False, None, id="left out"),
+        pytest.param(cluster(two_zones[1], FALLEN_BACK_POD), False, None, id="left out"),
     ],
 )
-def test_a_fallback_is_applied_where_nothing_else_lets_the_pod_in(snapshot, applied, skew):
+def test_fallback_is_applied_only_if_needed(snapshot, applied, skew):
     for plan in solve_and_replay(snapshot):
         assert [(f.applied, f.skew, f.max_skew) for f in plan.fallbacks] == [(applied, skew, 1)]
 
 
 @pytest.mark.parametrize("prefer", ["none", "pack", "spread", "scores"])
-def test_no_preference_hides_what_a_fallback_costs(prefer):
+def test_fallback_cost_outranks_preferences(prefer):
     """Fewest nodes in use comes after a skew of 2, whatever else stands in the domain."""
     snapshot = cluster(
         node("a", zone="z1"),
         node("b", zone="z2"),
         web.named("q").req(cpu="1").nodes("hostname", "In", "a").times(2),
-        fallen.priority(10),
+        FALLEN_BACK_POD.priority(10),
     )
     optimal, _ = solve_and_replay(snapshot, replace(OPTIONS, prefer=prefer))
     assert optimal.placed()["default/web"] == "b"

@@ -1,4 +1,4 @@
-"""Greedy's outcome is a candidate even where it is no plan: its fault is said, it wins only if it is better.
+"""An inadmissible greedy outcome is flagged, and is returned only if it beats every plan.
 
 The exhaustive search knows plans alone, so these rounds stand apart from the other tables.
 """
@@ -91,7 +91,7 @@ def values(plan):
 
 
 @pytest.mark.parametrize("row", ROWS, ids=Row.title)
-def test_the_better_of_greedys_outcome_and_the_best_plan(row):
+def test_solver_returns_better_of_greedy_outcome_and_best_plan(row):
     """Greedy's fault is named, its values are as they are, and the answer is the better of the two."""
     optimal, greedy = check_optimal(row.snapshot)
     cluster_ = build_cluster(row.snapshot)
@@ -104,26 +104,26 @@ def test_the_better_of_greedys_outcome_and_the_best_plan(row):
     assert optimal.status == "OPTIMAL"
 
 
-def test_both_ends_are_in_the_table():
+def test_table_covers_greedy_and_plan_winning():
     """One of the rows is won by greedy's outcome, the others by a plan."""
-    won = [check_optimal(row.snapshot)[0].stats.admissible for row in ROWS]
-    assert won == [True, False, True]
+    admissible = [check_optimal(row.snapshot)[0].stats.admissible for row in ROWS]
+    assert admissible == [True, False, True]
 
 
 @pytest.mark.slow
-def test_many_of_these_rounds_have_pods_that_wait_on_their_node():
-    """None of these pods is placed, and each is told why."""
-    said = "not eligible due to a terminating pod on the nominated node."
+def test_pods_awaiting_victims_are_reported_ineligible():
+    """None of these pods is placed, and each gets the reason."""
+    suffix = "not eligible due to a terminating pod on the nominated node."
     rounds = [preempting(tiny)(seed) for seed in range(80)]
-    waits = [greedy_outcome(build_cluster(snapshot))[0].waiting for snapshot in rounds]
-    assert sum(map(bool, waits)) >= 5
-    for snapshot, mine in zip(rounds, waits, strict=True):
+    waiting_by_round = [greedy_outcome(build_cluster(snapshot))[0].waiting for snapshot in rounds]
+    assert sum(map(bool, waiting_by_round)) >= 5
+    for snapshot, waiting_pods in zip(rounds, waiting_by_round, strict=True):
         cluster_, plan = build_cluster(snapshot), solve_greedy(snapshot)
-        told = {item.pod: item.message for item in plan.unschedulable}
-        assert all(told[cluster_.pods[i].key].endswith(said) for i in mine)
+        messages = {item.pod: item.message for item in plan.unschedulable}
+        assert all(messages[cluster_.pods[i].key].endswith(suffix) for i in waiting_pods)
 
 
-SICK = cluster(
+FAILING_SELECTOR = cluster(
     [node("a"), node("b")],
     device_class("gpu", 'device.attributes["gpu.example.com"].healthy'),
     slice_on("a", gpu("a0")),
@@ -133,7 +133,7 @@ SICK = cluster(
 )
 """A selector that fails at run time on one node, and takes the device of the other."""
 
-STUCK = cluster(
+AWAITING_VICTIM = cluster(
     [node(name, cpu="1") for name in "ab"],
     low.named("v")
     .on("a")
@@ -146,24 +146,30 @@ STUCK = cluster(
 
 
 @pytest.mark.parametrize(
-    "snapshot, words",
+    "snapshot, prefix",
     [
-        pytest.param(SICK, 'running "DynamicResources" filter plugin: class gpu: ', id="an error"),
-        pytest.param(STUCK, "0/2 nodes are available: 2 Insufficient cpu. ", id="a terminating pod"),
+        pytest.param(
+            FAILING_SELECTOR, 'running "DynamicResources" filter plugin: class gpu: ', id="an error"
+        ),
+        pytest.param(
+            AWAITING_VICTIM, "0/2 nodes are available: 2 Insufficient cpu. ", id="a terminating pod"
+        ),
     ],
 )
-def test_every_command_gives_the_words_of_the_trace(snapshot, words):
+def test_solve_and_explain_report_trace_message(snapshot, prefix):
     cycle = trace(snapshot)["cycles"][0]
-    assert cycle["message"].startswith(words)
+    assert cycle["message"].startswith(prefix)
     greedy = solve_greedy(snapshot)
     assert [(item.pod, item.message) for item in greedy.unschedulable] == [("default/p", cycle["message"])]
     assert explain(snapshot, "p")["message"] == cycle["message"]
 
 
 @pytest.mark.parametrize(
-    "snapshot, node_", [(SICK, "b"), (STUCK, "a")], ids=["an error", "a terminating pod"]
+    "snapshot, node_",
+    [(FAILING_SELECTOR, "b"), (AWAITING_VICTIM, "a")],
+    ids=["an error", "a terminating pod"],
 )
-def test_the_optimum_is_not_held_up(snapshot, node_):
+def test_optimum_places_pod_that_blocks_greedy(snapshot, node_):
     """It binds where the selector does not fail, and takes the room of a pod that is going anyway."""
     optimal, greedy = check_optimal(snapshot)
     assert (optimal.placed(), optimal.evictions) == ({"default/p": node_}, ())

@@ -10,8 +10,8 @@ def racks(**cpu):
     return [node(name, cpu=str(n)).label(rack=name, block=name[0]) for name, n in cpu.items()]
 
 
-def leaf(name, count, *keys, least=None, parent="root", cpu="1"):
-    metadata = group(name, *keys, gang=least or count, parent=parent)
+def leaf(name, count, *keys, min_count=None, parent="root", cpu="1"):
+    metadata = group(name, *keys, gang=min_count or count, parent=parent)
     return [metadata, pod(name).req(cpu=cpu).priority(10).member(name).times(count)]
 
 
@@ -22,7 +22,7 @@ def victim(name, cpu, on):
 # name -> (objects, pods placed, evictions)
 ROUNDS = {
     "a child takes no more than leaves room for its sibling": (
-        (racks(a1=5), composite("root", gang=2), leaf("p", 4, least=2), leaf("q", 2)),
+        (racks(a1=5), composite("root", gang=2), leaf("p", 4, min_count=2), leaf("q", 2)),
         5,
         0,
     ),
@@ -31,7 +31,7 @@ ROUNDS = {
         0,
         0,
     ),
-    "unless the tree may do without one child": (
+    "a tree that needs one child places the larger one": (
         (racks(a1=3, b1=3), composite("root", "block", gang=1), leaf("p", 2), leaf("q", 3)),
         3,
         0,
@@ -110,7 +110,7 @@ ROUNDS = {
 
 
 @pytest.mark.parametrize("name", ROUNDS)
-def test_small_rounds(name):
+def test_tree_round_has_expected_optimum(name):
     objects, placed, evictions = ROUNDS[name]
     snapshot = cluster(*objects, release="1.37")
     optimal, _ = check_optimal(snapshot)

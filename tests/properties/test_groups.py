@@ -68,7 +68,7 @@ ROUNDS = {
         ],
         (0, 0, {}),
     ),
-    "unless one of them is evicted": (
+    "evicting the member in the second rack lets the others in": (
         [
             rack("r1", ("a", 8)),
             rack("r2", ("b", 2)),
@@ -94,7 +94,7 @@ ROUNDS = {
         ],
         (3, 0, {"preferredTopology": 1}),
     ),
-    "desiredCount is a wish: the group starts where not all can follow": (
+    "desiredCount is soft: the group starts although not all can follow": (
         [rack("r1", ("a", 4)), rack("r2", ("b", 4)), group("g", "rack", desired=4), MEMBER.times(2)],
         (2, 0, {"desiredCount": 2}),
     ),
@@ -123,17 +123,17 @@ ROUNDS = {
 
 
 @pytest.mark.parametrize("name", ROUNDS)
-def test_rounds_with_a_point(name):
+def test_group_round_has_expected_optimum(name):
     """The optimum is known; both engines find it."""
     objects, (placed, evicted, others) = ROUNDS[name]
     plan, _ = check_optimal(cluster(objects, name=name))
     assert len(plan.placed()) == placed
     assert len(plan.evictions) == evicted
-    rest = {t.name: t.value for t in plan.tiers if t.value and "[" not in t.name}
-    assert rest == others
+    other_tiers = {t.name: t.value for t in plan.tiers if t.value and "[" not in t.name}
+    assert other_tiers == others
 
 
-def test_a_gang_that_greedy_leaves_short_is_no_plan():
+def test_greedy_outcome_with_incomplete_gang_is_inadmissible():
     """Greedy counts the member that p evicts, and binds another beside it; in the end the gang is short."""
     snapshot = cluster(
         rack("r1", ("a", 2), ("b", 2)),

@@ -10,16 +10,18 @@ from kubestow.framework.state.moves import Leave
 
 
 @pytest.mark.slow
-def test_guards_move_victims_to_other_levels_often_enough():
+def test_generated_rounds_cover_guarded_violations():
     """In some best plans a guarded victim violates, at another level than its priority alone gives."""
-    seen = {"violating": 0, "guarded": 0, "moved": 0}
+    counts = {"violating": 0, "guarded": 0, "moved": 0}
     for seed in range(30):
         cluster = build_cluster(tiny_guards(seed))
         best = best_plan(cluster)
-        left = [v for v in cluster.bound if Leave(v) in best.moves]
-        own = {f"evicted[priority={level_of(cluster, v)},victim={cluster.pods[v].priority}]" for v in left}
+        victims = [v for v in cluster.bound if Leave(v) in best.moves]
+        default_tiers = {
+            f"evicted[priority={level_of(cluster, v)},victim={cluster.pods[v].priority}]" for v in victims
+        }
         used = {name for name, (_, value) in best.tiers.items() if value}
-        seen["violating"] += any(name.startswith("violations") for name in used)
-        seen["guarded"] += any(cluster.pods[v].guard is not None for v in left)
-        seen["moved"] += any(name.startswith("evicted") for name in used - own)
-    assert min(seen.values()) >= 3, seen
+        counts["violating"] += any(name.startswith("violations") for name in used)
+        counts["guarded"] += any(cluster.pods[v].guard is not None for v in victims)
+        counts["moved"] += any(name.startswith("evicted") for name in used - default_tiers)
+    assert min(counts.values()) >= 3, counts

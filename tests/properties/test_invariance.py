@@ -1,4 +1,4 @@
-"""What must not matter does not: the order of the input, and the names of nodes.
+"""The optimum does not depend on input order or node names.
 
 Proven tiers of admissible plans are compared.  (Greedy breaks ties by name and by order in the input, so an
 outcome of its own that is no plan may differ.)
@@ -27,7 +27,7 @@ WITH_DEVICES = [(make, seed) for make in (tiny_devices, tiny_mixed) for seed in 
 
 
 @cache
-def as_it_is(make, seed):
+def original_plan(make, seed):
     """The plan of a round before any change."""
     return solve(make(seed), SHORT)
 
@@ -71,15 +71,17 @@ def renamed(snapshot, rng):
         *((make, seed, shuffled) for make, seed in WITH_DEVICES),
     ],
 )
-def test_the_values_stay(make, seed, change):
+def test_tier_values_are_invariant_under_shuffle_and_rename(make, seed, change):
     """Every tier that is proven has the same value after the change."""
     changed = change(make(seed), Random(seed))
-    before, after = as_it_is(make, seed), solve(changed, SHORT)
+    before, after = original_plan(make, seed), solve(changed, SHORT)
     skip_unless_admissible(before, after)
     check_bounds_agree(changed, before, after)
 
 
 @pytest.mark.slow
-def test_most_of_the_rounds_are_compared():
+def test_most_invariance_rounds_are_proven():
     """Few rounds have an inadmissible outcome of greedy's as their answer, or are not proven in time."""
-    assert most_are_proven([(make(seed), as_it_is(make, seed)) for make, seed in (*ROUNDS, *WITH_DEVICES)])
+    assert most_are_proven(
+        [(make(seed), original_plan(make, seed)) for make, seed in (*ROUNDS, *WITH_DEVICES)]
+    )

@@ -24,7 +24,7 @@ from kubestow.solver.polish import reprieve
 
 @pytest.mark.parametrize("make", [small, small_groups, small_mixed, small_volumes, tiny_guards, tiny_wholes])
 @pytest.mark.parametrize("seed", range(few_or_all(6, 100)))
-def test_no_victim_can_stay_wherever_the_search_stops(make, seed, monkeypatch):
+def test_every_victim_is_needed_wherever_search_stops(make, seed, monkeypatch):
     """Each reading of the clock takes a millisecond, so the time limit selects a point in the search."""
     if seed % 2:
         search_with(monkeypatch, small_model=0)

@@ -11,7 +11,7 @@ from kubestow.models.kubernetes.kube_version import KubeVersion
 
 
 @pytest.mark.parametrize("seed", range(200, 200 + few_or_all(20, 40)))
-def test_what_greedy_loses_the_optimum_does_not(seed):
+def test_leaked_counters_do_not_change_optimum(seed):
     """1.34 is rebuilt without the fault; beyond it these rounds are the same for both releases."""
     plans = {}
     for version in (KubeVersion.V1_34, KubeVersion.V1_36):
@@ -23,13 +23,13 @@ def test_what_greedy_loses_the_optimum_does_not(seed):
 
 
 @pytest.mark.slow
-def test_searches_do_lose_counters_in_these_rounds():
+def test_generated_rounds_leak_counters():
     lost = 0
     for seed in range(120):
         look = Look(*partitioned_objects(seed), name="p0")
         result = look.framework.filter_all(look.state, look.pod)
         for n in range(look.cluster.n_nodes):
-            found, permitted = result.status(n).ok, look.framework.filter_node(look.state, look.pod, n).ok
-            assert permitted or not found
-            lost += permitted and not found
+            allocated, permitted = result.status(n).ok, look.framework.filter_node(look.state, look.pod, n).ok
+            assert permitted or not allocated
+            lost += permitted and not allocated
     assert lost > 5

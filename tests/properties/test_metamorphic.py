@@ -1,4 +1,4 @@
-"""What must not matter does not: a changed round, and one that is searched otherwise, has the same bounds.
+"""Irrelevant changes to a round or to the search options give consistent bounds.
 
 No value of one run beats a bound of another, as far as the bound speaks about it; proven tiers agree.
 Compared are admissible plans, whatever each run had time for, so that no test hangs on how fast a machine is.
@@ -26,7 +26,7 @@ from support.sweeps import few_or_all
 
 from kubestow.solver.api import solve
 
-MAKERS = {
+GENERATORS = {
     tiny: few_or_all(6, 12),
     small: few_or_all(4, 8),
     tiny_groups: few_or_all(5, 10),
@@ -36,13 +36,13 @@ MAKERS = {
     small_mixed: few_or_all(2, 4),
     tiny_volumes: few_or_all(4, 8),
 }
-"""Maker of rounds to the number of its rounds that are in the suite."""
+"""The number of rounds of each generator."""
 
-ROUNDS = [pytest.param(make, seed, id=make(seed).name) for make, n in MAKERS.items() for seed in range(n)]
+ROUNDS = [pytest.param(make, seed, id=make(seed).name) for make, n in GENERATORS.items() for seed in range(n)]
 
 CHANGES = [shuffled, renamed, scaled, padded]
 
-OTHERWISE = {
+OTHER_OPTIONS = {
     "another seed": replace(SHORT, seed=17),
     "three workers": replace(OPTIONS, workers=3, time_limit=1),  # a work limit implies one worker
     "hardly any time": replace(SHORT, work_limit=0.03),
@@ -50,7 +50,7 @@ OTHERWISE = {
 
 
 @pytest.mark.parametrize("make, seed", ROUNDS)
-def test_changes_that_must_not_matter(make, seed):
+def test_irrelevant_changes_keep_bounds_consistent(make, seed):
     check_changes(make(seed), Random(seed))
 
 
@@ -66,18 +66,18 @@ def check_changes(snapshot, rng, changes=CHANGES):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("make, seed", ROUNDS)
-def test_other_searches_of_the_same_round(make, seed):
+def test_search_options_keep_bounds_consistent(make, seed):
     check_searches(make(seed))
 
 
-def check_searches(snapshot, otherwise=OTHERWISE):
+def check_searches(snapshot, other_options=OTHER_OPTIONS):
     plans = {"usual": solve(snapshot, SHORT)}
     skip_unless_admissible(plans["usual"])
-    plans |= {what: solve(snapshot, options) for what, options in otherwise.items()}
-    for what, plan in plans.items():
+    plans |= {label: solve(snapshot, options) for label, options in other_options.items()}
+    for label, plan in plans.items():
         for other in plans.values():
             if plan.stats.admissible and other.stats.admissible:
-                check_bounds_agree(snapshot, plan, other, what)
+                check_bounds_agree(snapshot, plan, other, label)
 
 
 def disjoint(snapshot):
@@ -93,7 +93,7 @@ def disjoint(snapshot):
 
 
 def check_copies(snapshot):
-    """Hold the plan of two copies to twice the values and bounds of one, as long as all above is proven."""
+    """Check two copies against twice the values and bounds of one, down to the first unproven tier."""
     twice = side_by_side(snapshot, snapshot, name=f"twice {snapshot.name}")
     one, two = solve(snapshot, SHORT), solve(twice, SHORT)
     skip_unless_admissible(one, two)
@@ -115,13 +115,13 @@ COPIED = [
 
 
 @pytest.mark.parametrize("make, seed", COPIED)
-def test_two_copies_are_worth_twice_as_much(make, seed):
+def test_two_copies_double_values_and_bounds(make, seed):
     check_copies(make(seed))
 
 
 @pytest.mark.slow
-def test_most_of_the_rounds_are_compared():
+def test_most_metamorphic_rounds_are_proven():
     """Few rounds have an inadmissible outcome of greedy's as their answer, and many have copies."""
-    rounds = [make(seed) for make, n in MAKERS.items() for seed in range(n)]
+    rounds = [make(seed) for make, n in GENERATORS.items() for seed in range(n)]
     assert most_are_proven([(snapshot, solve(snapshot, SHORT)) for snapshot in rounds])
     assert len(COPIED) >= 25

@@ -13,18 +13,18 @@ def test_rebalance_frees_the_most_nodes_with_the_fewest_moves(seed):
     snapshot = rules_round(seed)
     nominated = {2} if snapshot.pods[-1].name == "vip" else set()
     used, moves = min((len(nodes | nominated), len(moved)) for nodes, moved in EndStates(snapshot))
-    found = kubestow.rebalance(snapshot, "free-nodes", workers=1).answer.optimal
-    assert ([tier.value for tier in found.tiers], found.proven) == ([3 - used, moves], True)
+    answer = kubestow.rebalance(snapshot, "free-nodes", workers=1).answer.optimal
+    assert ([tier.value for tier in answer.tiers], answer.proven) == ([3 - used, moves], True)
 
 
 def test_a_drain_is_possible_if_an_order_exists(seed):
     snapshot = rules_round(seed)
     drains = [moved for nodes, moved in EndStates(snapshot, "a") if 0 not in nodes]
-    found = kubestow.drain(snapshot, ["a"], workers=1).answer
-    if found.verdict == "possible":
-        assert {step.mark for step in found.steps if step.mark} in [
+    answer = kubestow.drain(snapshot, ["a"], workers=1).answer
+    if answer.verdict == "possible":
+        assert {step.mark for step in answer.steps if step.mark} in [
             {pod.key for pod in moved} for moved in drains
         ]
     else:
-        assert found.verdict == "impossible"
+        assert answer.verdict == "impossible"
         assert all(any(pod.spec.node_name != "a" for pod in moved) for moved in drains)

@@ -24,7 +24,7 @@ SWEEPS = [
 
 
 def check_not_worse(snapshot):
-    """Hold the optimal plan against greedy's in the lexicographic order."""
+    """Assert that the optimal plan is lexicographically no worse than greedy's."""
     optimal, greedy = solve_and_replay(snapshot, HURRIED)
     assert [t.name for t in optimal.tiers] == [t.name for t in greedy.tiers]
     assert optimal.vector() <= greedy.vector(), told(
@@ -34,11 +34,16 @@ def check_not_worse(snapshot):
     assert greedy.stats.verified
     # greedy's values are no news to the bounds either: down to the first difference they hold for it
     if greedy.stats.admissible:
-        for mine, other in zip(optimal.tiers, greedy.tiers, strict=True):
-            assert mine.bound >= other.value if mine.sense == "max" else mine.bound <= other.value, told(
-                snapshot, f"{mine.name}: bound {mine.bound}, greedy attains {other.value}"
+        for optimal_tier, greedy_tier in zip(optimal.tiers, greedy.tiers, strict=True):
+            assert (
+                optimal_tier.bound >= greedy_tier.value
+                if optimal_tier.sense == "max"
+                else optimal_tier.bound <= greedy_tier.value
+            ), told(
+                snapshot,
+                f"{optimal_tier.name}: bound {optimal_tier.bound}, greedy attains {greedy_tier.value}",
             )
-            if mine.value != other.value:
+            if optimal_tier.value != greedy_tier.value:
                 break
     return optimal, greedy
 
@@ -52,5 +57,5 @@ def test_plan_of_seeded_round_is_no_worse_than_greedy(generator, seed):
 @pytest.mark.slow
 @settings(max_examples=few_or_all(15, 30))
 @given(snapshot=small_rounds)
-def test_no_round_that_hypothesis_finds_is_solved_worse_than_by_greedy(snapshot):
+def test_plan_of_hypothesis_round_is_no_worse_than_greedy(snapshot):
     check_not_worse(snapshot)

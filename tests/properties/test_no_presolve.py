@@ -26,34 +26,34 @@ ROUNDS = [
 def without_presolve(monkeypatch):
     """Make every search from now on go without presolve; returns a list that grows with each of them."""
     solve_model = cp_model.CpSolver.solve
-    made = []
+    solvers = []
 
     def plain(self, *args):
         self.parameters.cp_model_presolve = False
-        made.append(self)
+        solvers.append(self)
         return solve_model(self, *args)
 
     def switch():
         monkeypatch.setattr(cp_model.CpSolver, "solve", plain)
-        return made
+        return solvers
 
     return switch
 
 
 def solve_twice(snapshot, without_presolve):
     """Solve with presolve and without it, and compare every tier; return how often CP-SAT was asked."""
-    with_it = solve(snapshot, SHORT)
-    made = without_presolve()
-    check_bounds_agree(snapshot, with_it, solve(snapshot, SHORT))
-    return len(made)
+    presolved = solve(snapshot, SHORT)
+    solvers = without_presolve()
+    check_bounds_agree(snapshot, presolved, solve(snapshot, SHORT))
+    return len(solvers)
 
 
 @pytest.mark.parametrize("make, seed", ROUNDS)
-def test_the_values_are_the_same_without_presolve(make, seed, without_presolve):
+def test_values_are_same_without_presolve(make, seed, without_presolve):
     solve_twice(make(seed), without_presolve)
 
 
-def test_wide_memory_rows_are_the_same_without_presolve(without_presolve):
+def test_wide_memory_rows_are_same_without_presolve(without_presolve):
     """Bytes past 2**31 with no common divisor, on an over-committed node: enforced digit rows."""
     snapshot = cluster(
         node("a", cpu="8", memory="8589934593"),

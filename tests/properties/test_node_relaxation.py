@@ -59,9 +59,9 @@ def test_no_admissible_plan_beats_a_bound(make, seed):
     plans, program, start = admissible_costs(model), build_program(model), assignment_of(model, Outcome())
     relaxation = NodeRelaxation(model, kernel, seed)
     for tier in range(len(model.costs.names) - 1):
-        for given in limits_above(plans, tier, random):
+        for limits in limits_above(plans, tier, random):
             for patterns in (False, True):
-                master = Master(program, given, kernel, seed, patterns=patterns)
+                master = Master(program, limits, kernel, seed, patterns=patterns)
                 master.start_from(*counts_of(model, program, start))
                 for _ in range(ROUNDS):
                     master.solve_restricted()
@@ -70,8 +70,8 @@ def test_no_admissible_plan_beats_a_bound(make, seed):
                         master.solve_restricted()
                     check_bound(master.price(random.choice([1, 100_000]), NEVER).bound, plans, tier)
             with metering():
-                cost = min(costs[tier] for costs in plans if costs[:tier] == given)
-                relaxation.improve(given, cost + 1, start, Deadline.after(0.03))
+                cost = min(costs[tier] for costs in plans if costs[:tier] == limits)
+                relaxation.improve(limits, cost + 1, start, Deadline.after(0.03))
             check_bound(relaxation.bound, plans, tier)
 
 
@@ -82,14 +82,14 @@ def test_no_admissible_plan_beats_the_integer_form_or_its_rack_blocks(make, seed
     plans, program = admissible_costs(model), build_program(model)
     solver = partial(new_solver, SolveOptions(workers=1))
     for tier in range(len(model.costs.names) - 1):
-        for given in limits_above(plans, tier, Random(seed)):
-            cost = min(costs[tier] for costs in plans if costs[:tier] == given)
+        for limits in limits_above(plans, tier, Random(seed)):
+            cost = min(costs[tier] for costs in plans if costs[:tier] == limits)
             with metering():
-                form = IntegerForm(program, given)
+                form = IntegerForm(program, limits)
                 racks = RackBlocks(form, np.arange(len(program.capacity)) // 2)
                 racks.improve(cost + 2, solver, Deadline.after(0.05))
                 result = form.solve(cost + 2, solver(10), racks.cuts)
             assert result.complete
             assert racks.bound + program.forced[tier + 1] <= result.bound <= cost, (
-                f"tier {tier}, given {given}"
+                f"tier {tier}, given {limits}"
             )

@@ -13,7 +13,7 @@ from kubestow.solver.api import solve_both
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(few_or_all(2, 200)))
-def test_the_plan_is_replayed_and_no_worse_than_greedy(seed):
+def test_production_plan_replays_and_is_no_worse_than_greedy(seed):
     random = Random(seed)
     nodes = 50 + round(few_or_all(0, 250) * random.random() ** 2)
     situation = ("zone-loss", "surge", "gpu-burst", "steady")[seed % 4]

@@ -15,13 +15,13 @@ from kubestow.framework.rules.supported import unsupported
 
 def without(*plugins, name="careless", **points):
     """A profile beside the default one, with plugins off altogether or at points."""
-    off = {point: {"disabled": [{"name": plugin} for plugin in given]} for point, given in points.items()}
+    off = {point: {"disabled": [{"name": plugin} for plugin in names]} for point, names in points.items()}
     if plugins:
         off["multiPoint"] = {"disabled": [{"name": plugin} for plugin in plugins]}
     return {"profiles": [{"schedulerName": "default-scheduler"}, {"schedulerName": name, "plugins": off}]}
 
 
-def careless(item):
+def with_reduced_profile(item):
     return item.scheduler("careless")
 
 
@@ -36,36 +36,46 @@ ZONED = group("g", KEYS["zone"], desired=6)
     "objects, configuration, placed",
     [
         pytest.param(
-            [node("a", cpu="2"), PAIR, careless(BIG.replica("w", "g")), SMALL.req(cpu="2").replica("w", "g")],
+            [
+                node("a", cpu="2"),
+                PAIR,
+                with_reduced_profile(BIG.replica("w", "g")),
+                SMALL.req(cpu="2").replica("w", "g"),
+            ],
             without("NodeResourcesFit"),
             2,
             id="a gang of which one asks for room comes to the node, that one first",
         ),
         pytest.param(
-            [node("a", pods="1"), GANG, careless(pod("p").member("g")), careless(pod("q").member("g"))],
+            [
+                node("a", pods="1"),
+                GANG,
+                with_reduced_profile(pod("p").member("g")),
+                with_reduced_profile(pod("q").member("g")),
+            ],
             without(filter=["NodeResourcesFit"]),
             2,
             id="a gang needs no pod slots where nothing filters by room",
         ),
         pytest.param(
-            [node("a", cpu="2"), careless(BIG.priority(9)), SMALL.times(2)],
+            [node("a", cpu="2"), with_reduced_profile(BIG.priority(9)), SMALL.times(2)],
             without("NodeResourcesFit"),
             3,
-            id="who takes room unasked comes last, however important",
+            id="a pod without the resource filter binds last",
         ),
         pytest.param(
             [
                 node("a", cpu="2"),
                 pod("v").req(cpu="2").priority(-5).on("a"),
-                careless(BIG),
+                with_reduced_profile(BIG),
                 SMALL.times(2).priority(3),
             ],
             without("NodeResourcesFit"),
             3,
-            id="and after victims have left for others",
+            id="a pod without the resource filter binds after preemptors",
         ),
         pytest.param(
-            [node("a"), careless(pod("p").host_port(80).priority(9)), pod("q").host_port(80)],
+            [node("a"), with_reduced_profile(pod("p").host_port(80).priority(9)), pod("q").host_port(80)],
             without("NodePorts"),
             2,
             id="a host port that is not looked for is taken after one that is",
@@ -73,7 +83,7 @@ ZONED = group("g", KEYS["zone"], desired=6)
         pytest.param(
             [
                 node("a", zone="z1"),
-                careless(pod("p").label(app="web").anti("zone").priority(9)),
+                with_reduced_profile(pod("p").label(app="web").anti("zone").priority(9)),
                 pod("q").label(app="web"),
             ],
             without("InterPodAffinity"),
@@ -86,7 +96,7 @@ ZONED = group("g", KEYS["zone"], desired=6)
                 csi_node("a", volumes=0),
                 MAKE,
                 *bound("x"),
-                careless(pod("p").claim("x")),
+                with_reduced_profile(pod("p").claim("x")),
                 pod("q").claim("x"),
             ],
             without("NodeVolumeLimits"),
@@ -94,7 +104,13 @@ ZONED = group("g", KEYS["zone"], desired=6)
             id="a volume that came without being counted is there for the next",
         ),
         pytest.param(
-            [node("a"), device_class(), claim("c", request("r")), careless(user("p", "c")), user("q", "c")],
+            [
+                node("a"),
+                device_class(),
+                claim("c", request("r")),
+                with_reduced_profile(user("p", "c")),
+                user("q", "c"),
+            ],
             without("DynamicResources"),
             1,
             id="claims are nobody's business without DynamicResources",
@@ -106,7 +122,7 @@ ZONED = group("g", KEYS["zone"], desired=6)
                 device_class(),
                 slice_on("a", gpu("d0")),
                 claim("c", request("r")),
-                careless(user("p", "c").select(disk="b")),
+                with_reduced_profile(user("p", "c").select(disk="b")),
                 user("q", "c"),
             ],
             without("NodeAffinity", filter=["DynamicResources"]),
@@ -119,37 +135,37 @@ ZONED = group("g", KEYS["zone"], desired=6)
                 device_class(),
                 slice_on("a", gpu("d0")),
                 claim("c", request("r")),
-                careless(user("p", "c")),
+                with_reduced_profile(user("p", "c")),
             ],
             without(filter=["DynamicResources"]),
             0,
-            id="and is left alone where there is none",
+            id="a pod without the device filter is not placed alone",
         ),
         pytest.param(
-            [node("a"), careless(pod("p")), pod("q")],
+            [node("a"), with_reduced_profile(pod("p")), pod("q")],
             without(preFilter=["InterPodAffinity"]),
             1,
             id="a filter that lost its PreFilter places nobody",
         ),
         pytest.param(
-            [node("a", zone="z1", cpu="2"), ZONED, careless(SMALL.member("g").times(2))],
+            [node("a", zone="z1", cpu="2"), ZONED, with_reduced_profile(SMALL.member("g").times(2))],
             without("NodeResourcesFit"),
             2,
-            id="a count that a group wishes for is no matter of room where nothing filters by room",
+            id="desiredCount needs no capacity without the resource filter",
         ),
     ],
 )
-def test_how_many_are_placed(objects, configuration, placed):
+def test_optimum_follows_each_pods_profile(objects, configuration, placed):
     snapshot = cluster(*objects, configuration=configuration)
     optimal, _ = check_optimal(snapshot)
     assert len(optimal.placed()) == placed
 
 
-def test_a_wish_for_room_is_met_where_nothing_filters_by_room():
+def test_desired_count_is_met_without_resource_filter():
     objects = [node("a", zone="z1", cpu="2"), ZONED, SMALL.member("g").times(2)]
     short, _ = check_optimal(cluster(*objects))
     met, _ = check_optimal(
-        cluster(*objects[:2], careless(objects[2]), configuration=without("NodeResourcesFit"))
+        cluster(*objects[:2], with_reduced_profile(objects[2]), configuration=without("NodeResourcesFit"))
     )
     assert [next(t.value for t in plan.tiers if t.name == "desiredCount") for plan in (short, met)] == [4, 0]
 

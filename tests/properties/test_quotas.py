@@ -21,19 +21,19 @@ def test_best_plan_satisfies_the_linear_rows(seed):
     moves = best_plan(cluster).moves
     placed, evicted = bound_nodes(moves), pods_leaving(moves)
     for row in quota_rows(build_problem(cluster)):
-        taken = sum(
+        consumed = sum(
             amount for cls, nodes, amount in row.placed for i in cls.pods if i in placed and nodes[placed[i]]
         )
         released = sum(amount * len(evicted.intersection(victim.pods)) for victim, amount in row.released)
-        assert taken - released <= row.limit
+        assert consumed - released <= row.limit
 
 
 @pytest.mark.slow
 def test_rounds_cover_binding_quotas_and_preemption():
-    seen = Counter()
+    counts = Counter()
     for seed in range(40):
         cluster = build_cluster(tiny_quotas(seed))
         problem = build_problem(cluster)
-        seen["binding"] += bool(quota_rows(problem))
-        seen["evicting"] += bool(pods_leaving(best_plan(cluster).moves))
-    assert min(seen.values()) >= 5, seen
+        counts["binding"] += bool(quota_rows(problem))
+        counts["evicting"] += bool(pods_leaving(best_plan(cluster).moves))
+    assert min(counts.values()) >= 5, counts

@@ -11,9 +11,9 @@ FILES = sorted((DATA / "regressions").glob("*.yaml"))
 
 
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
-def test_solved_to_the_optimum(file):
+def test_regression_round_is_solved_optimally(file):
     check_optimal(parse_snapshot([(file.name, file.read_bytes())], name=file.stem, now=NOW))
 
 
-def test_there_are_files():
+def test_regression_files_exist():
     assert FILES

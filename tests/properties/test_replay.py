@@ -1,4 +1,4 @@
-"""The replay refuses what is not so: each row tampers with one thing and names the words of the refusal."""
+"""The replay rejects tampered plans: each row changes one thing and gives the expected message."""
 
 import pytest
 from support.assertions.expected_optima import high, low
@@ -66,7 +66,9 @@ TAMPERINGS = [
     Tampering("marked twice", steps(MARK, MARK), "step 1 marks default/v, which is already terminating"),
     Tampering("gone twice", steps(MARK, LEAVE, LEAVE), "step 2 moves default/v, which is not running"),
     Tampering(
-        "who waits is marked", steps(Step(mark="default/q")), "step 0 moves default/q, which is not running"
+        "a pending pod is marked",
+        steps(Step(mark="default/q")),
+        "step 0 moves default/q, which is not running",
     ),
     Tampering(
         "marked for nothing", steps(MARK, BIND_R), "default/v is marked for eviction but never removed"
@@ -101,7 +103,7 @@ TAMPERINGS = [
         "evictions do not match",
     ),
     Tampering(
-        "who was left out is not listed", lists(unschedulable=lambda _: ()), "unschedulable does not match"
+        "an unscheduled pod is not listed", lists(unschedulable=lambda _: ()), "unschedulable does not match"
     ),
     Tampering("a tier is better than it is", tier(0, value=2), "do not match the recomputed values"),
     Tampering(
@@ -177,20 +179,20 @@ def plan():
     return steps(*STEPS)(solve(ROUND, OPTIONS)).model_copy(update={"objects": None})
 
 
-def test_the_plan_itself_passes(plan):
+def test_untampered_plan_replays(plan):
     replay(build_cluster(ROUND), plan)
 
 
 @pytest.mark.parametrize("row", TAMPERINGS, ids=Tampering.title)
-def test_what_is_not_so_is_refused(plan, row):
-    """A tampered plan fails, with exit code 1 and the words of its row."""
+def test_tampered_plan_is_rejected(plan, row):
+    """The failure has exit code 1 and the row's message."""
     with pytest.raises(ReplayFailure) as failure:
         replay(build_cluster(ROUND), row.change(plan))
     assert row.words in str(failure.value)
     assert failure.value.exit_code == 1
 
 
-def test_a_guarded_victim_may_not_violate():
+def test_replay_rejects_guarded_victim_that_violates_pdb():
     """KEP-4664: without a preemptor of the guard's priority no set of violating victims is allowed."""
     snapshot = cluster(
         node("a", cpu="1"),
@@ -198,9 +200,9 @@ def test_a_guarded_victim_may_not_violate():
         high.named("p").priority(50),
         budget("app", app="web", allowed=0),
     )
-    honest = solve(snapshot, OPTIONS)
-    assert not honest.evictions
-    forged = honest.model_copy(
+    valid = solve(snapshot, OPTIONS)
+    assert not valid.evictions
+    forged = valid.model_copy(
         update={
             "steps": (MARK, LEAVE, BIND_P),
             "nominations": (Nomination(pod="default/p", node="a", victims=("default/v",)),),
@@ -213,8 +215,8 @@ def test_a_guarded_victim_may_not_violate():
         replay(build_cluster(snapshot), forged)
 
 
-def test_an_outcome_that_is_said_to_be_no_plan_may_waste_an_eviction():
-    """Greedy's own log is held to its steps and lists alone: here the lists are not what the steps do."""
+def test_inadmissible_outcome_is_still_checked_against_its_steps():
+    """A wasted eviction is allowed in such an outcome, but its lists must match its steps."""
     outcome = steps(MARK, LEAVE, BIND_R)(solve(ROUND, OPTIONS))
     stats = outcome.stats.model_copy(update={"admissible": False})
     with pytest.raises(ReplayFailure, match="bindings and nominations do not match the steps"):
@@ -222,13 +224,16 @@ def test_an_outcome_that_is_said_to_be_no_plan_may_waste_an_eviction():
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_no_step_can_be_left_out(seed):
+def test_plan_missing_any_step_is_rejected(seed):
     """A plan without any one of its steps is refused, whichever step it is."""
     snapshot = small(seed)
-    whole = solve_greedy(snapshot)
-    for number in range(len(whole.steps)):
+    full_plan = solve_greedy(snapshot)
+    for number in range(len(full_plan.steps)):
         with pytest.raises(ReplayFailure):
-            replay(build_cluster(snapshot), steps(*whole.steps[:number], *whole.steps[number + 1 :])(whole))
+            replay(
+                build_cluster(snapshot),
+                steps(*full_plan.steps[:number], *full_plan.steps[number + 1 :])(full_plan),
+            )
 
 
 def test_cost_below_its_lower_bound_is_refused(plan):

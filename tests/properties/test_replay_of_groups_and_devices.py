@@ -1,4 +1,4 @@
-"""The replay refuses placements, allocations and deallocations that are not so."""
+"""The replay rejects invalid placements, allocations and deallocations."""
 
 import pytest
 from support.assertions.plans import OPTIONS
@@ -43,11 +43,11 @@ def allocation(name, node, *devices, **more):
 X, Y = allocation("x", "a", ("a", "g0")), allocation("y", "b", ("b", "g0"))
 
 
-def allocations(*stated):
-    return lists(allocations=lambda _: stated)
+def allocations(*entries):
+    return lists(allocations=lambda _: entries)
 
 
-def both(*changes):
+def combined(*changes):
     def change(plan):
         for one in changes:
             plan = one(plan)
@@ -135,10 +135,12 @@ TAMPERINGS = [
         allocations(X, Y, allocation("z", "c", ("c", "g0"))),
         "claim default/z is allocated but no pod uses it",
     ),
-    Tampering("half a gang", both(steps(BIND_M), allocations(X)), "gang default/g has only 1 of 2 members"),
+    Tampering(
+        "half a gang", combined(steps(BIND_M), allocations(X)), "gang default/g has only 1 of 2 members"
+    ),
     Tampering(
         "a gang in two racks",
-        both(
+        combined(
             steps(BIND_M, Step(bind="default/n", node="c")),
             allocations(X, allocation("y", "c", ("c", "g0"))),
         ),
@@ -168,25 +170,25 @@ TAMPERINGS = [
 @pytest.fixture(scope="module")
 def plan():
     """The plan of the round, in one order of steps and with one choice of devices that are known."""
-    found = solve(ROUND, OPTIONS)
-    assert len(found.placed()) == 2
+    solved = solve(ROUND, OPTIONS)
+    assert len(solved.placed()) == 2
     bindings = (Binding(pod="default/m", node="a"), Binding(pod="default/n", node="b"))
-    return both(steps(*STEPS), allocations(X, Y), lists(bindings=lambda _: bindings))(found)
+    return combined(steps(*STEPS), allocations(X, Y), lists(bindings=lambda _: bindings))(solved)
 
 
-def test_the_plan_itself_passes(plan):
+def test_untampered_plan_replays(plan):
     replay(build_cluster(ROUND), plan)
 
 
 @pytest.mark.parametrize("row", TAMPERINGS, ids=Tampering.title)
-def test_what_is_not_so_is_refused(plan, row):
-    """A tampered plan fails with the words of its row."""
+def test_tampered_plan_is_rejected(plan, row):
+    """The failure has the row's message."""
     with pytest.raises(ReplayFailure) as failure:
         replay(build_cluster(ROUND), row.change(plan))
     assert row.words in str(failure.value)
 
 
-def test_none_of_a_gang_binds_before_the_last_pod_that_leaves_for_it():
+def test_replay_rejects_gang_bound_before_its_last_victim_leaves():
     """The same steps in another order are refused: w would leave after the first member is bound."""
     snapshot = cluster(
         node("a", cpu="1"),
@@ -206,8 +208,8 @@ def test_none_of_a_gang_binds_before_the_last_pod_that_leaves_for_it():
         replay(build_cluster(snapshot), late)
 
 
-def test_a_claim_is_told_from_the_node_of_the_pod_that_brought_it():
-    """All devices of a, where the first user went: what b reaches beside them is no matter."""
+def test_shared_claim_is_checked_on_node_of_first_user():
+    """The claim gets all devices of node a, where its first user goes; those of b do not matter."""
     snapshot = cluster(
         [node("a", cpu="1"), node("b", cpu="1"), device_class("gpu")],
         slice_on("b", gpu("g0")),

@@ -1,6 +1,6 @@
 """Topology spread where the order, the group or the minimum matters.
 
-Each row is one round with its exact optimum, a comment says why; tiers that a row does not name are 0.
+Each row is a round with its exact optimum, explained by a comment. Tiers that a row omits are 0.
 """
 
 import pytest
@@ -123,6 +123,6 @@ ROWS = [
 
 @both_engines
 @pytest.mark.parametrize("row", ROWS, ids=Row.title)
-def test_optimum(row, engine):
-    """The row's values are the optimum: for the search of all plans and for the solver."""
+def test_spread_round_has_expected_optimum(row, engine):
+    """Both the exhaustive search and the solver reach the row's values."""
     assert engine(row.snapshot) == row.tiers

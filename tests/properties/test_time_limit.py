@@ -1,4 +1,4 @@
-"""Out of time: still a plan, never worse than greedy's, and no bound that a known plan contradicts."""
+"""At any limit the result is a plan, no worse than greedy's, with bounds that no known plan beats."""
 
 from dataclasses import replace
 from functools import cache
@@ -24,26 +24,34 @@ ROUNDS = [
 
 
 @cache
-def in_time(make, seed):
+def best_known_plan(make, seed):
     """The best known plan of a round."""
     return solve(make(seed), SHORT)
 
 
 @pytest.mark.parametrize("limit", LIMITS)
 @pytest.mark.parametrize("make, seed", ROUNDS)
-def test_bounds_are_honest(make, seed, limit):
+def test_bounds_are_valid_at_any_work_limit(make, seed, limit):
     """The bound of a tier admits the best known value, as long as the tiers above are equal."""
     snapshot = make(seed)
-    best = in_time(make, seed)
+    best = best_known_plan(make, seed)
     optimal, greedy = solve_and_replay(snapshot, replace(SHORT, work_limit=limit))
     assert optimal.vector() <= greedy.vector(), told(snapshot, "worse than greedy", plan=optimal)
     assert (optimal.status == "OPTIMAL") == all(t.proven for t in optimal.tiers)
     if not (best.stats.admissible and optimal.stats.admissible):
         return
-    for mine, known in zip(optimal.tiers, best.tiers, strict=True):
-        admits = mine.bound >= known.value if mine.sense == "max" else mine.bound <= known.value
-        assert admits, told(snapshot, f"{mine.name}: bound {mine.bound}, known {known.value}", plan=optimal)
-        assert mine.proven == (mine.bound == mine.value)
-        if mine.value != known.value:
-            assert not mine.proven
+    for limited_tier, best_tier in zip(optimal.tiers, best.tiers, strict=True):
+        admits = (
+            limited_tier.bound >= best_tier.value
+            if limited_tier.sense == "max"
+            else limited_tier.bound <= best_tier.value
+        )
+        assert admits, told(
+            snapshot,
+            f"{limited_tier.name}: bound {limited_tier.bound}, known {best_tier.value}",
+            plan=optimal,
+        )
+        assert limited_tier.proven == (limited_tier.bound == limited_tier.value)
+        if limited_tier.value != best_tier.value:
+            assert not limited_tier.proven
             break

@@ -20,7 +20,7 @@ ROUNDS = {
         ],
         2,
     ),
-    "who comes first decides which volume is left": (
+    "the binding order decides which volume remains": (
         [
             node("a"),
             WAIT,
@@ -75,7 +75,7 @@ ROUNDS = {
 
 
 @pytest.mark.parametrize("name", ROUNDS)
-def test_rounds_with_a_point(name):
+def test_volume_round_has_expected_optimum(name):
     objects, placed = ROUNDS[name]
     plan, _ = check_optimal(cluster(objects, name=name))
     assert len(plan.placed()) == placed

@@ -1,4 +1,4 @@
-"""A round that follows another one has the optimum that it has by itself, however they differ."""
+"""A warm-started round has the same optimum as a round solved from scratch."""
 
 import random
 from dataclasses import replace
@@ -15,44 +15,44 @@ ROUNDS = 3
 
 
 @pytest.mark.parametrize("seed", range(40_000, 40_000 + few_or_all(15, 200)))
-def test_values_and_proofs_are_those_of_the_round_alone(seed):
+def test_warm_start_gives_same_values_and_proofs(seed):
     rng = random.Random(seed)
     snapshot, before = tiny(seed), None
     for _ in range(ROUNDS):
         warm, cold = solve_round(snapshot, OPTIONS, after=before), solve_round(snapshot, OPTIONS)
-        assert told(warm) == told(cold)
-        snapshot, before = later(snapshot, warm, rng), warm
+        assert tier_summary(warm) == tier_summary(cold)
+        snapshot, before = next_snapshot(snapshot, warm, rng), warm
 
 
-def told(solved):
+def tier_summary(solved):
     return [(t.name, t.value, t.bound, t.proven) for t in solved.plan.tiers]
 
 
-def later(snapshot, solved, rng):
+def next_snapshot(snapshot, solved, rng):
     """Return the cluster some time later: pods that were bound run or are gone, others come or give up."""
-    way = rng.choice(["again", "fewer wait", "bound", "one leaves", "cordoned", "one comes back"])
+    change = rng.choice(["again", "fewer wait", "bound", "one leaves", "cordoned", "one comes back"])
     changed = list(snapshot.pods)
-    if way in ("bound", "one leaves", "cordoned"):
+    if change in ("bound", "one leaves", "cordoned"):
         placed = {binding.pod: binding.node for binding in solved.plan.bindings}
-        changed = [on(pod, placed.get(pod.key)) for pod in changed]
-    if way == "one leaves" and (running := [pod for pod in changed if pod.spec.node_name]):
+        changed = [with_node(pod, placed.get(pod.key)) for pod in changed]
+    if change == "one leaves" and (running := [pod for pod in changed if pod.spec.node_name]):
         changed.remove(rng.choice(running))
-    waiting = [pod for pod in changed if not pod.spec.node_name]
-    if way == "fewer wait" and waiting:
-        changed.remove(rng.choice(waiting))
-    if way == "one comes back" and (running := [pod for pod in changed if pod.spec.node_name]):
-        gone = rng.choice(running)
-        changed[changed.index(gone)] = on(gone, "")
+    pending = [pod for pod in changed if not pod.spec.node_name]
+    if change == "fewer wait" and pending:
+        changed.remove(rng.choice(pending))
+    if change == "one comes back" and (running := [pod for pod in changed if pod.spec.node_name]):
+        unbound = rng.choice(running)
+        changed[changed.index(unbound)] = with_node(unbound, "")
     nodes = list(snapshot.nodes)
-    if way == "cordoned":
+    if change == "cordoned":
         k = rng.randrange(len(nodes))
         spec = nodes[k].spec.model_copy(update={"unschedulable": True})
         nodes[k] = nodes[k].model_copy(update={"spec": spec})
-    passed = timedelta(seconds=rng.choice([0, 5, 3600]))
-    return replace(snapshot, pods=tuple(changed), nodes=tuple(nodes), now=snapshot.now + passed)
+    elapsed = timedelta(seconds=rng.choice([0, 5, 3600]))
+    return replace(snapshot, pods=tuple(changed), nodes=tuple(nodes), now=snapshot.now + elapsed)
 
 
-def on(pod, node):
+def with_node(pod, node):
     """Return a pod on a node, waiting if the name is empty, as it is if there is none."""
     if node is None:
         return pod

@@ -27,18 +27,18 @@ from kubestow.solver.plans.replay import ReplayFailure, replay
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(20, 60)))
-@pytest.mark.parametrize("made", [tiny_wholes, tiny_wholes_in_trees, tiny_whole_trees])
-def test_greedy_of_1_37_evicts_no_part_of_a_group(made, seed):
-    snapshot = replace(made(seed), kube_version=KubeVersion.V1_37)
+@pytest.mark.parametrize("generator", [tiny_wholes, tiny_wholes_in_trees, tiny_whole_trees])
+def test_greedy_of_1_37_evicts_no_part_of_a_group(generator, seed):
+    snapshot = replace(generator(seed), kube_version=KubeVersion.V1_37)
     index = build_cluster(snapshot)
-    gone = [index.pod_index[item.pod] for item in solve_greedy(snapshot).evictions]
-    assert partly_evicted(index, gone) == []
+    evicted = [index.pod_index[item.pod] for item in solve_greedy(snapshot).evictions]
+    assert partly_evicted(index, evicted) == []
 
 
 @pytest.mark.slow
-def test_the_mix_evicts_groups_of_groups_often_enough():
+def test_generated_rounds_often_evict_composite_groups():
     """In best plans groups of groups leave: members of several groups, from several nodes; greedy's, too."""
-    seen = {"whole": 0, "several groups": 0, "of several nodes": 0, "for a pod elsewhere": 0, "greedy": 0}
+    counts = {"whole": 0, "several groups": 0, "of several nodes": 0, "for a pod elsewhere": 0, "greedy": 0}
     for seed in range(60):
         optimal, greedy = solve_and_replay(tiny_whole_trees(seed))
         index = build_cluster(tiny_whole_trees(seed))
@@ -46,33 +46,33 @@ def test_the_mix_evicts_groups_of_groups_often_enough():
         units = {item for root in composites(index) for item in root.inner()}
         member = {index.pods[i].key for unit in units for i in unit.unit}
         leaving = [e for e in optimal.evictions if e.pod in member]
-        seen["whole"] += bool(leaving)
-        seen["several groups"] += len({names[e.pod].pod_group_name for e in leaving}) > 1
-        seen["of several nodes"] += len({e.node for e in leaving}) > 1
-        seen["for a pod elsewhere"] += any(optimal.placed()[e.preemptor] != e.node for e in leaving)
-        seen["greedy"] += any(e.pod in member for e in greedy.evictions)
-    assert min(seen.values()) >= 2, seen
+        counts["whole"] += bool(leaving)
+        counts["several groups"] += len({names[e.pod].pod_group_name for e in leaving}) > 1
+        counts["of several nodes"] += len({e.node for e in leaving}) > 1
+        counts["for a pod elsewhere"] += any(optimal.placed()[e.preemptor] != e.node for e in leaving)
+        counts["greedy"] += any(e.pod in member for e in greedy.evictions)
+    assert min(counts.values()) >= 2, counts
 
 
 @pytest.mark.slow
-def test_the_mix_evicts_groups_of_trees_often_enough():
+def test_generated_rounds_often_evict_groups_with_siblings():
     """In best plans groups leave that have siblings, also for a sibling."""
-    seen = {"whole": 0, "for a sibling": 0}
+    counts = {"whole": 0, "for a sibling": 0}
     for seed in range(80):
         optimal = solve(tiny_wholes_in_trees(seed), OPTIONS)
         index = build_cluster(tiny_wholes_in_trees(seed))
         units = {index.pods[i].key: g for g in groups(index) if len(g.unit) > 1 for i in g.unit}
         siblings = {index.pods[i].key for g in groups(index) if g.parent for i in g.pending}
         leaving = [e for e in optimal.evictions if e.pod in units]
-        seen["whole"] += bool(leaving)
-        seen["for a sibling"] += any(e.preemptor in siblings for e in leaving)
-    assert min(seen.values()) >= 2, seen
+        counts["whole"] += bool(leaving)
+        counts["for a sibling"] += any(e.preemptor in siblings for e in leaving)
+    assert min(counts.values()) >= 2, counts
 
 
 @pytest.mark.slow
-def test_the_mix_evicts_groups_whole_often_enough():
+def test_generated_rounds_often_evict_whole_groups():
     """In best plans groups leave, also from several nodes, for a pod on another node, against a budget."""
-    seen = {"whole": 0, "of several nodes": 0, "for a pod elsewhere": 0, "against a budget": 0, "greedy": 0}
+    counts = {"whole": 0, "of several nodes": 0, "for a pod elsewhere": 0, "against a budget": 0, "greedy": 0}
     for seed in range(60):
         optimal, greedy = solve_and_replay(tiny_wholes(seed), OPTIONS)
         if not optimal.stats.admissible:
@@ -80,23 +80,23 @@ def test_the_mix_evicts_groups_whole_often_enough():
         index = build_cluster(tiny_wholes(seed))
         member = {index.pods[i].key for g in groups(index) for i in g.unit}
         leaving = [e for e in optimal.evictions if e.pod in member]
-        seen["whole"] += bool(leaving)
-        seen["of several nodes"] += len({e.node for e in leaving}) > 1
-        seen["for a pod elsewhere"] += any(optimal.placed()[e.preemptor] != e.node for e in leaving)
-        seen["against a budget"] += any(e.violates for e in leaving)
-        seen["greedy"] += not greedy.stats.admissible
-    assert min(seen.values()) >= 2, seen
+        counts["whole"] += bool(leaving)
+        counts["of several nodes"] += len({e.node for e in leaving}) > 1
+        counts["for a pod elsewhere"] += any(optimal.placed()[e.preemptor] != e.node for e in leaving)
+        counts["against a budget"] += any(e.violates for e in leaving)
+        counts["greedy"] += not greedy.stats.admissible
+    assert min(counts.values()) >= 2, counts
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(15, 40)))
-def test_parts_add_up_to_the_whole(seed):
+def test_decomposition_of_combined_rounds_keeps_optimum(seed):
     snapshot = side_by_side(tiny_wholes(2 * seed), tiny_wholes(2 * seed + 1), name=f"wholes-{seed}")
     whole, apart = solved(snapshot, WHOLE), solved(snapshot, APART)
     check_same(snapshot, whole, apart)
 
 
 @pytest.mark.parametrize("seed", range(1000, 1000 + few_or_all(15, 40)))
-def test_what_falls_apart_by_itself_adds_up(seed):
+def test_decomposition_of_single_round_keeps_optimum(seed):
     snapshot = tiny_wholes(seed)
     check_same(snapshot, solved(snapshot, WHOLE), solved(snapshot, APART))
 
@@ -175,7 +175,7 @@ ROWS = [
         0,
     ),
     Row(
-        "who joins one group keeps the other",
+        "a new member of one group protects the other",
         cluster(A, B, C, TREE, IN_TREE, pod("n").req(cpu="2").priority(0).member("h"), release="1.37"),
         set(),
         1,
@@ -199,7 +199,7 @@ ROWS = [
         2,
     ),
     Row(
-        "and no more than they have to where the budgets allow them",
+        "the group is evicted if the PDB allows all its members",
         cluster(
             [A, B, C, node("d", cpu="2"), TEAM],
             [item.label(app="x") for item in BOTH],
@@ -214,14 +214,14 @@ ROWS = [
 
 
 @pytest.mark.parametrize("row", ROWS, ids=Row.title)
-def test_rounds(row):
+def test_whole_group_round_has_expected_victims(row):
     optimal, _ = check_optimal(row.snapshot)
     assert optimal.stats.admissible
     assert {e.pod.split("/")[1] for e in optimal.evictions} == row.evicted
     assert len(optimal.placed()) == row.placed
 
 
-def test_an_eviction_in_part_is_the_answer_only_where_it_beats_every_plan():
+def test_partial_eviction_is_returned_only_if_it_beats_every_plan():
     """kube-scheduler evicts one of two members where a plan would have to evict both."""
     optimal, greedy = check_optimal(cluster(A, B, TEAM, BOTH, URGENT))
     assert not optimal.stats.admissible
@@ -229,7 +229,7 @@ def test_an_eviction_in_part_is_the_answer_only_where_it_beats_every_plan():
 
 
 @pytest.mark.parametrize(
-    "taken, words",
+    "forged_steps, message",
     [
         pytest.param(
             [*LEAVES["ma"], Step(bind="default/u", node="a")],
@@ -259,17 +259,17 @@ def test_an_eviction_in_part_is_the_answer_only_where_it_beats_every_plan():
         ),
     ],
 )
-def test_the_replay_refuses(taken, words):
+def test_replay_rejects_invalid_group_eviction(forged_steps, message):
     snapshot = cluster(A, B, C, TEAM, BOTH, URGENT, MEMBER)
     index = build_cluster(snapshot)
     plan = solve(snapshot, OPTIONS)
     replay(index, plan)
-    with pytest.raises(ReplayFailure) as refusal:
-        replay(index, steps(*taken)(plan))
-    assert words in str(refusal.value)
+    with pytest.raises(ReplayFailure) as failure:
+        replay(index, steps(*forged_steps)(plan))
+    assert message in str(failure.value)
 
 
-def test_a_group_ties_the_nodes_that_its_members_are_on():
+def test_whole_group_couples_nodes_of_its_members():
     """Two pods with a node each are parts of their own, unless a group that is evicted whole is on both."""
     pinned = [URGENT.named(f"u{n}").nodes("hostname", "In", n) for n in "ab"]
     apart = group("g", gang=1, disruptionMode="Pod")

@@ -28,16 +28,16 @@ GPU = device_class()
 A, B, C = node("a", zone="z1"), node("b", zone="z1"), node("c", zone="z2")
 p, q = user("p", "x"), user("q", "y")
 X, Y = claim("x"), claim("y")
-two = ("p", "q")
+TWO_PODS = ("p", "q")
 CARD = {"card": {"memory": "4"}}
 FULL = gpu("full", takes=CARD, model="full")
 HALVES = [gpu(f"half-{k}", takes={"card": {"memory": "2"}}, model="half") for k in range(2)]
 SHARED = gpu("g0", shared=True, capacity={"memory": "4"})
 HELD = [claim("held", has=[("r", "a", "g0")], at="a", users=["v"]), user("v", "held").on("a")]
-GIVEN_OUT = [claim("held", has=[("r", "a", "g0", {"shareID": "s"})], at="a", users=["v"]), HELD[1]]
+SHARE_HOLDER = [claim("held", has=[("r", "a", "g0", {"shareID": "s"})], at="a", users=["v"]), HELD[1]]
 
 
-def some(amount, name="x"):
+def capacity_claim(amount, name="x"):
     return claim(name, request("r", capacity={"memory": amount}))
 
 
@@ -110,7 +110,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "two claims of a pod as well",
+        "two claims of a pod need two devices",
         cluster(
             A,
             B,
@@ -147,18 +147,20 @@ CASES = [
         set(),
     ),
     # -- each device once --
-    Case("two pods and one device", cluster(A, B, GPU, slice_on("a", gpu("g0")), X, Y, p, q), set(), two),
+    Case(
+        "two pods and one device", cluster(A, B, GPU, slice_on("a", gpu("g0")), X, Y, p, q), set(), TWO_PODS
+    ),
     Case(
         "two pods and a device each",
         cluster(A, B, GPU, slice_on("a", gpu("g0")), slice_on("b", gpu("g0")), X, Y, p, q),
         {"ab", "ba"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "two of one class on one node",
         cluster(A, GPU, slice_on("a", gpu("g0"), gpu("g1")), X, Y, p, q),
         {"aa"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a running pod keeps its device",
@@ -176,7 +178,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "so does a pod that the input does not have",
+        "a pod missing from the input keeps its device",
         cluster(
             A,
             B,
@@ -201,7 +203,7 @@ CASES = [
             q,
         ),
         {"aa"},
-        two,
+        TWO_PODS,
     ),
     # -- constraints --
     Case(
@@ -262,7 +264,7 @@ CASES = [
             q,
         ),
         {"aa"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "two pods, and pairs for one",
@@ -276,7 +278,7 @@ CASES = [
             q,
         ),
         set(),
-        two,
+        TWO_PODS,
     ),
     Case(
         "distinctAttribute",
@@ -315,7 +317,7 @@ CASES = [
             q,
         ),
         set(),
-        two,
+        TWO_PODS,
     ),
     Case(
         "both halves",
@@ -329,7 +331,7 @@ CASES = [
             q,
         ),
         {"aa"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a half that runs leaves no whole",
@@ -357,7 +359,7 @@ CASES = [
             q,
         ),
         set(),
-        two,
+        TWO_PODS,
     ),
     Case(
         "without its gate no partition is given",
@@ -369,21 +371,21 @@ CASES = [
     # -- capacity --
     Case(
         "shares within the capacity",
-        cluster(A, GPU, slice_on("a", SHARED), some("2"), some("2", "y"), p, q),
+        cluster(A, GPU, slice_on("a", SHARED), capacity_claim("2"), capacity_claim("2", "y"), p, q),
         {"aa"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "shares beyond it",
-        cluster(A, GPU, slice_on("a", SHARED), some("2"), some("3", "y"), p, q),
+        cluster(A, GPU, slice_on("a", SHARED), capacity_claim("2"), capacity_claim("3", "y"), p, q),
         set(),
-        two,
+        TWO_PODS,
     ),
     Case(
         "no request takes all of it",
-        cluster(A, GPU, slice_on("a", SHARED), X, some("1", "y"), p, q),
+        cluster(A, GPU, slice_on("a", SHARED), X, capacity_claim("1", "y"), p, q),
         set(),
-        two,
+        TWO_PODS,
     ),
     Case(
         "amounts are rounded by the policy",
@@ -396,13 +398,13 @@ CASES = [
                     "g0", shared=True, capacity={"memory": ("4", {"default": "1", "validValues": ["1", "3"]})}
                 ),
             ),
-            some("2"),
-            some("2", "y"),
+            capacity_claim("2"),
+            capacity_claim("2", "y"),
             p,
             q,
         ),
         set(),
-        two,
+        TWO_PODS,
     ),
     Case(
         "a share that runs takes its part",
@@ -417,7 +419,7 @@ CASES = [
                 users=["v"],
             ),
             user("v", "held").on("a"),
-            some("2"),
+            capacity_claim("2"),
             p,
         ),
         set(),
@@ -430,24 +432,26 @@ CASES = [
             GPU,
             slice_on("a", gpu("g0", capacity={"memory": "4"})),
             slice_on("b", gpu("g0", capacity={"memory": "8"})),
-            some("6"),
+            capacity_claim("6"),
             p,
         ),
         {"b"},
     ),
     Case(
         "a capacity that the device does not have",
-        cluster(A, GPU, slice_on("a", gpu("g0", shared=True, capacity={"cores": "4"})), some("1"), p),
+        cluster(
+            A, GPU, slice_on("a", gpu("g0", shared=True, capacity={"cores": "4"})), capacity_claim("1"), p
+        ),
         set(),
     ),
     Case(
         "nothing of a device that a claim had whole before it was shared",
-        cluster(A, B, GPU, slice_on("a", SHARED), slice_on("b", SHARED), *HELD, some("1"), p),
+        cluster(A, B, GPU, slice_on("a", SHARED), slice_on("b", SHARED), *HELD, capacity_claim("1"), p),
         {"b"},
     ),
     Case(
         "a device whole though shares were given out before that ended",
-        cluster(A, GPU, slice_on("a", gpu("g0")), *GIVEN_OUT, X, p),
+        cluster(A, GPU, slice_on("a", gpu("g0")), *SHARE_HOLDER, X, p),
         {"a"},
     ),
     # -- taints --
@@ -571,7 +575,7 @@ CASES = [
             q,
         ),
         {"bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "two shares of a device for one request in 1.34",
@@ -599,7 +603,7 @@ CASES = [
             q,
         ),
         {"ab", "ba"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "more than a claim can hold",
@@ -662,10 +666,10 @@ CASES = [
         "adminAccess looks past other claims",
         cluster(A, GPU, slice_on("a", gpu("g0")), X, claim("y", request("r", admin=True)), p, q),
         {"aa"},
-        two,
+        TWO_PODS,
     ),
     Case(
-        "but not past its own",
+        "adminAccess cannot use one device twice",
         cluster(
             A,
             GPU,
@@ -685,7 +689,7 @@ CASES = [
         "one device for all nodes",
         cluster(A, C, GPU, slice_("net", gpu("n0"), allNodes=True), X, Y, p, q),
         set(),
-        two,
+        TWO_PODS,
     ),
     Case(
         "devices that each say where they are",
@@ -699,13 +703,13 @@ CASES = [
         "users of a claim go where its device is",
         cluster(A, B, GPU, slice_on("a", gpu("g0")), slice_on("b", gpu("g0")), X, p, user("q", "x")),
         {"aa", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
-        "or where it is reached from",
+        "users of a claim go where its device is accessible",
         cluster(A, B, C, GPU, slice_("net", gpu("n0"), nodeSelector=zone("z1")), X, p, user("q", "x")),
         {"aa", "ab", "ba", "bb"},
-        two,
+        TWO_PODS,
     ),
     Case(
         "a claim that has its device keeps its users there",
@@ -731,10 +735,10 @@ CASES = [
             slice_on("b", gpu("g0")),
             X,
             group("g", resourceClaims=[{"name": "e0", "resourceClaimName": "x"}]),
-            [user(n, "x").member("g") for n in two],
+            [user(n, "x").member("g") for n in TWO_PODS],
         ),
         {"aa", "bb"},
-        two,
+        TWO_PODS,
     ),
     # -- extended resources --
     Case(
@@ -768,8 +772,7 @@ CASES = [
 
 @both_engines
 @pytest.mark.parametrize("case", CASES, ids=Case.title)
-def test_allowed_nodes(engine, case):
-    """Filter and encoder agree on where the pods may stand."""
+def test_filter_and_model_allow_same_nodes(engine, case):
     assert engine(case) == case.allowed
 
 
@@ -826,32 +829,42 @@ RANKS = {
 
 
 @pytest.mark.parametrize("name", RANKS)
-def test_the_least_rank(name):
+def test_model_finds_minimum_first_available_rank(name):
     """The tier `firstAvailable`: the best sum of ranks that the model admits."""
-    objects, least = RANKS[name]
+    objects, min_rank = RANKS[name]
     cluster_ = build_cluster(cluster(A, GPU, *objects))
     placed = dict.fromkeys(cluster_.pending, 0)
-    assert [k for k in range(least + 1) if admits(cluster_, placed, (), {"firstAvailable": k})] == [least]
+    assert [k for k in range(min_rank + 1) if admits(cluster_, placed, (), {"firstAvailable": k})] == [
+        min_rank
+    ]
 
 
-def freed(*users):
+def allocated_claim(*users):
     return claim("held", has=[("r", "a", "g0")], at="a", users=users)
 
 
 # name -> (objects, who leaves, whether p may have the device then)
 LEAVING = {
-    "the one user leaves": ([freed("v"), user("v", "held").priority(0).on("a")], ["v"], True),
-    "the one user stays": ([freed("v"), user("v", "held").priority(0).on("a")], [], False),
+    "the one user leaves": ([allocated_claim("v"), user("v", "held").priority(0).on("a")], ["v"], True),
+    "the one user stays": ([allocated_claim("v"), user("v", "held").priority(0).on("a")], [], False),
     "one of two leaves": (
-        [freed("v", "w"), [user(n, "held").priority(0).on("a") for n in "vw"]],
+        [allocated_claim("v", "w"), [user(n, "held").priority(0).on("a") for n in "vw"]],
         ["v"],
         False,
     ),
-    "both leave": ([freed("v", "w"), [user(n, "held").priority(0).on("a") for n in "vw"]], ["v", "w"], True),
-    "nobody uses it": ([freed()], [], True),
-    "only a pod that waits uses it": ([freed("late"), user("late", "held").select(zone="no")], [], True),
+    "both leave": (
+        [allocated_claim("v", "w"), [user(n, "held").priority(0).on("a") for n in "vw"]],
+        ["v", "w"],
+        True,
+    ),
+    "nobody uses it": ([allocated_claim()], [], True),
+    "only a pod that waits uses it": (
+        [allocated_claim("late"), user("late", "held").select(zone="no")],
+        [],
+        True,
+    ),
     "only pods that wait use it, and are two": (
-        [freed("late", "later"), [user(n, "held").select(zone="no") for n in ("late", "later")]],
+        [allocated_claim("late", "later"), [user(n, "held").select(zone="no") for n in ("late", "later")]],
         [],
         False,
     ),
@@ -860,7 +873,7 @@ LEAVING = {
 
 @pytest.mark.parametrize("name", LEAVING)
 def test_a_device_is_free_once_its_users_have_left(name):
-    objects, left, free = LEAVING[name]
+    objects, victims, free = LEAVING[name]
     cluster_ = build_cluster(cluster(A, GPU, slice_on("a", gpu("g0")), X, p.priority(10), *objects))
-    gone = [cluster_.pod_index[f"default/{v}"] for v in left]
-    assert admits(cluster_, {cluster_.pod_index["default/p"]: 0}, gone) == free
+    evicted = [cluster_.pod_index[f"default/{v}"] for v in victims]
+    assert admits(cluster_, {cluster_.pod_index["default/p"]: 0}, evicted) == free

@@ -1,4 +1,4 @@
-"""Where counting devices of a kind is not enough."""
+"""Cases in which device identity matters, so that counting devices by kind is not enough."""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -68,7 +68,7 @@ def problem_of(name):
 
 
 @pytest.mark.parametrize("name", ROUNDS)
-def test_where_it_matters_each_device_is_a_kind(name):
+def test_each_device_is_own_kind_if_identity_matters(name):
     devices = problem_of(name).devices
     matters = ROUNDS[name][2]
     assert devices.distinct_devices == matters
@@ -76,24 +76,24 @@ def test_where_it_matters_each_device_is_a_kind(name):
     assert all(len(kind.devices) == 1 for kind in devices.kinds) or not matters
 
 
-def test_pods_that_ask_for_the_same_are_one_class_unless_it_matters():
+def test_equal_requests_share_class_unless_identity_matters():
     assert len(problem_of("one each").classes) == 1
-    more = [claim(name, request("r", model("m"))) for name in "xy"]
+    claims = [claim(name, request("r", model("m"))) for name in "xy"]
     devices = [gpu("g0", model="m"), gpu("g1")]
-    apart = build_problem(build_cluster(cluster(A, GPU, slice_on("a", *devices), more, p, q)))
-    assert len(apart.classes) == 2
+    problem = build_problem(build_cluster(cluster(A, GPU, slice_on("a", *devices), claims, p, q)))
+    assert len(problem.classes) == 2
 
 
 @pytest.mark.parametrize("name", ["adminAccess", "a selector that fails"])
-@pytest.mark.parametrize("most, blamed", [(1, False), (64, True)])
-def test_of_too_many_devices_no_choice_is_excluded(name, most, blamed, monkeypatch):
-    """No order for one choice of devices says nothing of the others."""
-    monkeypatch.setattr(device_problem, "MAX_DISTINCT_DEVICES", most)
+@pytest.mark.parametrize("limit, has_conflict", [(1, False), (64, True)])
+def test_no_conflict_is_derived_above_distinct_device_limit(name, limit, has_conflict, monkeypatch):
+    """If one choice of devices has no valid order, another choice may still have one."""
+    monkeypatch.setattr(device_problem, "MAX_DISTINCT_DEVICES", limit)
     problem = problem_of(name)
-    assert problem.devices.ignores_identity == (not blamed)
+    assert problem.devices.ignores_identity == (not has_conflict)
     sequencer = Sequencer(problem)
     sequencer.context.fits = lambda *_: False
     [i] = problem.cluster.pending
     result = sequencer.order(Assignment({i: 0}, frozenset()), NEVER)
     assert result.moves is None
-    assert (result.conflict is not None) == blamed
+    assert (result.conflict is not None) == has_conflict

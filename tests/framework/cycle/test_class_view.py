@@ -1,4 +1,4 @@
-"""What a class keeps from cycle to cycle decides as a look at everything from nothing would."""
+"""Cycles that use cached class views give the same results as uncached cycles."""
 
 from random import Random
 
@@ -26,13 +26,13 @@ INSTANCES = sorted(SAMPLE.glob("[adeh]*/*.instance.json.gz"))
 WIDE = Size(nodes=(20, 40), running=(30, 60), pending=(10, 20), apps=3, cores=6)
 
 
-def from_nothing(members, state, i, within=None):
-    """Node (None for none), feasible nodes and totals by a framework and a state that remember nothing."""
-    framework, state = Framework(members, members.profile(i)), state.copy()
-    there = state.nominated.get(i)
-    wanted = there is not None and (within is None or within[there])
-    if wanted and framework.filter_nominated(state, i, there).ok:
-        return there, [there], {}
+def uncached_result(cluster_index, state, i, within=None):
+    """Return the chosen node (or None), feasible nodes and total scores, computed without caches."""
+    framework, state = Framework(cluster_index, cluster_index.profile(i)), state.copy()
+    nominated_node = state.nominated.get(i)
+    try_nominated = nominated_node is not None and (within is None or within[nominated_node])
+    if try_nominated and framework.filter_nominated(state, i, nominated_node).ok:
+        return nominated_node, [nominated_node], {}
     result = framework.filter_all(state, i, nominated=True)
     if result.error(within):
         return None, [], {}
@@ -43,13 +43,13 @@ def from_nothing(members, state, i, within=None):
     if isinstance(scores, Status):
         return None, feasible, {}
     totals = dict(zip(feasible, sum(scores.values()).tolist(), strict=True))
-    best = min(totals, key=lambda n: (-totals[n], members.node_names[n]))
+    best = min(totals, key=lambda n: (-totals[n], cluster_index.node_names[n]))
     return best, feasible, totals
 
 
-def found(members, state, i, within=None):
-    """The same by a cycle."""
-    framework = framework_for(members, i)
+def cached_result(cluster_index, state, i, within=None):
+    """Return the values of `uncached_result`, computed by a scheduling cycle."""
+    framework = framework_for(cluster_index, i)
     cycle = find_node(framework, state, i, within)
     passing = None
     if cycle.brief:
@@ -64,62 +64,64 @@ def found(members, state, i, within=None):
 
 
 @pytest.mark.parametrize("path", INSTANCES, ids=lambda path: f"{path.parent.name}/{path.name[:3]}")
-def test_every_cycle_of_a_recorded_instance(path):
-    members = build_cluster(load_snapshot([path]))
-    state, ledger = State.initial(members, nominations=True), PdbTracker(members)
-    for i in members.pending:
-        assert found(members, state, i) == from_nothing(members, state, i)
-        apply(state, schedule_one(framework_for(members, i), state, i, ledger), ledger)
+def test_cached_cycles_match_uncached_on_recorded_instance(path):
+    cluster_index = build_cluster(load_snapshot([path]))
+    state, pdb_tracker = State.initial(cluster_index, nominations=True), PdbTracker(cluster_index)
+    for i in cluster_index.pending:
+        assert cached_result(cluster_index, state, i) == uncached_result(cluster_index, state, i)
+        apply(state, schedule_one(framework_for(cluster_index, i), state, i, pdb_tracker), pdb_tracker)
 
 
 @pytest.mark.parametrize("seed", range(15))
-def test_after_any_moves_of_pods(seed):
-    dice = Random(seed)
-    members = build_cluster(generate(dice, WIDE, f"wide-{seed}"))
-    state = State.initial(members, nominations=True)
-    free = list(members.pending)
+def test_cached_cycles_match_uncached_after_random_changes(seed):
+    rng = Random(seed)
+    cluster_index = build_cluster(generate(rng, WIDE, f"wide-{seed}"))
+    state = State.initial(cluster_index, nominations=True)
+    free = list(cluster_index.pending)
     for _ in range(60):
-        i = dice.choice(members.pending)
+        i = rng.choice(cluster_index.pending)
         if state.node_of[i] < 0:
-            within = np.array([dice.random() < 0.5 for _ in range(members.n_nodes)])
-            within = dice.choice((None, within))
-            assert found(members, state, i, within) == from_nothing(members, state, i, within)
-        j = dice.randrange(len(members.pods))
-        match dice.choice(("move", "move", "mark", "nominate", "copy")):
+            within = np.array([rng.random() < 0.5 for _ in range(cluster_index.n_nodes)])
+            within = rng.choice((None, within))
+            assert cached_result(cluster_index, state, i, within) == uncached_result(
+                cluster_index, state, i, within
+            )
+        j = rng.randrange(len(cluster_index.pods))
+        match rng.choice(("move", "move", "mark", "nominate", "copy")):
             case "move" if state.node_of[j] >= 0:
                 state.remove(j)
             case "move":
                 state.withdraw(j)
-                state.place(j, dice.randrange(members.n_nodes))
+                state.place(j, rng.randrange(cluster_index.n_nodes))
             case "mark" if state.node_of[j] >= 0:
                 state.mark(j)
             case "nominate":
-                k = dice.choice(free)
+                k = rng.choice(free)
                 if state.node_of[k] < 0:
-                    state.nominate(k, dice.randrange(members.n_nodes))
+                    state.nominate(k, rng.randrange(cluster_index.n_nodes))
             case "copy":
                 state = state.copy()
 
 
-def test_amounts_beyond_64_bits():
+def test_cached_cycles_match_uncached_beyond_64_bits():
     nodes = [node(f"n{k}", memory=str(2**62 + k), cpu="64") for k in range(6)]
-    members = build_cluster(cluster(nodes, pod("p").req(cpu="1", memory=str(2**58)).times(12)))
-    assert members.dtype is object
-    state = State.initial(members)
-    for i in members.pending:
-        node_of, feasible, totals = found(members, state, i)
-        assert (node_of, feasible, totals) == from_nothing(members, state, i)
+    cluster_index = build_cluster(cluster(nodes, pod("p").req(cpu="1", memory=str(2**58)).times(12)))
+    assert cluster_index.dtype is object
+    state = State.initial(cluster_index)
+    for i in cluster_index.pending:
+        node_of, feasible, totals = cached_result(cluster_index, state, i)
+        assert (node_of, feasible, totals) == uncached_result(cluster_index, state, i)
         state.place(i, node_of)
     assert state.pod_count.tolist() == [2] * 6
 
 
-def test_wishes_about_nodes_are_relative_to_the_nodes_that_pass():
-    """A preferred term and a soft taint, of which only some nodes that pass know anything."""
-    wish = {"weight": 7, "preference": {"matchExpressions": [{"key": "tier", "operator": "Exists"}]}}
+def test_node_preferences_are_normalised_over_feasible_nodes():
+    """A preferred term and a soft taint each apply to only some of the feasible nodes."""
+    preference = {"weight": 7, "preference": {"matchExpressions": [{"key": "tier", "operator": "Exists"}]}}
 
     def prefer(doc):
         doc["spec"]["affinity"] = {
-            "nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [wish]}
+            "nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [preference]}
         }
 
     nodes = [
@@ -128,27 +130,29 @@ def test_wishes_about_nodes_are_relative_to_the_nodes_that_pass():
         node("c", cpu="3"),
         node("d", cpu="2").label(tier="y").taint("slow", effect="PreferNoSchedule"),
     ]
-    members = build_cluster(cluster(nodes, pod("p").req(cpu="1").changed(prefer).times(9)))
-    state = State.initial(members)
-    homes = []
-    for i in members.pending:
-        one = found(members, state, i)
-        assert one == from_nothing(members, state, i)
-        homes.append(one[0])
-        state.place(i, one[0])
-    assert sorted(homes) == [0, 1, 1, 1, 2, 2, 2, 3, 3]
+    cluster_index = build_cluster(cluster(nodes, pod("p").req(cpu="1").changed(prefer).times(9)))
+    state = State.initial(cluster_index)
+    chosen_nodes = []
+    for i in cluster_index.pending:
+        result = cached_result(cluster_index, state, i)
+        assert result == uncached_result(cluster_index, state, i)
+        chosen_nodes.append(result[0])
+        state.place(i, result[0])
+    assert sorted(chosen_nodes) == [0, 1, 1, 1, 2, 2, 2, 3, 3]
 
 
-def test_views_of_many_classes_stay_within_their_share_of_memory():
-    members = build_cluster(cluster(node("a"), [pod(f"p{k}").req(cpu=f"{k + 1}m") for k in range(20)]))
-    state = State.initial(members)
-    views = ClassViews([], members.profile(0), members.name_ranks, max_bytes=17 * 8)
-    for i in members.pending:
-        assert views.of(members.pods[i].cls, framework_for(members, i).pre_filter(state, i), state).open[0]
+def test_class_views_respect_memory_limit():
+    cluster_index = build_cluster(cluster(node("a"), [pod(f"p{k}").req(cpu=f"{k + 1}m") for k in range(20)]))
+    state = State.initial(cluster_index)
+    views = ClassViews([], cluster_index.profile(0), cluster_index.name_ranks, max_bytes=17 * 8)
+    for i in cluster_index.pending:
+        assert views.of(
+            cluster_index.pods[i].cls, framework_for(cluster_index, i).pre_filter(state, i), state
+        ).open[0]
     assert len(views) == 8
 
 
-def test_a_log_tells_what_changed_since():
+def test_dirty_nodes_lists_changes_since_moment():
     log = DirtyNodes()
     start = log.moment
     log.note(3)
@@ -160,7 +164,7 @@ def test_a_log_tells_what_changed_since():
     assert log.since(log.moment) == []
 
 
-def test_a_log_that_has_forgotten_says_so():
+def test_dirty_nodes_returns_none_for_discarded_moment():
     log = DirtyNodes()
     start = log.moment
     for n in range(10_000):
@@ -170,13 +174,13 @@ def test_a_log_that_has_forgotten_says_so():
     assert log.since(NEVER) is None
 
 
-def test_a_cycle_that_was_brief_says_the_same_when_completed():
-    members = build_cluster(
+def test_completing_brief_cycle_fills_in_filter_codes():
+    cluster_index = build_cluster(
         cluster(node("a"), node("b", cpu="1"), node("c").cordoned(), pod("p").req(cpu="2"))
     )
-    state = State.initial(members)
-    [i] = members.pending
-    framework = framework_for(members, i)
+    state = State.initial(cluster_index)
+    [i] = cluster_index.pending
+    framework = framework_for(cluster_index, i)
     cycle = find_node(framework, state, i)
     assert (cycle.brief, cycle.result, cycle.scores) == (True, None, {})
     complete(framework, state, cycle)
@@ -184,7 +188,7 @@ def test_a_cycle_that_was_brief_says_the_same_when_completed():
 
 
 class TestLoads:
-    """Three nodes, two of them alike, and a class that is asked about them."""
+    """Three nodes, two of them equivalent, and one pod class."""
 
     def setup_method(self):
         nodes = [node("a", cpu="4"), node("b", cpu="4"), node("c", cpu="8")]
@@ -194,22 +198,22 @@ class TestLoads:
         self.asked = []
 
     def ask(self, nodes):
-        """Answer by what is taken, and write down that it was asked."""
+        """Compute results from the nodes' requested resources, and record the query."""
         self.asked.append(nodes.tolist())
-        taken = self.state.requested[0, nodes]
-        return taken < 2000, self.members.allocatable[0, nodes] - taken
+        requested = self.state.requested[0, nodes]
+        return requested < 2000, self.members.allocatable[0, nodes] - requested
 
     def answers(self, *nodes, cls=0):
-        found = self.loads.points(cls, self.state, nodes, self.ask)
+        cached_points = self.loads.points(cls, self.state, nodes, self.ask)
         passes, points = self.ask(np.array(nodes))
         self.asked.pop()
-        assert found == [
+        assert cached_points == [
             sum_ if passed else None for passed, sum_ in zip(passes.tolist(), points.tolist(), strict=True)
         ]
-        asked, self.asked = self.asked, []
-        return asked
+        queries, self.asked = self.asked, []
+        return queries
 
-    def test_a_load_that_was_there_before_is_looked_up(self):
+    def test_known_load_is_served_from_cache(self):
         assert self.answers(0) == [[0]]
         assert self.answers(0, 1) == []  # b is as a
         self.state.place(0, 0)
@@ -219,11 +223,11 @@ class TestLoads:
         self.state.remove(0)
         assert self.answers(0) == []
 
-    def test_another_class_is_asked_anew(self):
+    def test_load_cache_is_separate_per_class(self):
         self.answers(0)
         assert self.answers(0, cls=1) == [[0]]
 
-    def test_what_is_too_much_is_forgotten(self, monkeypatch):
+    def test_full_load_cache_is_cleared(self, monkeypatch):
         monkeypatch.setattr(loads, "_MAX_ENTRIES", 2)
         self.answers(0, 2)
         self.state.place(0, 0)
@@ -231,14 +235,16 @@ class TestLoads:
         assert len(self.loads) == 2
 
 
-def test_where_devices_may_serve_a_resource_a_load_says_not_everything():
-    asking = pod("p").req(cpu="1", **{"example.com/gpu": "1"})
+def test_fit_is_not_cached_by_load_for_device_backed_resource():
+    gpu_pod = pod("p").req(cpu="1", **{"example.com/gpu": "1"})
     served = device_class("gpu", serves="example.com/gpu")
-    members = build_cluster(cluster(node("a"), slice_on("a", gpu("gpu-0")), served, asking))
-    [i] = members.pending
+    cluster_index = build_cluster(cluster(node("a"), slice_on("a", gpu("gpu-0")), served, gpu_pod))
+    [i] = cluster_index.pending
     [(plugin, data)] = [
         (plugin, data)
-        for plugin, data in framework_for(members, i).pre_filter(State.initial(members), i).entries
+        for plugin, data in framework_for(cluster_index, i)
+        .pre_filter(State.initial(cluster_index), i)
+        .entries
         if plugin.name == "NodeResourcesFit"
     ]
     assert not plugin.by_load(data)

@@ -1,4 +1,4 @@
-"""Pods of one kind fit on the same nodes: those of a class, and those whose claims ask for the same."""
+"""Pods are equivalent if they share a class or their claims have equal requests."""
 
 import pytest
 from support.builders.core import cluster, node
@@ -24,35 +24,37 @@ ROWS = [
 ]
 
 
-def built(objects):
+def index_with(objects):
     return build_cluster(cluster(node("a"), device_class(), slice_on("a", gpu("g0")), *objects))
 
 
 @pytest.mark.parametrize("objects, same, why", ROWS, ids=[why for *_, why in ROWS])
-def test_who_is_of_one_kind(objects, same, why):
-    whole = built(objects)
-    state = State.initial(whole)
-    kinds = {kind_of(whole, state, i) for i in (0, 1)}
+def test_pod_equivalence_depends_on_spec_and_claims(objects, same, why):
+    cluster_index = index_with(objects)
+    state = State.initial(cluster_index)
+    kinds = {kind_of(cluster_index, state, i) for i in (0, 1)}
     assert (len(kinds) == 1) == same
 
 
-def test_a_pod_is_of_another_kind_once_its_claim_has_devices():
-    whole = built([P, Q, claim("c"), claim("d")])
-    before = State.initial(whole)
-    state = run_to_quiescence(whole).state
-    placed, left = sorted((0, 1), key=lambda i: state.node_of[i] < 0)
-    assert state.node_of[left] < 0
-    assert kind_of(whole, state, left) == kind_of(whole, before, left)
-    assert kind_of(whole, state, placed) != kind_of(whole, before, placed)
+def test_allocating_claim_changes_pod_kind():
+    cluster_index = index_with([P, Q, claim("c"), claim("d")])
+    before = State.initial(cluster_index)
+    state = run_to_quiescence(cluster_index).state
+    placed, unscheduled = sorted((0, 1), key=lambda i: state.node_of[i] < 0)
+    assert state.node_of[unscheduled] < 0
+    assert kind_of(cluster_index, state, unscheduled) == kind_of(cluster_index, before, unscheduled)
+    assert kind_of(cluster_index, state, placed) != kind_of(cluster_index, before, placed)
 
 
-def test_a_message_that_names_a_claim_is_told_of_no_other():
-    whole = built([P, Q, claim("c", request("r", of="none")), claim("d", request("r", of="none"))])
-    state = State.initial(whole)
+def test_diagnosis_names_each_pods_own_claim():
+    cluster_index = index_with(
+        [P, Q, claim("c", request("r", of="none")), claim("d", request("r", of="none"))]
+    )
+    state = State.initial(cluster_index)
     for i in (0, 1):
-        assert "device class none does not exist" in diagnose(whole, state, i).message
-    wrong = [claim(name, request("r", "device.attributes['x'].y")) for name in "cd"]
-    whole = built([P, Q, *wrong])
-    state = State.initial(whole)
-    told = [diagnose(whole, state, i).message for i in (0, 1)]
-    assert all(f"default/{name}" in text for name, text in zip("cd", told, strict=True))
+        assert "device class none does not exist" in diagnose(cluster_index, state, i).message
+    invalid_claims = [claim(name, request("r", "device.attributes['x'].y")) for name in "cd"]
+    cluster_index = index_with([P, Q, *invalid_claims])
+    state = State.initial(cluster_index)
+    messages = [diagnose(cluster_index, state, i).message for i in (0, 1)]
+    assert all(f"default/{name}" in text for name, text in zip("cd", messages, strict=True))

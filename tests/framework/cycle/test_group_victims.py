@@ -1,4 +1,4 @@
-"""Groups that are evicted whole, where a single pod preempts by the rules of 1.37."""
+"""Preemption by a single pod in 1.37, when groups must be evicted as a whole."""
 
 import pytest
 from support.builders.core import budget, cluster, composite, group, node, pod
@@ -14,7 +14,7 @@ PARTS = [pod(f"m{n}").req(cpu="2").priority(0).member(f"g{n}").on(n) for n in "a
 
 
 def tree(top="single", middle="single", parts="single", **spec):
-    """A group for each of two members, below a group of groups that is below another, with their modes."""
+    """Return two one-member groups under two nested composite groups, with these disruption modes."""
     return [
         composite("top", gang=1, disruptionMode=top, **spec),
         composite("middle", gang=1, parent="top", disruptionMode=middle),
@@ -29,7 +29,7 @@ def evicted(*objects, release="1.37", gates=""):
 
 
 @pytest.mark.parametrize(
-    "objects, gone",
+    "objects, victims",
     [
         pytest.param([A, B, WHOLE, *MEMBERS, P], {"ma", "mb"}, id="members elsewhere leave as well"),
         pytest.param(
@@ -74,10 +74,14 @@ def evicted(*objects, release="1.37", gates=""):
         pytest.param(
             [A, B, group("g", disruptionMode="PodGroup", priority=10), *MEMBERS, P],
             set(),
-            id="and so does the group's own priority",
+            id="a high group priority protects all members",
         ),
         pytest.param([A, B, *tree(), *PARTS, P], {"ma"}, id="groups of a tree leave one by one"),
-        pytest.param([A, B, *tree(parts="all"), *PARTS, P], {"ma"}, id="also where each is evicted whole"),
+        pytest.param(
+            [A, B, *tree(parts="all"), *PARTS, P],
+            {"ma"},
+            id="child groups in mode all are evicted separately",
+        ),
         pytest.param(
             [A, B, *tree(middle="all"), *PARTS, P], {"ma", "mb"}, id="all below a group of groups leave"
         ),
@@ -89,7 +93,7 @@ def evicted(*objects, release="1.37", gates=""):
         pytest.param(
             [A, B, *tree(top="all", priority=10), *PARTS, P],
             set(),
-            id="and its own priority counts",
+            id="the topmost group's priority counts",
         ),
         pytest.param(
             [
@@ -107,22 +111,24 @@ def evicted(*objects, release="1.37", gates=""):
         ),
     ],
 )
-def test_victims(objects, gone):
-    assert evicted(*objects) == (gone, True)
+def test_victims_respect_group_disruption_mode(objects, victims):
+    assert evicted(*objects) == (victims, True)
 
 
-def test_a_tree_is_overlooked_without_its_gate():
-    gone, _ = evicted(A, B, *tree(top="all"), *PARTS, P, gates="CompositePodGroup=false")
-    assert gone == {"ma"}
+def test_composite_group_is_ignored_without_gate():
+    victims, _ = evicted(A, B, *tree(top="all"), *PARTS, P, gates="CompositePodGroup=false")
+    assert victims == {"ma"}
 
 
 @pytest.mark.parametrize(
     "options",
     [
         pytest.param({"release": "1.36"}, id="in 1.36 pods preempt pod by pod"),
-        pytest.param({"gates": "WorkloadAwarePreemption=false"}, id="and so they do without the gate"),
+        pytest.param(
+            {"gates": "WorkloadAwarePreemption=false"}, id="pods preempt pod by pod without the gate"
+        ),
     ],
 )
-def test_pod_by_pod(options):
-    gone, _ = evicted(A, B, WHOLE, *MEMBERS, P, **options)
-    assert gone == {"ma"}
+def test_members_are_evicted_singly_in_1_36_or_without_gate(options):
+    victims, _ = evicted(A, B, WHOLE, *MEMBERS, P, **options)
+    assert victims == {"ma"}

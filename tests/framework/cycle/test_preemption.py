@@ -1,3 +1,5 @@
+"""DefaultPreemption: victims, node choice, PodDisruptionBudgets (PDBs), guards and nominations."""
+
 import pytest
 from support.builders.core import budget, node, pod
 from support.runners.filters import Look, pass_over, profile
@@ -9,7 +11,7 @@ BIG = pod("p").req(cpu="2").priority(500)
 """Fills a node of two cores."""
 
 
-def two(name="n"):
+def two_cpu_node(name="n"):
     return node(name, cpu="2")
 
 
@@ -26,12 +28,12 @@ def outcome(cycle):
     return f"{cycle['node']}: {victims}" + (f" ({count} violate)" if count else "")
 
 
-def waits(n, first, then):
-    """Write the message of a pod that waits."""
-    return f"0/{n} nodes are available: {first}. no new claims to deallocate, preemption: {then}"
+def unschedulable_message(n, reason, preemption):
+    """Return the message of an unschedulable pod."""
+    return f"0/{n} nodes are available: {reason}. no new claims to deallocate, preemption: {preemption}"
 
 
-def helpless(n, *reasons):
+def preemption_failure(n, *reasons):
     return f"0/{n} nodes are available: {', '.join(reasons)}."
 
 
@@ -44,24 +46,24 @@ ONE_SHORT = "1 Insufficient cpu"
     "objects, expected",
     [
         pytest.param(
-            [two(), small("v"), small("w"), BIG],
+            [two_cpu_node(), small("v"), small("w"), BIG],
             "n: v, w",
-            id="everybody of lower priority leaves where all must",
+            id="all lower-priority pods are evicted if necessary",
         ),
         pytest.param(
-            [two(), small("v", priority=1), small("w", priority=2), BIG.req(cpu="1")],
+            [two_cpu_node(), small("v", priority=1), small("w", priority=2), BIG.req(cpu="1")],
             "n: v",
             id="the more important pod is put back first",
         ),
         pytest.param(
-            [two(), small("v").started(5), small("w").started(50), BIG.req(cpu="1")],
+            [two_cpu_node(), small("v").started(5), small("w").started(50), BIG.req(cpu="1")],
             "n: v",
-            id="of equal priority, who started earlier is more important",
+            id="at equal priority the earlier start is more important",
         ),
         pytest.param(
-            [two(), small("v"), small("w").started(1), BIG.req(cpu="1")],
+            [two_cpu_node(), small("v"), small("w").started(1), BIG.req(cpu="1")],
             "n: v",
-            id="who has not started counts as started now",
+            id="a pod without a start time counts as started now",
         ),
         pytest.param(
             [
@@ -74,47 +76,49 @@ ONE_SHORT = "1 Insufficient cpu"
             id="a large important pod that fits again forces out smaller ones",
         ),
         pytest.param(
-            [two(), small("v", priority=500), small("w", priority=500), BIG],
-            waits(1, ONE_SHORT, helpless(1, f"1 {NO_VICTIMS}")),
+            [two_cpu_node(), small("v", priority=500), small("w", priority=500), BIG],
+            unschedulable_message(1, ONE_SHORT, preemption_failure(1, f"1 {NO_VICTIMS}")),
             id="pods of equal priority are no victims",
         ),
         pytest.param(
-            [two(), small("v"), small("w", priority=900), BIG],
-            waits(1, ONE_SHORT, helpless(1, ONE_SHORT)),
-            id="where the filter fails without them too, its reason is told",
+            [two_cpu_node(), small("v"), small("w", priority=900), BIG],
+            unschedulable_message(1, ONE_SHORT, preemption_failure(1, ONE_SHORT)),
+            id="the filter's reason is reported if eviction does not help",
         ),
         pytest.param(
-            [two(), small("v"), small("w"), BIG.never()],
-            waits(1, ONE_SHORT, "not eligible due to preemptionPolicy=Never."),
+            [two_cpu_node(), small("v"), small("w"), BIG.never()],
+            unschedulable_message(1, ONE_SHORT, "not eligible due to preemptionPolicy=Never."),
             id="preemptionPolicy Never looks for nobody",
         ),
         pytest.param(
-            [two(), two("m").taint("x"), small("v"), small("w"), BIG],
+            [two_cpu_node(), two_cpu_node("m").taint("x"), small("v"), small("w"), BIG],
             "n: v, w",
             id="a node that no eviction can help is no candidate",
         ),
         pytest.param(
-            [two("a").taint("x"), two("b").taint("x"), BIG],
-            waits(2, "2 node(s) had untolerated taint(s)", helpless(2, f"2 {NOT_HELPFUL}")),
+            [two_cpu_node("a").taint("x"), two_cpu_node("b").taint("x"), BIG],
+            unschedulable_message(
+                2, "2 node(s) had untolerated taint(s)", preemption_failure(2, f"2 {NOT_HELPFUL}")
+            ),
             id="no candidate at all",
         ),
         pytest.param(
-            [two("a"), two("b").taint("x"), BIG, small("v", on="a", priority=500)],
-            waits(
+            [two_cpu_node("a"), two_cpu_node("b").taint("x"), BIG, small("v", on="a", priority=500)],
+            unschedulable_message(
                 2,
                 "1 Insufficient cpu, 1 node(s) had untolerated taint(s)",
-                helpless(2, f"1 {NO_VICTIMS}", f"1 {NOT_HELPFUL}"),
+                preemption_failure(2, f"1 {NO_VICTIMS}", f"1 {NOT_HELPFUL}"),
             ),
             id="both kinds of nodes in one message, sorted as text",
         ),
         pytest.param(
-            [two(), small("v").terminating(), small("w"), BIG],
+            [two_cpu_node(), small("v").terminating(), small("w"), BIG],
             "n: v, w",
-            id="who terminates already is a victim like any other",
+            id="a terminating pod can be a victim",
         ),
     ],
 )
-def test_victims(objects, expected):
+def test_preemption_selects_victims_or_reports_reason(objects, expected):
     assert outcome(pass_over(*objects)["p"]) == expected
 
 
@@ -158,11 +162,11 @@ def test_victims(objects, expected):
         pytest.param([small("v", on="b"), small("w", on="a")], "a: w", id="then the smallest node name"),
     ],
 )
-def test_choice_of_the_node(objects, expected):
-    assert outcome(pass_over(two("a"), two("b"), objects, BIG)["p"]) == expected
+def test_preemption_ranks_candidate_nodes(objects, expected):
+    assert outcome(pass_over(two_cpu_node("a"), two_cpu_node("b"), objects, BIG)["p"]) == expected
 
 
-def in_order():
+def pods_by_importance():
     """A is more important than B, B than C."""
     return [
         small("a", priority=5).started(9),
@@ -203,50 +207,56 @@ def in_order():
         ),
     ],
 )
-def test_budgets(pdbs, expected):
-    assert outcome(pass_over(node("n", cpu="3"), in_order(), pdbs, BIG.req(cpu="1"))["p"]) == expected
+def test_preemption_minimises_pdb_violations(pdbs, expected):
+    assert (
+        outcome(pass_over(node("n", cpu="3"), pods_by_importance(), pdbs, BIG.req(cpu="1"))["p"]) == expected
+    )
 
 
-def test_a_pod_without_labels_is_covered_by_nobody():
-    everyone = {"matchExpressions": [{"key": "app", "operator": "DoesNotExist"}]}
+def test_pod_without_labels_matches_no_pdb():
+    selector = {"matchExpressions": [{"key": "app", "operator": "DoesNotExist"}]}
     look = Look(
-        two(), pod("v").on("n"), pod("w").label(x="y").on("n"), pod("p"), budget("k", everyone, allowed=0)
+        two_cpu_node(),
+        pod("v").on("n"),
+        pod("w").label(x="y").on("n"),
+        pod("p"),
+        budget("k", selector, allowed=0),
     )
     v, w, _ = (info.index for info in look.cluster.pods)
     assert budgets_of(look.cluster, v) == ()
     assert [b.key for b in budgets_of(look.cluster, w)] == ["default/k"]
 
 
-# -- KEP-4664, the worked examples of the proposal: class `low` has priority 100 and the guard 1000 --
+# -- KEP-4664, the worked examples of the proposal: class `guarded_pod` has priority 100 and the guard 1000 --
 
 
-def low(name, *, on="n"):
+def guarded_pod(name, *, on="n"):
     return small(name, on=on).guard(1000)
 
 
-NOTHING_LEFT = budget("k", allowed=0, app="low")
+EXHAUSTED_PDB = budget("k", allowed=0, app="low")
 GUARDED = "1 node(s) had pods guarded by allowDisruptionByPriorityGreaterThanOrEqual: {}"
-KEPT = waits(1, ONE_SHORT, helpless(1, GUARDED.format(1000)))
+GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUARDED.format(1000)))
 
 
 @pytest.mark.parametrize(
     "objects, expected",
     [
         pytest.param(
-            [two(), low("v"), low("w"), NOTHING_LEFT, BIG],
-            KEPT,
+            [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), EXHAUSTED_PDB, BIG],
+            GUARDED_MESSAGE,
             id="1: guarded pods whose budget is spent stay, and the guard is the reason",
         ),
         pytest.param(
-            [two(), low("v"), low("w"), NOTHING_LEFT, BIG.priority(1000)],
+            [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), EXHAUSTED_PDB, BIG.priority(1000)],
             "n: v, w (2 violate)",
             id="2: a preemptor of the guard's priority may break the budget",
         ),
         pytest.param(
             [
-                two(),
-                low("v").started(1),
-                low("w").started(9),
+                two_cpu_node(),
+                guarded_pod("v").started(1),
+                guarded_pod("w").started(9),
                 budget("k", allowed=1, app="low"),
                 BIG.req(cpu="1"),
             ],
@@ -254,17 +264,17 @@ KEPT = waits(1, ONE_SHORT, helpless(1, GUARDED.format(1000)))
             id="3: the less important of two uses the last disruption",
         ),
         pytest.param(
-            [two(), low("v"), low("w"), budget("k", allowed=1, app="low"), BIG],
-            KEPT,
+            [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), budget("k", allowed=1, app="low"), BIG],
+            GUARDED_MESSAGE,
             id="4: a second one would break the budget",
         ),
         pytest.param(
             [
-                two(),
-                two("m"),
-                low("v"),
-                low("w"),
-                NOTHING_LEFT,
+                two_cpu_node(),
+                two_cpu_node("m"),
+                guarded_pod("v"),
+                guarded_pod("w"),
+                EXHAUSTED_PDB,
                 small("x", on="m", app="batch").req(cpu="2"),
                 budget("b", allowed=0, app="batch"),
                 BIG,
@@ -274,45 +284,60 @@ KEPT = waits(1, ONE_SHORT, helpless(1, GUARDED.format(1000)))
         ),
         pytest.param(
             [
-                two(),
+                two_cpu_node(),
                 small("v").guard(2_000_000_000).req(cpu="2"),
-                NOTHING_LEFT,
+                EXHAUSTED_PDB,
                 BIG.priority(1_999_999_999),
             ],
-            waits(1, ONE_SHORT, helpless(1, GUARDED.format(2_000_000_000))),
+            unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUARDED.format(2_000_000_000))),
             id="7: with the highest guard not even the highest user priority may",
         ),
         pytest.param(
-            [two(), small("v").guard(2_000_000_000).req(cpu="2"), NOTHING_LEFT, BIG.priority(2_000_000_000)],
+            [
+                two_cpu_node(),
+                small("v").guard(2_000_000_000).req(cpu="2"),
+                EXHAUSTED_PDB,
+                BIG.priority(2_000_000_000),
+            ],
             "n: v (1 violate)",
             id="7: only the system's own",
         ),
         pytest.param(
-            [two(), small("v").guard(101).req(cpu="2"), NOTHING_LEFT, BIG.priority(101)],
+            [two_cpu_node(), small("v").guard(101).req(cpu="2"), EXHAUSTED_PDB, BIG.priority(101)],
             "n: v (1 violate)",
             id="8: a guard just above the own priority changes nothing",
         ),
-        pytest.param([two(), low("v"), low("w"), BIG], "n: v, w", id="without a budget nothing is guarded"),
+        pytest.param(
+            [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), BIG],
+            "n: v, w",
+            id="without a budget nothing is guarded",
+        ),
         pytest.param(
             [
-                two(),
-                low("v").started(9),
-                low("w").started(1).terminating(),
+                two_cpu_node(),
+                guarded_pod("v").started(9),
+                guarded_pod("w").started(1).terminating(),
                 budget("k", allowed=1, app="low"),
                 BIG,
             ],
             "n: v, w (1 violate)",
-            id="who terminates already leaves the budget to the others",
+            id="a terminating pod does not consume the PDB",
         ),
         pytest.param(
-            [two(), low("v").terminating(), low("w").terminating(), NOTHING_LEFT, BIG],
+            [
+                two_cpu_node(),
+                guarded_pod("v").terminating(),
+                guarded_pod("w").terminating(),
+                EXHAUSTED_PDB,
+                BIG,
+            ],
             "n: v, w (2 violate)",
-            id="who terminates already is not evicted again",
+            id="a terminating pod is not evicted again",
         ),
         pytest.param(
             [
                 node("n", cpu="3"),
-                low("v").priority(5),
+                guarded_pod("v").priority(5),
                 small("w", priority=9),
                 small("x", priority=9),
                 budget("k", allowed=1, app="low"),
@@ -323,30 +348,30 @@ KEPT = waits(1, ONE_SHORT, helpless(1, GUARDED.format(1000)))
         ),
         pytest.param(
             [
-                two(),
-                low("v").priority(50),
+                two_cpu_node(),
+                guarded_pod("v").priority(50),
                 small("w", priority=5),
                 budget("k", allowed=1, app="low"),
                 BIG,
             ],
-            KEPT,
+            GUARDED_MESSAGE,
             id="walking up from the least important, an unguarded pod may use the disruption first",
         ),
     ],
 )
-def test_guards(objects, expected):
+def test_guard_prevents_pdb_violation(objects, expected):
     assert outcome(pass_over(*objects)["p"]) == expected
 
 
 def test_guards_are_ignored_without_the_gate():
-    objects = [two(), low("v"), low("w"), NOTHING_LEFT, BIG]
-    off = pass_over(*objects, gates="DisruptionPolicyInPriorityClass=false")["p"]
-    assert outcome(off) == "n: v, w (2 violate)"
+    objects = [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), EXHAUSTED_PDB, BIG]
+    disabled = pass_over(*objects, gates="DisruptionPolicyInPriorityClass=false")["p"]
+    assert outcome(disabled) == "n: v, w (2 violate)"
 
 
-def test_guarded_victims_draw_on_budgets_at_once():
+def test_guarded_victims_consume_pdb_immediately():
     # 6: what the first preemptor took is gone for the second; an unguarded victim is taken anyway.
-    objects = [two("a"), two("b"), budget("k", allowed=1, app="low"), BIG, BIG.named("q")]
+    objects = [two_cpu_node("a"), two_cpu_node("b"), budget("k", allowed=1, app="low"), BIG, BIG.named("q")]
     victims = [small("v", on="a").req(cpu="2"), small("w", on="b").req(cpu="2")]
     guarded = pass_over(*objects, [victim.guard(1000) for victim in victims])
     assert outcome(guarded["p"]) == "a: v"
@@ -355,44 +380,52 @@ def test_guarded_victims_draw_on_budgets_at_once():
     assert [outcome(cycle) for cycle in plain.values()] == ["a: v", "b: w"]
 
 
-def test_a_ledger_pays_each_victim_once_and_never_below_zero():
-    look = Look(two(), low("v"), low("w"), BIG, budget("k", allowed=1, app="low"))
-    ledger = PdbTracker(look.cluster)
+def test_pdb_tracker_charges_victim_once_and_stops_at_zero():
+    look = Look(two_cpu_node(), guarded_pod("v"), guarded_pod("w"), BIG, budget("k", allowed=1, app="low"))
+    pdb_tracker = PdbTracker(look.cluster)
     v, w = (look.cluster.pod_index[f"default/{name}"] for name in "vw")
-    ledger.pay([v, v])
-    assert (ledger.allowed, ledger.charges(v), ledger.charges(w)) == ([0], [], [0])
-    ledger.pay([w])
-    assert ledger.allowed == [0]
+    pdb_tracker.pay([v, v])
+    assert (pdb_tracker.allowed, pdb_tracker.charges(v), pdb_tracker.charges(w)) == ([0], [], [0])
+    pdb_tracker.pay([w])
+    assert pdb_tracker.allowed == [0]
 
 
 # -- nominations --
 
 
-def test_a_nominated_pod_holds_its_room_against_no_higher_priority():
-    objects = [two(), small("v").req(cpu="2"), BIG, BIG.named("q"), BIG.named("z").priority(50)]
+def test_nomination_blocks_pods_of_equal_or_lower_priority():
+    objects = [two_cpu_node(), small("v").req(cpu="2"), BIG, BIG.named("q"), BIG.named("z").priority(50)]
     cycles = pass_over(*objects)
     assert outcome(cycles["p"]) == "n: v"
-    assert outcome(cycles["q"]) == waits(1, ONE_SHORT, helpless(1, ONE_SHORT))
-    assert outcome(cycles["z"]) == waits(1, ONE_SHORT, helpless(1, f"1 {NO_VICTIMS}"))
+    assert outcome(cycles["q"]) == unschedulable_message(1, ONE_SHORT, preemption_failure(1, ONE_SHORT))
+    assert outcome(cycles["z"]) == unschedulable_message(
+        1, ONE_SHORT, preemption_failure(1, f"1 {NO_VICTIMS}")
+    )
 
 
-def test_who_waits_for_its_victims_may_not_look_again():
-    gone = (
+def test_preemptor_with_terminating_victims_is_not_eligible():
+    terminating_victim = (
         small("v")
         .req(cpu="2")
         .terminating()
         .condition("DisruptionTarget", "True", reason="PreemptionByScheduler")
     )
-    cycle = pass_over(two(), two("m"), gone, small("w", on="m").req(cpu="2"), BIG.nominated("n"))["p"]
-    assert outcome(cycle) == waits(
+    cycle = pass_over(
+        two_cpu_node(),
+        two_cpu_node("m"),
+        terminating_victim,
+        small("w", on="m").req(cpu="2"),
+        BIG.nominated("n"),
+    )["p"]
+    assert outcome(cycle) == unschedulable_message(
         2, "2 Insufficient cpu", "not eligible due to a terminating pod on the nominated node."
     )
 
 
 def test_a_pod_that_terminates_for_another_reason_does_not_block():
     cycle = pass_over(
-        two(),
-        two("m"),
+        two_cpu_node(),
+        two_cpu_node("m"),
         small("v").req(cpu="2").terminating(),
         small("w", on="m", priority=1).req(cpu="2"),
         BIG.nominated("n"),
@@ -400,51 +433,60 @@ def test_a_pod_that_terminates_for_another_reason_does_not_block():
     assert outcome(cycle) == "m: w"
 
 
-def test_a_nominated_node_that_is_out_for_good_does_not_block():
-    gone = (
+def test_unresolvable_nominated_node_does_not_block_preemption():
+    terminating_victim = (
         small("v")
         .req(cpu="2")
         .terminating()
         .condition("DisruptionTarget", "True", reason="PreemptionByScheduler")
     )
-    cycle = pass_over(two().taint("x"), two("m"), gone, small("w", on="m").req(cpu="2"), BIG.nominated("n"))[
-        "p"
-    ]
+    cycle = pass_over(
+        two_cpu_node().taint("x"),
+        two_cpu_node("m"),
+        terminating_victim,
+        small("w", on="m").req(cpu="2"),
+        BIG.nominated("n"),
+    )["p"]
     assert outcome(cycle) == "m: w"
 
 
-def test_the_nominated_node_is_tried_first_and_alone():
-    cycle = pass_over(two("a"), two("b"), BIG.nominated("b"))["p"]
+def test_nominated_node_is_tried_first_without_scoring():
+    cycle = pass_over(two_cpu_node("a"), two_cpu_node("b"), BIG.nominated("b"))["p"]
     assert (cycle["node"], cycle["feasible"], cycle["filter"]) == ("b", ["b"], {})
     assert "scores" not in cycle
 
 
-def test_a_preemptor_takes_the_nomination_of_lower_pods():
-    cycles = pass_over(two(), small("v").req(cpu="2"), BIG, BIG.named("q").priority(200).nominated("n"))
+def test_preemptor_clears_lower_priority_nominations():
+    cycles = pass_over(
+        two_cpu_node(), small("v").req(cpu="2"), BIG, BIG.named("q").priority(200).nominated("n")
+    )
     assert cycles["p"]["clearedNominations"] == ["default/q"]
 
 
-def test_but_not_where_all_victims_were_leaving_anyway():
+def test_nominations_survive_if_all_victims_were_terminating():
     cycles = pass_over(
-        two(), small("v").req(cpu="2").terminating(), BIG, BIG.named("q").priority(200).nominated("n")
+        two_cpu_node(),
+        small("v").req(cpu="2").terminating(),
+        BIG,
+        BIG.named("q").priority(200).nominated("n"),
     )
     assert outcome(cycles["p"]) == "n: v"
     assert "clearedNominations" not in cycles["p"]
 
 
-def test_a_profile_may_do_without_preemption():
-    off = profile(postFilter={"disabled": [{"name": "DefaultPreemption"}]})
-    cycle = pass_over(two(), small("v").req(cpu="2"), BIG, configuration=off)["p"]
+def test_profile_can_disable_preemption():
+    disabled = profile(postFilter={"disabled": [{"name": "DefaultPreemption"}]})
+    cycle = pass_over(two_cpu_node(), small("v").req(cpu="2"), BIG, configuration=disabled)["p"]
     assert cycle["message"] == "0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate"
 
 
-def test_the_search_ends_with_enough_candidates():
+def test_preemption_stops_at_candidate_limit():
     few = profile(
         args={"DefaultPreemption": {"minCandidateNodesPercentage": 0, "minCandidateNodesAbsolute": 1}}
     )
     objects = [
-        two("a"),
-        two("b"),
+        two_cpu_node("a"),
+        two_cpu_node("b"),
         small("v", on="a").req(cpu="2"),
         small("w", on="b", priority=1).req(cpu="2"),
         BIG,

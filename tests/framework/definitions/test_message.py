@@ -1,3 +1,5 @@
+"""Messages and ordering of scheduling cycles."""
+
 import pytest
 from support.builders.core import cluster, node, pod
 from support.runners.filters import pass_over
@@ -7,7 +9,7 @@ from kubestow.framework.definitions.status import Code, Status
 from kubestow.framework.runs.trace import trace
 
 
-def mixed(short, tainted):
+def filter_message(short, tainted):
     nodes = [node(f"s{k}", cpu="1") for k in range(short)] + [
         node(f"t{k}").taint("x", "y") for k in range(tainted)
     ]
@@ -35,7 +37,7 @@ def mixed(short, tainted):
     ],
 )
 def test_reasons_are_counted_and_sorted(short, tainted, body):
-    assert mixed(short, tainted) == f"0/{short + tainted} nodes are available: {body}"
+    assert filter_message(short, tainted) == f"0/{short + tainted} nodes are available: {body}"
 
 
 def test_each_reason_of_a_node_is_counted():
@@ -43,13 +45,13 @@ def test_each_reason_of_a_node_is_counted():
     assert fit_error(2, [status] * 2) == "0/2 nodes are available: 2 Insufficient cpu, 2 Too many pods."
 
 
-def test_without_nodes_there_is_nothing_to_say():
+def test_cluster_without_nodes_reports_no_nodes_available():
     cycle = pass_over(pod("p"))["p"]
     assert (cycle["message"], cycle["result"]) == ("no nodes available to schedule pods", "unschedulable")
     assert "error" not in cycle
 
 
-def test_without_device_allocation_nothing_is_said_about_claims():
+def test_message_omits_claims_without_dra():
     cycle = pass_over(node("a", cpu="1"), pod("p").req(cpu="2"), gates="DynamicResourceAllocation=false")["p"]
     assert cycle["message"] == (
         "0/1 nodes are available: 1 Insufficient cpu. "
@@ -57,7 +59,7 @@ def test_without_device_allocation_nothing_is_said_about_claims():
     )
 
 
-def test_one_pass_in_queue_order():
+def test_pass_visits_pods_in_queue_order():
     document = trace(
         cluster(
             node("a"),

@@ -52,7 +52,7 @@ def expanded(release=KubeVersion.V1_36, **plugins):
     return expand(configured, RELEASES[release], FeatureGates())
 
 
-def test_the_default_profile():
+def test_default_profile_has_upstream_plugins_and_weights():
     default = expanded()
     assert list(default.points[FILTER]) == FILTERS
     assert list(default.points[PRE_FILTER]) == FILTERS[3:]
@@ -64,15 +64,17 @@ def test_the_default_profile():
     assert dict(default.weights) == SCORES
 
 
-def test_devices_do_not_score_in_1_34_and_nodes_declare_nothing():
+def test_1_34_lacks_device_scoring_and_declared_features():
     default = expanded(KubeVersion.V1_34)
     assert list(default.points[FILTER]) == FILTERS[:-1]
     assert list(default.points[SCORE]) == [name for name in SCORES if name != "DynamicResources"]
 
 
 def test_every_plugin_has_extension_points_and_one_name():
-    spelled = {value for name, value in vars(names).items() if name.isupper() and isinstance(value, str)}
-    assert spelled >= set(PLUGINS)
+    declared_names = {
+        value for name, value in vars(names).items() if name.isupper() and isinstance(value, str)
+    }
+    assert declared_names >= set(PLUGINS)
     assert all(entry.points for entry in PLUGINS.values())
 
 
@@ -99,7 +101,7 @@ def test_every_plugin_has_extension_points_and_one_name():
                 "NodePorts",
                 *(n for n in FILTERS if n not in ("InterPodAffinity", "NodePorts")),
             ),
-            id="who is named at a point comes first, in its own order",
+            id="plugins enabled at a point come first, in their order",
         ),
         pytest.param(
             {"multiPoint": {"disabled": [{"name": "NodePorts"}]}},
@@ -133,11 +135,11 @@ def test_every_plugin_has_extension_points_and_one_name():
             },
             FILTER,
             (*(name for name in FILTERS if name != "NodeName"), "NodeName"),
-            id="who is only named at the point comes last",
+            id="a plugin enabled only at the point comes last",
         ),
     ],
 )
-def test_order(plugins, point, expected):
+def test_profile_determines_plugin_order(plugins, point, expected):
     assert expanded(**plugins).points[point] == expected
 
 
@@ -162,7 +164,7 @@ def test_order(plugins, point, expected):
         ),
     ],
 )
-def test_weights(plugins, weight):
+def test_profile_determines_score_weight(plugins, weight):
     assert expanded(**plugins).weights["TaintToleration"] == weight
     look = Look(node("a"), pod("p"), configuration=profile(**plugins))
     assert look.scores("TaintToleration") == {"a": 100 * weight}
@@ -179,7 +181,7 @@ def test_weights(plugins, weight):
         pytest.param(
             {"score": {"enabled": [{"name": "NodeName"}]}},
             "NodeName.*extension point",
-            id="a point that it has not",
+            id="an extension point that the plugin lacks",
         ),
         pytest.param(
             {"queueSort": {"disabled": [{"name": "*"}]}},
@@ -206,13 +208,13 @@ def test_weights(plugins, weight):
         ),
     ],
 )
-def test_refused(plugins, match):
+def test_invalid_profile_raises(plugins, match):
     with pytest.raises(KubestowError, match=match):
         expanded(**plugins)
 
 
-def test_each_pod_is_served_by_its_own_profile():
-    two = {
+def test_each_pod_uses_its_own_profile():
+    configuration = {
         "profiles": [
             {"schedulerName": "default-scheduler"},
             {
@@ -224,14 +226,14 @@ def test_each_pod_is_served_by_its_own_profile():
         ]
     }
     running = pod("v").req(cpu="1", memory="2Gi").on("a")
-    mine = pod("spread").req(cpu="1", memory="2Gi").created(9)
+    pending_pod = pod("spread").req(cpu="1", memory="2Gi").created(9)
     cycles = pass_over(
         node("a"),
         node("b"),
         running,
-        mine,
-        mine.named("pack").scheduler("packer").created(1),
-        configuration=two,
+        pending_pod,
+        pending_pod.named("pack").scheduler("packer").created(1),
+        configuration=configuration,
     )
     assert cycles["spread"]["node"] == "b"
     assert cycles["pack"]["scores"] == {
@@ -240,6 +242,8 @@ def test_each_pod_is_served_by_its_own_profile():
 
 
 def test_without_score_plugins_the_smallest_name_wins():
-    none = profile(score={"disabled": [{"name": "*"}]})
-    cycle = pass_over(node("b"), node("a"), pod("v").req(cpu="1").on("a"), pod("p"), configuration=none)["p"]
+    configuration = profile(score={"disabled": [{"name": "*"}]})
+    cycle = pass_over(
+        node("b"), node("a"), pod("v").req(cpu="1").on("a"), pod("p"), configuration=configuration
+    )["p"]
     assert cycle["node"] == "a"

@@ -1,4 +1,4 @@
-"""What is said of each release holds together, and docs/releases.md says the same."""
+"""Release definitions are consistent with each other and with docs/releases.md."""
 
 from dataclasses import fields
 
@@ -10,13 +10,13 @@ from kubestow.models.kubernetes.features import KNOWN_GATES, SINCE, FeatureGates
 from kubestow.models.kubernetes.kube_version import KubeVersion
 
 
-def test_the_page_is_current():
+def test_release_page_is_current():
     """`make release-tables` brings it up to date."""
     page = PAGE.read_text(encoding="utf-8")
     assert page == current(page), f"{PAGE.name} is stale: make release-tables"
 
 
-def test_every_rule_has_a_row():
+def test_every_release_rule_has_table_row():
     plain = {"version", "absent", "absent_points", "gates"}
     assert set(RULES) == {item.name for item in fields(Release)} - plain
 
@@ -30,13 +30,13 @@ def test_every_gate_has_a_default_or_is_a_proposal():
 
 def test_a_release_has_no_gate_that_came_later():
     for version, release in RELEASES.items():
-        known = FeatureGates().known_to(version)
+        gates = FeatureGates().known_to(version)
         assert all(
-            name in release.gates if known.enabled(name) else not release.gates.get(name) for name in SINCE
+            name in release.gates if gates.enabled(name) else not release.gates.get(name) for name in SINCE
         )
 
 
-def test_what_a_release_lacks_are_plugins_and_points():
+def test_absent_plugins_and_points_are_registered():
     for release in RELEASES.values():
         assert release.absent <= PLUGINS.keys()
         for name, points in release.absent_points.items():

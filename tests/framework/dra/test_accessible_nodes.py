@@ -1,4 +1,4 @@
-"""What the checker finds out once about slices and selectors is what asking every node finds."""
+"""The checker's cached node access matches a scan of all nodes."""
 
 import pytest
 from hypothesis import given
@@ -35,7 +35,7 @@ def selectors(draw):
 
 
 @st.composite
-def places(draw):
+def slice_locations(draw):
     """Where a slice says that its devices are."""
     return draw(
         st.one_of(
@@ -49,41 +49,41 @@ def places(draw):
 @st.composite
 def snapshots(draw):
     nodes = [node(name, zone=draw(st.sampled_from(ZONES))) for name in NAMES]
-    pools = draw(st.lists(places(), min_size=1, max_size=4))
-    slices = [slice_(f"s{k}", gpu(f"g{k}"), pool=f"p{k % 3}", **where) for k, where in enumerate(pools)]
+    pools = draw(st.lists(slice_locations(), min_size=1, max_size=4))
+    slices = [slice_(f"s{k}", gpu(f"g{k}"), pool=f"p{k % 3}", **location) for k, location in enumerate(pools)]
     release = draw(st.sampled_from(["1.34", "1.36"]))
     return cluster(*nodes, *slices, release=release)
 
 
 @pytest.mark.slow
 @given(snapshots(), selectors())
-def test_reach_is_what_every_node_answers(snapshot, raw):
-    reach = NodeAccess({each.name: each for each in snapshot.nodes})
+def test_node_access_matches_scan_of_all_nodes(snapshot, raw):
+    access = NodeAccess({each.name: each for each in snapshot.nodes})
     selector = NodeSelector.model_validate(raw)
-    taken = {each.name for each in snapshot.nodes if selector.matches(each.metadata.labels, each.name)}
-    assert reach.selected(selector) == taken
-    assert reach.in_order(taken) == [name for name in NAMES if name in taken]
+    selected = {each.name for each in snapshot.nodes if selector.matches(each.metadata.labels, each.name)}
+    assert access.selected(selector) == selected
+    assert access.in_order(selected) == [name for name in NAMES if name in selected]
     devices = ServedDevices(snapshot)
     for each in snapshot.nodes:
         for served in devices.reached(each).values():
             serving = {n.name for n in snapshot.nodes if served.reached_from(n)}
-            assert reach.serving(served) == serving
+            assert access.serving(served) == serving
 
 
 @pytest.mark.slow
 @given(snapshots())
-def test_a_node_is_shown_every_pool_of_which_it_sees_a_slice(snapshot):
+def test_node_sees_pool_if_it_sees_any_slice(snapshot):
     devices = ServedDevices(snapshot)
     for each in snapshot.nodes:
         pools = [pool.name[1] for pool in devices.pools(each)]
-        seen = {item.spec.pool.name for item in devices.slices if _sees(each, item)}
+        visible_pools = {item.spec.pool.name for item in devices.slices if _sees(each, item)}
         assert pools == [
-            name for name in dict.fromkeys(s.spec.pool.name for s in devices.slices) if name in seen
+            name for name in dict.fromkeys(s.spec.pool.name for s in devices.slices) if name in visible_pools
         ]
 
 
 @pytest.mark.parametrize("selector", [None, NodeSelector()])
-def test_no_selector_takes_all_and_one_without_terms_takes_none(selector):
+def test_missing_selector_matches_all_and_empty_one_matches_none(selector):
     snapshot = cluster(*(node(name) for name in NAMES))
-    taken = NodeAccess({each.name: each for each in snapshot.nodes}).selected(selector)
-    assert taken == (frozenset(NAMES) if selector is None else frozenset())
+    selected = NodeAccess({each.name: each for each in snapshot.nodes}).selected(selector)
+    assert selected == (frozenset(NAMES) if selector is None else frozenset())

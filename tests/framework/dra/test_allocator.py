@@ -1,4 +1,4 @@
-"""The allocator, row by row: what a pod `p` with claims `c` (and `d`) gets on node `a`."""
+"""The allocator's result for pod `p` with claims `c` (and `d`) on node `a`."""
 
 import pytest
 from support.builders.core import node
@@ -30,15 +30,15 @@ def pod_with(*claims):
     return user("p", *(item.name for item in claims)), *claims
 
 
-def both_ways(item):
+def reverse_constraints(item):
     """Put the constraints of a claim in the other order."""
     devices = item.spec.devices
-    turned = devices.model_copy(update={"constraints": devices.constraints[::-1]})
-    return item.model_copy(update={"spec": item.spec.model_copy(update={"devices": turned})})
+    reordered = devices.model_copy(update={"constraints": devices.constraints[::-1]})
+    return item.model_copy(update={"spec": item.spec.model_copy(update={"devices": reordered})})
 
 
 HELD = claim("held", has=[("r", "a", "g0")], at="a", users=["q"])
-"""Somebody else's claim, which has g0."""
+"""Another pod's claim, allocated device g0."""
 
 ROWS = [
     # the worked examples
@@ -127,7 +127,7 @@ ROWS = [
     pytest.param(
         [on_a(A), *pod_with(claim("c", request("r", admin=True, count=2)))],
         NONE,
-        id="but not past its own",
+        id="adminAccess cannot use one device twice",
     ),
     pytest.param(
         [on_a(A), *pod_with(claim("c", request("r", admin=True)), claim("d"))],
@@ -193,7 +193,7 @@ ROWS = [
             ),
         ],
         {"c": ["r=g0", "s/one=g1"]},
-        id="or about one alternative of a request",
+        id="a constraint can name one alternative",
     ),
     pytest.param(
         [on_a(*NUMA), *pod_with(claim("c", request("r", mode="All"), match="numa"))],
@@ -204,7 +204,7 @@ ROWS = [
     pytest.param(
         [
             on_a(gpu("g0", model="a", numa=0), gpu("g1", model="b", numa=1), gpu("g2", model="b", numa=0)),
-            *pod_with(both_ways(claim("c", request("r", count=2), match="numa", distinct="model"))),
+            *pod_with(reverse_constraints(claim("c", request("r", count=2), match="numa", distinct="model"))),
         ],
         {"c": ["r=g0", "r=g2"]},
         id="a device that one constraint refuses leaves no trace in another",
@@ -248,7 +248,7 @@ ROWS = [
             *pod_with(claim("c")),
         ],
         {"c": ["r=x"]},
-        id="an invalid pool is nothing to who is served before",
+        id="an invalid pool is ignored if an earlier pool suffices",
     ),
     # how many
     pytest.param(
@@ -283,7 +283,9 @@ ROWS = [
         id="a pool in the network is reached by the nodes that it selects",
     ),
     pytest.param(
-        [slice_("net", A, nodeSelector=zone("z2")), *pod_with(claim("c"))], NONE, id="and by no others"
+        [slice_("net", A, nodeSelector=zone("z2")), *pod_with(claim("c"))],
+        NONE,
+        id="a network pool is inaccessible from other nodes",
     ),
     pytest.param(
         [
@@ -325,7 +327,7 @@ ROWS = [
     pytest.param(
         [on_a(A), *pod_with(claim("c", first_of("r", alternative("x"), alternative("y", of="none"))))],
         "UAU DynamicResources: request r/y: device class none does not exist",
-        id="also in an alternative that is not needed",
+        id="a missing class in an unused alternative",
     ),
     pytest.param(
         [on_a(gpu("g0"), B), *pod_with(claim("c", request("r", model("b"))))],
@@ -335,7 +337,7 @@ ROWS = [
     pytest.param(
         [on_a(A, gpu("g9")), *pod_with(claim("c", request("r", model("a"))))],
         {"c": ["r=g0"]},
-        id="unless a device was found before",
+        id="a failing selector is not reached after a match",
     ),
     pytest.param(
         [
@@ -344,7 +346,7 @@ ROWS = [
             *pod_with(claim("c", request("r", model("a")))),
         ],
         {"c": ["r=g1"]},
-        id="or the device is in use",
+        id="a failing selector is not run on a device in use",
     ),
     pytest.param(
         [
@@ -359,7 +361,7 @@ ROWS = [
 
 
 @pytest.mark.parametrize("objects, expected", ROWS)
-def test_one_node(objects, expected):
+def test_allocator_selects_devices_or_reports_reason(objects, expected):
     assert allocated(node("a", zone="z1"), node("b", zone="z2"), device_class(), *objects) == expected
 
 
@@ -386,20 +388,22 @@ def test_one_node(objects, expected):
             "is disabled",
             id="capacity requests",
         ),
-        pytest.param("DynamicResourceAllocation=false", [request("r")], {}, id="the whole of it is ignored"),
+        pytest.param(
+            "DynamicResourceAllocation=false", [request("r")], {}, id="claims are ignored without DRA"
+        ),
     ],
 )
-def test_a_gate_that_is_off(gates, requests, expected):
+def test_request_with_disabled_feature_is_rejected_or_ignored(gates, requests, expected):
     objects = [node("a"), device_class(), on_a(A), *pod_with(claim("c", *requests))]
     assert allocated(*objects, gates=gates) == expected
 
 
-def test_a_constraint_whose_gate_is_off_says_nothing():
-    found = allocated(
+def test_distinct_constraint_without_gate_is_an_error():
+    result = allocated(
         node("a"),
         device_class(),
         on_a(A),
         *pod_with(claim("c", distinct="numa")),
         gates="DRAConsumableCapacity=false",
     )
-    assert found == "error: claim default/c, constraint #0: empty constraint (unsupported constraint type?)"
+    assert result == "error: claim default/c, constraint #0: empty constraint (unsupported constraint type?)"

@@ -1,4 +1,4 @@
-"""Selectors: what they see of a device, Kubernetes' libraries, and what happens where they fail."""
+"""CEL device selectors: device variables, the Kubernetes libraries and errors."""
 
 import pytest
 
@@ -15,12 +15,12 @@ DEVICE = device_values(
     {"d.io": {"memory": read_quantity("40Gi")}},
     shared=False,
 )
-OWN = 'device.attributes["d.io"]'
+ATTRS = 'device.attributes["d.io"]'
 MEMORY = 'device.capacity["d.io"].memory'
 MANY = str(list(range(30)))
 
 
-def takes(expression):
+def matches_device(expression):
     return Program(expression).matches(DEVICE)
 
 
@@ -29,20 +29,20 @@ def takes(expression):
     [
         # the device
         'device.driver == "d.io"',
-        f'{OWN}.model == "h100"',
-        f'{OWN}["model"] in ["h100", "a100"]',
-        f"{OWN}.ok",
-        f"{OWN}.slots < 4 && {OWN}.slots > 2.5",
-        f'{OWN}.model.startsWith("h") || {OWN}.nothing == 1',
-        f'"model" in {OWN} && !("nothing" in {OWN})',
-        f"has({OWN}.model) && !has({OWN}.nothing)",
+        f'{ATTRS}.model == "h100"',
+        f'{ATTRS}["model"] in ["h100", "a100"]',
+        f"{ATTRS}.ok",
+        f"{ATTRS}.slots < 4 && {ATTRS}.slots > 2.5",
+        f'{ATTRS}.model.startsWith("h") || {ATTRS}.nothing == 1',
+        f'"model" in {ATTRS} && !("nothing" in {ATTRS})',
+        f"has({ATTRS}.model) && !has({ATTRS}.nothing)",
         "!device.allowMultipleAllocations",
         'cel.bind(own, device.attributes["d.io"], own.ok && own.model.matches("^h1"))',
-        f'{OWN}.?model.orValue("") == "h100" && {OWN}.?nothing.orValue("none") == "none"',
+        f'{ATTRS}.?model.orValue("") == "h100" && {ATTRS}.?nothing.orValue("none") == "none"',
         'device.attributes[device.driver].model == "h100"',
-        f'{OWN}.slots == 3 ? {OWN}.model != "" : false',
+        f'{ATTRS}.slots == 3 ? {ATTRS}.model != "" : false',
         'device.attributes.exists(domain, domain == "other.io") && device.attributes.size() == 2',
-        f'{OWN}.model != 3 && {OWN}.slots != "3"',
+        f'{ATTRS}.model != 3 && {ATTRS}.slots != "3"',
         # domains that the device lacks
         '!has(device.attributes["no.io"].model)',
         '!("no.io" in device.attributes) && !("model" in device.attributes["no.io"])',
@@ -59,14 +59,14 @@ def takes(expression):
         'quantity("-1").sign() == -1 && quantity("0").sign() == 0 && !quantity("1m").isInteger()',
         'quantity("1500m").asApproximateFloat() == 1.5 && isQuantity("1Ki") && !isQuantity("1ki")',
         # versions
-        f'{OWN}.version.compareTo(semver("1.2.0")) > 0 && {OWN}.version == semver("1.2.3")',
-        f'{OWN}.version.isLessThan(semver("2.0.0-rc.1"))',
-        f'{OWN}.version.isGreaterThan(semver("1.2.3-rc.1"))',
-        f"{OWN}.version.major() == 1 && {OWN}.version.minor() == 2 && {OWN}.version.patch() == 3",
+        f'{ATTRS}.version.compareTo(semver("1.2.0")) > 0 && {ATTRS}.version == semver("1.2.3")',
+        f'{ATTRS}.version.isLessThan(semver("2.0.0-rc.1"))',
+        f'{ATTRS}.version.isGreaterThan(semver("1.2.3-rc.1"))',
+        f"{ATTRS}.version.major() == 1 && {ATTRS}.version.minor() == 2 && {ATTRS}.version.patch() == 3",
         'semver("v1.2", true) == semver("1.2.0") && isSemver("1.2.3")',
         '!isSemver("1.2") && isSemver("1.2", true)',
         # strings, lists, sets, regular expressions
-        f'{OWN}.model.upperAscii() == "H100" && "a,b".split(",").size() == 2 && "abc".charAt(1) == "b"',
+        f'{ATTRS}.model.upperAscii() == "H100" && "a,b".split(",").size() == 2 && "abc".charAt(1) == "b"',
         "[1, 2].isSorted() && ![2, 1].isSorted()",
         "[1, 2].sum() == 3 && [3, 1].min() == 1 && [3, 1].max() == 3",
         "sets.contains([1, 2], [2]) && sets.intersects([1], [1, 2]) && sets.equivalent([1, 1], [1])",
@@ -95,24 +95,26 @@ def takes(expression):
         'isURL("/path") && !isURL("path") && !isURL("https://h:99999/")',
     ],
 )
-def test_what_holds(expression):
-    assert takes(expression) is True
+def test_true_expression_matches_device(expression):
+    assert matches_device(expression) is True
 
 
 @pytest.mark.parametrize(
     "expression, text",
     [
-        pytest.param(f"{OWN}.nothing == 1", "no such key: nothing", id="an attribute that the device lacks"),
-        pytest.param('device.attributes["no.io"].x == 1', "no such key: x", id="in a domain that it lacks"),
-        pytest.param(f"{OWN}.model > 3", "no such overload", id="a comparison of different types"),
-        pytest.param(f"{OWN}.slots / 0 == 1", "division by zero", id="a division by zero"),
         pytest.param(
-            f"{OWN}.model", "CEL result of type string could not be converted to bool", id="no bool"
+            f"{ATTRS}.nothing == 1", "no such key: nothing", id="an attribute that the device lacks"
+        ),
+        pytest.param('device.attributes["no.io"].x == 1', "no such key: x", id="in a domain that it lacks"),
+        pytest.param(f"{ATTRS}.model > 3", "no such overload", id="a comparison of different types"),
+        pytest.param(f"{ATTRS}.slots / 0 == 1", "division by zero", id="a division by zero"),
+        pytest.param(
+            f"{ATTRS}.model", "CEL result of type string could not be converted to bool", id="no bool"
         ),
         pytest.param('quantity("40GB") == quantity("1")', "'40GB' is not a quantity", id="no quantity"),
         pytest.param('semver("1") == semver("1.0.0")', "'1' is not a semantic version", id="no version"),
         pytest.param(
-            f'{OWN}.model.isGreaterThan(quantity("1"))', "no such overload", id="no method of a text"
+            f'{ATTRS}.model.isGreaterThan(quantity("1"))', "no such overload", id="no method of a text"
         ),
         pytest.param(
             'quantity("0.5").asInteger() == 0', "cannot convert value to integer", id="no whole number"
@@ -122,7 +124,11 @@ def test_what_holds(expression):
         ),
         pytest.param("[].min() == 1", "min called on empty list", id="the smallest of nothing"),
         pytest.param('"x".find("[") == ""', "Illegal regex", id="no regular expression"),
-        pytest.param('"x".find("(?=x)") == ""', "Illegal regex: invalid perl operator: (?=", id="nor this"),
+        pytest.param(
+            '"x".find("(?=x)") == ""',
+            "Illegal regex: invalid perl operator: (?=",
+            id="unsupported regular expression",
+        ),
         pytest.param('url("path").getPort() == ""', "URL parse error", id="no absolute URL"),
         pytest.param(
             f"{MANY}.all(x, {MANY}.all(y, {MANY}.all(z, x + y + z >= 0)))",
@@ -131,7 +137,7 @@ def test_what_holds(expression):
         ),
     ],
 )
-def test_what_fails_on_a_device(expression, text):
+def test_runtime_failure_raises_evaluation_error(expression, text):
     program = Program(expression)
     with pytest.raises(EvaluationError) as raised:
         program.matches(DEVICE)
@@ -142,7 +148,7 @@ def test_what_fails_on_a_device(expression, text):
     "expression, text",
     [
         pytest.param("", "Syntax error", id="nothing"),
-        pytest.param("device.driver ==", "column 17: Syntax error", id="half of it"),
+        pytest.param("device.driver ==", "column 17: Syntax error", id="incomplete comparison"),
         pytest.param("device.attributes[", "Syntax error", id="half a look-up"),
         pytest.param('devices.driver == "x"', "undeclared reference to 'devices", id="no such variable"),
         pytest.param("device.name == 1", "undeclared reference to 'device.name'", id="no such field"),
@@ -151,12 +157,14 @@ def test_what_fails_on_a_device(expression, text):
             f'{MEMORY} > quantity("1")', "no matching overload for '_>_'", id="quantities have no >"
         ),
         pytest.param(
-            f'{MEMORY}.compareTo(semver("1.0.0")) == 0', "no matching overload", id="nor are they versions"
+            f'{MEMORY}.compareTo(semver("1.0.0")) == 0',
+            "no matching overload",
+            id="a quantity is not a version",
         ),
         pytest.param("device.driver", "must evaluate to bool or the unknown type, not string", id="no bool"),
     ],
 )
-def test_what_does_not_compile(expression, text):
+def test_invalid_expression_raises_one_line_compile_error(expression, text):
     with pytest.raises(CompileError) as raised:
         Program(expression)
     assert text in str(raised.value)
@@ -173,15 +181,15 @@ DEEP = {
 
 
 @pytest.mark.parametrize("expression", DEEP.values(), ids=DEEP)
-def test_what_is_nested_too_deeply_is_told_in_words(expression):
+def test_deep_nesting_error_names_the_limit(expression):
     with pytest.raises(CompileError) as raised:
         Program(expression)
-    words = "nested deeper than the CEL runtime's limit of 32 levels (docs/reference/dra.md)"
-    assert str(raised.value) == words
+    message = "nested deeper than the CEL runtime's limit of 32 levels (docs/reference/dra.md)"
+    assert str(raised.value) == message
 
 
 @pytest.mark.parametrize("sign", ["&&", "||"])
-def test_a_long_row_of_conditions_is_not_nested(sign):
+def test_long_condition_chain_compiles(sign):
     assert Program(sign.join(["true"] * 300))
 
 
@@ -190,7 +198,7 @@ def test_a_long_row_of_conditions_is_not_nested(sign):
     [
         pytest.param("a == b // device.attributes.x", "a == b", id="comments go"),
         pytest.param("'device.attributes.x' != \"]\"", "'device.attributes.x' != \"]\"", id="texts stay"),
-        pytest.param(r'r"\" + b"\"" + """"]"""', r'r"\" + b"\"" + """"]"""', id="of whatever kind"),
+        pytest.param(r'r"\" + b"\"" + """"]"""', r'r"\" + b"\"" + """"]"""', id="raw and byte strings stay"),
         pytest.param("x.device.attributes.y", "x . device . attributes . y", id="other things' fields stay"),
         pytest.param(
             "device.attributes[f(device.attributes.a)]",
@@ -204,12 +212,12 @@ def test_a_long_row_of_conditions_is_not_nested(sign):
         pytest.param("a ? [1][0] : b", "a ? [ 1 ] [ 0 ] : b", id="what is not about devices stays"),
     ],
 )
-def test_rewriting(expression, rewritten):
+def test_rewrite_makes_only_device_lookups_optional(expression, rewritten):
     assert rewrite(expression) == rewritten
 
 
 @pytest.mark.slow
-def test_the_runtime_is_not_imported_before_it_is_needed():
+def test_cel_runtime_is_imported_lazily():
     import subprocess
     import sys
 

@@ -1,4 +1,4 @@
-"""The checker, fault by fault: claim `c` on node `a`."""
+"""Violations that the allocation checker reports for claim `c` on node `a`."""
 
 from dataclasses import replace
 
@@ -38,12 +38,12 @@ def share(name, amount, id_="1", **more):
     return result(name, share=id_, consumed=((f"{DRIVER}/mem", amount),), **more)
 
 
-def check(objects, wanted, *results, selector=ON_A, held=None, gates="", release="1.36"):
+def check(objects, resource_claim, *results, selector=ON_A, existing=None, gates="", release="1.36"):
     """The faults of an allocation."""
     nodes = [node("a", zone="z1"), node("b", zone="z2"), device_class()]
-    snapshot = cluster(*nodes, *objects, wanted, gates=gates, release=release)
-    new = NewAllocation("default/c", wanted.spec.devices, Allocation(results, selector), "a")
-    return list(faults(snapshot, [new], held))
+    snapshot = cluster(*nodes, *objects, resource_claim, gates=gates, release=release)
+    new = NewAllocation("default/c", resource_claim.spec.devices, Allocation(results, selector), "a")
+    return list(faults(snapshot, [new], existing))
 
 
 SLICE = slice_on(
@@ -56,7 +56,7 @@ SHARED = gpu(
 HELD = {"default/held": Allocation((result("g0"),), ON_A)}
 
 ROWS = [
-    pytest.param([SLICE], claim("c"), [result("g0")], [], id="all is well"),
+    pytest.param([SLICE], claim("c"), [result("g0")], [], id="valid allocation"),
     pytest.param(
         [SLICE], claim("c"), [], ["claim default/c: request r is allocated 0 times, not once"], id="nothing"
     ),
@@ -121,7 +121,7 @@ ROWS = [
         claim("c", request("r", model("b"))),
         [result("g0")],
         ["claim default/c: r has gpu.example.com/a/g0, which its selectors do not match"],
-        id="or fail on",
+        id="a device on which a selector fails",
     ),
     pytest.param(
         [SLICE],
@@ -299,12 +299,12 @@ ROWS = [
 ]
 
 
-@pytest.mark.parametrize("objects, wanted, results, expected", ROWS)
-def test_one_fault(objects, wanted, results, expected):
-    assert check(objects, wanted, *results) == expected
+@pytest.mark.parametrize("objects, resource_claim, results, expected", ROWS)
+def test_checker_reports_each_violation(objects, resource_claim, results, expected):
+    assert check(objects, resource_claim, *results) == expected
 
 
-def test_what_1_34_allows():
+def test_1_34_allows_repeated_shares_and_incomplete_pools():
     twice = claim("c", request("r", count=2, capacity={"mem": "20"}))
     both = [share("s", 20), share("s", 20, "2")]
     assert check([slice_on("a", SHARED)], twice, *both, release="1.34") == []
@@ -312,12 +312,12 @@ def test_what_1_34_allows():
     assert check([part], claim("c"), result("g0"), release="1.34") == []
 
 
-def test_a_device_that_another_claim_has():
-    assert check([SLICE], claim("c"), result("g0"), held=HELD) == [
+def test_device_of_another_claim_needs_admin_access():
+    assert check([SLICE], claim("c"), result("g0"), existing=HELD) == [
         "device gpu.example.com/a/g0: belongs to 2 claims"
     ]
-    watching = claim("c", request("r", admin=True))
-    assert check([SLICE], watching, result("g0", admin=True), held=HELD) == []
+    admin_claim = claim("c", request("r", admin=True))
+    assert check([SLICE], admin_claim, result("g0", admin=True), existing=HELD) == []
 
 
 @pytest.mark.parametrize(
@@ -333,16 +333,16 @@ def test_a_device_that_another_claim_has():
         pytest.param(gpu("s"), share("s", 20), result("s"), [], id="shares of it, before that ended"),
     ],
 )
-def test_a_device_that_another_claim_has_in_another_way(device, before, after, expected):
-    held = {"default/held": Allocation((before,), ON_A)}
+def test_exclusive_use_conflicts_with_later_share(device, before, after, expected):
+    existing = {"default/held": Allocation((before,), ON_A)}
     amount = None if after.share == "" else {"mem": "20"}
-    wanted = claim("c", request("r", capacity=amount))
-    assert check([slice_on("a", device)], wanted, after, held=held) == expected
+    resource_claim = claim("c", request("r", capacity=amount))
+    assert check([slice_on("a", device)], resource_claim, after, existing=existing) == expected
 
 
-def test_what_was_too_much_before_is_not_told():
+def test_existing_violation_is_not_reported():
     twice = {**HELD, "default/other": HELD["default/held"]}
-    assert check([SLICE], claim("c"), result("g1"), held=twice) == []
+    assert check([SLICE], claim("c"), result("g1"), existing=twice) == []
 
 
 @pytest.mark.parametrize(
@@ -366,19 +366,19 @@ def test_what_was_too_much_before_is_not_told():
         ),
     ],
 )
-def test_nodes(where, selector, expected):
+def test_allocation_selector_must_match_device_access(where, selector, expected):
     net = slice_("net", gpu("g0"), **where)
     assert check([net], claim("c"), result("g0", pool="net"), selector=selector) == expected
 
 
-def test_a_device_that_binds_to_a_node_is_reached_from_nowhere_else():
+def test_node_bound_device_is_inaccessible_from_other_nodes():
     net = slice_("net", gpu("g0", extra={"bindsToNode": True}), allNodes=True)
     assert check([net], claim("c"), result("g0", pool="net"), selector=None) == [
         "claim default/c: node b is selected but cannot access gpu.example.com/net/g0"
     ]
 
 
-def test_gates():
+def test_checker_follows_feature_gates():
     parts = slice_on("a", *PARTS, counters=CARD)
     off = check([parts], claim("c"), result("h0"), gates="DRAPartitionableDevices=false")
     assert off == ["claim default/c: r has gpu.example.com/a/h0, which node a cannot access"]
@@ -391,7 +391,7 @@ def test_gates():
     assert check([shared], claim("c"), result("s"), gates="DRAConsumableCapacity=false") == []
 
 
-def test_several_claims_at_once():
+def test_two_new_claims_cannot_share_exclusive_device():
     snapshot = cluster(node("a"), device_class(), SLICE)
     one = NewAllocation("default/c", claim("c").spec.devices, Allocation((result("g0"),), ON_A), "a")
     two = replace(one, key="default/d")

@@ -1,4 +1,4 @@
-"""What placing, removing and taking back pods does to claims."""
+"""How placing, removing and taking back pods changes ResourceClaims."""
 
 import pytest
 from support.builders.core import cluster, group, node
@@ -28,7 +28,7 @@ class Round:
 
     @property
     def taken(self):
-        """Claim to devices."""
+        """The device names of each allocated claim."""
         return {
             key.partition("/")[2]: [result.id.device for result in allocation.results]
             for key, allocation in self.state.claims.allocations.items()
@@ -36,7 +36,7 @@ class Round:
 
     @property
     def reserved(self):
-        """Claim to consumers: pods by name, others as they are."""
+        """The consumers of each claim, with pods given by name."""
         pods = self.cluster.pods
         return {
             key.partition("/")[2]: {c if isinstance(c, str) else pods[c].pod.name for c in consumers}
@@ -52,7 +52,7 @@ class Round:
 SHARED = [user("p", "c"), user("q", "c"), claim("c")]
 
 
-def test_the_first_pod_allocates_and_all_reserve():
+def test_first_pod_allocates_claim_and_all_pods_reserve_it():
     r = Round(*SHARED)
     r.place("p")
     r.place("q")
@@ -72,7 +72,7 @@ def test_the_last_pod_to_leave_frees_the_devices():
     assert not r.holds("g0")
 
 
-def test_a_reservation_of_the_input_keeps_a_claim():
+def test_input_reservation_keeps_claim_allocated():
     r = Round(user("p", "c"), claim("c", has=[("r", "a", "g1")], at="a", users=["gone"]))
     r.place("p")
     r.state.remove(r.pod("p"))
@@ -80,9 +80,9 @@ def test_a_reservation_of_the_input_keeps_a_claim():
     assert r.reserved == {"c": {"pods default/gone"}}
 
 
-def test_a_running_pod_has_what_the_input_says():
-    held = claim("c", has=[("r", "a", "g1")], at="a", users=["p"])
-    r = Round(user("p", "c").on("a"), user("q", "d").on("a"), held, claim("d"))
+def test_running_pod_keeps_input_allocation():
+    allocated_claim = claim("c", has=[("r", "a", "g1")], at="a", users=["p"])
+    r = Round(user("p", "c").on("a"), user("q", "d").on("a"), allocated_claim, claim("d"))
     assert r.taken == {"c": ["g1"]}
     assert r.reserved == {"c": {"p"}}
     r.state.remove(r.pod("q"))
@@ -105,7 +105,7 @@ def test_taking_back_undoes_placing():
     assert not r.holds("g0")
 
 
-def test_taking_back_leaves_an_old_allocation_alone():
+def test_take_back_keeps_existing_allocation():
     r = Round(user("p", "c"), claim("c", has=[("r", "a", "g1")], at="a"))
     r.place("p")
     r.state.take_back(r.pod("p"))
@@ -123,7 +123,7 @@ def test_deallocating_frees_devices_and_reservations():
     assert r.taken == {"c": ["g0"]}
 
 
-def test_a_copy_goes_its_own_way():
+def test_claim_state_copy_is_independent():
     r = Round(*SHARED)
     other = r.state.copy()
     r.place("p")
@@ -137,10 +137,12 @@ def test_equal_uids_are_one_consumer():
     def with_uid(builder, uid):
         return builder.changed(lambda d: d["metadata"].update(uid=uid))
 
-    held = claim("c", has=[("r", "a", "g1")], at="a", users=["p"])
-    (reference,) = held.status.reserved_for
+    allocated_claim = claim("c", has=[("r", "a", "g1")], at="a", users=["p"])
+    (reference,) = allocated_claim.status.reserved_for
     other = reference.model_copy(update={"uid": "2"})
-    stale = held.model_copy(update={"status": held.status.model_copy(update={"reserved_for": (other,)})})
+    stale = allocated_claim.model_copy(
+        update={"status": allocated_claim.status.model_copy(update={"reserved_for": (other,)})}
+    )
     assert Round(with_uid(user("p", "c"), "2"), stale).reserved == {"c": {"p"}}
     assert Round(with_uid(user("p", "c"), "1"), stale).reserved == {"c": {"pods default/p 2"}}
 
@@ -156,29 +158,31 @@ def test_a_cluster_without_devices_has_no_claims(objects):
     assert State.initial(build_cluster(cluster(node("a"), *objects))).claims is None
 
 
-def test_an_answer_is_asked_for_once_as_long_as_its_pools_stay_as_they_are(monkeypatch):
+def test_allocation_is_cached_until_its_pools_change(monkeypatch):
     """20 pods of one kind: the allocator is asked again only where a pod took something."""
     from kubestow.framework.dra import allocation_cache as answers
 
-    asked = []
+    allocator_calls = []
     original = answers.allocate
-    monkeypatch.setattr(answers, "allocate", lambda *args: asked.append(args[0].node) or original(*args))
+    monkeypatch.setattr(
+        answers, "allocate", lambda *args: allocator_calls.append(args[0].node) or original(*args)
+    )
     nodes = [node(f"n{k}") for k in range(10)]
     slices = [slice_on(f"n{k}", gpu("g0"), gpu("g1")) for k in range(10)]
     pods = [user(f"p{k}", f"c{k}") for k in range(20)]
     claims = [claim(f"c{k}", request("r")) for k in range(20)]
-    whole = build_cluster(cluster(*nodes, device_class(), *slices, *pods, *claims))
-    state = State.initial(whole)
-    for i in whole.pending:
-        framework = framework_for(whole, i)
+    cluster_index = build_cluster(cluster(*nodes, device_class(), *slices, *pods, *claims))
+    state = State.initial(cluster_index)
+    for i in cluster_index.pending:
+        framework = framework_for(cluster_index, i)
         n = int(framework.filter_all(state, i).feasible[0])
         state.place(i, n, framework.reserve(state, i, n))
     assert len(state.claims.allocations) == 20
-    assert len(asked) == 10 + 19
+    assert len(allocator_calls) == 10 + 19
 
 
-def test_answers_are_those_of_the_state_that_asks():
-    """Two states that went different ways are asked in turn."""
+def test_allocation_cache_distinguishes_states():
+    """Two diverged states are queried alternately."""
     r = Round(
         user("p", "c"),
         user("q", "d"),
@@ -203,53 +207,58 @@ def test_answers_are_those_of_the_state_that_asks():
 # -- claims that are reserved for a pod group --
 
 
-def held_by(*references):
+def claim_reserved_for(*references):
     """Claim `c` with a device, reserved for consumers: ``("podgroups", "g")``."""
-    found = claim("c", has=[("r", "a", "g1")], at="a")
+    allocated_claim = claim("c", has=[("r", "a", "g1")], at="a")
     reserved = [{"resource": resource, "name": name} for resource, name in references]
-    return found.model_copy(
+    return allocated_claim.model_copy(
         update={
-            "status": type(found.status).model_validate(
-                {**found.status.model_dump(by_alias=True), "reservedFor": reserved}
+            "status": type(allocated_claim.status).model_validate(
+                {**allocated_claim.status.model_dump(by_alias=True), "reservedFor": reserved}
             )
         }
     )
 
 
 GROUP = group("g", resourceClaims=[{"name": "e0", "resourceClaimName": "c"}])
-WAITS = user("p", "c").member("g")
+PENDING_MEMBER = user("p", "c").member("g")
 
 
 @pytest.mark.parametrize(
     "objects, gates, idle",
     [
-        pytest.param([held_by(("podgroups", "g"))], "", True, id="nobody of the group is on a node"),
+        pytest.param([claim_reserved_for(("podgroups", "g"))], "", True, id="no member runs"),
         pytest.param(
-            [held_by(("podgroups", "g")), user("q").member("g").on("b")], "", False, id="somebody is"
-        ),
-        pytest.param(
-            [held_by(("podgroups", "g")), user("q").member("g").on("b").terminating()],
+            [claim_reserved_for(("podgroups", "g")), user("q").member("g").on("b")],
             "",
             False,
-            id="somebody still is",
+            id="a member runs",
         ),
-        pytest.param([held_by(("podgroups", "g"), ("pods", "x"))], "", False, id="a pod has it, too"),
         pytest.param(
-            [held_by(("podgroups", "g"))],
+            [claim_reserved_for(("podgroups", "g")), user("q").member("g").on("b").terminating()],
+            "",
+            False,
+            id="a member is terminating",
+        ),
+        pytest.param(
+            [claim_reserved_for(("podgroups", "g"), ("pods", "x"))], "", False, id="a pod has it, too"
+        ),
+        pytest.param(
+            [claim_reserved_for(("podgroups", "g"))],
             "DRAWorkloadResourceClaims=false",
             False,
             id="no claims",
         ),
     ],
 )
-def test_a_claim_of_a_group_that_stands_nowhere_may_be_taken_back(objects, gates, idle):
-    r = Round(GROUP, WAITS, *objects, gates=gates)
+def test_group_claim_is_idle_without_running_members(objects, gates, idle):
+    r = Round(GROUP, PENDING_MEMBER, *objects, gates=gates)
     assert r.state.claims.idle("default/c") == idle
     assert r.taken == {"c": ["g1"]}
 
 
 def test_a_placed_member_reserves_the_claim_for_its_group():
-    r = Round(GROUP, WAITS, held_by(("podgroups", "g")))
+    r = Round(GROUP, PENDING_MEMBER, claim_reserved_for(("podgroups", "g")))
     r.place("p")
     assert r.reserved == {"c": {"podgroups default/g"}}
     assert not r.state.claims.idle("default/c")

@@ -1,4 +1,4 @@
-"""The plugin in whole cycles: what pods get one after another, and what is said where they get nothing."""
+"""DynamicResources in full scheduling cycles: allocations and rejection messages."""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -27,7 +27,7 @@ NOT_HELPFUL = "Preemption is not helpful for scheduling."
 CLUSTER = [node("a", zone="z1"), node("b", zone="z2"), device_class()]
 
 
-def got(cycle):
+def summarise(cycle):
     """A cycle's node and allocations, or its message."""
     if cycle["result"] != "bound":
         return cycle["message"]
@@ -39,22 +39,22 @@ def got(cycle):
 
 
 def cycles(*objects, **more):
-    return {name: got(cycle) for name, cycle in pass_over(*CLUSTER, *objects, **more).items()}
+    return {name: summarise(cycle) for name, cycle in pass_over(*CLUSTER, *objects, **more).items()}
 
 
-def test_two_pods_and_one_device():
-    found = cycles(slice_on("a", gpu("g0")), user("p", "c"), user("q", "d"), claim("c"), claim("d"))
-    assert found == {
+def test_second_pod_is_rejected_when_only_device_is_allocated():
+    results = cycles(slice_on("a", gpu("g0")), user("p", "c"), user("q", "d"), claim("c"), claim("d"))
+    assert results == {
         "p": ("a", {"c": ["g0"]}),
         "q": "0/2 nodes are available: 2 cannot allocate all claims. still not schedulable, preemption: "
         f"0/2 nodes are available: 2 {NOT_HELPFUL}",
     }
 
 
-def test_a_shared_claim_is_allocated_once_and_binds_the_others_to_its_nodes():
+def test_shared_claim_is_allocated_once_and_restricts_nodes():
     net = slice_("net", gpu("g0"), nodeSelector=zone("z2"))
-    found = cycles(net, user("p", "c"), user("q", "c"), user("r", "c").select(zone="z1"), claim("c"))
-    assert found == {
+    results = cycles(net, user("p", "c"), user("q", "c"), user("r", "c").select(zone="z1"), claim("c"))
+    assert results == {
         "p": ("b", {"c": ["g0"]}),
         "q": ("b", {}),
         "r": "0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, "
@@ -63,7 +63,7 @@ def test_a_shared_claim_is_allocated_once_and_binds_the_others_to_its_nodes():
     }
 
 
-def test_what_cannot_be_allocated_is_said_before_what_is_elsewhere():
+def test_allocation_failure_is_reported_before_inaccessible_claim():
     elsewhere = claim("c", has=[("r", "b", "g1")], at="b")
     look = Look(*CLUSTER, slice_on("b", gpu("g1")), user("p", "c", "d"), elsewhere, claim("d"))
     assert set(look.rejected.values()) == {"UAU DynamicResources: cannot allocate all claims"}
@@ -73,7 +73,7 @@ ELSEWHERE = claim("c", has=[("r", "b", "g1")], at="b")
 
 
 @pytest.mark.parametrize(
-    "held, said, freed",
+    "allocated_claim, message, freed",
     [
         pytest.param(
             ELSEWHERE, "deallocation of ResourceClaim completed", ["default/c"], id="reserved for nobody"
@@ -92,64 +92,64 @@ ELSEWHERE = claim("c", has=[("r", "b", "g1")], at="b")
         ),
     ],
 )
-def test_a_claim_that_keeps_its_pod_away(held, said, freed):
+def test_blocking_claim_is_deallocated_unless_others_reserve_it(allocated_claim, message, freed):
     full = pod("filler").req(cpu="4").on("b")
     cycle = pass_over(
-        *CLUSTER, slice_on("b", gpu("g1")), full, user("p", "c").req(cpu="1").priority(-1), held
+        *CLUSTER, slice_on("b", gpu("g1")), full, user("p", "c").req(cpu="1").priority(-1), allocated_claim
     )["p"]
-    assert f". {said}, preemption: " in cycle["message"]
+    assert f". {message}, preemption: " in cycle["message"]
     assert cycle.get("deallocated") == freed
 
 
-def test_a_freed_claim_is_allocated_anew_in_the_next_cycle():
+def test_deallocated_claim_is_reallocated_in_next_cycle():
     slices = [slice_on("a", gpu("g0")), slice_on("b", gpu("g1"))]
     full = pod("filler").req(cpu="4").on("b").priority(10)
     pods = [user("p", "c").req(cpu="1").priority(5), user("q", "c").req(cpu="1")]
-    found = cycles(*slices, full, *pods, ELSEWHERE)
-    assert "deallocation of ResourceClaim completed" in found["p"]
-    assert found["q"] == ("a", {"c": ["g0"]})
+    results = cycles(*slices, full, *pods, ELSEWHERE)
+    assert "deallocation of ResourceClaim completed" in results["p"]
+    assert results["q"] == ("a", {"c": ["g0"]})
 
 
-def test_of_two_claims_the_pod_s_first_is_freed():
-    held = [claim(name, has=[("r", "b", f"g{name}")], at="b") for name in ("d", "c")]
+def test_first_of_two_blocking_claims_is_deallocated():
+    allocated_claim = [claim(name, has=[("r", "b", f"g{name}")], at="b") for name in ("d", "c")]
     slices = slice_on("b", gpu("gc"), gpu("gd"))
-    cycle = pass_over(*CLUSTER, slices, user("p", "d", "c").select(zone="z1"), *held)["p"]
+    cycle = pass_over(*CLUSTER, slices, user("p", "d", "c").select(zone="z1"), *allocated_claim)["p"]
     assert cycle["deallocated"] == ["default/d"]
 
 
-def test_a_claim_that_was_never_in_the_way_is_not_freed():
-    """The node is out of the question before anybody asks for its devices."""
-    found = cycles(slice_on("b", gpu("g1")), user("p", "c").select(zone="z3"), ELSEWHERE)
-    assert ". still not schedulable, preemption" in found["p"]
+def test_claim_that_blocked_no_node_stays_allocated():
+    """An earlier filter rejects the node before its devices are checked."""
+    results = cycles(slice_on("b", gpu("g1")), user("p", "c").select(zone="z3"), ELSEWHERE)
+    assert ". still not schedulable, preemption" in results["p"]
 
 
-def test_a_pod_without_claims_has_nothing_to_free():
+def test_pod_without_claims_deallocates_nothing():
     assert ". no new claims to deallocate, preemption" in cycles(pod("p").req(cpu="9"))["p"]
 
 
-def test_nor_has_a_pod_whose_class_is_missing():
-    found = cycles(user("p", "c"), claim("c", request("r", of="none")))["p"]
-    assert found == (
+def test_pod_with_missing_device_class_deallocates_nothing():
+    results = cycles(user("p", "c"), claim("c", request("r", of="none")))["p"]
+    assert results == (
         "0/2 nodes are available: request r: device class none does not exist. no new claims to deallocate, "
         f"preemption: 0/2 nodes are available: 2 {NOT_HELPFUL}"
     )
 
 
-def test_a_pod_that_another_plugin_refuses_first_leaves_no_state():
+def test_earlier_pre_filter_rejection_leaves_no_cycle_state():
     def torn(doc):
         terms = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": [n]}]} for n in ("a",)]
         both = {"matchFields": [*terms[0]["matchFields"], {**terms[0]["matchFields"][0], "values": ["b"]}]}
         affinity = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [both]}}
         doc["spec"]["affinity"] = {"nodeAffinity": affinity}
 
-    found = cycles(user("p", "c").changed(torn), claim("c"))["p"]
-    assert found == "0/2 nodes are available: pod affinity terms conflict. not found"
+    results = cycles(user("p", "c").changed(torn), claim("c"))["p"]
+    assert results == "0/2 nodes are available: pod affinity terms conflict. not found"
 
 
-def test_an_error_ends_the_attempt():
-    wanted = claim("c", request("r", mode="All"))
+def test_allocation_error_ends_attempt():
+    resource_claim = claim("c", request("r", mode="All"))
     low = pod("low").req(cpu="4").on("a").priority(-5)
-    cycle = pass_over(*CLUSTER, slice_on("a", gpu("g0"), of=2), low, user("p", "c"), wanted)["p"]
+    cycle = pass_over(*CLUSTER, slice_on("a", gpu("g0"), of=2), low, user("p", "c"), resource_claim)["p"]
     assert cycle == {
         "pod": "default/p",
         "filter": {},
@@ -164,42 +164,42 @@ def test_an_error_ends_the_attempt():
     }
 
 
-def test_an_error_on_a_node_that_is_out_of_the_question_is_none():
-    wanted = claim("c", request("r", mode="All"))
+def test_allocation_error_on_filtered_node_is_ignored():
+    resource_claim = claim("c", request("r", mode="All"))
     slices = [slice_on("a", gpu("g0"), of=2), slice_on("b", gpu("g1"))]
-    assert cycles(*slices, user("p", "c").select(zone="z2"), wanted)["p"] == ("b", {"c": ["g1"]})
+    assert cycles(*slices, user("p", "c").select(zone="z2"), resource_claim)["p"] == ("b", {"c": ["g1"]})
 
 
 def test_an_error_clears_a_nomination():
-    wanted = claim("c", request("r", mode="All"))
+    resource_claim = claim("c", request("r", mode="All"))
     slices = slice_on("a", gpu("g0"), of=2)
     stale = user("p", "c").priority(5).nominated("b")
-    found = pass_over(*CLUSTER, slices, stale, wanted, pod("q").req(cpu="4").select(zone="z2"))
-    assert found["p"]["error"]
-    assert found["q"]["result"] == "bound"
+    results = pass_over(*CLUSTER, slices, stale, resource_claim, pod("q").req(cpu="4").select(zone="z2"))
+    assert results["p"]["error"]
+    assert results["q"]["result"] == "bound"
 
 
 def test_a_claim_has_at_most_256_users():
-    held = claim("c", has=[("r", "a", "g0")], at="a", users=[f"u{k}" for k in range(256)])
-    found = cycles(slice_on("a", gpu("g0")), user("p", "c"), user("u7", "c"), held)
-    assert found["p"].startswith("0/2 nodes are available: resourceclaim in use. ")
-    assert found["u7"] == ("a", {})
+    allocated_claim = claim("c", has=[("r", "a", "g0")], at="a", users=[f"u{k}" for k in range(256)])
+    results = cycles(slice_on("a", gpu("g0")), user("p", "c"), user("u7", "c"), allocated_claim)
+    assert results["p"].startswith("0/2 nodes are available: resourceclaim in use. ")
+    assert results["u7"] == ("a", {})
 
 
-def test_a_search_that_takes_too_long(monkeypatch):
+def test_search_over_step_limit_times_out(monkeypatch):
     monkeypatch.setattr("kubestow.framework.dra.search.MAX_STEPS", 3)
-    wanted = claim("c", request("r", count=2), match="n")
+    resource_claim = claim("c", request("r", count=2), match="n")
     devices = [gpu(f"g{k}", n=k) for k in range(5)]
-    assert allocated(*CLUSTER, slice_on("a", *devices), user("p", "c"), wanted) == (
+    assert allocated(*CLUSTER, slice_on("a", *devices), user("p", "c"), resource_claim) == (
         "UAU DynamicResources: timed out trying to allocate devices"
     )
 
 
-def test_devices_that_nothing_tells_apart_are_not_tried_in_all_orders():
+def test_equivalent_devices_are_not_permuted():
     """20 devices in two kinds for 10 requests, of which the last has none: upstream would go on for ages."""
     devices = [gpu(f"g{k:02}", kind=k % 2) for k in range(20)]
-    wanted = claim("c", *(request(f"r{k}", count=1) for k in range(9)), request("last", "false"))
-    assert allocated(*CLUSTER, slice_on("a", *devices), user("p", "c"), wanted) == (
+    resource_claim = claim("c", *(request(f"r{k}", count=1) for k in range(9)), request("last", "false"))
+    assert allocated(*CLUSTER, slice_on("a", *devices), user("p", "c"), resource_claim) == (
         "UAU DynamicResources: cannot allocate all claims"
     )
 
@@ -211,11 +211,11 @@ def test_devices_that_nothing_tells_apart_are_not_tried_in_all_orders():
         pytest.param("1.36", "b", "g1", id="the first choice scores more since 1.36"),
     ],
 )
-def test_alternatives(release, node, device):
+def test_first_alternative_scores_higher_since_1_36(release, node, device):
     slices = [slice_on("a", gpu("g0", kind=2)), slice_on("b", gpu("g1", kind=1))]
     kinds = [f'device.attributes["gpu.example.com"].kind == {k}' for k in (1, 2)]
-    wanted = claim("c", first_of("r", alternative("best", kinds[0]), alternative("good", kinds[1])))
-    assert cycles(*slices, user("p", "c"), wanted, release=release)["p"] == (node, {"c": [device]})
+    resource_claim = claim("c", first_of("r", alternative("best", kinds[0]), alternative("good", kinds[1])))
+    assert cycles(*slices, user("p", "c"), resource_claim, release=release)["p"] == (node, {"c": [device]})
 
 
 @pytest.mark.parametrize(
@@ -247,19 +247,19 @@ def test_a_selector_that_does_not_compile_is_an_input_error(broken, text):
     assert all(part in str(raised.value) for part in text.split(".*"))
 
 
-def test_pods_with_claims_of_their_own_are_no_class():
+def test_pods_with_own_claims_are_in_different_classes():
     pods = [user(f"p{k}", made=[("e", f"p{k}-e")]) for k in range(2)]
     claims = [claim(f"p{k}-e", owner=f"p{k}") for k in range(2)]
     infos = build_cluster(cluster(*CLUSTER, *pods, *claims)).pods
     assert infos[0].cls != infos[1].cls
-    found = cycles(slice_on("a", gpu("g0"), gpu("g1")), *pods, *claims)
-    assert found == {"p0": ("a", {"p0-e": ["g0"]}), "p1": ("a", {"p1-e": ["g1"]})}
+    results = cycles(slice_on("a", gpu("g0"), gpu("g1")), *pods, *claims)
+    assert results == {"p0": ("a", {"p0-e": ["g0"]}), "p1": ("a", {"p1-e": ["g1"]})}
 
 
-def test_without_a_node_nobody_gets_a_device():
+def test_pod_with_claim_is_unschedulable_without_nodes():
     cards = slice_("s", gpu("g"), allNodes=True)
     snapshot = cluster(device_class(), cards, claim("c", request("r")), user("p", "c"))
     [cycle] = trace(snapshot)["cycles"]
     assert cycle["result"] == "unschedulable"
-    [told] = solve(snapshot, SolveOptions(workers=1)).unschedulable
-    assert told.pod == "default/p"
+    [unscheduled] = solve(snapshot, SolveOptions(workers=1)).unschedulable
+    assert unscheduled.pod == "default/p"

@@ -1,4 +1,4 @@
-"""Extended resources that devices serve: what pod `p` gets, and what NodeResourcesFit leaves to devices."""
+"""Extended resources that are backed by devices, and their handling in NodeResourcesFit."""
 
 import pytest
 from support.builders.core import cluster, group, node, pod
@@ -15,12 +15,13 @@ SERVED = device_class("gpu", serves=GPU)
 TWO = slice_on("a", gpu("g0"), gpu("g1"))
 
 
-def asks(*containers, name="p"):
+def pod_requesting(*containers, name="p"):
     """A pod whose containers ask for these resources."""
     return pod(name).changed(
         lambda d: d["spec"].update(
             containers=[
-                {"name": f"c{k}", "resources": {"requests": wanted}} for k, wanted in enumerate(containers)
+                {"name": f"c{k}", "resources": {"requests": requests}}
+                for k, requests in enumerate(containers)
             ]
         )
     )
@@ -30,25 +31,27 @@ def asks(*containers, name="p"):
     "objects, expected",
     [
         pytest.param(
-            [SERVED, TWO, asks({GPU: "2"})],
+            [SERVED, TWO, pod_requesting({GPU: "2"})],
             {"p-extended-resources": ["container-0-request-0=g0", "container-0-request-0=g1"]},
             id="by the name that the class gives",
         ),
         pytest.param(
-            [device_class(), TWO, asks({"deviceclass.resource.kubernetes.io/gpu": "1"})],
+            [device_class(), TWO, pod_requesting({"deviceclass.resource.kubernetes.io/gpu": "1"})],
             {"p-extended-resources": ["container-0-request-0=g0"]},
             id="by the name of the class",
         ),
         pytest.param(
-            [SERVED, TWO, asks({"cpu": "1", GPU: "1"}, {GPU: "1", "memory": "1Gi"})],
+            [SERVED, TWO, pod_requesting({"cpu": "1", GPU: "1"}, {GPU: "1", "memory": "1Gi"})],
             {"p-extended-resources": ["container-0-request-1=g0", "container-1-request-0=g1"]},
             id="each container has a request of its own, numbered by the sorted names of its resources",
         ),
         pytest.param(
-            [SERVED, TWO, asks({GPU: "3"})], "UAU DynamicResources: cannot allocate all claims", id="too many"
+            [SERVED, TWO, pod_requesting({GPU: "3"})],
+            "UAU DynamicResources: cannot allocate all claims",
+            id="too many",
         ),
         pytest.param(
-            [device_class(), TWO, asks({GPU: "1"})],
+            [device_class(), TWO, pod_requesting({GPU: "1"})],
             "UAU NodeResourcesFit: Insufficient example.com/gpu",
             id="a resource that no class serves",
         ),
@@ -64,7 +67,7 @@ def asks(*containers, name="p"):
         ),
     ],
 )
-def test_served(objects, expected):
+def test_extended_resource_request_allocates_devices(objects, expected):
     assert allocated(node("a"), *objects) == expected
 
 
@@ -76,7 +79,7 @@ def test_a_node_that_offers_the_resource_is_left_to_node_resources_fit():
         node("d"),
         SERVED,
         TWO,
-        asks({GPU: "2"}),
+        pod_requesting({GPU: "2"}),
     )
     assert look.rejected == {
         "b": "UAU NodeResourcesFit: Insufficient example.com/gpu",
@@ -92,7 +95,7 @@ def test_a_node_that_offers_the_resource_is_left_to_node_resources_fit():
         pytest.param("1.36", "c", id="0 is as good as nothing in 1.36: devices serve where there are some"),
     ],
 )
-def test_a_node_whose_device_plugin_offers_none(release, rejected):
+def test_zero_capacity_falls_back_to_devices_since_1_36(release, rejected):
     look = Look(
         node("a").offer({GPU: "0"}),
         node("b"),
@@ -100,7 +103,7 @@ def test_a_node_whose_device_plugin_offers_none(release, rejected):
         SERVED,
         TWO,
         slice_on("b", gpu("g0"), gpu("g1")),
-        asks({GPU: "1"}),
+        pod_requesting({GPU: "1"}),
         release=release,
     )
     text = {
@@ -114,99 +117,103 @@ def test_a_node_whose_device_plugin_offers_none(release, rejected):
 
 
 @pytest.mark.parametrize("copies", [2, 3, 5, 6])
-@pytest.mark.parametrize("release, most", [("1.34", 3), ("1.36", 5)])
-def test_both_schedulers_know_the_nodes_whose_device_plugin_offers_none(release, most, copies):
+@pytest.mark.parametrize("release, capacity", [("1.34", 3), ("1.36", 5)])
+def test_both_schedulers_handle_zero_plugin_capacity(release, capacity, copies):
     """Two devices on b and one of c's plugin; those on a are there for 1.36 alone."""
-    around = cluster(
+    snapshot = cluster(
         node("a").offer({GPU: "0"}),
         node("b"),
         node("c").offer({GPU: "1"}),
         SERVED,
         TWO,
         slice_on("b", gpu("g0"), gpu("g1")),
-        asks({GPU: "1"}).times(copies),
+        pod_requesting({GPU: "1"}).times(copies),
         release=release,
     )
-    for plan in solve_both(around, SolveOptions(workers=1)):
-        assert len(plan.placed()) == min(copies, most)
+    for plan in solve_both(snapshot, SolveOptions(workers=1)):
+        assert len(plan.placed()) == min(copies, capacity)
         assert release == "1.36" or "a" not in plan.placed().values()
         assert plan.scheduler == "greedy" or plan.status == "OPTIMAL"
 
 
-def test_a_group_is_not_kept_from_devices_that_no_node_offers_itself():
-    """Whether a rack is worth a try is not judged by a resource that devices serve."""
-    around = cluster(
+def test_gang_can_use_device_backed_resource():
+    """The capacity check of a rack ignores resources that devices provide."""
+    snapshot = cluster(
         [node(name).label(rack="r") for name in "ab"],
         SERVED,
         TWO,
         slice_on("b", gpu("h0")),
         group("g", "rack", gang=3),
-        asks({GPU: "1"}).member("g").times(3),
+        pod_requesting({GPU: "1"}).member("g").times(3),
     )
-    for plan in solve_both(around, SolveOptions(workers=1)):
+    for plan in solve_both(snapshot, SolveOptions(workers=1)):
         assert len(plan.placed()) == 3
 
 
-def test_without_the_gate_nothing_is_served():
-    found = allocated(node("a"), SERVED, TWO, asks({GPU: "1"}), gates="DRAExtendedResource=false")
-    assert found == "UAU NodeResourcesFit: Insufficient example.com/gpu"
+def test_extended_resource_is_insufficient_without_gate():
+    result = allocated(node("a"), SERVED, TWO, pod_requesting({GPU: "1"}), gates="DRAExtendedResource=false")
+    assert result == "UAU NodeResourcesFit: Insufficient example.com/gpu"
 
 
-def test_an_error_names_the_claim_in_memory():
-    odd = device_class("odd", 'device.attributes["gpu.example.com"].nothing == 1', serves=GPU)
+def test_error_names_in_memory_claim():
+    failing_class = device_class("odd", 'device.attributes["gpu.example.com"].nothing == 1', serves=GPU)
     twice = slice_on("a", gpu("g0"), of=2), slice_on("a", gpu("g0"), name="other", of=2)
-    assert allocated(node("a"), SERVED, *twice, asks({GPU: "1"}), release="1.34") == (
+    assert allocated(node("a"), SERVED, *twice, pod_requesting({GPU: "1"}), release="1.34") == (
         "error: pool a is invalid: duplicate device name g0"
     )
-    assert allocated(node("a"), odd, TWO, asks({GPU: "1"})) == (
+    assert allocated(node("a"), failing_class, TWO, pod_requesting({GPU: "1"})) == (
         "error: class odd: selector #0: CEL runtime error: no such key: nothing"
     )
-    assert allocated(node("a"), SERVED, TWO, asks({GPU: "33"})) == (
+    assert allocated(node("a"), SERVED, TWO, pod_requesting({GPU: "33"})) == (
         "error: claim default/<extended-resources>: number of requested devices 33 exceeds the claim limit "
         "of 32"
     )
 
 
-def test_pods_that_split_a_request_differently_are_no_class():
-    pods = [asks({GPU: "2"}, {}), asks({GPU: "1"}, {GPU: "1"}, name="q")]
+def test_differently_split_requests_give_different_classes():
+    pods = [pod_requesting({GPU: "2"}, {}), pod_requesting({GPU: "1"}, {GPU: "1"}, name="q")]
     infos = build_cluster(cluster(node("a"), SERVED, *pods)).pods
     assert infos[0].request == infos[1].request
     assert infos[0].cls != infos[1].cls
 
 
-def test_pods_take_devices_one_after_another_and_give_them_back():
-    whole = cluster(node("a"), SERVED, TWO, asks({GPU: "1"}), asks({GPU: "2"}, name="q"))
-    cycles = pass_over(*[item for kind in vars(whole).values() if isinstance(kind, tuple) for item in kind])
+def test_pods_allocate_and_release_extended_resource_devices():
+    snapshot = cluster(
+        node("a"), SERVED, TWO, pod_requesting({GPU: "1"}), pod_requesting({GPU: "2"}, name="q")
+    )
+    cycles = pass_over(
+        *[item for kind in vars(snapshot).values() if isinstance(kind, tuple) for item in kind]
+    )
     assert cycles["p"]["result"] == "bound"
     assert "cannot allocate all claims" in cycles["q"]["message"]
-    index = build_cluster(whole)
+    index = build_cluster(snapshot)
     state = State.initial(index)
-    look = Look(node("a"), SERVED, TWO, asks({GPU: "1"}))
+    look = Look(node("a"), SERVED, TWO, pod_requesting({GPU: "1"}))
     look.state.place(look.pod, 0, look.framework.reserve(look.state, look.pod, 0))
     assert list(look.state.claims.allocations) == ["default/p-extended-resources"]
     look.state.remove(look.pod)
     assert look.state.claims.allocations == state.claims.allocations == {}
 
 
-def left_over(**more):
+def stale_claim(**more):
     notes = {"resource.kubernetes.io/extended-resource-claim": "true"}
     return claim("p-extended-resources-x", owner="p", annotations=notes, **more)
 
 
 def test_the_claim_of_an_earlier_attempt_is_deleted_first():
-    stale = left_over(has=[("r", "a", "g0")], at="a")
-    cycle = pass_over(node("a"), SERVED, TWO, asks({GPU: "2"}), stale)["p"]
+    stale = stale_claim(has=[("r", "a", "g0")], at="a")
+    cycle = pass_over(node("a"), SERVED, TWO, pod_requesting({GPU: "2"}), stale)["p"]
     assert cycle["message"].startswith(
         "0/1 nodes are available: 1 cannot schedule extended resource claim. deletion of ResourceClaim "
         "completed, "
     )
     assert cycle["deallocated"] == ["default/p-extended-resources-x"]
-    look = Look(node("a"), SERVED, TWO, asks({GPU: "2"}), stale)
+    look = Look(node("a"), SERVED, TWO, pod_requesting({GPU: "2"}), stale)
     look.state.deallocate("default/p-extended-resources-x")
     assert look.rejected == {}
 
 
-def test_of_two_classes_with_one_resource_the_newest_has_it():
+def test_newest_device_class_provides_shared_resource_name():
     def aged(item, text):
         stamp = item.metadata.model_validate({"name": item.name, "creationTimestamp": text})
         return item.model_copy(update={"metadata": stamp})

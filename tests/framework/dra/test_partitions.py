@@ -1,4 +1,4 @@
-"""Counters that devices share, in both layouts; taints; shared capacity: what pod `p` gets on node `a`."""
+"""Shared counters in both slice layouts, device taints and shared capacity."""
 
 import pytest
 from support.builders.core import cluster, node
@@ -38,7 +38,7 @@ APART = [
 FREE_COUNTERS = [slice_("counters", pool="a", of=2, counters=CARD), APART[1]]
 
 
-def held(device):
+def claim_holding(device):
     return claim("held", has=[("r", "a", device)], at="a", users=["q"])
 
 
@@ -59,11 +59,13 @@ def pod_with(*claims):
     [
         pytest.param([*pod_with(claim("c"))], {"c": ["r=whole"]}, id="the whole card comes first"),
         pytest.param(
-            [held("half-0"), *pod_with(claim("c"))],
+            [claim_holding("half-0"), *pod_with(claim("c"))],
             {"c": ["r=half-1"]},
             id="half of it is left beside a half",
         ),
-        pytest.param([held("whole"), *pod_with(claim("c"))], NONE, id="nothing is left beside the whole"),
+        pytest.param(
+            [claim_holding("whole"), *pod_with(claim("c"))], NONE, id="nothing is left beside the whole"
+        ),
         pytest.param(
             [*pod_with(claim("c", request("r", count=2)))],
             {"c": ["r=half-0", "r=half-1"]},
@@ -71,14 +73,14 @@ def pod_with(*claims):
         ),
         pytest.param([*pod_with(claim("c", request("r", count=3)))], NONE, id="three are too many"),
         pytest.param(
-            [held("half-0"), *pod_with(claim("c", request("r", admin=True)))],
+            [claim_holding("half-0"), *pod_with(claim("c", request("r", admin=True)))],
             {"c": ["r=half-0"]},
             id="adminAccess needs counters too",
         ),
         pytest.param([*pod_with(claim("c", request("r", mode="All")))], NONE, id="all of them are too many"),
     ],
 )
-def test_partitions(slices, objects, expected):
+def test_partitions_are_limited_by_shared_counters(slices, objects, expected):
     assert allocated(node("a"), node("b"), device_class(), *slices, *objects) == expected
 
 
@@ -108,17 +110,17 @@ def test_no_partition_without_the_gate():
         ),
     ],
 )
-def test_a_pool_with_counters_that_do_not_fit_together(release, slices, reason):
-    found = allocated(node("a"), device_class(), *slices, *pod_with(claim("c")), release=release)
-    assert found == (f"error: pool a is invalid: {reason}" if release == "1.34" else FAULTY)
+def test_inconsistent_counters_invalidate_pool(release, slices, reason):
+    result = allocated(node("a"), device_class(), *slices, *pod_with(claim("c")), release=release)
+    assert result == (f"error: pool a is invalid: {reason}" if release == "1.34" else FAULTY)
 
 
-def test_counters_of_a_newer_generation_leave_old_devices_behind():
+def test_newer_counter_generation_hides_old_devices():
     newer = slice_("counters", pool="a", of=2, generation=2, counters=CARD)
     assert allocated(node("a"), device_class(), newer, APART[1], *pod_with(claim("c"))) == NONE
 
 
-def test_a_pool_with_counters_apart_is_complete_over_all_nodes():
+def test_pool_with_separate_counters_is_complete_across_nodes():
     slices = [
         slice_("counters", pool="net", of=3, counters=CARD, allNodes=True),
         slice_("net-a", part("x", "10Gi"), pool="net", of=3, nodeName="a"),
@@ -132,13 +134,17 @@ BAD = [("bad", "NoSchedule")]
 
 
 @pytest.mark.parametrize(
-    "devices, rules, wanted, expected",
+    "devices, rules, demand, expected",
     [
         pytest.param(
             [gpu("g0", taints=BAD), gpu("g1")], [], {}, {"c": ["r=g1"]}, id="a tainted device is passed over"
         ),
         pytest.param(
-            [gpu("g0", taints=BAD)], [], {"tolerate": ["bad"]}, {"c": ["r=g0"]}, id="unless it is tolerated"
+            [gpu("g0", taints=BAD)],
+            [],
+            {"tolerate": ["bad"]},
+            {"c": ["r=g0"]},
+            id="a tolerated taint is accepted",
         ),
         pytest.param(
             [gpu("g0", taints=BAD)], [], {"tolerate": [""]}, {"c": ["r=g0"]}, id="an empty key tolerates all"
@@ -201,12 +207,12 @@ BAD = [("bad", "NoSchedule")]
         ),
     ],
 )
-def test_taints(devices, rules, wanted, expected):
+def test_tainted_device_needs_toleration(devices, rules, demand, expected):
     objects = [node("a"), device_class(), slice_on("a", *devices), *rules]
-    assert allocated(*objects, *pod_with(claim("c", request("r", **wanted)))) == expected
+    assert allocated(*objects, *pod_with(claim("c", request("r", **demand)))) == expected
 
 
-def test_taints_count_for_nothing_without_the_gate():
+def test_device_taints_are_ignored_without_gate():
     objects = [node("a"), device_class(), slice_on("a", gpu("g0", taints=BAD)), *pod_with(claim("c"))]
     assert allocated(*objects, gates="DRADeviceTaints=false") == {"c": ["r=g0"]}
 
@@ -220,45 +226,47 @@ def shared(policy=None, total="40"):
 
 
 @pytest.mark.parametrize(
-    "policy, asked, taken",
+    "policy, requested, consumed",
     [
         pytest.param(None, "7", "7", id="without a policy what is asked for"),
-        pytest.param(None, None, "40", id="or everything"),
+        pytest.param(None, None, "40", id="without a request the whole capacity"),
         pytest.param(RANGE, None, "10", id="the default, which need not be a step"),
         pytest.param(RANGE, "1", "4", id="the minimum of a range"),
         pytest.param(RANGE, "9", "12", id="the next step"),
         pytest.param(RANGE, "12", "12", id="a step as it is"),
         pytest.param(RANGE, "31", None, id="more than the maximum cannot be had"),
-        pytest.param({**RANGE, "default": None}, None, None, id="nor all of it where a range ends before"),
+        pytest.param({**RANGE, "default": None}, None, None, id="the whole capacity exceeds the range"),
         pytest.param(VALUES, "6", "10", id="the next listed value"),
         pytest.param(VALUES, "21", None, id="more than all listed values cannot be had"),
         pytest.param({"default": "10"}, "11", "11", id="a policy with nothing but a default"),
     ],
 )
-def test_what_is_taken_of_a_shared_device(policy, asked, taken):
-    wanted = claim("c", request("r", capacity=None if asked is None else {"mem": asked}))
-    cycle = pass_over(node("a"), device_class(), slice_on("a", shared(policy)), user("p", "c"), wanted)["p"]
-    if taken is None:
+def test_request_policy_determines_consumed_capacity(policy, requested, consumed):
+    demand = claim("c", request("r", capacity=None if requested is None else {"mem": requested}))
+    cycle = pass_over(node("a"), device_class(), slice_on("a", shared(policy)), user("p", "c"), demand)["p"]
+    if consumed is None:
         assert cycle["result"] == "unschedulable"
     else:
         (device,) = cycle["allocations"][0]["devices"]
-        assert device["consumedCapacity"] == {"mem": taken}
+        assert device["consumedCapacity"] == {"mem": consumed}
 
 
 def test_claims_share_a_device_until_it_is_full():
-    asked = [claim(f"c{k}", request("r", capacity={f"{DRIVER}/mem": "15"})) for k in range(3)]
+    requested = [claim(f"c{k}", request("r", capacity={f"{DRIVER}/mem": "15"})) for k in range(3)]
     pods = [user(f"p{k}", f"c{k}") for k in range(3)]
-    cycles = pass_over(node("a"), device_class(), slice_on("a", shared()), *pods, *asked)
+    cycles = pass_over(node("a"), device_class(), slice_on("a", shared()), *pods, *requested)
     assert [cycles[f"p{k}"]["result"] for k in range(3)] == ["bound", "bound", "unschedulable"]
     shares = [cycles[f"p{k}"]["allocations"][0]["devices"][0]["shareID"] for k in range(2)]
     assert len(set(shares)) == 2
 
 
 @pytest.mark.parametrize(
-    "device, wanted, expected",
+    "device, demand, expected",
     [
         pytest.param(shared(), {"capacity": {"cores": "1"}}, NONE, id="a capacity that it does not have"),
-        pytest.param(shared(), {"capacity": {"x.example.com/mem": "1"}}, NONE, id="or has in another domain"),
+        pytest.param(
+            shared(), {"capacity": {"x.example.com/mem": "1"}}, NONE, id="a capacity in another domain"
+        ),
         pytest.param(
             gpu("g0", capacity={"mem": "40"}),
             {"capacity": {"mem": "40"}},
@@ -279,12 +287,12 @@ def test_claims_share_a_device_until_it_is_full():
         ),
     ],
 )
-def test_capacity_requests(device, wanted, expected):
+def test_capacity_request_filters_devices(device, demand, expected):
     objects = [
         node("a"),
         device_class(),
         slice_on("a", device),
-        *pod_with(claim("c", request("r", **wanted))),
+        *pod_with(claim("c", request("r", **demand))),
     ]
     assert allocated(*objects) == expected
 
@@ -311,36 +319,38 @@ def test_a_shared_device_belongs_to_one_claim_without_the_gate():
         pytest.param("1.36", "20", NONE, id="1.36 gives it one"),
     ],
 )
-def test_shares_of_one_device_for_one_request(release, amount, expected):
-    wanted = claim("c", request("r", count=2, capacity={"mem": amount}))
-    objects = [node("a"), device_class(), slice_on("a", shared()), *pod_with(wanted)]
+def test_only_1_34_gives_request_two_shares_of_one_device(release, amount, expected):
+    demand = claim("c", request("r", count=2, capacity={"mem": amount}))
+    objects = [node("a"), device_class(), slice_on("a", shared()), *pod_with(demand)]
     assert allocated(*objects, release=release) == expected
 
 
 def test_two_requests_have_shares_of_one_device():
-    wanted = claim("c", *(request(name, capacity={"mem": "20"}) for name in "rs"))
-    objects = [node("a"), device_class(), slice_on("a", shared()), *pod_with(wanted)]
+    demand = claim("c", *(request(name, capacity={"mem": "20"}) for name in "rs"))
+    objects = [node("a"), device_class(), slice_on("a", shared()), *pod_with(demand)]
     assert allocated(*objects) == {"c": ["r=g0", "s=g0"]}
 
 
 def test_a_shared_device_takes_its_counters_once():
     device = gpu("g0", shared=True, capacity={"mem": "40"}, takes={"card": {"memory": "40Gi"}})
     objects = [node("a"), device_class(), slice_on("a", device, counters=CARD)]
-    wanted = claim("c", *(request(name, capacity={"mem": "20"}) for name in "rs"))
-    assert allocated(*objects, *pod_with(wanted)) == {"c": ["r=g0", "s=g0"]}
+    demand = claim("c", *(request(name, capacity={"mem": "20"}) for name in "rs"))
+    assert allocated(*objects, *pod_with(demand)) == {"c": ["r=g0", "s=g0"]}
 
 
 def share_of(device, amount):
-    """Somebody's claim, which has a share of a device."""
-    served = claim("held", has=[("r", "a", device)], at="a", users=["q"])
-    result = served.status.allocation.devices.results[0]
+    """Return another pod's claim, allocated a share of a device."""
+    allocated_claim = claim("held", has=[("r", "a", device)], at="a", users=["q"])
+    result = allocated_claim.status.allocation.devices.results[0]
     share = result.model_copy(update={"share_id": "x", "consumed_capacity": {"mem": amount}})
-    devices = served.status.allocation.devices.model_copy(update={"results": (share,)})
-    allocation = served.status.allocation.model_copy(update={"devices": devices})
-    return served.model_copy(update={"status": served.status.model_copy(update={"allocation": allocation})})
+    devices = allocated_claim.status.allocation.devices.model_copy(update={"results": (share,)})
+    allocation = allocated_claim.status.allocation.model_copy(update={"devices": devices})
+    return allocated_claim.model_copy(
+        update={"status": allocated_claim.status.model_copy(update={"allocation": allocation})}
+    )
 
 
-def test_shares_of_the_input_count():
+def test_input_shares_consume_capacity():
     objects = [node("a"), device_class(), slice_on("a", shared()), share_of("g0", 30)]
     assert ClaimState.of(build_cluster(cluster(*objects))).consumed(0) == {f"{DRIVER}/mem": 30}
     fits = claim("c", request("r", capacity={"mem": "10"}))
@@ -349,8 +359,8 @@ def test_shares_of_the_input_count():
     assert allocated(*objects, *pod_with(exceeds)) == NONE
 
 
-def test_a_shared_device_that_looks_the_same_may_have_less_left():
+def test_identical_shared_devices_differ_by_free_capacity():
     twins = [gpu(name, shared=True, capacity={"mem": "40"}) for name in ("g0", "g1")]
     objects = [node("a"), device_class(), slice_on("a", *twins), share_of("g1", 20)]
-    wanted = claim("c", request("r", capacity={"mem": "20"}), request("s", capacity={"mem": "40"}))
-    assert allocated(*objects, *pod_with(wanted)) == {"c": ["r=g1", "s=g0"]}
+    demand = claim("c", request("r", capacity={"mem": "20"}), request("s", capacity={"mem": "40"}))
+    assert allocated(*objects, *pod_with(demand)) == {"c": ["r=g1", "s=g0"]}

@@ -1,4 +1,4 @@
-"""Shares that are found without a search are those that the search finds."""
+"""The fast path for shared devices returns the same shares as the search."""
 
 from dataclasses import dataclass, field
 from fractions import Fraction
@@ -29,8 +29,8 @@ STEPS = {"default": "1", "validRange": {"min": "1", "max": "3", "step": "2"}}
 
 
 @dataclass
-class Held:
-    """What others hold, by device identity."""
+class FakeUsage:
+    """Usage by other claims, by device identity."""
 
     amounts: dict[int, int] = field(default_factory=dict)
     alone: frozenset[int] = frozenset()
@@ -49,7 +49,7 @@ class Held:
 @st.composite
 def devices_and_claim(draw):
     """Up to five shared devices of some models, and a claim for some of them."""
-    made = [
+    devices = [
         gpu(
             f"g{k}",
             shared=True,
@@ -59,19 +59,21 @@ def devices_and_claim(draw):
         )
         for k in range(draw(st.integers(1, 5)))
     ]
-    wanted = request(
+    resource_claim = request(
         "r",
         *draw(st.sampled_from([(), (model("a"),)])),
         count=draw(st.integers(1, 3)),
         tolerate=draw(st.sampled_from([(), ("bad",)])),
         capacity=draw(st.sampled_from([None, {"mem": "1"}, {"mem": "2"}, {"mem": "500m"}])),
     )
-    return made, claim("c", wanted)
+    return devices, claim("c", resource_claim)
 
 
-def read(made, wanted):
-    whole = build_cluster(cluster(node("a"), device_class(), slice_on("a", *made), wanted, user("p", "c")))
-    index = device_index(whole)
+def inventory_and_specs(devices, resource_claim):
+    cluster_index = build_cluster(
+        cluster(node("a"), device_class(), slice_on("a", *devices), resource_claim, user("p", "c"))
+    )
+    index = device_index(cluster_index)
     spec = index.spec("default/c")
     return index.inventory, [spec]
 
@@ -79,18 +81,18 @@ def read(made, wanted):
 @pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(devices_and_claim(), st.data())
-def test_they_are_those_of_the_search_whatever_others_hold(round_, data):
-    inventory, specs = read(*round_)
+def test_fast_path_matches_search_for_any_usage(round_, data):
+    inventory, specs = inventory_and_specs(*round_)
     view = inventory.view(0)
     numbers = [device.identity for device in inventory.devices]
-    usage = Held(
+    usage = FakeUsage(
         data.draw(st.dictionaries(st.sampled_from(numbers), st.integers(1, 4))),
         data.draw(st.frozensets(st.sampled_from(numbers), max_size=1)),
     )
     for repeated in (False, True):
-        manner = AllocatorOptions(repeated_shares=repeated)
-        expected = allocate_by_search(view, specs, usage, inventory.counters, manner)
-        assert allocate(view, specs, usage, inventory.counters, manner) == expected
+        options = AllocatorOptions(repeated_shares=repeated)
+        expected = allocate_by_search(view, specs, usage, inventory.counters, options)
+        assert allocate(view, specs, usage, inventory.counters, options) == expected
         plain = plain_shares(view, specs, repeated=repeated)
         assert (plain is None) == (repeated and specs[0].requests[0].alternatives[0].count > 1)
 
@@ -98,7 +100,7 @@ def test_they_are_those_of_the_search_whatever_others_hold(round_, data):
 MEM = {"mem": ("4", None)}
 SHARED = gpu("g0", shared=True, capacity=MEM)
 ONE = request("r", capacity={"mem": "1"})
-LEFT = [
+COMPLEX_CLAIMS = [
     pytest.param([gpu("g0")], claim("c", ONE), id="a device of one claim's own"),
     pytest.param([gpu("g0", shared=True, capacity=MEM | {"n": "1"})], claim("c", ONE), id="two capacities"),
     pytest.param([SHARED], claim("c", ONE, request("s")), id="two requests"),
@@ -114,7 +116,7 @@ LEFT = [
 ]
 
 
-@pytest.mark.parametrize("made, wanted", LEFT)
-def test_everything_else_is_left_to_the_search(made, wanted):
-    inventory, specs = read(made, wanted)
+@pytest.mark.parametrize("devices, resource_claim", COMPLEX_CLAIMS)
+def test_fast_path_declines_complex_claims(devices, resource_claim):
+    inventory, specs = inventory_and_specs(devices, resource_claim)
     assert plain_shares(inventory.view(0), specs, repeated=False) is None

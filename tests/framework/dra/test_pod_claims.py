@@ -1,4 +1,4 @@
-"""Which claims a pod has, and why it may have to wait for them."""
+"""Resolving a pod's ResourceClaims, and why PreFilter may reject the pod."""
 
 import pytest
 from support.builders.core import cluster, group, node, pod
@@ -9,11 +9,11 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.index import device_index
 
 
-def waits(*objects):
+def pre_filter_message(*objects):
     """Return the message with which PreFilter rejects the pod."""
     look = Look(node("a"), device_class(), slice_on("a", gpu("g0")), *objects)
-    refusal = look.framework.filter_all(look.state, look.pod).pre_filter
-    text = "" if refusal is None else written(refusal)
+    rejection = look.framework.filter_all(look.state, look.pod).pre_filter
+    text = "" if rejection is None else written(rejection)
     return text.removeprefix("UAU DynamicResources: ")
 
 
@@ -54,11 +54,11 @@ def waits(*objects):
         ),
     ],
 )
-def test_waiting(objects, text):
-    assert waits(*objects) == text
+def test_pre_filter_rejects_pod_with_unusable_claim(objects, text):
+    assert pre_filter_message(*objects) == text
 
 
-def test_an_owner_is_known_by_its_uid():
+def test_claim_owner_is_matched_by_uid():
     def with_uid(builder):
         return builder.changed(lambda d: d["metadata"].update(uid="1"))
 
@@ -68,7 +68,7 @@ def test_an_owner_is_known_by_its_uid():
     meta = owned.metadata.model_copy(update={"owner_references": (other,)})
     stale = owned.model_copy(update={"metadata": meta})
     p = with_uid(user("p", made=[("e", "p-e-x")]))
-    assert "pod is not owner" in waits(p, stale)
+    assert "pod is not owner" in pre_filter_message(p, stale)
 
 
 def grouped(name, **entry):
@@ -79,11 +79,11 @@ def grouped(name, **entry):
     return pod(name).changed(change)
 
 
-MADE = {"resourceClaimStatuses": [{"name": "e", "resourceClaimName": "g-e-x"}]}
+CLAIM_STATUS = {"resourceClaimStatuses": [{"name": "e", "resourceClaimName": "g-e-x"}]}
 
 
 @pytest.mark.parametrize(
-    "gates, entry, found",
+    "gates, entry, claim_key",
     [
         pytest.param("", {"resourceClaimTemplateName": "t"}, "default/g-e-x", id="the group's claim"),
         pytest.param("", {"resourceClaimTemplateName": "u"}, None, id="another source is the pod's own"),
@@ -95,26 +95,26 @@ MADE = {"resourceClaimStatuses": [{"name": "e", "resourceClaimName": "g-e-x"}]}
         ),
     ],
 )
-def test_the_claims_of_a_pod_group(gates, entry, found):
+def test_member_resolves_claim_of_its_group(gates, entry, claim_key):
     owner = group("g", resourceClaims=[{"name": "e", "resourceClaimTemplateName": "t"}])
-    owner = owner.model_copy(update={"status": type(owner.status).model_validate(MADE)})
+    owner = owner.model_copy(update={"status": type(owner.status).model_validate(CLAIM_STATUS)})
     snapshot = cluster(node("a"), grouped("p", **entry), owner, claim("g-e-x"), gates=gates)
     index = device_index(build_cluster(snapshot))
-    if found is None:
+    if claim_key is None:
         with pytest.raises(Exception, match="not created yet"):
             index.claims_of(0)
     else:
         (claimed,) = index.claims_of(0)
-        assert claimed == (found, "default/g")
-        assert index.consumers_of(0, ()) == [(found, "podgroups default/g")]
+        assert claimed == (claim_key, "default/g")
+        assert index.consumers_of(0, ()) == [(claim_key, "podgroups default/g")]
 
 
-def test_a_claim_that_is_listed_twice_is_one():
+def test_claim_listed_twice_counts_once():
     snapshot = cluster(node("a"), user("p", "d", "c", "d"), claim("c"), claim("d"))
     index = device_index(build_cluster(snapshot))
     assert [item.key for item in index.claims_of(0)] == ["default/d", "default/c"]
 
 
-def test_selectors_are_compiled_only_for_pods_that_wait():
+def test_selectors_are_compiled_only_for_pending_pods():
     broken = claim("c", request("r", "1 +"), at="a", has=[("r", "a", "g0")], users=["q"])
-    assert waits(pod("p"), user("q", "c").on("a"), broken) == ""
+    assert pre_filter_message(pod("p"), user("q", "c").on("a"), broken) == ""

@@ -1,4 +1,4 @@
-"""What nodes see of pools, by release; and what their search loses in 1.36: what pod `p` gets on node `a`."""
+"""Pool visibility by release, and the counters that the 1.36 allocator leaks during a search."""
 
 import pytest
 from hypothesis import given, settings
@@ -22,12 +22,12 @@ def part(name, memory="2", **more):
     return gpu(name, takes={"card": {"memory": memory}}, **more)
 
 
-def whole(name, *devices, pool="p", of=2, **more):
+def pool_slice(name, *devices, pool="p", of=2, **more):
     """A slice of a pool that spans nodes."""
     return slice_(name, *devices, pool=pool, of=of, **more)
 
 
-COUNTERS = whole("counters", counters=CARD, of=3)
+COUNTERS = pool_slice("counters", counters=CARD, of=3)
 
 
 @pytest.mark.parametrize(
@@ -37,22 +37,25 @@ COUNTERS = whole("counters", counters=CARD, of=3)
             [slice_on("a", G0, of=2)], {"c": ["r=g0"]}, NONE, id="a pool that lacks a slice gives no device"
         ),
         pytest.param(
-            [whole("s0", G0, nodeName="a"), whole("s1", G1, nodeName="b")],
+            [pool_slice("s0", G0, nodeName="a"), pool_slice("s1", G1, nodeName="b")],
             {"c": ["r=g0"]},
             {"c": ["r=g0"]},
             id="a slice of another node makes a pool complete",
         ),
         pytest.param(
-            [whole("s0", G0, of=1, nodeName="a"), whole("s1", G1, of=1, nodeName="b", generation=2)],
+            [
+                pool_slice("s0", G0, of=1, nodeName="a"),
+                pool_slice("s1", G1, of=1, nodeName="b", generation=2),
+            ],
             {"c": ["r=g0"]},
             {"c": ["r=g0"]},
             id="a node that sees enough does not mind a newer generation elsewhere",
         ),
         pytest.param(
-            [whole("s0", G0, nodeName="a"), whole("s1", G1, nodeName="b", generation=2)],
+            [pool_slice("s0", G0, nodeName="a"), pool_slice("s1", G1, nodeName="b", generation=2)],
             {"c": ["r=g0"]},
             NONE,
-            id="one that sees too little does",
+            id="a node that sees too few slices checks for a newer generation",
         ),
         pytest.param(
             [slice_on("a", G0, name="one", of=2), slice_on("a", G0, name="two", of=2)],
@@ -71,7 +74,7 @@ COUNTERS = whole("counters", counters=CARD, of=3)
             id="and the next pool serves",
         ),
         pytest.param(
-            [whole("s0", G0, nodeName="a"), whole("s1", G0, nodeName="b")],
+            [pool_slice("s0", G0, nodeName="a"), pool_slice("s1", G0, nodeName="b")],
             {"c": ["r=g0"]},
             {"c": ["r=g0"]},
             id="a name that another node's slice has, too, is no fault",
@@ -79,8 +82,8 @@ COUNTERS = whole("counters", counters=CARD, of=3)
         pytest.param(
             [
                 COUNTERS,
-                whole("s0", part("g0"), of=3, nodeName="a"),
-                whole("s1", part("g1"), of=3, nodeName="b"),
+                pool_slice("s0", part("g0"), of=3, nodeName="a"),
+                pool_slice("s1", part("g1"), of=3, nodeName="b"),
             ],
             {"c": ["r=g0"]},
             {"c": ["r=g0"]},
@@ -89,8 +92,8 @@ COUNTERS = whole("counters", counters=CARD, of=3)
         pytest.param(
             [
                 COUNTERS,
-                whole("s0", part("g0"), of=3, nodeName="a"),
-                whole("s1", gpu("g1", takes={"nothing": {"memory": "1"}}), of=3, nodeName="b"),
+                pool_slice("s0", part("g0"), of=3, nodeName="a"),
+                pool_slice("s1", gpu("g1", takes={"nothing": {"memory": "1"}}), of=3, nodeName="b"),
             ],
             {"c": ["r=g0"]},
             FAULTY,
@@ -98,8 +101,8 @@ COUNTERS = whole("counters", counters=CARD, of=3)
         ),
         pytest.param(
             [
-                whole("counters", counters=CARD, of=2, nodeName="b"),
-                whole("s0", part("g0"), nodeName="a"),
+                pool_slice("counters", counters=CARD, of=2, nodeName="b"),
+                pool_slice("s0", part("g0"), nodeName="a"),
             ],
             {"c": ["r=g0"]},
             FAULTY,
@@ -108,16 +111,18 @@ COUNTERS = whole("counters", counters=CARD, of=3)
     ],
 )
 @pytest.mark.parametrize("release", ["1.34", "1.36"])
-def test_pools(release, slices, old, new):
+def test_pool_completeness_and_validity_depend_on_release(release, slices, old, new):
     objects = [node("a"), node("b"), device_class(), *slices, user("p", "c"), claim("c")]
     assert allocated(*objects, release=release) == (old if release == "1.34" else new)
 
 
-def test_all_devices_mind_a_pool_that_the_node_only_has_counters_of():
-    lacking = whole("counters", counters=CARD, of=2)
-    wanted = claim("c", request("r", mode="All"))
-    found = allocated(node("a"), device_class(), lacking, slice_on("a", G0), user("p", "c"), wanted)
-    assert found == (
+def test_all_mode_fails_on_incomplete_pool_with_only_counters():
+    incomplete_slice = pool_slice("counters", counters=CARD, of=2)
+    resource_claim = claim("c", request("r", mode="All"))
+    result = allocated(
+        node("a"), device_class(), incomplete_slice, slice_on("a", G0), user("p", "c"), resource_claim
+    )
+    assert result == (
         "error: claim default/c, request r: asks for all devices, but resource pool gpu.example.com/p is "
         "currently being updated"
     )
@@ -130,35 +135,35 @@ def some_pools(draw):
     number = {(pool, age): draw(st.integers(1, 3)) for pool in "pq" for age in (1, 2)}
     for k in range(draw(st.integers(1, 5))):
         pool, age = draw(st.sampled_from(["p", "p", "q"])), draw(st.sampled_from([1, 1, 1, 2]))
-        facts = {"of": number[pool, age], "generation": age}
-        where = draw(st.sampled_from([{"nodeName": "a"}, {"nodeName": "b"}, {"allNodes": True}, {}]))
+        pool_fields = {"of": number[pool, age], "generation": age}
+        location = draw(st.sampled_from([{"nodeName": "a"}, {"nodeName": "b"}, {"allNodes": True}, {}]))
         if draw(st.integers(0, 3)) == 0:
             names = draw(st.sampled_from([["card"], ["card"], ["other"], ["card", "other"]]))
             counters = {key: {"memory": "4"} for key in names}
-            slices.append(slice_(f"s{k}", pool=pool, counters=counters, **facts, **where))
+            slices.append(slice_(f"s{k}", pool=pool, counters=counters, **pool_fields, **location))
             continue
         names = draw(st.lists(st.sampled_from([f"g{k}", "g0"]), min_size=1, max_size=2, unique=True))
         devices = [draw(st.sampled_from([gpu(name), part(name)])) for name in names]
-        if not where:
-            where = {"perDeviceNodeSelection": True}
+        if not location:
+            location = {"perDeviceNodeSelection": True}
             places = st.sampled_from([{"nodeName": "a"}, {"allNodes": True}])
             devices = [device | draw(places) for device in devices]
-        slices.append(slice_(f"s{k}", *devices, pool=pool, **facts, **where))
+        slices.append(slice_(f"s{k}", *devices, pool=pool, **pool_fields, **location))
     return slices
 
 
 @pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(some_pools(), st.sampled_from(["", "DRAPartitionableDevices=false"]))
-def test_the_checker_sees_the_same_devices(slices, gates):
-    """Both readings of what a pool gives agree; so do they on which pools keep a claim from all devices."""
+def test_checker_and_inventory_see_same_devices(slices, gates):
+    """The inventory and the checker agree on accessible devices and on incomplete pools."""
     snapshot = cluster(node("a"), node("b"), device_class(), *slices, claim("c"), gates=gates)
-    whole_ = build_cluster(snapshot)
-    inventory, served = device_index(whole_).inventory, ServedDevices(snapshot)
+    cluster_index = build_cluster(snapshot)
+    inventory, served = device_index(cluster_index).inventory, ServedDevices(snapshot)
     for n, item in enumerate(snapshot.nodes):
         pools = inventory.view(n).pools
-        ours = {d.id for pool in pools for d in pool.devices if d.reached_from(n)}
-        assert ours == set(served.reached(item))
+        accessible = {d.id for pool in pools for d in pool.devices if d.reached_from(n)}
+        assert accessible == set(served.reached(item))
         incomplete = {pool.name for pool in served.pools(item) if not pool.complete}
         assert {(pool.driver, pool.name) for pool in pools if pool.incomplete} == incomplete
 
@@ -174,38 +179,38 @@ BROKEN = part("g0", taints=[("worn", "NoSchedule")])
         pytest.param("1.34", 2, "", id="1.34 is rebuilt without that fault"),
     ],
 )
-def test_counters_of_a_device_that_is_turned_down_are_lost_in_a_search(release, count, expected):
+def test_1_36_search_leaks_counters_of_tainted_device(release, count, expected):
     slices = [
         slice_on("a", BROKEN, part("g1"), part("g2"), of=2),
         slice_("n", pool="a", of=2, counters=CARD),
     ]
-    wanted = claim("c", request("r", count=count))
-    look = Look(node("a"), device_class(), *slices, user("p", "c"), wanted, release=release)
+    resource_claim = claim("c", request("r", count=count))
+    look = Look(node("a"), device_class(), *slices, user("p", "c"), resource_claim, release=release)
     result = look.framework.filter_all(look.state, look.pod)
     assert written(result.status(0)) == expected
     assert look.framework.filter_node(look.state, look.pod, 0).ok, "the rules permit it"
 
 
-def test_a_plan_does_not_lose_them():
-    """What is admissible does not depend on where a search has looked first; greedy's plan replays, too."""
+def test_optimal_plan_is_not_limited_by_leaked_counters():
+    """Admissibility does not depend on search order; the greedy plan also replays."""
     slices = [
         slice_on("a", BROKEN, part("g1"), part("g2"), of=2),
         slice_("n", pool="a", of=2, counters=CARD),
     ]
-    around = [node("a"), device_class(), *slices, user("p", "c"), claim("c", request("r", count=2))]
-    assert pass_over(*around)["p"]["result"] == "unschedulable"
-    optimal, greedy = solve_both(cluster(*around), SolveOptions(workers=1))
+    objects = [node("a"), device_class(), *slices, user("p", "c"), claim("c", request("r", count=2))]
+    assert pass_over(*objects)["p"]["result"] == "unschedulable"
+    optimal, greedy = solve_both(cluster(*objects), SolveOptions(workers=1))
     assert optimal.placed() == {"default/p": "a"}
     assert greedy.placed() == {}
     assert optimal.stats.verified
     assert greedy.stats.verified
 
 
-def test_a_constraint_loses_them_as_well():
+def test_search_leaks_counters_of_device_failing_constraint():
     """g0 is chosen, g1 lies on another board: its counters are gone when g2 comes."""
     devices = [gpu("g0", numa=0, takes={"card": {"memory": "2"}}), part("g1", numa=1), part("g2", numa=0)]
     slices = [slice_on("a", *devices, of=2), slice_("n", pool="a", of=2, counters=CARD)]
-    wanted = claim("c", request("r", count=2), match="numa")
-    look = Look(node("a"), device_class(), *slices, user("p", "c"), wanted)
+    resource_claim = claim("c", request("r", count=2), match="numa")
+    look = Look(node("a"), device_class(), *slices, user("p", "c"), resource_claim)
     assert written(look.framework.filter_all(look.state, look.pod).status(0)) == NONE
     assert look.framework.filter_node(look.state, look.pod, 0).ok

@@ -1,4 +1,4 @@
-"""Following an answer: what the allocator chose can be followed, and what else can be keeps the rules."""
+"""`retrace` accepts the allocator's results, and any other allocation that it accepts is valid."""
 
 from dataclasses import replace
 
@@ -16,7 +16,7 @@ from kubestow.framework.state.state import State
 ROUNDS = [(make, seed) for make in (tiny_devices, tiny_mixed) for seed in range(150)]
 
 
-def answers(snapshot):
+def allocations(snapshot):
     """Yield (cluster, node, the claims with what the allocator gives them) of each pod on each node."""
     cluster = build_cluster(snapshot)
     index = device_index(cluster)
@@ -30,64 +30,72 @@ def answers(snapshot):
             framework = framework_for(cluster, i)
             if not framework.filter_node(state, i, n).ok:
                 continue
-            brought = framework.reserve(state, i, n)
-            wanted = [claim.key for claim in index.claims_of(i) if claim.key in brought]
-            if wanted:
-                yield cluster, state, n, {key: brought[key] for key in wanted}
+            reserved = framework.reserve(state, i, n)
+            claim_keys = [claim.key for claim in index.claims_of(i) if claim.key in reserved]
+            if claim_keys:
+                yield cluster, state, n, {key: reserved[key] for key in claim_keys}
 
 
 def verdict(cluster, state, n, answer):
     index = device_index(cluster)
-    return retrace(index, state.claims, n, [(index.spec(key), given) for key, given in answer.items()])
+    return retrace(
+        index, state.claims, n, [(index.spec(key), allocation) for key, allocation in answer.items()]
+    )
 
 
 def swapped(cluster, n, answer):
     """Yield the answers in which one device is another one of the same kind of sharing."""
     devices = [d for pool in device_index(cluster).inventory.view(n).pools for d in pool.devices]
     by_id = {device.id: device for device in devices}
-    for key, given in answer.items():
-        for k, result in enumerate(given.results):
+    for key, allocation in answer.items():
+        for k, result in enumerate(allocation.results):
             for other in devices:
                 if other.id == result.id or other.shared != by_id[result.id].shared:
                     continue
-                results = (*given.results[:k], replace(result, id=other.id), *given.results[k + 1 :])
-                reach = node_selector_for([by_id[r.id] for r in results], cluster.node_names[n])
-                yield {**answer, key: Allocation(results, reach)}
+                results = (
+                    *allocation.results[:k],
+                    replace(result, id=other.id),
+                    *allocation.results[k + 1 :],
+                )
+                selector = node_selector_for([by_id[r.id] for r in results], cluster.node_names[n])
+                yield {**answer, key: Allocation(results, selector)}
 
 
-def judged(cluster, state, n, answer):
-    """Say what the checker finds wrong; it knows what is asked for from the objects."""
+def checker_faults(cluster, state, n, answer):
+    """Return the faults that the checker finds; it reads the requests from the objects."""
     index = device_index(cluster)
     name = cluster.node_names[n]
-    new = [NewAllocation(k, index.claims[k].spec.devices, given, name) for k, given in answer.items()]
-    held = {k: given for k, given in state.claims.allocations.items() if k not in answer}
-    return list(faults(cluster.snapshot, new, held))
+    new = [
+        NewAllocation(k, index.claims[k].spec.devices, allocation, name) for k, allocation in answer.items()
+    ]
+    existing = {k: allocation for k, allocation in state.claims.allocations.items() if k not in answer}
+    return list(faults(cluster.snapshot, new, existing))
 
 
 @pytest.mark.parametrize("make, seed", ROUNDS)
-def test_the_allocators_own_answer_can_be_followed(make, seed):
-    for cluster, state, n, answer in answers(make(seed)):
+def test_retrace_accepts_allocator_result(make, seed):
+    for cluster, state, n, answer in allocations(make(seed)):
         assert verdict(cluster, state, n, answer) == ""
 
 
 @pytest.mark.parametrize("make, seed", ROUNDS)
-def test_other_answers_that_can_be_followed_are_within_the_rules(make, seed):
-    for cluster, state, n, answer in answers(make(seed)):
+def test_allocations_accepted_by_retrace_pass_checker(make, seed):
+    for cluster, state, n, answer in allocations(make(seed)):
         for other in swapped(cluster, n, answer):
             if verdict(cluster, state, n, other) == "":
-                assert judged(cluster, state, n, other) == []
+                assert checker_faults(cluster, state, n, other) == []
 
 
 @pytest.mark.slow
-def test_both_kinds_of_other_answers_are_there():
-    """Many can be followed, many cannot, for more than a few reasons."""
-    followed, refused = 0, set()
+def test_swapped_allocations_include_accepted_and_rejected():
+    """Many are accepted, and the others are rejected for several reasons."""
+    accepted, rejection_reasons = 0, set()
     for make, seed in ROUNDS:
-        for cluster, state, n, answer in answers(make(seed)):
+        for cluster, state, n, answer in allocations(make(seed)):
             for other in swapped(cluster, n, answer):
                 fault = verdict(cluster, state, n, other)
-                followed += not fault
+                accepted += not fault
                 if fault:
-                    refused.add(fault.partition(", ")[2].partition(" ")[0] or fault.split()[0])
-    assert followed > 200
-    assert len(refused) > 1
+                    rejection_reasons.add(fault.partition(", ")[2].partition(" ")[0] or fault.split()[0])
+    assert accepted > 200
+    assert len(rejection_reasons) > 1

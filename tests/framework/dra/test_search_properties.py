@@ -63,7 +63,7 @@ def some_device(draw, k):
 
 
 @st.composite
-def some_want(draw, make, name, *, everything=True):
+def some_request(draw, make, name, *, everything=True):
     expressions = draw(st.sampled_from([[], [], [GUARDED], ["device.allowMultipleAllocations"]]))
     if everything and draw(st.integers(0, 5)) == 0:
         return make(name, "!device.allowMultipleAllocations", *expressions, mode="All")
@@ -81,11 +81,11 @@ def some_claim(draw, name, *, everything=True):
     requests = []
     for k in range(draw(st.integers(1, 2))):
         if draw(st.integers(0, 2)):
-            requests.append(draw(some_want(request, f"r{k}", everything=everything)))
+            requests.append(draw(some_request(request, f"r{k}", everything=everything)))
         else:
             # 'All' in a later alternative is where upstream 1.34.1 itself goes astray.
-            wants = [draw(some_want(alternative, f"s{w}", everything=False)) for w in range(2)]
-            requests.append(first_of(f"r{k}", *wants))
+            alternatives = [draw(some_request(alternative, f"s{w}", everything=False)) for w in range(2)]
+            requests.append(first_of(f"r{k}", *alternatives))
     kind = draw(st.sampled_from([None, "match", "distinct"]))
     over = draw(st.sampled_from([(), ("r0",)])) if kind else ()
     attribute = draw(st.sampled_from(["numa", "model"]))
@@ -95,10 +95,10 @@ def some_claim(draw, name, *, everything=True):
 @st.composite
 def some_round(draw):
     """A pod with one or two claims, a node with up to four devices, one of which may be in use."""
-    made = [draw(some_device(k)) for k in range(draw(st.integers(2, 4)))]
+    device_list = [draw(some_device(k)) for k in range(draw(st.integers(2, 4)))]
     claims = [draw(some_claim(f"c{k}")) for k in range(draw(st.sampled_from([1, 1, 2])))]
-    objects = [slice_on("a", *made, counters=CARD), *claims]
-    if draw(st.integers(0, 3)) == 0 and not made[0]["allowMultipleAllocations"]:
+    objects = [slice_on("a", *device_list, counters=CARD), *claims]
+    if draw(st.integers(0, 3)) == 0 and not device_list[0]["allowMultipleAllocations"]:
         objects.append(claim("held", has=[("r", "a", "g0")], at="a", users=["q"]))
     if draw(st.integers(0, 4)) == 0:
         objects.append(taint_rule("rule", "bad", "NoSchedule", GUARDED))
@@ -106,19 +106,19 @@ def some_round(draw):
     return cluster(node("a"), device_class(), owner, *objects, release=draw(RELEASES))
 
 
-def taken_of(device, asked):
+def consumed_capacity(device, requested):
     """What a request takes of a shared device; None where it cannot."""
     capacity = device.capacity["mem"]
     if capacity.request_policy is None:
-        amount = capacity.value if asked is None else asked
+        amount = capacity.value if requested is None else requested
     else:
-        amount = 2 if asked is None else next(value for value in (2, 4) if value >= asked)
+        amount = 2 if requested is None else next(value for value in (2, 4) if value >= requested)
     return ((f"{DRIVER}/mem", amount),)
 
 
-def choices(made, want, name):
-    """Every choice of devices for one want, in order: results, whatever the rules say."""
-    asked = (want.capacity.requests if want.capacity else {}).get("mem")
+def choices(device_list, device_request, name):
+    """Return every choice of devices for one request, in order, whether valid or not."""
+    requested = (device_request.capacity.requests if device_request.capacity else {}).get("mem")
 
     def results(chosen):
         return tuple(
@@ -126,66 +126,76 @@ def choices(made, want, name):
                 name,
                 DeviceId(DRIVER, "a", device.name),
                 share=str(k) if device.allow_multiple_allocations else "",
-                consumed=taken_of(device, asked) if device.allow_multiple_allocations else (),
+                consumed=consumed_capacity(device, requested) if device.allow_multiple_allocations else (),
             )
             for k, device in enumerate(chosen)
         )
 
-    if want.allocation_mode == "All":
-        sizes = range(1, len(made) + 1)
-        return map(results, chain.from_iterable(combinations(made, size) for size in sizes))
-    if any(device.allow_multiple_allocations for device in made):
-        return map(results, product(made, repeat=want.count))
-    return map(results, permutations(made, want.count))
+    if device_request.allocation_mode == "All":
+        sizes = range(1, len(device_list) + 1)
+        return map(results, chain.from_iterable(combinations(device_list, size) for size in sizes))
+    if any(device.allow_multiple_allocations for device in device_list):
+        return map(results, product(device_list, repeat=device_request.count))
+    return map(results, permutations(device_list, device_request.count))
 
 
-def options(made, wanted):
+def options(device_list, requested_claims):
     """Every choice for one claim, in the allocator's order."""
     per_request = []
-    for item in wanted.spec.devices.requests:
+    for item in requested_claims.spec.devices.requests:
         if item.exactly is not None:
-            per_request.append(list(choices(made, item.exactly, item.name)))
+            per_request.append(list(choices(device_list, item.exactly, item.name)))
         else:
-            wants = item.first_available
-            per_request.append([c for want in wants for c in choices(made, want, f"{item.name}/{want.name}")])
+            alternatives = item.first_available
+            per_request.append(
+                [
+                    c
+                    for device_request in alternatives
+                    for c in choices(device_list, device_request, f"{item.name}/{device_request.name}")
+                ]
+            )
     for parts in product(*per_request):
         yield Allocation(tuple(chain.from_iterable(parts)), ON_A)
 
 
 def first_answer(snapshot):
     """The first choice for all claims of the pod that the checker accepts; None where it accepts none."""
-    made = snapshot.resource_slices[0].spec.devices
-    wanted = [item for item in snapshot.resource_claims if item.name != "held"]
-    held = {}
-    if len(wanted) < len(snapshot.resource_claims):
-        held = {"default/held": Allocation((DeviceResult("r", DeviceId(DRIVER, "a", "g0")),), ON_A)}
-    good = [
+    device_list = snapshot.resource_slices[0].spec.devices
+    requested_claims = [item for item in snapshot.resource_claims if item.name != "held"]
+    existing = {}
+    if len(requested_claims) < len(snapshot.resource_claims):
+        existing = {"default/held": Allocation((DeviceResult("r", DeviceId(DRIVER, "a", "g0")),), ON_A)}
+    valid_options = [
         [
             option
-            for option in options(made, item)
-            if not any(True for _ in check(snapshot, [(item, option)], held))
+            for option in options(device_list, item)
+            if not any(True for _ in check(snapshot, [(item, option)], existing))
         ]
-        for item in wanted
+        for item in requested_claims
     ]
-    for combined in product(*good):
-        if not any(True for _ in check(snapshot, list(zip(wanted, combined, strict=True)), held)):
-            return {item.name: devices(option) for item, option in zip(wanted, combined, strict=True)}
+    for combined in product(*valid_options):
+        if not any(
+            True for _ in check(snapshot, list(zip(requested_claims, combined, strict=True)), existing)
+        ):
+            return {
+                item.name: devices(option) for item, option in zip(requested_claims, combined, strict=True)
+            }
     return None
 
 
-def check(snapshot, pairs, held):
+def check(snapshot, pairs, existing):
     new = [NewAllocation(item.key, item.spec.devices, option, "a") for item, option in pairs]
-    return faults(snapshot, new, held)
+    return faults(snapshot, new, existing)
 
 
 @pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(some_round())
-def test_the_first_of_all_answers(snapshot):
-    whole = build_cluster(snapshot)
-    state = State.initial(whole)
-    (i,) = whole.pending
-    framework = framework_for(whole, i)
+def test_allocator_returns_first_valid_allocation(snapshot):
+    cluster_index = build_cluster(snapshot)
+    state = State.initial(cluster_index)
+    (i,) = cluster_index.pending
+    framework = framework_for(cluster_index, i)
     status = framework.filter_node(state, i, 0)
     if status.code is Code.ERROR:
         assert "claim constraint" in status.message
@@ -194,19 +204,19 @@ def test_the_first_of_all_answers(snapshot):
     if not status.ok:
         assert expected is None
         return
-    index = device_index(whole)
+    index = device_index(cluster_index)
     keys = [item.key for item in index.claims_of(i)]
-    manner = AllocatorOptions(whole.release.repeated_shares, lost_counters=False)
+    allocator_options = AllocatorOptions(cluster_index.release.repeated_shares, lost_counters=False)
     specs, inventory = [index.spec(key) for key in keys], index.inventory
-    found = allocate(inventory.view(0), specs, state.claims, inventory.counters, manner)
-    permitted = {key: write(key, picks, "a") for key, picks in zip(keys, found, strict=True)}
+    picks_by_claim = allocate(inventory.view(0), specs, state.claims, inventory.counters, allocator_options)
+    permitted = {key: write(key, picks, "a") for key, picks in zip(keys, picks_by_claim, strict=True)}
     assert {key.partition("/")[2]: devices(allocation) for key, allocation in permitted.items()} == expected
     # A search that loses counters may find other devices; they are within the rules.
-    brought = framework.reserve(state, i, 0)
-    held = {key: given for key, given in index.initial_allocations.items() if key not in keys}
-    pairs = [(index.claims[key], given) for key, given in brought.items()]
-    assert list(check(snapshot, pairs, held)) == []
-    assert whole.release.lost_counters or brought == permitted
+    reserved = framework.reserve(state, i, 0)
+    existing = {key: result for key, result in index.initial_allocations.items() if key not in keys}
+    pairs = [(index.claims[key], result) for key, result in reserved.items()]
+    assert list(check(snapshot, pairs, existing)) == []
+    assert cluster_index.release.lost_counters or reserved == permitted
 
 
 @st.composite
@@ -234,19 +244,19 @@ def some_cluster(draw):
 @pytest.mark.slow
 @settings(max_examples=60, deadline=None)
 @given(some_cluster())
-def test_no_round_breaks_a_rule(snapshot):
-    whole = build_cluster(snapshot)
-    state = State.initial(whole)
-    ledger = PdbTracker(whole)
+def test_random_round_allocations_pass_checker(snapshot):
+    cluster_index = build_cluster(snapshot)
+    state = State.initial(cluster_index)
+    pdb_tracker = PdbTracker(cluster_index)
     new = []
-    for i in whole.pending:
-        cycle = schedule_one(framework_for(whole, i), state, i, ledger)
-        note(f"{whole.pods[i].key}: {cycle.outcome} {cycle.message(whole.n_nodes)}")
+    for i in cluster_index.pending:
+        cycle = schedule_one(framework_for(cluster_index, i), state, i, pdb_tracker)
+        note(f"{cluster_index.pods[i].key}: {cycle.outcome} {cycle.message(cluster_index.n_nodes)}")
         specs = {item.key: item.spec.devices for item in snapshot.resource_claims}
         new += [
-            NewAllocation(key, specs[key], allocation, whole.node_names[cycle.node])
+            NewAllocation(key, specs[key], allocation, cluster_index.node_names[cycle.node])
             for key, allocation in cycle.allocations.items()
         ]
-        apply(state, cycle, ledger)
+        apply(state, cycle, pdb_tracker)
     assert list(faults(snapshot, new)) == []
     assert {item.key: item.allocation for item in new} == dict(state.claims.allocations)

@@ -1,4 +1,4 @@
-"""From changes to events, and which registrations an event meets."""
+"""Deriving cluster events from object changes, and matching them to registrations."""
 
 import pytest
 from support.builders.changes import built, events
@@ -32,8 +32,8 @@ def finished(builder):
     return builder.changed(lambda d: d["status"].update(phase="Succeeded"))
 
 
-def claims(**made):
-    statuses = [{"name": name, "resourceClaimName": claim} for name, claim in made.items()]
+def claims(**claim_names):
+    statuses = [{"name": name, "resourceClaimName": claim} for name, claim in claim_names.items()]
     return pod("p").changed(lambda d: d["status"].update(resourceClaimStatuses=statuses))
 
 
@@ -139,15 +139,15 @@ def annotated(builder):
         pytest.param(CLASS, None, ["storage.k8s.io/StorageClassDelete"], id="another kind goes"),
     ],
 )
-def test_a_change_makes_events(old, new, expected):
+def test_object_change_produces_events(old, new, expected):
     assert events(old, new) == expected
 
 
-def test_a_kind_that_nobody_watches_makes_no_event():
+def test_unwatched_kind_produces_no_event():
     assert occurrences(None, namespace("a")) == ()
 
 
-def test_a_pod_replaced_by_one_of_the_same_name_goes_and_comes():
+def test_replaced_pod_produces_delete_and_add():
     def pod_with(uid):
         item = built(P)
         return item.model_copy(update={"metadata": item.metadata.model_copy(update={"uid": uid})})
@@ -174,7 +174,10 @@ PODS = ClusterEvent(Resource.POD, Action.ADD | Action.DELETE | Action.UPDATE_POD
         pytest.param(NODES, ASSIGNED_POD_DELETE, False, id="another resource"),
         pytest.param(PODS, ASSIGNED_POD_DELETE, True, id="Pod stands for assigned pods"),
         pytest.param(
-            PODS, ClusterEvent(Resource.UNSCHEDULABLE_POD, Action.ADD), True, id="and for waiting ones"
+            PODS,
+            ClusterEvent(Resource.UNSCHEDULABLE_POD, Action.ADD),
+            True,
+            id="Pod also covers pending pods",
         ),
         pytest.param(
             PODS,
@@ -188,15 +191,15 @@ PODS = ClusterEvent(Resource.POD, Action.ADD | Action.DELETE | Action.UPDATE_POD
             True,
             id="a general update meets a registered general update",
         ),
-        pytest.param(ANY_EVENT, NODE_ADD, True, id="who registers everything gets everything"),
+        pytest.param(ANY_EVENT, NODE_ADD, True, id="the wildcard matches every event"),
         pytest.param(NODES, FORCE_ACTIVATE, False, id="an event about everything is not about nodes"),
     ],
 )
-def test_an_event_meets_a_registration(registered, incoming, expected):
+def test_event_matches_registration(registered, incoming, expected):
     assert matches(registered, incoming) is expected
 
 
-def test_events_are_spelled_as_upstream_spells_them():
+def test_event_names_match_upstream():
     assert PODS.names == ("PodAdd", "PodDelete", "PodUpdatePodLabel")
     assert str(ClusterEvent(Resource.CSI_DRIVER, Action.UPDATE)) == "storage.k8s.io/CSIDriverUpdate"
     assert str(FORCE_ACTIVATE) == "ForceActivate"

@@ -1,4 +1,4 @@
-"""KEP-3990: what wakes a pod whose constraint may fall back."""
+"""Queueing hints for spread constraints with fallback criteria (KEP-3990)."""
 
 from datetime import UTC, datetime
 
@@ -20,20 +20,22 @@ def condition(kind, status, reason=None, at=REJECTED):
 
 REJECTION = condition("PodScheduled", "False", "Unschedulable")
 GATED = condition("PodScheduled", "False", "SchedulingGated")
-COMING, HOPELESS = (condition("NodeProvisioningInProgress", status) for status in ("True", "False"))
+PROVISIONING, PROVISIONING_FAILED = (
+    condition("NodeProvisioningInProgress", status) for status in ("True", "False")
+)
 
 
-def waiting(*conditions, criteria=("NodeProvisioningFailed",), nominated=None):
+def pending_pod(*conditions, criteria=("NodeProvisioningFailed",), nominated=None):
     """Return a pod with a constraint of these criteria; without any, one that has no constraint."""
-    made = pod("p").label(app="x")
+    builder = pod("p").label(app="x")
     if criteria:
-        made = made.spread("zone", fallback=criteria)
+        builder = builder.spread("zone", fallback=criteria)
 
     def change(document):
         document["metadata"]["creationTimestamp"] = CREATED
         document["status"] |= {"conditions": list(conditions), "nominatedNodeName": nominated}
 
-    return made.changed(change).build()
+    return builder.changed(change).build()
 
 
 def configuration(timeout=None, defaults=()):
@@ -42,8 +44,8 @@ def configuration(timeout=None, defaults=()):
         "defaultConstraints": list(defaults),
         "defaultingType": "List",
     }
-    given = {name: value for name, value in args.items() if value is not None}
-    profile = {"pluginConfig": [{"name": "PodTopologySpread", "args": given}]}
+    set_args = {name: value for name, value in args.items() if value is not None}
+    profile = {"pluginConfig": [{"name": "PodTopologySpread", "args": set_args}]}
     return KubeSchedulerConfiguration.model_validate({"profiles": [profile]})
 
 
@@ -59,97 +61,114 @@ DEFAULT = {
     "old, new, queue",
     [
         pytest.param(
-            waiting(REJECTION),
-            waiting(REJECTION, HOPELESS),
+            pending_pod(REJECTION),
+            pending_pod(REJECTION, PROVISIONING_FAILED),
             True,
             id="the autoscaler gives up: it falls back",
         ),
-        pytest.param(waiting(REJECTION), waiting(REJECTION, COMING), False, id="a node is coming: it waits"),
         pytest.param(
-            waiting(REJECTION, COMING),
-            waiting(REJECTION, HOPELESS),
+            pending_pod(REJECTION),
+            pending_pod(REJECTION, PROVISIONING),
+            False,
+            id="a node is coming: it waits",
+        ),
+        pytest.param(
+            pending_pod(REJECTION, PROVISIONING),
+            pending_pod(REJECTION, PROVISIONING_FAILED),
             True,
             id="the node did not come: it falls back",
         ),
         pytest.param(
-            waiting(REJECTION, HOPELESS), waiting(REJECTION, COMING), False, id="the constraint is hard again"
+            pending_pod(REJECTION, PROVISIONING_FAILED),
+            pending_pod(REJECTION, PROVISIONING),
+            False,
+            id="the constraint is hard again",
         ),
         pytest.param(
-            waiting(REJECTION, HOPELESS),
-            waiting({**REJECTION, "message": "other"}, HOPELESS),
+            pending_pod(REJECTION, PROVISIONING_FAILED),
+            pending_pod({**REJECTION, "message": "other"}, PROVISIONING_FAILED),
             False,
             id="what fell back before does not wake it again",
         ),
         pytest.param(
-            waiting(criteria=("PreemptionFailed",)),
-            waiting(REJECTION, criteria=("PreemptionFailed",)),
+            pending_pod(criteria=("PreemptionFailed",)),
+            pending_pod(REJECTION, criteria=("PreemptionFailed",)),
             True,
             id="its own rejection, where preemption is the criterion",
         ),
         pytest.param(
-            waiting(criteria=("PreemptionFailed",)),
-            waiting(GATED, criteria=("PreemptionFailed",)),
+            pending_pod(criteria=("PreemptionFailed",)),
+            pending_pod(GATED, criteria=("PreemptionFailed",)),
             False,
             id="a gate is no rejection",
         ),
         pytest.param(
-            waiting(REJECTION, criteria=BOTH, nominated="n"),
-            waiting(REJECTION, HOPELESS, criteria=BOTH, nominated="n"),
+            pending_pod(REJECTION, criteria=BOTH, nominated="n"),
+            pending_pod(REJECTION, PROVISIONING_FAILED, criteria=BOTH, nominated="n"),
             False,
             id="all criteria have to hold",
         ),
         pytest.param(
-            waiting(REJECTION, criteria=()),
-            waiting(REJECTION, HOPELESS, criteria=()),
+            pending_pod(REJECTION, criteria=()),
+            pending_pod(REJECTION, PROVISIONING_FAILED, criteria=()),
             False,
             id="no criteria",
         ),
     ],
 )
-def test_its_own_status(old, new, queue):
+def test_status_update_requeues_pod_when_fallback_starts(old, new, queue):
     case = HintCase("case", "PodTopologySpread", old, old, new)
     assert judge(case).queue == queue
     assert not judge(case, FeatureGates.parse("PodTopologySpreadFallbackMode=false")).queue
 
 
-def test_a_default_constraint_wakes_like_any_other():
-    old, new = waiting(REJECTION, criteria=()), waiting(REJECTION, HOPELESS, criteria=())
+def test_default_constraint_fallback_requeues_pod():
+    old, new = pending_pod(REJECTION, criteria=()), pending_pod(REJECTION, PROVISIONING_FAILED, criteria=())
     settings = configuration(defaults=[DEFAULT])
     assert judge(HintCase("case", "PodTopologySpread", old, old, new, configuration=settings)).queue
 
 
 def time_case(item, now, **settings):
     moment = datetime.fromisoformat(now).astimezone(UTC)
-    made = configuration(**settings)
-    return HintCase("case", "PodTopologySpread", item, None, None, time=moment, configuration=made)
+    scheduler_configuration = configuration(**settings)
+    return HintCase(
+        "case", "PodTopologySpread", item, None, None, time=moment, configuration=scheduler_configuration
+    )
 
 
 @pytest.mark.parametrize(
     "item, now, queue",
     [
-        pytest.param(waiting(REJECTION), "2026-03-01T08:14:59Z", False, id="it counts from the rejection"),
-        pytest.param(waiting(REJECTION), "2026-03-01T08:15:00Z", True, id="and ends after the timeout"),
-        pytest.param(waiting(REJECTION, COMING), "2026-03-01T09:00:00Z", False, id="a node is coming"),
         pytest.param(
-            waiting(REJECTION, HOPELESS), "2026-03-01T09:00:00Z", False, id="the status woke it before"
+            pending_pod(REJECTION), "2026-03-01T08:14:59Z", False, id="it counts from the rejection"
         ),
-        pytest.param(waiting(), "2026-03-01T09:00:00Z", False, id="its creation does not count"),
-        pytest.param(waiting(GATED), "2026-03-01T09:00:00Z", False, id="nor the time behind a gate"),
+        pytest.param(pending_pod(REJECTION), "2026-03-01T08:15:00Z", True, id="and ends after the timeout"),
         pytest.param(
-            waiting(REJECTION, criteria=("PreemptionFailed",)),
+            pending_pod(REJECTION, PROVISIONING), "2026-03-01T09:00:00Z", False, id="a node is coming"
+        ),
+        pytest.param(
+            pending_pod(REJECTION, PROVISIONING_FAILED),
+            "2026-03-01T09:00:00Z",
+            False,
+            id="the status woke it before",
+        ),
+        pytest.param(pending_pod(), "2026-03-01T09:00:00Z", False, id="its creation does not count"),
+        pytest.param(pending_pod(GATED), "2026-03-01T09:00:00Z", False, id="nor the time behind a gate"),
+        pytest.param(
+            pending_pod(REJECTION, criteria=("PreemptionFailed",)),
             "2026-03-01T09:00:00Z",
             False,
             id="another criterion",
         ),
     ],
 )
-def test_the_passing_of_time(item, now, queue):
+def test_provisioning_timeout_requeues_pod(item, now, queue):
     case = time_case(item, now, timeout="5m")
     assert judge(case).queue == queue
     assert not judge(case, FeatureGates.parse("PodTopologySpreadFallbackMode=false")).queue
     assert not judge(time_case(item, now)).queue
 
 
-def test_time_passes_for_default_constraints_too():
-    item = waiting(REJECTION, criteria=())
+def test_provisioning_timeout_applies_to_default_constraints():
+    item = pending_pod(REJECTION, criteria=())
     assert judge(time_case(item, "2026-03-01T08:15:00Z", timeout="5m", defaults=[DEFAULT])).queue

@@ -1,4 +1,4 @@
-"""What wakes the members of a group that waits for members, or for its object."""
+"""Queueing hints for members of a group that lacks members or its PodGroup."""
 
 import pytest
 from support.builders.core import composite, group, node, pod
@@ -11,12 +11,12 @@ from kubestow.models.kubernetes.scheduling import PodGroup
 
 
 def member(name, group="g"):
-    made = pod(name)
-    return made.changed(lambda d: d["spec"].update(schedulingGroup={"podGroupName": group}))
+    builder = pod(name)
+    return builder.changed(lambda d: d["spec"].update(schedulingGroup={"podGroupName": group}))
 
 
-def pod_group(least, name="g"):
-    policy = {"basic": {}} if least is None else {"gang": {"minCount": least}}
+def pod_group(min_count, name="g"):
+    policy = {"basic": {}} if min_count is None else {"gang": {"minCount": min_count}}
     return PodGroup.model_validate({"metadata": {"name": name}, "spec": {"schedulingPolicy": policy}})
 
 
@@ -37,22 +37,22 @@ def pod_group(least, name="g"):
         pytest.param(None, node("n").build(), False, id="a node comes"),
     ],
 )
-def test_a_member_that_waits(old, new, queue):
+def test_gang_member_is_requeued_by_changes_to_its_group(old, new, queue):
     case = HintCase("case", "GangScheduling", member("a").build(), old, new)
     assert judge(case).queue == queue
     for gate in ("GangScheduling", "GenericWorkload"):
         assert not judge(case, FeatureGates.parse(f"{gate}=false")).queue
 
 
-def test_a_pod_of_no_group_waits_for_none():
+def test_pod_without_group_is_not_requeued():
     for new in (member("b").build(), pod_group(2)):
         assert not judge(HintCase("case", "GangScheduling", pod("a").build(), None, new)).queue
 
 
 ROOT, INNER = composite("root"), composite("inner", parent="root")
-MINE, BESIDE = group("g", gang=2, parent="inner"), group("beside", gang=3, parent="root")
+OWN_GROUP, SIBLING = group("g", gang=2, parent="inner"), group("beside", gang=3, parent="root")
 ALONE, ELSEWHERE = group("alone", gang=2), group("else", gang=2, parent="other")
-TREE = (ROOT, INNER, MINE, BESIDE, ALONE, ELSEWHERE, composite("other"))
+TREE = (ROOT, INNER, OWN_GROUP, SIBLING, ALONE, ELSEWHERE, composite("other"))
 
 # what changes (old, new), and whether a member of `g` is tried again where trees are known, and where not
 CHANGES = {
@@ -62,16 +62,21 @@ CHANGES = {
     "a pod of a group of another tree": (None, member("b", "else").build(), False, False),
     "a pod of a group without a tree": (None, member("b", "alone").build(), False, False),
     "a pod of a group that is not there": (None, member("b", "gone").build(), False, False),
-    "the group comes": (None, MINE, True, True),
-    "another group of the tree comes": (None, BESIDE, True, False),
+    "the group comes": (None, OWN_GROUP, True, True),
+    "another group of the tree comes": (None, SIBLING, True, False),
     "a group of another tree comes": (None, ELSEWHERE, False, False),
     "the root comes": (None, ROOT, True, False),
     "a composite pod group above it comes": (None, INNER, True, False),
     "a composite pod group of the tree comes elsewhere": (None, composite("new", parent="root"), True, False),
     "the root of another tree comes": (None, composite("other"), False, False),
     "one whose own parent is missing comes": (None, composite("new", parent="gone"), False, False),
-    "another group of the tree asks for fewer": (BESIDE, group("beside", gang=1, parent="root"), True, False),
-    "it asks for more": (BESIDE, group("beside", gang=4, parent="root"), False, False),
+    "another group of the tree asks for fewer": (
+        SIBLING,
+        group("beside", gang=1, parent="root"),
+        True,
+        False,
+    ),
+    "it asks for more": (SIBLING, group("beside", gang=4, parent="root"), False, False),
     "a composite pod group changes": (composite("root", gang=2), composite("root", gang=1), False, False),
     "a composite pod group goes": (composite("new", parent="root"), None, False, False),
 }
@@ -84,17 +89,17 @@ def others(changed):
 
 
 @pytest.mark.parametrize("name", CHANGES)
-def test_a_member_of_a_tree_waits_for_all_that_comes_to_the_tree(name):
-    old, new, in_trees, alone = CHANGES[name]
+def test_tree_member_is_requeued_by_additions_to_its_tree(name):
+    old, new, in_trees, without_trees = CHANGES[name]
     case = HintCase("case", "GangScheduling", member("a").build(), old, new, objects=others(new))
     assert judge(case, version=KubeVersion.V1_37).queue == in_trees
-    assert judge(case, version=KubeVersion.V1_36).queue == alone
+    assert judge(case, version=KubeVersion.V1_36).queue == without_trees
     off = FeatureGates.parse("CompositePodGroup=false")
-    assert judge(case, off, KubeVersion.V1_37).queue == alone
+    assert judge(case, off, KubeVersion.V1_37).queue == without_trees
 
 
-def test_the_last_parent_that_was_missing_wakes_the_tree():
-    case = HintCase("case", "GangScheduling", member("a").build(), None, ROOT, objects=(INNER, MINE))
+def test_last_missing_parent_requeues_tree():
+    case = HintCase("case", "GangScheduling", member("a").build(), None, ROOT, objects=(INNER, OWN_GROUP))
     assert judge(case, version=KubeVersion.V1_37).queue
-    case = HintCase("case", "GangScheduling", member("a").build(), None, INNER, objects=(MINE,))
+    case = HintCase("case", "GangScheduling", member("a").build(), None, INNER, objects=(OWN_GROUP,))
     assert not judge(case, version=KubeVersion.V1_37).queue  # the root is not there yet

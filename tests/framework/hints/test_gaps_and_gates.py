@@ -1,4 +1,4 @@
-"""What the hints overlook upstream, and what they ignore with a gate off."""
+"""Events that upstream's hints miss, or ignore when a feature gate is off."""
 
 import pytest
 from support.builders.changes import Queue, hint
@@ -18,15 +18,15 @@ def keyed(value):
     return pod("me").label(app="web", v=value).spread("zone", select={"app": "web"}, match_label_keys=["v"])
 
 
-def test_the_last_pod_of_a_kind_that_wants_to_be_with_itself_goes_unnoticed():
+def test_deleting_last_self_affine_pod_does_not_requeue():
     """The waiting pod could now be the first of its kind, anywhere."""
     assert hint("InterPodAffinity", pod("me").label(app="web").affinity("zone"), WEB, None) == SKIP
 
 
-def test_a_node_that_leaves_the_count_by_the_selector_goes_unnoticed():
-    waiting = pod("me").label(app="web").spread("zone").select(disk="ssd")
+def test_node_leaving_node_selector_does_not_requeue():
+    pending_pod = pod("me").label(app="web").spread("zone").select(disk="ssd")
     ssd, hdd = (node("n", zone="z1").label(disk=disk) for disk in ("ssd", "hdd"))
-    assert hint("PodTopologySpread", waiting, ssd, hdd) == SKIP
+    assert hint("PodTopologySpread", pending_pod, ssd, hdd) == SKIP
 
 
 @pytest.mark.parametrize(
@@ -37,9 +37,9 @@ def test_a_node_that_leaves_the_count_by_the_selector_goes_unnoticed():
         pytest.param("none", "hdd", "unschedulable", id="the profile's does not"),
     ],
 )
-def test_added_affinity(before, after, place):
-    wanted = [{"matchExpressions": [{"key": "disk", "operator": "In", "values": ["ssd"]}]}]
-    required = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": wanted}}
+def test_added_affinity_alone_does_not_requeue(before, after, place):
+    terms = [{"matchExpressions": [{"key": "disk", "operator": "In", "values": ["ssd"]}]}]
+    required = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}
     profile = {"pluginConfig": [{"name": "NodeAffinity", "args": {"addedAffinity": required}}]}
     queue = Queue(pod("me").nodes("disk", "In", "hdd", "ssd"), configuration={"profiles": [profile]})
     queue.rejected("NodeAffinity")
@@ -47,7 +47,7 @@ def test_added_affinity(before, after, place):
     assert queue.where("me") == place
 
 
-def test_default_constraints_of_a_profile_are_looked_at():
+def test_hint_uses_default_spread_constraints():
     """They select what the pod's services select."""
     hard = {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "DoNotSchedule"}
     args = {"defaultingType": "List", "defaultConstraints": [hard]}
@@ -60,7 +60,7 @@ def test_default_constraints_of_a_profile_are_looked_at():
 
 
 @pytest.mark.parametrize(
-    "plugin, waiting, old, new, gate",
+    "plugin, pending_pod, old, new, gate",
     [
         pytest.param(
             "NodeResourcesFit",
@@ -95,6 +95,6 @@ def test_default_constraints_of_a_profile_are_looked_at():
         ),
     ],
 )
-def test_a_gate_that_is_off(plugin, waiting, old, new, gate):
-    assert hint(plugin, waiting, old, new) == QUEUE
-    assert hint(plugin, waiting, old, new, gates=f"{gate}=false") == SKIP
+def test_hint_skips_event_when_gate_is_off(plugin, pending_pod, old, new, gate):
+    assert hint(plugin, pending_pod, old, new) == QUEUE
+    assert hint(plugin, pending_pod, old, new, gates=f"{gate}=false") == SKIP

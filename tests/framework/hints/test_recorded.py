@@ -1,4 +1,4 @@
-"""What the real scheduler derived, registered and answered, case by case."""
+"""Events, registrations and hints recorded from the real kube-scheduler."""
 
 import json
 
@@ -26,7 +26,7 @@ CASES = list(read_cases([RECORDED], tuple(HINT_PLUGINS)))
 @pytest.mark.parametrize(
     "case", [pytest.param(case, id=ANSWERS[case.name].get("what", case.name)) for case in CASES]
 )
-def test_a_change_means_to_a_pod_what_it_meant_to_the_real_scheduler(case):
+def test_hint_matches_real_scheduler(case):
     answer = ANSWERS[case.name]
     verdict = judge(case)
     assert verdict.document() == {name: answer[name] for name in ("events", "registered", "hint")}
@@ -40,14 +40,14 @@ def test_every_plugin_is_recorded():
     assert {case.plugin for case in CASES} == HINT_PLUGINS.keys() & OF_1_34.keys()
 
 
-def test_plugins_register_what_they_register_upstream():
-    found = {}
+def test_plugin_registrations_match_upstream():
+    registered = {}
     gates = FeatureGates.parse("PodTopologySpreadFallbackMode=false")  # upstream has no such gate
     for name in HINT_PLUGINS.keys() & OF_1_34.keys():
-        made = HINT_PLUGINS[name](ObjectStore(), gates, ARGUMENTS.get(name, PluginArgs)())
-        found[name] = {
+        plugin = HINT_PLUGINS[name](ObjectStore(), gates, ARGUMENTS.get(name, PluginArgs)())
+        registered[name] = {
             event: ("hint" if item.function else "always") + (" (automatic)" if item.automatic else "")
-            for item in registrations(made)
+            for item in registrations(plugin)
             for event in item.event.names
         }
-    assert found == json.loads((DATA / "registered.json").read_text())
+    assert registered == json.loads((DATA / "registered.json").read_text())

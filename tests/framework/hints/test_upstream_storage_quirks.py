@@ -18,8 +18,8 @@ QUEUE, SKIP = "Queue", "QueueSkip"
 ZONE = "topology.kubernetes.io/zone"
 
 
-def row(said, plugin, waiting, old=None, new=None, *, sentence):
-    return pytest.param(said, plugin, waiting, old, new, id=sentence)
+def row(expected, plugin, pending_pod, old=None, new=None, *, description):
+    return pytest.param(expected, plugin, pending_pod, old, new, id=description)
 
 
 def volume(zones):
@@ -30,8 +30,8 @@ def capacity(fields):
     return CSIStorageCapacity.model_validate({"metadata": {"name": "c"}, **fields})
 
 
-def drivers(*found):
-    return CSINode.model_validate({"metadata": {"name": "n"}, "spec": {"drivers": list(found)}})
+def drivers(*entries):
+    return CSINode.model_validate({"metadata": {"name": "n"}, "spec": {"drivers": list(entries)}})
 
 
 def driver(**spec):
@@ -44,7 +44,7 @@ FREE = {"name": "d"}
 
 
 @pytest.mark.parametrize(
-    "said, plugin, waiting, old, new",
+    "expected, plugin, pending_pod, old, new",
     [
         *(
             row(
@@ -53,7 +53,7 @@ FREE = {"name": "d"}
                 pod("me").ephemeral("v0"),
                 None,
                 Claim.model_validate({"metadata": {"name": "me-v0"}}),
-                sentence=f"13: {plugin} and the claim of an ephemeral volume: {said}",
+                description=f"13: {plugin} and the claim of an ephemeral volume: {said}",
             )
             for said, plugin in (
                 (SKIP, "VolumeRestrictions"),
@@ -69,7 +69,7 @@ FREE = {"name": "d"}
                 pod("me").claim("c"),
                 volume(before),
                 volume(after),
-                sentence=f"14: a volume's zones go from {before} to {after}",
+                description=f"14: a volume's zones go from {before} to {after}",
             )
             for said, before, after in (
                 (SKIP, "z0__z1", "z1__z0"),
@@ -83,7 +83,7 @@ FREE = {"name": "d"}
             "VolumeBinding",
             pod("me"),
             *[PersistentVolume.model_validate({"metadata": {"name": "v"}})] * 2,
-            sentence="15: any update of any volume wakes what VolumeBinding rejected",
+            description="15: any update of any volume wakes what VolumeBinding rejected",
         ),
         row(
             QUEUE,
@@ -91,7 +91,7 @@ FREE = {"name": "d"}
             pod("me"),
             node("n"),
             node("n").label(any="thing"),
-            sentence="15: and so does any label of any node",
+            description="15: and so does any label of any node",
         ),
         row(
             SKIP,
@@ -99,7 +99,7 @@ FREE = {"name": "d"}
             pod("me").volume(csi={"driver": "d"}),
             None,
             driver(),
-            sentence="15: a driver that comes does not",
+            description="15: a driver that comes does not",
         ),
         row(
             QUEUE,
@@ -107,7 +107,7 @@ FREE = {"name": "d"}
             pod("me").volume(csi={"driver": "d"}),
             driver(storageCapacity=True),
             driver(),
-            sentence="15: one whose capacity is not examined any more does",
+            description="15: one whose capacity is not examined any more does",
         ),
         *(
             row(
@@ -116,7 +116,7 @@ FREE = {"name": "d"}
                 pod("me"),
                 capacity(before),
                 capacity(after),
-                sentence=f"15: a capacity goes from {before} to {after}",
+                description=f"15: a capacity goes from {before} to {after}",
             )
             for said, before, after in (
                 (QUEUE, {"capacity": "1Gi"}, {"capacity": "2Gi"}),
@@ -133,7 +133,7 @@ FREE = {"name": "d"}
             pod("me").claim("c"),
             ATTACHED,
             None,
-            sentence="16: a detached volume of whatever driver wakes every pod with a claim",
+            description="16: a detached volume of whatever driver wakes every pod with a claim",
         ),
         row(
             QUEUE,
@@ -141,7 +141,7 @@ FREE = {"name": "d"}
             pod("me").volume(awsElasticBlockStore={"volumeID": "aws://z/none"}),
             ATTACHED,
             None,
-            sentence="16: a malformed EBS volume cannot be judged, so the pod is woken",
+            description="16: a malformed EBS volume cannot be judged, so the pod is woken",
         ),
         row(
             SKIP,
@@ -149,7 +149,7 @@ FREE = {"name": "d"}
             pod("me").volume(awsElasticBlockStore={"volumeID": "aws://z/vol-1"}),
             ATTACHED,
             None,
-            sentence="16: a well-formed one is judged by its driver",
+            description="16: a well-formed one is judged by its driver",
         ),
         *(
             row(
@@ -158,7 +158,7 @@ FREE = {"name": "d"}
                 pod("me").claim("c"),
                 drivers(*before),
                 drivers(*after),
-                sentence=f"16: drivers go from {before} to {after}",
+                description=f"16: drivers go from {before} to {after}",
             )
             for said, before, after in (
                 (QUEUE, [], [LIMITED]),
@@ -169,8 +169,8 @@ FREE = {"name": "d"}
         ),
     ],
 )
-def test_fact(said, plugin, waiting, old, new):
-    assert hint(plugin, waiting, old, new) == said
+def test_volume_hint_reproduces_upstream_quirk(expected, plugin, pending_pod, old, new):
+    assert hint(plugin, pending_pod, old, new) == expected
 
 
 def claim(name, *, allocated=False, deleted=False, **labels):
@@ -186,7 +186,7 @@ def user(*names):
 
 
 @pytest.mark.parametrize(
-    "said, old, new, objects",
+    "expected, old, new, objects",
     [
         pytest.param(
             QUEUE,
@@ -228,11 +228,11 @@ def user(*names):
         ),
     ],
 )
-def test_fact_about_claims(said, old, new, objects):
-    assert hint("DynamicResources", user("a"), old, new, objects) == said
+def test_claim_hint_reproduces_upstream_quirk(expected, old, new, objects):
+    assert hint("DynamicResources", user("a"), old, new, objects) == expected
 
 
-def test_18_slices_say_queue_and_pre_enqueue_keeps_the_gate_shut():
+def test_slice_hint_queues_pod_but_pre_enqueue_gates_it():
     pool = {"driver": "d", "pool": {"name": "p"}, "nodeName": "n"}
     part = ResourceSlice.model_validate({"metadata": {"name": "s"}, "spec": pool})
     assert hint("DynamicResources", user("a"), None, part) == QUEUE

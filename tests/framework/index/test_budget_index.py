@@ -9,7 +9,7 @@ from kubestow.framework.rules.budgets import budgets, budgets_of
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
 
 
-def test_every_operator_and_namespace_is_found_in_input_order():
+def test_pdb_index_handles_all_operators_in_input_order():
     expressions = [
         [{"key": "app", "operator": "NotIn", "values": ["a"]}],
         [{"key": "app", "operator": "In", "values": ["a", "b"]}],
@@ -28,6 +28,6 @@ def test_every_operator_and_namespace_is_found_in_input_order():
     labels = [{}, {"app": "a"}, {"app": "b"}, {"app": "c"}, {"app": "a", "tier": "a"}]
     pods = [pod(f"p{k}", namespace="x").label(each) for k, each in enumerate(labels)]
     indexed = build_cluster(cluster(node("n"), *pods, *pdbs))
-    found = [[budget.index for budget in budgets_of(indexed, i)] for i in range(len(pods))]
+    matching_pdbs = [[budget.index for budget in budgets_of(indexed, i)] for i in range(len(pods))]
     assert len(budgets(indexed)) == 8
-    assert found == [[], [1], [0, 1], [0], [1, 2, 3]]
+    assert matching_pdbs == [[], [1], [0, 1], [0], [1, 2, 3]]

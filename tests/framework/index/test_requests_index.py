@@ -1,4 +1,4 @@
-"""Requests that are computed once for pods with equal parts are those of each pod by itself."""
+"""Requests shared between pods with equal specs match those computed for each pod."""
 
 import pytest
 from hypothesis import given, settings
@@ -16,8 +16,8 @@ CPU = st.sampled_from(["1", "2", "500m"])
 @st.composite
 def pods(draw):
     """Pods of few kinds, so that equal parts are frequent, resized and not."""
-    wanted = {"requests": {"cpu": draw(CPU)}}
-    spec = {"containers": [{"name": "main", "resources": wanted}]}
+    resources = {"requests": {"cpu": draw(CPU)}}
+    spec = {"containers": [{"name": "main", "resources": resources}]}
     if draw(st.booleans()):
         policy = {"restartPolicy": "Always"} if draw(st.booleans()) else {}
         spec["initContainers"] = [{"name": "init", "resources": {"requests": {"cpu": draw(CPU)}}, **policy}]
@@ -27,10 +27,13 @@ def pods(draw):
         spec["resources"] = {"requests": {"memory": "1Gi"}}
     status = {}
     if draw(st.booleans()):
-        given_ = {"name": draw(st.sampled_from(["main", "init"])), "allocatedResources": {"cpu": draw(CPU)}}
+        container_status = {
+            "name": draw(st.sampled_from(["main", "init"])),
+            "allocatedResources": {"cpu": draw(CPU)},
+        }
         if draw(st.booleans()):
-            given_["resources"] = {"requests": {"cpu": draw(CPU)}}
-        status["containerStatuses"] = [given_]
+            container_status["resources"] = {"requests": {"cpu": draw(CPU)}}
+        status["containerStatuses"] = [container_status]
     if draw(st.integers(0, 2)) == 0:
         reason = draw(st.sampled_from(["Infeasible", "Deferred"]))
         status["conditions"] = [{"type": "PodResizePending", "status": "True", "reason": reason}]
@@ -43,9 +46,9 @@ def pods(draw):
     raws=st.lists(st.tuples(pods(), st.booleans()), min_size=2, max_size=12),
     off=st.sampled_from([frozenset(), frozenset({"InPlacePodVerticalScaling"})]),
 )
-def test_requests_of_many_are_those_of_each(raws, off):
-    kept, gates = ParseCache(), FeatureGates(off)
-    read_together = [(read(Pod, raw, "f", kept), on_node) for raw, on_node in raws]
+def test_shared_requests_match_per_pod_requests(raws, off):
+    cache, gates = ParseCache(), FeatureGates(off)
+    read_together = [(read(Pod, raw, "f", cache), on_node) for raw, on_node in raws]
     index = RequestsIndex(gates)
     for pod, on_node in read_together:
         assert index.of(pod, on_node=on_node) == RequestsIndex(gates).of(pod, on_node=on_node)
@@ -53,13 +56,17 @@ def test_requests_of_many_are_those_of_each(raws, off):
 
 def running(*, spec=(), conditions=(), **changes):
     """A pod whose container has less on its node than it asks for."""
-    has = {"name": "main", "allocatedResources": {"cpu": "1"}, "resources": {"requests": {"cpu": "1"}}}
+    container_status = {
+        "name": "main",
+        "allocatedResources": {"cpu": "1"},
+        "resources": {"requests": {"cpu": "1"}},
+    }
     containers = [{"name": "main", "resources": {"requests": {"cpu": "2"}}}]
     return {
         "kind": "Pod",
         "metadata": {"name": "p"},
         "spec": {"containers": containers, **dict(spec)},
-        "status": {"containerStatuses": [has | changes], "conditions": list(conditions)},
+        "status": {"containerStatuses": [container_status | changes], "conditions": list(conditions)},
     }
 
 
@@ -82,9 +89,9 @@ INFEASIBLE = {"type": "PodResizePending", "status": "True", "reason": "Infeasibl
         ),
     ],
 )
-def test_requests_are_shared_where_pods_are_alike(other, shared):
-    kept, index = ParseCache(), RequestsIndex(FeatureGates())
-    first, second = (read(Pod, raw, "f", kept) for raw in (running(), other))
-    found = index.of(first, on_node=True), index.of(second, on_node=True)
-    assert (found[0] is found[1]) == shared
-    assert (found[0] == found[1]) == shared
+def test_requests_are_shared_only_between_equivalent_pods(other, shared):
+    cache, index = ParseCache(), RequestsIndex(FeatureGates())
+    first, second = (read(Pod, raw, "f", cache) for raw in (running(), other))
+    requests = index.of(first, on_node=True), index.of(second, on_node=True)
+    assert (requests[0] is requests[1]) == shared
+    assert (requests[0] == requests[1]) == shared

@@ -1,4 +1,4 @@
-"""Free nodes: first fit empties what can be emptied, and no re-placing empties more than the bound."""
+"""Free nodes: the optimum lies between the result of first fit and the upper bound."""
 
 from itertools import product
 
@@ -11,27 +11,27 @@ from kubestow.framework.planning.free_nodes import free_nodes
 from kubestow.solver.plans.replay import follow
 
 
-def owned(built, kind="ReplicaSet"):
+def owned(builder, kind="ReplicaSet"):
     """Return a pod with a controller."""
     owner = {"apiVersion": "apps/v1", "kind": kind, "name": "o", "uid": "u", "controller": True}
-    return built.changed(lambda doc: doc["metadata"].update(ownerReferences=[owner]))
+    return builder.changed(lambda doc: doc["metadata"].update(ownerReferences=[owner]))
 
 
-def local(built):
+def local(builder):
     """Return a pod with an emptyDir."""
-    return built.changed(lambda doc: doc["spec"].update(volumes=[{"name": "v", "emptyDir": {}}]))
+    return builder.changed(lambda doc: doc["spec"].update(volumes=[{"name": "v", "emptyDir": {}}]))
 
 
-def ephemeral(built):
+def ephemeral(builder):
     """Return a pod with a volume that is made for it."""
     template = {"spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}
     volume = {"name": "v", "ephemeral": {"volumeClaimTemplate": template}}
-    return built.changed(lambda doc: doc["spec"].update(volumes=[volume]))
+    return builder.changed(lambda doc: doc["spec"].update(volumes=[volume]))
 
 
-def mirror(built):
+def mirror(builder):
     marks = {"kubernetes.io/config.mirror": "hash"}
-    return built.changed(lambda doc: doc["metadata"].update(annotations=marks))
+    return builder.changed(lambda doc: doc["metadata"].update(annotations=marks))
 
 
 A, B, C = (node(name, cpu="4") for name in "abc")
@@ -71,7 +71,7 @@ ROWS = [
     pytest.param(
         [A, B, C, *(ephemeral(web(n, "3")).on(n) for n in "abc")],
         (0, 0, 2),
-        id="Of pods with volumes of their own the bound counts heads",
+        id="The bound counts pods with ephemeral volumes by number only",
     ),
     pytest.param(
         [A, B, pod("v").req(cpu="1").on("a"), pod("alone").req(cpu="1").on("b")],
@@ -119,16 +119,16 @@ ROWS = [
 ]
 
 
-@pytest.mark.parametrize("objects, told", ROWS)
-def test_free_nodes(objects, told):
-    found = free_nodes(cluster(*objects))
-    assert (found.free, found.emptied, found.at_most) == told
-    assert not follow(found.cluster, found.moves, {}).error
+@pytest.mark.parametrize("objects, expected", ROWS)
+def test_free_emptied_and_upper_bound_counts(objects, expected):
+    result = free_nodes(cluster(*objects))
+    assert (result.free, result.emptied, result.at_most) == expected
+    assert not follow(result.cluster, result.moves, {}).error
 
 
-def test_no_more_pods_are_tried_than_may_be():
+def test_free_nodes_respects_pod_limit():
     objects = [A, B, C, *(web(n).on(n) for n in "abc")]
-    assert [free_nodes(cluster(*objects), most).emptied for most in (0, 1, 2)] == [0, 1, 2]
+    assert [free_nodes(cluster(*objects), maximum).emptied for maximum in (0, 1, 2)] == [0, 1, 2]
 
 
 @st.composite
@@ -145,17 +145,19 @@ def rounds(draw):
     return nodes, pods, draw(st.integers(0, 2))
 
 
-def best(nodes, pods, allowed):
-    """Return how many more nodes the best re-placing makes free, tried one by one."""
+def max_emptied(nodes, pods, allowed):
+    """Return the maximum number of additional free nodes, by exhaustive search."""
 
-    def free(where):
-        return len(nodes) - len({n for (_, _, kind), n in zip(pods, where, strict=True) if kind != "daemon"})
+    def free(placement):
+        return len(nodes) - len(
+            {n for (_, _, kind), n in zip(pods, placement, strict=True) if kind != "daemon"}
+        )
 
-    most = start = free([n for _, n, _ in pods])
-    for where in product(range(len(nodes)), repeat=len(pods)):
-        moved = [(size, n, kind) for (size, old, kind), n in zip(pods, where, strict=True) if n != old]
+    maximum = start = free([n for _, n, _ in pods])
+    for placement in product(range(len(nodes)), repeat=len(pods)):
+        moved = [(size, n, kind) for (size, old, kind), n in zip(pods, placement, strict=True) if n != old]
         loads = [0] * len(nodes)
-        for (size, _, _), n in zip(pods, where, strict=True):
+        for (size, _, _), n in zip(pods, placement, strict=True):
             loads[n] += size
         possible = (
             all(kind in ("moves", "guarded") for _, _, kind in moved)
@@ -164,23 +166,23 @@ def best(nodes, pods, allowed):
             and all(load <= size for load, (size, _) in zip(loads, nodes, strict=True))
         )
         if possible:
-            most = max(most, free(where))
-    return most - start
+            maximum = max(maximum, free(placement))
+    return maximum - start
 
 
 @pytest.mark.slow
 @settings(max_examples=40)
 @given(rounds())
-def test_the_best_re_placing_lies_between_first_fit_and_the_bound(drawn):
+def test_optimum_lies_between_first_fit_and_upper_bound(drawn):
     nodes, pods, allowed = drawn
     objects = [budget("b", app="guarded", allowed=allowed)]
     for n, (size, cordoned) in enumerate(nodes):
-        built = node(f"n{n}", cpu=str(size))
-        objects.append(built.cordoned() if cordoned else built)
+        builder = node(f"n{n}", cpu=str(size))
+        objects.append(builder.cordoned() if cordoned else builder)
     for k, (size, n, kind) in enumerate(pods):
-        built = pod(f"p{k}").label(app=kind).req(cpu=str(size)).on(f"n{n}")
+        builder = pod(f"p{k}").label(app=kind).req(cpu=str(size)).on(f"n{n}")
         controller = {"stays": None, "daemon": "DaemonSet"}.get(kind, "ReplicaSet")
-        objects.append(owned(built, controller) if controller else built)
-    found = free_nodes(cluster(*objects))
-    assert found.emptied <= best(nodes, pods, allowed) <= found.at_most
-    assert not follow(found.cluster, found.moves, {}).error
+        objects.append(owned(builder, controller) if controller else builder)
+    result = free_nodes(cluster(*objects))
+    assert result.emptied <= max_emptied(nodes, pods, allowed) <= result.at_most
+    assert not follow(result.cluster, result.moves, {}).error

@@ -1,4 +1,4 @@
-"""Plugins switched off at one of their extension points, or altogether: what kube-scheduler does then."""
+"""kube-scheduler's behaviour when a plugin is disabled at some or all extension points."""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -16,9 +16,12 @@ from kubestow.framework.state.state import State
 Z2 = {"topology.kubernetes.io/zone": "z2"}
 
 
-def off(*names, **points):
+def disable(*names, **points):
     """Switch plugins off altogether, or at points."""
-    plugins = {point: {"disabled": [{"name": name} for name in given]} for point, given in points.items()}
+    plugins = {
+        point: {"disabled": [{"name": name} for name in plugin_names]}
+        for point, plugin_names in points.items()
+    }
     if names:
         plugins["multiPoint"] = {"disabled": [{"name": name} for name in names]}
     return profile(**plugins)
@@ -91,13 +94,13 @@ def rejectors(look):
 
 
 @pytest.mark.parametrize("plugin, objects", REJECTED)
-def test_a_filter_that_is_off_rejects_nobody(plugin, objects):
+def test_disabled_filter_rejects_no_node(plugin, objects):
     """It rejects node a by default, and not where it is off, at filter alone or altogether."""
-    found, feasible = rejectors(Look(*objects))
-    assert plugin in found
+    plugins, feasible = rejectors(Look(*objects))
+    assert plugin in plugins
     assert 0 not in feasible
     more = ("VolumeZone",) if plugin == "VolumeZone" else ()
-    for configuration in (off(plugin), off(filter=(plugin, *more))):
+    for configuration in (disable(plugin), disable(filter=(plugin, *more))):
         look = Look(*objects, configuration=configuration)
         assert 0 in rejectors(look)[1]
         assert look.framework.static_mask(look.pod)[0]
@@ -115,21 +118,21 @@ NEEDS_PRE_FILTER = [
 
 
 @pytest.mark.parametrize("plugin", NEEDS_PRE_FILTER)
-def test_a_filter_without_its_pre_filter_ends_every_attempt_in_an_error(plugin):
-    """It does not find what it would have written down: a pod that asks for nothing is no exception."""
-    cycles = pass_over(node("a"), node("b"), pod("p"), configuration=off(preFilter=(plugin,)))
+def test_filter_without_pre_filter_is_an_error(plugin):
+    """The filter fails to read its cycle state, even for a pod without requests."""
+    cycles = pass_over(node("a"), node("b"), pod("p"), configuration=disable(preFilter=(plugin,)))
     assert cycles["p"]["result"] == "unschedulable"
     state = f'error reading "PreFilter{plugin}" from cycleState: not found'
     if plugin in ("VolumeBinding", "DynamicResources"):
         state = "not found"
     assert cycles["p"]["message"] == f'running "{plugin}" filter plugin: {state}'
-    look = Look(node("a"), pod("p"), configuration=off(preFilter=(plugin,)))
+    look = Look(node("a"), pod("p"), configuration=disable(preFilter=(plugin,)))
     assert not look.framework.static_mask(look.pod).any()
 
 
 def test_an_earlier_filter_may_still_reject_all_nodes():
     objects = [node("a").cordoned(), pod("p")]
-    look = Look(*objects, configuration=off(preFilter=("NodeResourcesFit",)))
+    look = Look(*objects, configuration=disable(preFilter=("NodeResourcesFit",)))
     assert look.rejected == {"a": "UAU NodeUnschedulable: node(s) were unschedulable"}
 
 
@@ -179,15 +182,15 @@ ONLY_A = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"n
         ),
     ],
 )
-def test_a_filter_that_needs_no_pre_filter_judges_the_same(plugin, objects, rejected):
-    configuration = off(preFilter=(plugin,))
+def test_stateless_filter_works_without_pre_filter(plugin, objects, rejected):
+    configuration = disable(preFilter=(plugin,))
     if plugin == "VolumeZone":
-        configuration = off("VolumeBinding", preFilter=(plugin,))
+        configuration = disable("VolumeBinding", preFilter=(plugin,))
     assert Look(*objects, configuration=configuration).rejected == rejected
 
 
 @pytest.mark.parametrize(
-    "plugin, objects, refusal",
+    "plugin, objects, reason",
     [
         pytest.param(
             "VolumeBinding",
@@ -203,19 +206,19 @@ def test_a_filter_that_needs_no_pre_filter_judges_the_same(plugin, objects, reje
         ),
     ],
 )
-def test_pre_filter_refuses_although_the_filter_is_off(plugin, objects, refusal):
+def test_pre_filter_rejects_although_filter_is_disabled(plugin, objects, reason):
     more = ("VolumeZone",) if plugin == "VolumeBinding" else ()
     configuration = profile(
         filter={"disabled": [{"name": plugin}]},
         multiPoint={"disabled": [{"name": name} for name in more]},
     )
     look = Look(node("a"), *objects, configuration=configuration)
-    assert look.rejected == {"a": f"UAU {plugin}: {refusal}"}
+    assert look.rejected == {"a": f"UAU {plugin}: {reason}"}
     assert not look.framework.static_mask(look.pod).any()
 
 
 @pytest.mark.parametrize(
-    "plugin, errs",
+    "plugin, error_prefix",
     [
         pytest.param("TaintToleration", "failed to read", id="TaintToleration"),
         pytest.param("PodTopologySpread", "error reading", id="PodTopologySpread"),
@@ -227,13 +230,13 @@ def test_pre_filter_refuses_although_the_filter_is_off(plugin, objects, refusal)
         ),
     ],
 )
-def test_a_score_without_its_pre_score(plugin, errs):
-    """Where there is a choice of nodes the attempt ends in an error; a single node is not scored."""
-    configuration = off(preScore=(plugin,))
-    found = pass_over(node("a"), node("b"), pod("p").req(cpu="1"), configuration=configuration)["p"]
-    text = f'{errs} "PreScore{plugin}" from cycleState: not found'
-    assert found.get("message", "") == (
-        f'running Score plugins: plugin "{plugin}" failed with: {text}' if errs else ""
+def test_score_without_pre_score_fails_if_it_needs_state(plugin, error_prefix):
+    """The attempt ends in an error if several nodes are feasible; a single node is not scored."""
+    configuration = disable(preScore=(plugin,))
+    cycle = pass_over(node("a"), node("b"), pod("p").req(cpu="1"), configuration=configuration)["p"]
+    text = f'{error_prefix} "PreScore{plugin}" from cycleState: not found'
+    assert cycle.get("message", "") == (
+        f'running Score plugins: plugin "{plugin}" failed with: {text}' if error_prefix else ""
     )
     assert pass_over(node("a"), pod("p"), configuration=configuration)["p"]["node"] == "a"
 
@@ -247,69 +250,71 @@ STORED = [node("a"), node("b"), WAIT, volume_claim("x"), volume("v")]
     "configuration, objects, error",
     [
         pytest.param(
-            off(preFilter=("VolumeBinding",), filter=("VolumeBinding",)),
+            disable(preFilter=("VolumeBinding",), filter=("VolumeBinding",)),
             [pod("p")],
             'running Reserve plugin "VolumeBinding": not found',
             id="VolumeBinding's Reserve finds no state, with claims or without",
         ),
         pytest.param(
-            off(preFilter=("VolumeBinding",), filter=("VolumeBinding",), reserve=("VolumeBinding",)),
+            disable(preFilter=("VolumeBinding",), filter=("VolumeBinding",), reserve=("VolumeBinding",)),
             [pod("p")],
             'running PreBind plugin "VolumeBinding": not found',
             id="nor does its PreBind",
         ),
         pytest.param(
-            off(reserve=("VolumeBinding",)),
+            disable(reserve=("VolumeBinding",)),
             [pod("p")],
             'running PreBind plugin "VolumeBinding": no pod volumes found for node',
             id="without Reserve, VolumeBinding's PreBind waits for volumes of a pod that has none",
         ),
         pytest.param(
-            off(reserve=("VolumeBinding",)),
+            disable(reserve=("VolumeBinding",)),
             [*STORED[2:], pod("p").claim("x")],
             'running PreBind plugin "VolumeBinding": binding volumes: context deadline exceeded',
             id="and for bindings that were never assumed",
         ),
         pytest.param(
-            off(reserve=("VolumeBinding",)),
+            disable(reserve=("VolumeBinding",)),
             [MAKE, *bound("y"), pod("p").claim("y")],
             "",
             id="a pod whose claims are all bound passes",
         ),
         pytest.param(
-            off(preFilter=("DynamicResources",), filter=("DynamicResources",)),
+            disable(preFilter=("DynamicResources",), filter=("DynamicResources",)),
             [pod("p")],
             'running Reserve plugin "DynamicResources": not found',
             id="DynamicResources' Reserve finds no state",
         ),
         pytest.param(
-            off(filter=("DynamicResources",)),
+            disable(filter=("DynamicResources",)),
             [device_class(), claim("c", request("r")), user("p", "c")],
             'running Reserve plugin "DynamicResources": claim allocation not found for node',
             id="Reserve of DynamicResources fails without its filter",
         ),
         pytest.param(
-            off(filter=("DynamicResources",), reserve=("DynamicResources",)),
+            disable(filter=("DynamicResources",), reserve=("DynamicResources",)),
             [device_class(), claim("c", request("r")), user("p", "c")],
             'running PreBind plugin "DynamicResources": status.reservedFor: Forbidden: may not be specified '
             "when `allocated` is not set",
             id="so does its PreBind",
         ),
         pytest.param(
-            off(filter=("DynamicResources",), reserve=("DynamicResources",), preBind=("DynamicResources",)),
+            disable(
+                filter=("DynamicResources",), reserve=("DynamicResources",), preBind=("DynamicResources",)
+            ),
             [device_class(), claim("c", request("r")), user("p", "c")],
             "",
             id="a pod whose claims are only looked up is bound",
         ),
         pytest.param(
-            off("DynamicResources"),
+            disable("DynamicResources"),
             [user("p", "c")],
             "",
             id="without DynamicResources a claim that does not exist keeps nobody away",
         ),
     ],
 )
-def test_binding_fails_without_what_came_before(configuration, objects, error):
+def test_binding_fails_if_earlier_extension_point_is_disabled(configuration, objects, error):
     look = Look(node("a"), node("b"), *objects, configuration=configuration)
     assert rejectors(look)[1] == [0, 1], "the filters let the pod pass"
     assert look.message == error
@@ -318,23 +323,23 @@ def test_binding_fails_without_what_came_before(configuration, objects, error):
 
 
 @pytest.mark.parametrize(
-    "configuration, taken",
+    "configuration, assumed",
     [
         pytest.param(profile(), True, id="by default"),
-        pytest.param(off("VolumeBinding"), False, id="not where VolumeBinding is off"),
+        pytest.param(disable("VolumeBinding"), False, id="not where VolumeBinding is off"),
         pytest.param(
-            off(filter=("VolumeBinding",)), False, id="not where its filter found nothing to assume"
+            disable(filter=("VolumeBinding",)), False, id="not where its filter found nothing to assume"
         ),
-        pytest.param(off(preBind=("VolumeBinding",)), True, id="though it is never written down"),
+        pytest.param(disable(preBind=("VolumeBinding",)), True, id="though it is never written down"),
         pytest.param(
-            off(reserve=("VolumeBinding",), preBind=("VolumeBinding",)), False, id="not without Reserve"
+            disable(reserve=("VolumeBinding",), preBind=("VolumeBinding",)), False, id="not without Reserve"
         ),
     ],
 )
-def test_who_takes_volumes(configuration, taken):
+def test_volume_is_assumed_only_with_filter_and_reserve(configuration, assumed):
     look = Look(*STORED, pod("p").claim("x"), configuration=configuration)
     look.state.place(look.pod, 0)
-    assert bool(look.state.volumes.assumed.claim_of) == taken
+    assert bool(look.state.volumes.assumed.claim_of) == assumed
 
 
 DEVICES = [node("a"), device_class(), slice_on("a", gpu("d0")), claim("c", request("r"))]
@@ -344,15 +349,17 @@ DEVICES = [node("a"), device_class(), slice_on("a", gpu("d0")), claim("c", reque
     "configuration, allocates",
     [
         pytest.param(profile(), True, id="by default"),
-        pytest.param(off("DynamicResources"), False, id="not where DynamicResources is off"),
+        pytest.param(disable("DynamicResources"), False, id="not where DynamicResources is off"),
         pytest.param(
-            off(filter=("DynamicResources",), reserve=("DynamicResources",), preBind=("DynamicResources",)),
+            disable(
+                filter=("DynamicResources",), reserve=("DynamicResources",), preBind=("DynamicResources",)
+            ),
             False,
             id="not where it only looks claims up",
         ),
     ],
 )
-def test_who_gets_devices(configuration, allocates):
+def test_claim_is_allocated_only_with_filter_and_reserve(configuration, allocates):
     look = Look(*DEVICES, user("p", "c"), configuration=configuration)
     look.state.place(look.pod, 0, look.framework.reserve(look.state, look.pod, 0))
     assert ("default/c" in look.state.claims.allocations) == allocates
@@ -363,11 +370,11 @@ def test_who_gets_devices(configuration, allocates):
     "configuration, helps",
     [
         pytest.param(profile(), True, id="by default"),
-        pytest.param(off(postFilter=("DefaultPreemption",)), False, id="not without PostFilter"),
-        pytest.param(off("DefaultPreemption"), False, id="not where DefaultPreemption is off"),
-        pytest.param(off("DynamicResources"), True, id="whatever else is off"),
+        pytest.param(disable(postFilter=("DefaultPreemption",)), False, id="not without PostFilter"),
+        pytest.param(disable("DefaultPreemption"), False, id="not where DefaultPreemption is off"),
+        pytest.param(disable("DynamicResources"), True, id="whatever else is off"),
         pytest.param(
-            off(
+            disable(
                 preFilter=("DynamicResources",),
                 filter=("DynamicResources",),
                 reserve=("DynamicResources",),
@@ -378,13 +385,13 @@ def test_who_gets_devices(configuration, allocates):
         ),
     ],
 )
-def test_who_preempts(configuration, helps):
+def test_preemption_needs_working_post_filter(configuration, helps):
     objects = [node("a", cpu="1"), pod("v").req(cpu="1").on("a"), pod("p").priority(9).req(cpu="1")]
     assert pass_over(*objects, configuration=configuration)["p"]["result"] == (
         "nominated" if helps else "unschedulable"
     )
-    made = Look(*objects, configuration=configuration).cluster
-    assert made.pods[made.pod_index["default/p"]].preempts == helps
+    cluster_index = Look(*objects, configuration=configuration).cluster
+    assert cluster_index.pods[cluster_index.pod_index["default/p"]].preempts == helps
 
 
 @pytest.mark.parametrize(
@@ -400,14 +407,14 @@ def test_who_preempts(configuration, helps):
         ),
     ],
 )
-def test_devices_that_are_found_and_not_kept_are_refused_by_name(points, refused):
-    needs = unsupported(Look(*DEVICES, user("p", "c"), configuration=off(**points)).cluster)
+def test_unrecorded_device_allocation_is_unsupported(points, refused):
+    needs = unsupported(Look(*DEVICES, user("p", "c"), configuration=disable(**points)).cluster)
     assert [refused in need for need in needs] == ([True] if refused else [])
     assert all("profile default-scheduler" in need and "Pod default/p" in need for need in needs)
-    assert unsupported(Look(*DEVICES, pod("p"), configuration=off(**points)).cluster) == []
+    assert unsupported(Look(*DEVICES, pod("p"), configuration=disable(**points)).cluster) == []
 
 
-def test_each_pod_is_judged_by_its_own_profile():
+def test_each_pod_is_filtered_by_its_own_profile():
     configuration = {
         "profiles": [
             {"schedulerName": "default-scheduler"},
@@ -445,9 +452,9 @@ def test_each_pod_is_judged_by_its_own_profile():
         ),
     ],
 )
-def test_what_is_missing_is_told_without_pre_filter_too(objects, plugin, missing):
+def test_explain_reports_shortfall_without_pre_filter(objects, plugin, missing):
     more = ("VolumeBinding",) if plugin == "VolumeZone" else ()
-    configuration = off(*more, preFilter=(plugin,))
+    configuration = disable(*more, preFilter=(plugin,))
     [row] = explain(cluster(*objects, configuration=configuration), "p")["nodes"]
     assert row["plugin"] == plugin
     assert len(row["missing"]) == len(missing)

@@ -7,30 +7,37 @@ from kubestow.framework.plugins.image_locality import normalized
 MIB = 2**20
 
 
-def four(image, size, *, on=("a",)):
+def four_nodes(image, size, *, on=("a",)):
     return [node(name).image(image, size=size) if name in on else node(name) for name in "abcd"]
 
 
 @pytest.mark.parametrize(
     "nodes, p, score",
     [
-        pytest.param(four("app:1", 300 * MIB), pod("p").image("app:1"), 5, id="300 MiB on one of four nodes"),
         pytest.param(
-            four("app:1", 90 * MIB), pod("p").image("app:1"), 0, id="below 23 MiB there are no points"
+            four_nodes("app:1", 300 * MIB), pod("p").image("app:1"), 5, id="300 MiB on one of four nodes"
         ),
         pytest.param(
-            four("app:1", 4000 * MIB), pod("p").image("app:1"), 100, id="1000 MiB for a container are enough"
+            four_nodes("app:1", 90 * MIB), pod("p").image("app:1"), 0, id="below 23 MiB there are no points"
         ),
         pytest.param(
-            four("app:1", 300 * MIB, on="abcd"),
+            four_nodes("app:1", 4000 * MIB),
+            pod("p").image("app:1"),
+            100,
+            id="1000 MiB for a container are enough",
+        ),
+        pytest.param(
+            four_nodes("app:1", 300 * MIB, on="abcd"),
             pod("p").image("app:1"),
             28,
             id="an image that all have counts in full",
         ),
-        pytest.param(four("app:latest", 300 * MIB), pod("p").image("app"), 5, id="no tag means latest"),
-        pytest.param(four("app:2", 300 * MIB), pod("p").image("app:1"), 0, id="another tag is another image"),
+        pytest.param(four_nodes("app:latest", 300 * MIB), pod("p").image("app"), 5, id="no tag means latest"),
         pytest.param(
-            four("app:1", 600 * MIB),
+            four_nodes("app:2", 300 * MIB), pod("p").image("app:1"), 0, id="another tag is another image"
+        ),
+        pytest.param(
+            four_nodes("app:1", 600 * MIB),
             pod("p")
             .image("app:1")
             .changed(lambda d: d["spec"].update(initContainers=[{"name": "i", "image": "x"}])),
@@ -39,11 +46,11 @@ def four(image, size, *, on=("a",)):
         ),
     ],
 )
-def test_score(nodes, p, score):
+def test_score_depends_on_image_size_and_spread(nodes, p, score):
     assert Look(*nodes, p).scores("ImageLocality")["a"] == score
 
 
-def test_the_size_is_that_of_the_first_node_that_has_the_image():
+def test_image_size_comes_from_first_node():
     nodes = [node("a").image("app:1", size=600 * MIB), node("b").image("app:1", size=60 * MIB)]
     scores = Look(*nodes, pod("p").image("app:1")).scores("ImageLocality")
     assert scores["a"] == scores["b"] == 100 * (600 - 23) // (1000 - 23)
@@ -58,5 +65,5 @@ def test_the_size_is_that_of_the_first_node_that_has_the_image():
         pytest.param("app@sha256:ab", "app@sha256:ab", id="a digest"),
     ],
 )
-def test_names(image, name):
+def test_image_name_without_tag_gets_latest(image, name):
     assert normalized(image) == name

@@ -11,11 +11,11 @@ WEB = {"app": "web"}
 P = pod("p").label(WEB)
 
 
-def v(name="v", *, ns="default"):
+def web_pod(name="v", *, ns="default"):
     return pod(name, namespace=ns).label(WEB)
 
 
-def only(nodes, text):
+def rejected_except(nodes, text):
     return {name: text for name in "abcd" if name not in nodes}
 
 
@@ -23,99 +23,117 @@ def only(nodes, text):
     "others, p, rejected",
     [
         pytest.param(
-            [], P.affinity("zone"), only("abc", AFFINITY), id="the first of its kind may go where the key is"
+            [],
+            P.affinity("zone"),
+            rejected_except("abc", AFFINITY),
+            id="the first of its kind may go where the key is",
         ),
         pytest.param(
-            [v().on("a")],
+            [web_pod().on("a")],
             P.affinity("zone"),
-            only("ab", AFFINITY),
+            rejected_except("ab", AFFINITY),
             id="the second only into the first one's domain",
         ),
         pytest.param(
-            [], pod("p").affinity("zone", WEB), only("", AFFINITY), id="who does not match itself must wait"
+            [],
+            pod("p").affinity("zone", WEB),
+            rejected_except("", AFFINITY),
+            id="a pod that does not match its own term is rejected",
         ),
         pytest.param(
-            [v().on("d")],
+            [web_pod().on("d")],
             P.affinity("zone"),
-            only("abc", AFFINITY),
+            rejected_except("abc", AFFINITY),
             id="a match on a node without the key does not count, not even against being the first",
         ),
         pytest.param(
-            [v().on("a").terminating()],
+            [web_pod().on("a").terminating()],
             P.affinity("zone"),
-            only("ab", AFFINITY),
+            rejected_except("ab", AFFINITY),
             id="a terminating pod counts",
         ),
         pytest.param(
-            [v().on("a"), pod("w").label(app="db").on("c")],
+            [web_pod().on("a"), pod("w").label(app="db").on("c")],
             pod("p").affinity("zone", WEB).affinity("zone", {"app": "db"}),
-            only("", AFFINITY),
+            rejected_except("", AFFINITY),
             id="a pod that matches one of two terms counts for neither",
         ),
         pytest.param(
-            [v().label(tier="x").on("a")],
+            [web_pod().label(tier="x").on("a")],
             pod("p").affinity("zone", WEB).affinity("hostname", {"tier": "x"}),
-            only("a", AFFINITY),
+            rejected_except("a", AFFINITY),
             id="one that matches both counts for both keys",
         ),
         pytest.param(
-            [v(ns="other").on("a")],
+            [web_pod(ns="other").on("a")],
             P.affinity("zone"),
-            only("abc", AFFINITY),
+            rejected_except("abc", AFFINITY),
             id="other namespaces do not count",
         ),
         pytest.param(
-            [v(ns="other").on("a")],
+            [web_pod(ns="other").on("a")],
             P.affinity("zone", namespaces=("other",)),
-            only("ab", AFFINITY),
-            id="unless they are listed",
+            rejected_except("ab", AFFINITY),
+            id="listed namespaces count",
         ),
         pytest.param(
-            [namespace("other", team="t"), v(ns="other").on("a")],
+            [namespace("other", team="t"), web_pod(ns="other").on("a")],
             P.affinity("zone", namespace_selector={"team": "t"}),
-            only("ab", AFFINITY),
-            id="or selected",
+            rejected_except("ab", AFFINITY),
+            id="selected namespaces count",
         ),
         pytest.param(
-            [v(ns="other").on("a")],
+            [web_pod(ns="other").on("a")],
             P.affinity("zone", namespace_selector={"matchLabels": {}}),
-            only("ab", AFFINITY),
+            rejected_except("ab", AFFINITY),
             id="an empty namespace selector is everywhere",
         ),
         pytest.param(
-            [v(ns="other").on("a")],
+            [web_pod(ns="other").on("a")],
             P.affinity("zone", namespace_selector={"kubernetes.io/metadata.name": "other"}),
-            only("ab", AFFINITY),
+            rejected_except("ab", AFFINITY),
             id="a namespace that is not in the input still has its name as a label",
         ),
         pytest.param(
-            [namespace("other", team="t"), v(ns="other").on("a")],
+            [namespace("other", team="t"), web_pod(ns="other").on("a")],
             P.anti(
                 "zone", namespace_selector={"matchExpressions": [{"key": "team", "operator": "DoesNotExist"}]}
             ),
-            only("cd", ANTI),
+            rejected_except("cd", ANTI),
             id="as an incoming pod's, a namespace selector that takes no labels is everywhere",
         ),
-        pytest.param([v().on("a")], P.anti("zone"), only("cd", ANTI), id="anti-affinity closes the domain"),
-        pytest.param([v().on("a")], P.anti("hostname"), only("bcd", ANTI), id="or the node"),
-        pytest.param([v().on("d")], P.anti("zone"), {}, id="a node without the key is open to anti-affinity"),
+        pytest.param(
+            [web_pod().on("a")],
+            P.anti("zone"),
+            rejected_except("cd", ANTI),
+            id="anti-affinity closes the domain",
+        ),
+        pytest.param(
+            [web_pod().on("a")],
+            P.anti("hostname"),
+            rejected_except("bcd", ANTI),
+            id="anti-affinity by hostname excludes the node",
+        ),
+        pytest.param(
+            [web_pod().on("d")], P.anti("zone"), {}, id="a node without the key is open to anti-affinity"
+        ),
         pytest.param(
             [pod("v").anti("zone", WEB).on("a")],
             P,
-            only("cd", EXISTING),
+            rejected_except("cd", EXISTING),
             id="an existing pod keeps its domain free",
         ),
         pytest.param(
             [pod("v").anti("zone", WEB).on("a")],
             pod("p").label(app="db"),
             {},
-            id="of those that it means only",
+            id="an existing pod's term applies only to matching labels",
         ),
         pytest.param(
             [pod("v", namespace="other").anti("zone", WEB).on("a")],
             P,
             {},
-            id="in the namespaces that it means only",
+            id="an existing pod's term applies only to its namespaces",
         ),
         pytest.param(
             [
@@ -133,31 +151,31 @@ def only(nodes, text):
             id="as an existing pod's, a namespace selector sees the labels of the incoming pod's namespace",
         ),
         pytest.param(
-            [v().anti("zone").on("a")],
+            [web_pod().anti("zone").on("a")],
             P.anti("zone"),
-            only("cd", ANTI),
+            rejected_except("cd", ANTI),
             id="the pod's own anti-affinity is told before the others'",
         ),
         pytest.param(
-            [v().anti("zone").on("a")],
+            [web_pod().anti("zone").on("a")],
             P.affinity("zone", {"app": "none"}),
-            only("", AFFINITY),
-            id="and its affinity before both",
+            rejected_except("", AFFINITY),
+            id="affinity is reported before anti-affinity",
         ),
     ],
 )
-def test_filter(others, p, rejected):
+def test_filter_enforces_required_terms(others, p, rejected):
     assert Look(*NODES, others, p).rejected == rejected
 
 
-def test_evicting_who_keeps_others_away_can_help():
+def test_preemption_evicts_pod_with_conflicting_anti_affinity():
     cycle = pass_over(node("a", zone="z1"), pod("v").anti("zone", WEB).on("a"), P.priority(10))["p"]
     assert (cycle["result"], cycle["victims"]) == ("nominated", ["default/v"])
 
 
 def prefer(builder, kind, *terms):
     """Add preferred terms: (weight, key, labels)."""
-    wishes = [
+    preferences = [
         {"weight": weight, "podAffinityTerm": {"topologyKey": key, "labelSelector": {"matchLabels": labels}}}
         for weight, key, labels in terms
     ]
@@ -165,7 +183,7 @@ def prefer(builder, kind, *terms):
         lambda d: (
             d["spec"]
             .setdefault("affinity", {})
-            .update({kind: {"preferredDuringSchedulingIgnoredDuringExecution": wishes}})
+            .update({kind: {"preferredDuringSchedulingIgnoredDuringExecution": preferences}})
         )
     )
 
@@ -185,26 +203,26 @@ def weight(hard, *, ignore=False):
 @pytest.mark.parametrize(
     "others, p, configuration, scores",
     [
-        pytest.param([v().on("a")], P, None, None, id="no term at all is skipped"),
+        pytest.param([web_pod().on("a")], P, None, None, id="no term at all is skipped"),
         pytest.param(
             [], prefer(P, "podAffinity", (5, HOST, WEB)), None, None, id="a term that nobody meets is skipped"
         ),
         pytest.param(
-            [v().on("a"), v("w").on("a"), v("x").on("b")],
+            [web_pod().on("a"), web_pod("w").on("a"), web_pod("x").on("b")],
             prefer(P, "podAffinity", (5, HOST, WEB)),
             None,
             [200, 100, 0],
             id="each match adds the term's weight",
         ),
         pytest.param(
-            [v().on("a")],
+            [web_pod().on("a")],
             prefer(P, "podAntiAffinity", (5, HOST, WEB)),
             None,
             [0, 200, 200],
             id="anti-affinity takes it away",
         ),
         pytest.param(
-            [v().on("a"), v("w").on("b"), v("x").on("c")],
+            [web_pod().on("a"), web_pod("w").on("b"), web_pod("x").on("c")],
             prefer(P, "podAffinity", (5, HOST, WEB)),
             None,
             [0, 0, 0],
@@ -215,32 +233,38 @@ def weight(hard, *, ignore=False):
             P,
             None,
             [0, 200, 0],
-            id="existing pods' wishes count",
+            id="existing pods' preferred terms count",
         ),
         pytest.param(
             [prefer(pod("v"), "podAffinity", (5, HOST, WEB)).on("b")],
             P,
             weight(1, ignore=True),
             None,
-            id="unless the profile ignores them for pods without wishes of their own",
+            id="the profile can ignore existing pods' preferred terms",
         ),
         pytest.param(
-            [v().affinity("hostname").on("a"), prefer(pod("w"), "podAffinity", (2, HOST, WEB)).on("b")],
+            [web_pod().affinity("hostname").on("a"), prefer(pod("w"), "podAffinity", (2, HOST, WEB)).on("b")],
             P,
             None,
             [100, 200, 0],
             id="an existing pod's required affinity weighs 1",
         ),
         pytest.param(
-            [v().affinity("hostname").on("a"), prefer(pod("w"), "podAffinity", (2, HOST, WEB)).on("b")],
+            [web_pod().affinity("hostname").on("a"), prefer(pod("w"), "podAffinity", (2, HOST, WEB)).on("b")],
             P,
             weight(4),
             [200, 100, 0],
-            id="or what the profile says",
+            id="the profile sets the weight of required affinity",
         ),
-        pytest.param([v().affinity("hostname").on("a")], P, weight(0), None, id="which may be nothing"),
         pytest.param(
-            [v().on("a"), v("w").on("b").label(tier="x")],
+            [web_pod().affinity("hostname").on("a")],
+            P,
+            weight(0),
+            None,
+            id="the weight of required affinity can be 0",
+        ),
+        pytest.param(
+            [web_pod().on("a"), web_pod("w").on("b").label(tier="x")],
             prefer(P, "podAffinity", (3, HOST, WEB), (1, HOST, {"tier": "x"})),
             None,
             [150, 200, 0],
@@ -248,6 +272,6 @@ def weight(hard, *, ignore=False):
         ),
     ],
 )
-def test_score(others, p, configuration, scores):
-    found = Look(*THREE, others, p, configuration=configuration).scores("InterPodAffinity")
-    assert (found and list(found.values())) == scores
+def test_score_sums_weights_of_matching_terms(others, p, configuration, scores):
+    actual = Look(*THREE, others, p, configuration=configuration).scores("InterPodAffinity")
+    assert (actual and list(actual.values())) == scores

@@ -20,8 +20,8 @@ def required(*terms):
 
 
 def preferred(*terms):
-    wishes = [{"weight": weight, "preference": term} for weight, term in terms]
-    affinity = {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": wishes}}
+    preferences = [{"weight": weight, "preference": term} for weight, term in terms]
+    affinity = {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": preferences}}
     return pod("p").changed(lambda d: d["spec"].update(affinity=affinity))
 
 
@@ -78,7 +78,7 @@ def named(*names, operator="In"):
         ),
     ],
 )
-def test_filter(p, fits):
+def test_filter_enforces_selector_and_required_terms(p, fits):
     rejected = Look(*NODES, p).rejected
     assert rejected == {name: NO_MATCH for name in "abc" if name not in fits}
 
@@ -116,7 +116,7 @@ def test_filter(p, fits):
         ),
     ],
 )
-def test_named_nodes(p, rejected):
+def test_pre_filter_restricts_to_named_nodes(p, rejected):
     look = Look(*NODES, p)
     assert look.rejected == rejected
     assert look.framework.static_mask(look.pod).tolist() == [name not in rejected for name in "abc"]
@@ -145,7 +145,7 @@ ENFORCED = profile(
 )
 
 
-def test_the_profile_adds_its_own_affinity_which_comes_first():
+def test_added_affinity_is_checked_first():
     assert Look(*NODES, pod("p").select(disk="ssd"), configuration=ENFORCED).rejected == {
         "b": NO_MATCH,
         "c": ADDED,
@@ -155,7 +155,7 @@ def test_the_profile_adds_its_own_affinity_which_comes_first():
 @pytest.mark.parametrize(
     "p, configuration, scores",
     [
-        pytest.param(pod("p"), None, None, id="a pod without wishes is skipped"),
+        pytest.param(pod("p"), None, None, id="a pod without preferred terms is skipped"),
         pytest.param(
             preferred((10, label("disk", "In", "ssd")), (30, label("gen", "Exists"))),
             None,
@@ -167,16 +167,16 @@ def test_the_profile_adds_its_own_affinity_which_comes_first():
             preferred((60, label("disk", "In", "ssd"))),
             ENFORCED,
             [200, 132, 0],
-            id="the profile's wishes count too",
+            id="the profile's preferred terms count",
         ),
     ],
 )
-def test_score(p, configuration, scores):
-    found = Look(*NODES, p, configuration=configuration).scores("NodeAffinity")
-    assert (found and list(found.values())) == scores
+def test_score_sums_weights_of_preferred_terms(p, configuration, scores):
+    actual = Look(*NODES, p, configuration=configuration).scores("NodeAffinity")
+    assert (actual and list(actual.values())) == scores
 
 
-def test_an_unreadable_wish_ends_the_cycle_in_an_error():
+def test_invalid_preferred_term_is_an_error():
     cycle = pass_over(*NODES, preferred((5, label("gen", "Gt", "-1"))).nominated("zz"))["p"]
     assert cycle["error"]
     assert cycle["result"] == "unschedulable"

@@ -43,11 +43,11 @@ IN_ITS_OWN_USERS = with_spec(hostNetwork=True, hostUsers=False)
         pytest.param(with_spec(hostUsers=False), [], id="own users in a network of the pod's"),
     ],
 )
-def test_nodes_must_declare_what_a_pod_needs(p, needed):
+def test_node_must_declare_required_features(p, needed):
     nodes = [node("a"), node("b").declare(RESTART), node("c").declare(RESTART, USERS)]
     declared = {"a": set(), "b": {RESTART}, "c": {RESTART, USERS}}
-    lacking = {name: LACKING for name, has in declared.items() if not set(needed) <= has}
-    assert Look(*nodes, p).rejected == lacking
+    rejected = {name: LACKING for name, features in declared.items() if not set(needed) <= features}
+    assert Look(*nodes, p).rejected == rejected
     assert Look(*nodes, p, gates="NodeDeclaredFeatures=false").rejected == {}
     assert Look(*nodes, p, release="1.34").rejected == {}
 
@@ -59,12 +59,12 @@ def test_1_34_does_not_know_the_plugin():
         build_cluster(cluster(node("a"), configuration=named, release="1.34"))
 
 
-def test_pods_that_need_different_features_are_no_class():
+def test_different_required_features_give_different_classes():
     infos = build_cluster(cluster(node("a"), RESTARTING, pod("q"))).pods
     assert infos[0].cls != infos[1].cls
 
 
-def test_the_optimum_goes_by_the_same_nodes():
+def test_optimal_plan_respects_declared_features():
     """The flexible pod leaves the one node that declares the feature to the pod that needs it."""
     check_optimal(
         cluster(
@@ -77,7 +77,7 @@ def test_the_optimum_goes_by_the_same_nodes():
 
 
 @pytest.mark.parametrize(
-    "waiting, old, new, answer",
+    "pending_pod, old, new, answer",
     [
         pytest.param(RESTARTING, None, node("n"), "Queue", id="a node comes"),
         pytest.param(RESTARTING, node("n"), node("n").declare(RESTART), "Queue", id="a node declares more"),
@@ -90,5 +90,5 @@ def test_the_optimum_goes_by_the_same_nodes():
         pytest.param(RESTARTING, pod("q"), pod("q").label(a="b"), "QueueSkip", id="an update of another pod"),
     ],
 )
-def test_what_a_pod_waits_for(waiting, old, new, answer):
-    assert hint("NodeDeclaredFeatures", waiting, old, new) == answer
+def test_hint_requeues_when_node_features_change(pending_pod, old, new, answer):
+    assert hint("NodeDeclaredFeatures", pending_pod, old, new) == answer

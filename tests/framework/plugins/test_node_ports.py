@@ -55,10 +55,10 @@ def with_init(builder, *, restart):
         ),
     ],
 )
-def test_filter(holder, p, rejected):
+def test_filter_rejects_conflicting_host_port(holder, p, rejected):
     assert Look(node("a"), node("b"), holder.on("a"), p).rejected == rejected
 
 
-def test_without_the_gate_a_sidecar_is_an_init_container():
+def test_sidecar_port_is_ignored_without_gate():
     holder = with_init(pod("v"), restart=True).on("a")
     assert Look(node("a"), holder, pod("p").host_port(80), gates="SidecarContainers=false").rejected == {}

@@ -60,7 +60,7 @@ NAME = "NodeResourcesBalancedAllocation"
             pod("p").req({GPU: "1"}),
             None,
             None,
-            id="and so is one that requests only what does not count",
+            id="a pod with only unscored resources is skipped",
         ),
         pytest.param(
             None,
@@ -96,17 +96,17 @@ NAME = "NodeResourcesBalancedAllocation"
         ),
     ],
 )
-def test_score(configuration, running, p, old, new):
+def test_score_reflects_balance_of_resource_shares(configuration, running, p, old, new):
     """1.34 scores the shares, 1.36 their change."""
-    one = node("a", cpu="4", memory="8Gi").offer({GPU: "2"})
+    target = node("a", cpu="4", memory="8Gi").offer({GPU: "2"})
     for release, score in (("1.34", old), ("1.36", new)):
-        found = Look(
-            one, *(v.on("a") for v in running), p, configuration=configuration, release=release
+        scores = Look(
+            target, *(v.on("a") for v in running), p, configuration=configuration, release=release
         ).scores(NAME)
-        assert found == (None if score is None else {"a": score})
+        assert scores == (None if score is None else {"a": score})
 
 
-def test_a_node_without_one_of_the_resources_is_judged_by_the_others():
+def test_resource_missing_on_node_is_ignored():
     p = pod("p").req({"cpu": "1", "memory": "1Gi", GPU: "1"})
     assert Look(node("a"), p, configuration=THREE, release="1.34").scores(NAME) == {"a": 93}
 

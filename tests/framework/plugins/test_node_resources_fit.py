@@ -13,7 +13,7 @@ def short(*resources, code="U"):
     return {"a": f"{code} NodeResourcesFit: " + "; ".join(f"Insufficient {name}" for name in resources)}
 
 
-def resources(builder, *, init=(), overhead=None, whole=None):
+def resources(builder, *, init=(), overhead=None, pod_level=None):
     """Add init containers as (requests, is it a sidecar), an overhead, and requests of the pod as a whole."""
 
     def change(doc):
@@ -24,14 +24,14 @@ def resources(builder, *, init=(), overhead=None, whole=None):
         ]
         if overhead:
             doc["spec"]["overhead"] = overhead
-        if whole:
-            doc["spec"]["resources"] = {"requests": whole}
+        if pod_level:
+            doc["spec"]["resources"] = {"requests": pod_level}
 
     return builder.changed(change)
 
 
 @pytest.mark.parametrize(
-    "one, running, p, rejected",
+    "target, running, p, rejected",
     [
         pytest.param(
             node("a", cpu="2"), [], pod("p").req(cpu="2"), {}, id="a pod may take all that there is"
@@ -55,7 +55,7 @@ def resources(builder, *, init=(), overhead=None, whole=None):
             [pod("v").req(cpu="1")],
             pod("p").req(cpu="2", memory="2Gi"),
             short("cpu", "memory", code="UAU"),
-            id="every shortage is told, and one hopeless one makes the node hopeless",
+            id="all shortages are reported, and one can make the node unresolvable",
         ),
         pytest.param(
             node("a").offer({GPU: "2"}),
@@ -97,7 +97,7 @@ def resources(builder, *, init=(), overhead=None, whole=None):
             [pod("v").req(cpu="2")],
             pod("p").req(memory="1Mi"),
             {},
-            id="an over-committed resource is no matter for who does not want it",
+            id="an over-committed resource is ignored if not requested",
         ),
         pytest.param(
             node("a", cpu="2"),
@@ -122,8 +122,8 @@ def resources(builder, *, init=(), overhead=None, whole=None):
         ),
     ],
 )
-def test_filter(one, running, p, rejected):
-    assert Look(one, *(v.on("a") for v in running), p).rejected == rejected
+def test_filter_reports_insufficient_resources(target, running, p, rejected):
+    assert Look(target, *(v.on("a") for v in running), p).rejected == rejected
 
 
 @pytest.mark.parametrize(
@@ -140,13 +140,13 @@ def test_filter(one, running, p, rejected):
             id="a sidecar declared after it does not run yet",
         ),
         pytest.param(
-            resources(pod("p").req(cpu="5"), overhead={"cpu": "100m"}, whole={"cpu": "1"}),
+            resources(pod("p").req(cpu="5"), overhead={"cpu": "100m"}, pod_level={"cpu": "1"}),
             1100,
             id="overhead comes on top of what the pod asks for as a whole",
         ),
     ],
 )
-def test_request(p, milli):
+def test_request_includes_init_containers_and_overhead(p, milli):
     look = Look(node("a"), p)
     assert look.cluster.pods[look.pod].request[0] == milli
 
@@ -156,7 +156,7 @@ def test_request(p, milli):
     [
         pytest.param(
             "PodLevelResources",
-            resources(pod("p").req(cpu="3"), whole={"cpu": "1"}),
+            resources(pod("p").req(cpu="3"), pod_level={"cpu": "1"}),
             3000,
             id="requests of the pod as a whole are ignored",
         ),
@@ -168,25 +168,25 @@ def test_request(p, milli):
         ),
     ],
 )
-def test_gates_off(gate, p, milli):
+def test_request_ignores_feature_when_gate_is_off(gate, p, milli):
     look = Look(node("a"), p, gates=f"{gate}=false")
     assert look.cluster.pods[look.pod].request[0] == milli
 
 
-def test_without_in_place_resize_the_status_of_a_container_does_not_count():
+def test_container_status_is_ignored_without_in_place_resize():
     status = {"name": "main", "resources": {"requests": {"cpu": "3"}}, "allocatedResources": {"cpu": "3"}}
     resized = pod("v").req(cpu="1").on("a").changed(lambda d: d["status"].update(containerStatuses=[status]))
-    around = (node("a", cpu="4"), resized, pod("p").req(cpu="2"))
-    assert Look(*around).rejected == short("cpu")
-    assert Look(*around, gates="InPlacePodVerticalScaling=false").rejected == {}
+    objects = (node("a", cpu="4"), resized, pod("p").req(cpu="2"))
+    assert Look(*objects).rejected == short("cpu")
+    assert Look(*objects, gates="InPlacePodVerticalScaling=false").rejected == {}
 
 
 def test_ignored_resources_are_not_checked():
-    ignoring = profile(
+    configuration = profile(
         args={"NodeResourcesFit": {"ignoredResources": [GPU], "ignoredResourceGroups": ["acme.org"]}}
     )
     p = pod("p").req({GPU: "1", "acme.org/tpu": "1"})
-    assert Look(node("a"), p, configuration=ignoring).rejected == {}
+    assert Look(node("a"), p, configuration=configuration).rejected == {}
     assert Look(node("a"), p).rejected == short(GPU, "acme.org/tpu", code="UAU")
 
 
@@ -267,9 +267,9 @@ UP = ((0, 0), (100, 10))
         ),
     ],
 )
-def test_score(configuration, running, p, score):
-    one = node("a", cpu="4", memory="8Gi").offer({GPU: "2"})
-    look = Look(one, *(v.on("a") for v in running), p, configuration=configuration)
+def test_score_follows_scoring_strategy(configuration, running, p, score):
+    target = node("a", cpu="4", memory="8Gi").offer({GPU: "2"})
+    look = Look(target, *(v.on("a") for v in running), p, configuration=configuration)
     assert look.scores("NodeResourcesFit") == {"a": score}
 
 
@@ -290,7 +290,7 @@ def test_a_node_without_any_of_the_resources_scores_zero():
         pytest.param(((0, 10), (3, 0)), 1, 67, id="a falling line truncates toward zero"),
     ],
 )
-def test_shape(shape, used, score):
+def test_shape_table_interpolates_between_points(shape, used, score):
     points = [UtilizationShapePoint(utilization=x, score=y) for x, y in shape]
     assert shape_table(points)[used] == score
 
@@ -321,7 +321,7 @@ def test_scores_of_exbibytes_are_exact():
     assert look.scores("NodeResourcesBalancedAllocation") == {"a": 75}
 
 
-def test_a_hopeless_node_is_no_candidate_for_preemption():
+def test_too_small_node_is_no_preemption_candidate():
     cycle = pass_over(
         node("a", cpu="2"),
         node("b", cpu="2"),

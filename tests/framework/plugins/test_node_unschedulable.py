@@ -19,13 +19,13 @@ CORDONED = "UAU NodeUnschedulable: node(s) were unschedulable"
             {"a": CORDONED},
             id="the toleration must be of NoSchedule",
         ),
-        pytest.param(pod("p").tolerate(), {}, id="who tolerates everything gets in"),
+        pytest.param(pod("p").tolerate(), {}, id="a wildcard toleration is accepted"),
     ],
 )
-def test_cordoned_nodes(p, rejected):
+def test_cordoned_node_needs_toleration(p, rejected):
     assert Look(node("a").cordoned(), node("b"), p).rejected == rejected
 
 
-def test_a_profile_may_do_without_the_plugin():
+def test_profile_can_disable_node_unschedulable():
     off = profile(filter={"disabled": [{"name": "NodeUnschedulable"}]})
     assert Look(node("a").cordoned(), pod("p"), configuration=off).rejected == {}

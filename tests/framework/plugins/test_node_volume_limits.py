@@ -60,7 +60,7 @@ def ebs_volume(name, volume_id):
                 pod("v").claim("x", "y").on("a"),
             ],
             {},
-            id="a node beyond its limit takes who brings nothing new",
+            id="a node over its limit accepts a pod without new volumes",
         ),
         pytest.param(
             [
@@ -158,7 +158,7 @@ def ebs_volume(name, volume_id):
         ),
     ],
 )
-def test_filter(objects, rejected):
+def test_filter_enforces_attachment_limit(objects, rejected):
     assert Look(node("a"), node("b"), objects).rejected == rejected
 
 
@@ -169,7 +169,7 @@ def test_filter(objects, rejected):
         pytest.param(("kubernetes.io/portworx-volume",), {"a": FULL}, id="yes"),
     ],
 )
-def test_portworx_counts_where_the_node_announces_it(migrated, rejected):
+def test_portworx_counts_only_if_migrated(migrated, rejected):
     limits = csi_node("a", migrated=migrated, **{"pxd.portworx.com": 0})
     p = pod("p").volume(portworxVolume={"volumeID": "x"})
     assert Look(node("a"), limits, p).rejected == rejected
@@ -211,7 +211,9 @@ REQUIRED = csi_driver(required=True)
     "objects, rejected",
     [
         pytest.param([REQUIRED, bound("x")], {"a": ABSENT}, id="a node without a CSINode"),
-        pytest.param([REQUIRED, csi_node("a", other=1), bound("x")], {"a": ABSENT}, id="or the driver"),
+        pytest.param(
+            [REQUIRED, csi_node("a", other=1), bound("x")], {"a": ABSENT}, id="a CSINode without the driver"
+        ),
         pytest.param([REQUIRED, csi_node("a", volumes=None), bound("x")], {}, id="the driver, no limit"),
         pytest.param([REQUIRED, csi_node("a", volumes=0), bound("x")], {"a": FULL}, id="and a full node"),
         pytest.param([csi_driver(), bound("x")], {}, id="a driver that does not ask for it"),
@@ -225,9 +227,9 @@ REQUIRED = csi_driver(required=True)
         ),
     ],
 )
-def test_a_driver_that_must_be_installed(objects, rejected):
+def test_required_driver_must_be_installed(objects, rejected):
     p = pod("p").claim("x")
     assert Look(node("a"), *objects, p).rejected == rejected
-    kept = {name: text for name, text in rejected.items() if text == FULL}
-    assert Look(node("a"), *objects, p, gates="VolumeLimitScaling=false").rejected == kept
-    assert Look(node("a"), *objects, p, release="1.34").rejected == kept
+    limit_rejections = {name: text for name, text in rejected.items() if text == FULL}
+    assert Look(node("a"), *objects, p, gates="VolumeLimitScaling=false").rejected == limit_rejections
+    assert Look(node("a"), *objects, p, release="1.34").rejected == limit_rejections

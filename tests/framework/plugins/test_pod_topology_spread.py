@@ -108,7 +108,7 @@ def running(places, *, labels=WEB, namespace="default"):
         ),
     ],
 )
-def test_filter(nodes, others, p, rejected):
+def test_filter_enforces_max_skew(nodes, others, p, rejected):
     assert Look(*nodes, others, p).rejected == rejected
 
 
@@ -139,17 +139,17 @@ def test_filter(nodes, others, p, rejected):
         pytest.param(zones("z1", "z2"), "aabb", P.spread("zone", min_domains=2), "ab", id="enough domains"),
     ],
 )
-def test_min_domains(nodes, places, p, fits):
+def test_minimum_is_zero_below_min_domains(nodes, places, p, fits):
     rejected = Look(*nodes, running(places), p).rejected
     assert {n.doc["metadata"]["name"] for n in nodes} - rejected.keys() == set(fits)
 
 
 def test_min_domains_holds_replicas_back_until_nodes_join():
-    ten = pod("r").label(WEB).spread("hostname", max_skew=2, min_domains=5).times(10)
-    cycles = pass_over(zones("z1", "z1", "z1"), ten)
+    replicas = pod("r").label(WEB).spread("hostname", max_skew=2, min_domains=5).times(10)
+    cycles = pass_over(zones("z1", "z1", "z1"), replicas)
     assert [cycle["result"] for cycle in cycles.values()] == ["bound"] * 6 + ["unschedulable"] * 4
     assert sorted(cycle["node"] for cycle in cycles.values() if cycle["node"]) == list("aabbcc")
-    joined = pass_over(zones(*["z1"] * 5), ten)
+    joined = pass_over(zones(*["z1"] * 5), replicas)
     assert all(cycle["result"] == "bound" for cycle in joined.values())
 
 
@@ -188,9 +188,9 @@ def test_min_domains_holds_replicas_back_until_nodes_join():
         ),
     ],
 )
-def test_inclusion_policies(c, p, fits):
-    mine = [node("a", zone="z1").label(pool="mine"), node("b", zone="z2").label(pool="mine")]
-    rejected = Look(*mine, c, running("ab"), p).rejected
+def test_inclusion_policies_select_counted_domains(c, p, fits):
+    pool_nodes = [node("a", zone="z1").label(pool="mine"), node("b", zone="z2").label(pool="mine")]
+    rejected = Look(*pool_nodes, c, running("ab"), p).rejected
     assert {"a", "b"} - rejected.keys() == set(fits)
 
 
@@ -221,7 +221,7 @@ REVISION = P.label(rev="2").spread("zone", select=WEB, match_label_keys=("rev",)
         ),
     ],
 )
-def test_match_label_keys(gates, p, rejected):
+def test_match_label_keys_narrow_selector(gates, p, rejected):
     old = running("a", labels={"app": "web", "rev": "1"})
     assert Look(*zones("z1", "z2"), old, p, gates=gates).rejected == rejected
 
@@ -245,7 +245,7 @@ def test_match_label_keys(gates, p, rejected):
         ),
     ],
 )
-def test_gates_off(gate, p, others, fits):
+def test_spread_field_is_ignored_when_gate_is_off(gate, p, others, fits):
     nodes = zones("z1", "z2")
     if "Inclusion" in gate:
         nodes.append(node("c", zone="z3").taint("x"))
@@ -311,11 +311,11 @@ TIMEOUT = profile(args={"PodTopologySpread": {"nodeProvisioningTimeout": "300s",
             BOTH.unschedulable().condition("NodeProvisioningInProgress", "False"),
             None,
             True,
-            id="and then it falls back",
+            id="falls back when all criteria hold",
         ),
     ],
 )
-def test_fallback(p, configuration, soft):
+def test_constraint_falls_back_when_all_criteria_hold(p, configuration, soft):
     look = Look(*zones("z1", "z2"), running("a"), p, configuration=configuration)
     assert look.rejected == ({} if soft else {"a": SKEWED})
     assert [c.fallen_back for c in soft_constraints(look.cluster, look.pod)] == [True] * soft
@@ -330,7 +330,7 @@ def test_fallback(p, configuration, soft):
     assert off.rejected == {"a": SKEWED}
 
 
-def test_a_constraint_that_fell_back_asks_for_no_label_and_scores():
+def test_fallen_back_constraint_scores_without_requiring_label():
     look = Look(*zones("z1", "z2", None), running("a"), TRIED.spread("hostname"))
     assert look.rejected == {
         "a": SKEWED
@@ -390,9 +390,9 @@ ANYWAY = {"when": "ScheduleAnyway"}
         ),
     ],
 )
-def test_score(nodes, places, p, scores):
-    found = Look(*nodes, running(places), p).scores("PodTopologySpread")
-    assert (found and list(found.values())) == scores
+def test_score_prefers_emptier_domain(nodes, places, p, scores):
+    actual = Look(*nodes, running(places), p).scores("PodTopologySpread")
+    assert (actual and list(actual.values())) == scores
 
 
 def service(**selector):
@@ -435,7 +435,14 @@ NO_DEFAULT = profile(args={"PodTopologySpread": {"defaultingType": "List", "defa
             P, [service(app="web")], None, {}, True, id="a service gives it the system's soft defaults"
         ),
         pytest.param(P, [service(app="db")], None, {}, False, id="a service that selects others does not"),
-        pytest.param(OWNED, [replica_set(app="web")], None, {}, True, id="and so does its ReplicaSet"),
+        pytest.param(
+            OWNED,
+            [replica_set(app="web")],
+            None,
+            {},
+            True,
+            id="a ReplicaSet gives it the system's soft defaults",
+        ),
         pytest.param(OWNED, [], None, {}, False, id="an owner that is not in the input gives nothing"),
         pytest.param(
             P.spread("hostname", max_skew=9),
@@ -464,7 +471,7 @@ NO_DEFAULT = profile(args={"PodTopologySpread": {"defaultingType": "List", "defa
         ),
     ],
 )
-def test_default_constraints(p, extra, configuration, rejected, scored):
+def test_default_constraints_apply_via_service_or_owner(p, extra, configuration, rejected, scored):
     look = look_with(*zones("z1", "z2"), running("a"), p, extra=extra, configuration=configuration)
     assert look.rejected == rejected
     assert (look.scores("PodTopologySpread") is not None) == scored
@@ -477,7 +484,7 @@ def look_with(*objects, extra, configuration=None):
     return Look(*objects, configuration=configuration, services=services, replica_sets=sets)
 
 
-def test_system_defaults_do_not_leave_a_node_without_a_zone_out():
+def test_system_defaults_score_node_without_zone():
     look = look_with(*zones("z1", None), running("a"), P, extra=[service(app="web")])
     scores = look.scores("PodTopologySpread")
     assert scores["b"] == 200 > scores["a"]
@@ -497,13 +504,13 @@ def test_preemption_counts_terminating_victims_through_its_hooks():
     assert cycle["victims"] == ["default/v"]
 
 
-@pytest.mark.parametrize("few", [0, 32], ids=["with arrays", "with plain numbers"])
-def test_few_domains_are_judged_as_many_are(few, monkeypatch):
-    monkeypatch.setattr(pod_topology_spread, "_FEW_DOMAINS", few)
-    dice = Random(7)
+@pytest.mark.parametrize("threshold", [0, 32], ids=["with arrays", "with plain numbers"])
+def test_scalar_and_array_filters_agree(threshold, monkeypatch):
+    monkeypatch.setattr(pod_topology_spread, "_FEW_DOMAINS", threshold)
+    rng = Random(7)
     for _ in range(30):
-        places = dice.choices("abcdef", k=dice.randrange(9))
-        p = P.spread("zone", max_skew=dice.choice((1, 2)), min_domains=dice.choice((1, 4)))
+        places = rng.choices("abcdef", k=rng.randrange(9))
+        p = P.spread("zone", max_skew=rng.choice((1, 2)), min_domains=rng.choice((1, 4)))
         p = p.spread("hostname", max_skew=3)
         look = Look(*zones("z1", "z2", "z1", None, "z3", "z2"), running(places), p)
         state, i = look.state, look.pod
@@ -512,7 +519,7 @@ def test_few_domains_are_judged_as_many_are(few, monkeypatch):
             for entry in look.framework.pre_filter(state, i).entries
             if entry[0].name == "PodTopologySpread"
         ]
-        alone = [plugin.check(plugin.fork(data, state, i, n)) == 0 for n in range(6)]
-        assert (plugin.filter_all(data, state, i) == 0).tolist() == alone
+        per_node = [plugin.check(plugin.fork(data, state, i, n)) == 0 for n in range(6)]
+        assert (plugin.filter_all(data, state, i) == 0).tolist() == per_node
         for _ in range(2):  # the second answer is one that was kept
-            assert plugin.passing(data, state, i).tolist() == alone
+            assert plugin.passing(data, state, i).tolist() == per_node

@@ -5,19 +5,19 @@ from support.runners.filters import Look
 GPU = node("a").taint("dedicated", "gpu")
 
 
-KEPT_OUT = {"a": "UAU TaintToleration: node(s) had untolerated taint(s)"}
+UNTOLERATED = {"a": "UAU TaintToleration: node(s) had untolerated taint(s)"}
 
 
 @pytest.mark.parametrize(
     "tainted, p, rejected",
     [
-        pytest.param(GPU, pod("p"), KEPT_OUT, id="a taint keeps pods away"),
-        pytest.param(node("a").taint("x"), pod("p"), KEPT_OUT, id="an empty value leaves the blank"),
+        pytest.param(GPU, pod("p"), UNTOLERATED, id="a taint keeps pods away"),
+        pytest.param(node("a").taint("x"), pod("p"), UNTOLERATED, id="an empty value leaves the blank"),
         pytest.param(GPU, pod("p").tolerate("dedicated", "gpu"), {}, id="an equal value tolerates"),
         pytest.param(
             GPU,
             pod("p").tolerate("dedicated", "cpu"),
-            KEPT_OUT,
+            UNTOLERATED,
             id="another value does not",
         ),
         pytest.param(GPU, pod("p").tolerate("dedicated"), {}, id="Exists tolerates any value"),
@@ -25,13 +25,13 @@ KEPT_OUT = {"a": "UAU TaintToleration: node(s) had untolerated taint(s)"}
         pytest.param(
             GPU,
             pod("p").tolerate("dedicated", effect="NoExecute"),
-            KEPT_OUT,
+            UNTOLERATED,
             id="the effect must be the taint's",
         ),
         pytest.param(
             node("a").taint("out", effect="NoExecute"),
             pod("p"),
-            KEPT_OUT,
+            UNTOLERATED,
             id="NoExecute keeps pods away",
         ),
         pytest.param(
@@ -43,24 +43,24 @@ KEPT_OUT = {"a": "UAU TaintToleration: node(s) had untolerated taint(s)"}
         pytest.param(
             node("a").taint("soft", effect="PreferNoSchedule").taint("one").taint("two"),
             pod("p"),
-            KEPT_OUT,
+            UNTOLERATED,
             id="the first taint that counts is named",
         ),
         pytest.param(
             node("a").taint("one").taint("two"),
             pod("p").tolerate("one"),
-            KEPT_OUT,
+            UNTOLERATED,
             id="tolerated taints are passed over",
         ),
         pytest.param(
             GPU,
             pod("p").tolerate("dedicated", "9", operator="Lt"),
-            KEPT_OUT,
+            UNTOLERATED,
             id="a value that is no number is not compared",
         ),
     ],
 )
-def test_filter(tainted, p, rejected):
+def test_filter_rejects_untolerated_taint(tainted, p, rejected):
     assert Look(tainted, node("b"), p).rejected == rejected
 
 
@@ -71,22 +71,22 @@ AGED = node("a").taint("age", "7")
     "operator, value, tolerated",
     [
         pytest.param("Lt", "8", True, id="Lt tolerates a smaller value"),
-        pytest.param("Lt", "7", False, id="but not its own"),
-        pytest.param("Lt", "6", False, id="nor a larger one"),
+        pytest.param("Lt", "7", False, id="Lt does not tolerate an equal value"),
+        pytest.param("Lt", "6", False, id="Lt does not tolerate a larger value"),
         pytest.param("Gt", "6", True, id="Gt tolerates a larger value"),
-        pytest.param("Gt", "7", False, id="but not its own either"),
+        pytest.param("Gt", "7", False, id="Gt does not tolerate an equal value"),
         pytest.param("Gt", "-9223372036854775808", True, id="down to the smallest number"),
     ],
 )
-def test_comparing_tolerations(operator, value, tolerated):
+def test_lt_and_gt_tolerations_compare_numbers(operator, value, tolerated):
     p = pod("p").tolerate("age", value, operator=operator)
-    assert Look(AGED, p).rejected == ({} if tolerated else KEPT_OUT)
-    assert Look(AGED, p, gates="TaintTolerationComparisonOperators=false").rejected == KEPT_OUT
+    assert Look(AGED, p).rejected == ({} if tolerated else UNTOLERATED)
+    assert Look(AGED, p, gates="TaintTolerationComparisonOperators=false").rejected == UNTOLERATED
     text = "UAU TaintToleration: node(s) had untolerated taint {age: 7}"
     assert Look(AGED, p, release="1.34").rejected == {"a": text}
 
 
-def test_comparing_tolerations_of_soft_taints_count():
+def test_comparison_tolerations_apply_to_soft_taints():
     soft = node("a").taint("age", "7", effect="PreferNoSchedule")
     p = pod("p").tolerate("age", "8", operator="Lt")
     assert Look(soft, node("b"), p).scores("TaintToleration") == {"a": 300, "b": 300}
@@ -138,5 +138,5 @@ SOFT = {"effect": "PreferNoSchedule"}
         ),
     ],
 )
-def test_score(nodes, p, scores):
+def test_score_penalises_untolerated_soft_taints(nodes, p, scores):
     assert list(Look(*nodes, p).scores("TaintToleration").values()) == scores

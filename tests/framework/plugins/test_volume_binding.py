@@ -17,10 +17,10 @@ from support.runners.filters import Look, pass_over
 from kubestow.models.kubernetes.storage import PersistentVolume
 
 UAU = "UAU VolumeBinding: "
-FAR = UAU + "node(s) didn't match PersistentVolume's node affinity"
-NONE = UAU + "node(s) didn't find available persistent volumes to bind"
+AFFINITY_CONFLICT = UAU + "node(s) didn't match PersistentVolume's node affinity"
+NO_VOLUME = UAU + "node(s) didn't find available persistent volumes to bind"
 FULL = UAU + "node(s) did not have enough free storage"
-GONE = UAU + "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"
+MISSING_VOLUME = UAU + "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"
 NODES = (node("a", zone="z1"), node("b", zone="z2"))
 
 
@@ -63,12 +63,12 @@ def rejected(*objects):
         pytest.param(
             [claim("x", storage=""), pod("p").claim("x")],
             "pod has unbound immediate PersistentVolumeClaims",
-            id="so is one without a class",
+            id="an unbound claim without a class",
         ),
         pytest.param(
             [claim("x", storage="unknown"), pod("p").claim("x")],
             "pod has unbound immediate PersistentVolumeClaims",
-            id="or of a class that does not exist",
+            id="an unbound claim of an unknown class",
         ),
         pytest.param(
             [claim("x", to="v", complete=False), volume("v"), pod("p").claim("x")],
@@ -77,32 +77,38 @@ def rejected(*objects):
         ),
     ],
 )
-def test_refusals(objects, text):
+def test_pre_filter_rejects_unusable_claim(objects, text):
     assert rejected(objects) == everywhere(UAU + text)
 
 
 @pytest.mark.parametrize(
-    "objects, there",
+    "objects, expected",
     [
-        pytest.param([bound("x", on="a")], {"b": FAR}, id="the volume is within reach of some nodes"),
-        pytest.param([bound("x")], {}, id="or of all"),
-        pytest.param([claim("x"), volume("v", on="a")], {"b": NONE}, id="there is a volume for the claim"),
         pytest.param(
-            [claim("x", 2), volume("v", 1, on="a"), volume("w", 2, on="b")], {"a": NONE}, id="large enough"
+            [bound("x", on="a")], {"b": AFFINITY_CONFLICT}, id="the volume is within reach of some nodes"
+        ),
+        pytest.param([bound("x")], {}, id="or of all"),
+        pytest.param(
+            [claim("x"), volume("v", on="a")], {"b": NO_VOLUME}, id="there is a volume for the claim"
+        ),
+        pytest.param(
+            [claim("x", 2), volume("v", 1, on="a"), volume("w", 2, on="b")],
+            {"a": NO_VOLUME},
+            id="large enough",
         ),
         pytest.param(
             [claim("x"), volume("v", on="a", phase="Released"), volume("w", on="b", phase=None)],
-            {"a": NONE},
+            {"a": NO_VOLUME},
             id="available, as is one without a status",
         ),
         pytest.param(
             [claim("x"), volume("v", on="a", deleted=True), volume("w", on="b")],
-            {"a": NONE},
-            id="there to stay",
+            {"a": NO_VOLUME},
+            id="the volume must not be terminating",
         ),
         pytest.param(
             [claim("x"), volume("v", storage="make", on="a"), volume("w", on="b")],
-            {"a": NONE},
+            {"a": NO_VOLUME},
             id="of its class",
         ),
         pytest.param(
@@ -111,12 +117,12 @@ def test_refusals(objects, text):
                 volume("v", on="a"),
                 volume("w", on="b", modes=("ReadWriteOnce", "ReadWriteMany")),
             ],
-            {"a": NONE},
+            {"a": NO_VOLUME},
             id="with all its access modes",
         ),
         pytest.param(
             [claim("x", block=True), volume("v", on="a"), volume("w", on="b", block=True)],
-            {"a": NONE},
+            {"a": NO_VOLUME},
             id="of its mode",
         ),
         pytest.param(
@@ -125,12 +131,12 @@ def test_refusals(objects, text):
                 volume("v", on="a", labels={"media": "hdd"}),
                 volume("w", on="b", labels={"media": "ssd"}),
             ],
-            {"a": NONE},
+            {"a": NO_VOLUME},
             id="with the labels that it selects",
         ),
         pytest.param(
             [claim("x"), volume("v", on="a", to="default/y"), volume("w", on="b")],
-            {"a": NONE},
+            {"a": NO_VOLUME},
             id="reserved for nobody else",
         ),
         pytest.param(
@@ -138,23 +144,23 @@ def test_refusals(objects, text):
                 claim("x", modes=("ReadWriteMany",), select={"no": "where"}),
                 volume("v", on="a", to="default/x", phase="Released"),
             ],
-            {"b": NONE},
+            {"b": NO_VOLUME},
             id="one that is reserved for it will do, whatever its labels and modes",
         ),
         pytest.param(
             [claim("x"), volume("v", on="a", to="default/x"), volume("w", on="b")],
-            {"b": NONE},
-            id="and then no other will",
+            {"b": NO_VOLUME},
+            id="a reserved volume excludes all others",
         ),
         pytest.param(
             [claim("x", 2), volume("v", 1, on="a", to="default/x"), volume("w", 2, on="b")],
-            {"a": NONE},
-            id="unless it is too small",
+            {"a": NO_VOLUME},
+            id="a reserved volume that is too small is ignored",
         ),
         pytest.param([claim("x", storage="make")], {}, id="a volume is made"),
         pytest.param(
             [storage_class("zoned", zones=["z1"]), claim("x", storage="zoned")],
-            {"b": NONE},
+            {"b": NO_VOLUME},
             id="a volume is made in the class's zones",
         ),
         pytest.param(
@@ -167,11 +173,13 @@ def test_refusals(objects, text):
             id="or bound elsewhere",
         ),
         pytest.param(
-            [claim("x", storage="make", selected="a")], {"b": NONE}, id="a volume is being made for a node"
+            [claim("x", storage="make", selected="a")],
+            {"b": NO_VOLUME},
+            id="a volume is being made for a node",
         ),
         pytest.param(
             [claim("x", storage="make", selected="gone")],
-            {"a": NONE, "b": NONE},
+            {"a": NO_VOLUME, "b": NO_VOLUME},
             id="a volume is being made for a node that is gone",
         ),
         pytest.param(
@@ -179,20 +187,20 @@ def test_refusals(objects, text):
         ),
     ],
 )
-def test_one_claim(objects, there):
-    assert rejected(objects, pod("p").claim("x")) == there
+def test_claim_needs_matching_volume_or_provisioner(objects, expected):
+    assert rejected(objects, pod("p").claim("x")) == expected
 
 
-def test_a_volume_that_does_not_exist_is_found_out_by_the_zones_first():
+def test_missing_volume_is_reported_by_volume_zone_first():
     missing = 'UAU VolumeZone: persistentvolume "gone" not found'
     assert rejected(claim("x", to="gone"), pod("p").claim("x")) == everywhere(missing)
     configuration = {"profiles": [{"plugins": {"multiPoint": {"disabled": [{"name": "VolumeZone"}]}}}]}
     look = Look(NODES, claim("x", to="gone"), pod("p").claim("x"), configuration=configuration)
-    assert look.rejected == everywhere(GONE)
+    assert look.rejected == everywhere(MISSING_VOLUME)
 
 
 @pytest.mark.parametrize(
-    "reports, there",
+    "reports, expected",
     [
         pytest.param([], {"a": FULL, "b": FULL}, id="without a report there is none"),
         pytest.param([free(1, zone="z1")], {"a": FULL, "b": FULL}, id="too little"),
@@ -204,47 +212,51 @@ def test_a_volume_that_does_not_exist_is_found_out_by_the_zones_first():
         pytest.param([free(5, storage="wait", zone="z1")], {"a": FULL, "b": FULL}, id="of another class"),
     ],
 )
-def test_free_storage(reports, there):
+def test_provisioning_needs_storage_capacity(reports, expected):
     objects = [claim("x", 2, "make"), reports, pod("p").claim("x")]
-    assert rejected(csi_driver(capacity=True), objects) == there
+    assert rejected(csi_driver(capacity=True), objects) == expected
     assert rejected(csi_driver(capacity=False), objects) == {}
 
 
-def test_all_that_is_wrong_is_said():
+def test_filter_reports_all_reasons():
     objects = [bound("x", on="b"), claim("y", 9, "make"), csi_driver(capacity=True)]
-    both = FAR + "; node(s) did not have enough free storage"
+    both = AFFINITY_CONFLICT + "; node(s) did not have enough free storage"
     assert rejected(objects, pod("p").claim("x", "y")) == {"a": both, "b": FULL}
     assert rejected(bound("x", on="b"), claim("y"), pod("p").claim("x", "y")) == {
-        "a": FAR + "; node(s) didn't find available persistent volumes to bind",
-        "b": NONE,
+        "a": AFFINITY_CONFLICT + "; node(s) didn't find available persistent volumes to bind",
+        "b": NO_VOLUME,
     }
 
 
 @pytest.mark.parametrize(
-    "objects, there",
+    "objects, expected",
     [
-        pytest.param([volume("v", 5, on="a")], {"a": NONE, "b": NONE}, id="two claims need two volumes"),
         pytest.param(
-            [volume("v", 2, on="a"), volume("w", 5, on="a")], {"b": NONE}, id="the smaller claim first"
+            [volume("v", 5, on="a")], {"a": NO_VOLUME, "b": NO_VOLUME}, id="two claims need two volumes"
         ),
         pytest.param(
-            [volume("v", 2, on="a"), volume("w", 5, on="b")], {"a": NONE, "b": NONE}, id="both on one node"
+            [volume("v", 2, on="a"), volume("w", 5, on="a")], {"b": NO_VOLUME}, id="the smaller claim first"
+        ),
+        pytest.param(
+            [volume("v", 2, on="a"), volume("w", 5, on="b")],
+            {"a": NO_VOLUME, "b": NO_VOLUME},
+            id="both on one node",
         ),
     ],
 )
-def test_two_claims(objects, there):
+def test_two_claims_need_two_volumes_on_one_node(objects, expected):
     claims = [claim("large", 4), claim("small", 1)]
-    assert rejected(claims, objects, pod("p").claim("large", "small")) == there
+    assert rejected(claims, objects, pod("p").claim("large", "small")) == expected
 
 
 def test_a_claim_that_is_used_twice_looks_for_two_volumes():
-    """Upstream's: the claim comes up once for each volume of the pod, and a volume is found once."""
+    """As upstream, the claim is matched once per pod volume, and each PersistentVolume only once."""
     p = pod("p").claim("x", "x")
-    assert rejected(claim("x"), volume("v", on="a"), p) == everywhere(NONE)
-    assert rejected(claim("x"), volume("v", on="a"), volume("w", on="a"), p) == {"b": NONE}
+    assert rejected(claim("x"), volume("v", on="a"), p) == everywhere(NO_VOLUME)
+    assert rejected(claim("x"), volume("v", on="a"), volume("w", on="a"), p) == {"b": NO_VOLUME}
 
 
-def test_a_pod_takes_the_smallest_volume_and_of_equal_ones_the_first_by_name():
+def test_claim_binds_smallest_volume_then_first_by_name():
     cycles = pass_over(
         node("a"),
         WAIT,
@@ -261,7 +273,7 @@ def test_a_pod_takes_the_smallest_volume_and_of_equal_ones_the_first_by_name():
     assert [cycles[name]["result"] for name in "pqr"] == ["bound", "bound", "bound"]
 
 
-def test_a_volume_is_taken_once():
+def test_volume_is_bound_only_once():
     cycles = pass_over(
         node("a"),
         WAIT,
@@ -277,7 +289,7 @@ def test_a_volume_is_taken_once():
     ]
 
 
-def test_who_shares_a_claim_goes_where_its_volume_is():
+def test_pod_sharing_claim_follows_bound_volume():
     cycles = pass_over(
         NODES,
         WAIT,
@@ -291,7 +303,7 @@ def test_who_shares_a_claim_goes_where_its_volume_is():
     assert cycles["q"]["filter"]["a"]["reasons"] == ["node(s) didn't match PersistentVolume's node affinity"]
 
 
-def test_who_shares_a_claim_goes_where_its_volume_is_made():
+def test_pod_sharing_claim_follows_provisioned_volume():
     cycles = pass_over(
         NODES,
         MAKE,
@@ -307,24 +319,28 @@ def test_preemption_frees_no_volume():
     assert cycles["p"]["message"].endswith("1 Preemption is not helpful for scheduling.")
 
 
-def in_tree(**facts):
+def in_tree(**fields):
     """A claim with the in-tree EBS volume in zone z1 that it is bound to."""
-    claimed, made = bound("x", zones=["z1"], awsElasticBlockStore={"volumeID": "vol-1"}, **facts)
-    dump = made.model_dump(by_alias=True, exclude_unset=True, mode="json")
+    claimed, persistent_volume = bound(
+        "x", zones=["z1"], awsElasticBlockStore={"volumeID": "vol-1"}, **fields
+    )
+    dump = persistent_volume.model_dump(by_alias=True, exclude_unset=True, mode="json")
     return claimed, PersistentVolume.model_validate(dump | {"spec": dump["spec"] | {"csi": None}})
 
 
 @pytest.mark.parametrize(
-    "migrated, there",
+    "migrated, expected",
     [
-        pytest.param((), {"b": FAR}, id="the kubelet has it: the zone label counts"),
+        pytest.param((), {"b": AFFINITY_CONFLICT}, id="the kubelet has it: the zone label counts"),
         pytest.param(
-            ("kubernetes.io/aws-ebs",), {"a": FAR, "b": FAR}, id="the driver has it: its own label counts"
+            ("kubernetes.io/aws-ebs",),
+            {"a": AFFINITY_CONFLICT, "b": AFFINITY_CONFLICT},
+            id="the driver has it: its own label counts",
         ),
     ],
 )
-def test_in_tree_volumes(migrated, there):
-    moved = csi_node("a", migrated=migrated, other=9)
-    assert Look(NODES, moved, in_tree(), pod("p").claim("x")).rejected == there
+def test_migrated_volume_uses_driver_zone_label(migrated, expected):
+    csi = csi_node("a", migrated=migrated, other=9)
+    assert Look(NODES, csi, in_tree(), pod("p").claim("x")).rejected == expected
     labelled = (NODES[0].label({"topology.ebs.csi.aws.com/zone": "z1"}), NODES[1])
-    assert Look(labelled, moved, in_tree(), pod("p").claim("x")).rejected == {"b": FAR}
+    assert Look(labelled, csi, in_tree(), pod("p").claim("x")).rejected == {"b": AFFINITY_CONFLICT}

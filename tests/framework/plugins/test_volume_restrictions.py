@@ -23,7 +23,7 @@ def rbd(*monitors, image="i", pool="", read_only=False):
 
 
 @pytest.mark.parametrize(
-    "ours, theirs, taken",
+    "pending_pod, running_pod, conflicts",
     [
         pytest.param(pod("p").disk("d"), pod("v").disk("d"), True, id="a disk is taken once"),
         pytest.param(pod("p").disk("d"), pod("v").disk("e"), False, id="another disk is free"),
@@ -73,9 +73,9 @@ def rbd(*monitors, image="i", pool="", read_only=False):
         ),
     ],
 )
-def test_disks(ours, theirs, taken):
-    look = Look(node("a"), node("b"), theirs.on("a"), ours)
-    assert look.rejected == ({"a": DISK} if taken else {})
+def test_filter_rejects_conflicting_disk(pending_pod, running_pod, conflicts):
+    look = Look(node("a"), node("b"), running_pod.on("a"), pending_pod)
+    assert look.rejected == ({"a": DISK} if conflicts else {})
 
 
 @pytest.mark.parametrize(
@@ -124,7 +124,7 @@ def test_disks(ours, theirs, taken):
         ),
     ],
 )
-def test_claims(objects, rejected):
+def test_read_write_once_pod_claim_allows_one_user(objects, rejected):
     assert Look(node("a"), node("b"), WAIT, objects).rejected == rejected
 
 
@@ -144,7 +144,7 @@ def test_preemption_frees_a_disk():
     assert (cycles["p"]["result"], cycles["p"]["victims"]) == ("nominated", ["default/v"])
 
 
-def test_hooks_compare_names_whatever_the_namespace():
+def test_preemption_hooks_ignore_claim_namespace():
     """Upstream's: evicting a pod of another namespace seems to free the claim of the same name."""
     cycles = pass_over(
         node("a", cpu="1"),

@@ -9,7 +9,7 @@ ZONE, REGION = KEYS["zone"], KEYS["region"]
 
 
 @pytest.mark.parametrize(
-    "labels, there",
+    "labels, allowed",
     [
         pytest.param({}, "abcd", id="a volume without labels"),
         pytest.param({ZONE: "z1"}, "ad", id="a zone; a node without any such label takes every volume"),
@@ -23,7 +23,7 @@ ZONE, REGION = KEYS["zone"], KEYS["region"]
         pytest.param({ZONE: "z3"}, "d", id="but a new label never with an old one"),
     ],
 )
-def test_filter(labels, there):
+def test_filter_matches_volume_zone_labels(labels, allowed):
     nodes = [
         node("a", zone="z1"),
         node("b", zone="z2").label({REGION: "r1"}),
@@ -31,7 +31,7 @@ def test_filter(labels, there):
         node("d"),
     ]
     look = Look(nodes, bound("x", labels=labels), pod("p").claim("x"))
-    assert look.rejected == {n: ELSEWHERE for n in "abcd" if n not in there}
+    assert look.rejected == {n: ELSEWHERE for n in "abcd" if n not in allowed}
 
 
 ONLY_ZONES = {
@@ -68,6 +68,6 @@ ONLY_ZONES = {
         pytest.param((), 'persistentvolumeclaim "x" not found', id="a claim that is not there"),
     ],
 )
-def test_refusals(claimed, reason):
+def test_pre_filter_rejects_unresolvable_claim(claimed, reason):
     look = Look(node("a"), WAIT, MAKE, NOW, claimed, pod("p").claim("x"), configuration=ONLY_ZONES)
     assert look.rejected == ({"a": f"UAU VolumeZone: {reason}"} if reason else {})

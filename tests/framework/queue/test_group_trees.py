@@ -1,4 +1,4 @@
-"""Trees of groups in the queue: who waits, and who is popped together."""
+"""Group trees in the queue: gating and popping together."""
 
 import pytest
 from hypothesis import given, settings
@@ -18,7 +18,7 @@ from kubestow.simulation.snapshots import objects_of
 
 
 def queue_of(*objects, release=KubeVersion.V1_37):
-    """A queue that was told of objects, pods last."""
+    """Return a queue that has received these objects, pods last."""
     queue = SchedulingQueue(ObjectStore(), VirtualClock(), version=release)
     handlers = EventHandlers(queue)
     snapshot = cluster(*objects)
@@ -32,7 +32,7 @@ def keys(items):
 
 
 @pytest.mark.parametrize("name", TREES)
-def test_the_queue_waits_for_what_a_round_waits_for(name):
+def test_queue_gates_same_trees_as_round(name):
     objects, text = TREES[name]
     queue, _ = queue_of(node("a"), *objects)
     if text is None or text.startswith("all pods"):  # a cycle finds that out, and ends in an error
@@ -53,7 +53,7 @@ PARTS = (
 PODS = [pod(name).member(name[0]).build() for name in ("x1", "x2", "y1", "z1")]
 
 
-def test_whatever_completes_a_tree_wakes_all_of_it():
+def test_completing_tree_activates_all_members():
     for last in range(len(PARTS) - 1):
         queue, handlers = queue_of(*PARTS[:last], *PARTS[last + 1 :], *PODS)
         assert keys(queue.active) == ["z1"]
@@ -66,23 +66,23 @@ def test_whatever_completes_a_tree_wakes_all_of_it():
         assert keys(queue.active) == ["x1", "x2", "y1", "z1"], PODS[last].name
 
 
-def test_a_tree_leaves_the_queue_as_one():
+def test_tree_is_popped_as_one_unit():
     queue, _ = queue_of(*PARTS, *PODS)
     popped = queue.pop()
     assert keys([popped.item, *queue.pull_group(popped.item)]) == ["x1", "x2", "y1"]
     assert keys(queue.active) == ["z1"]
 
 
-def test_before_trees_each_group_leaves_by_itself():
+def test_1_36_pops_each_group_separately():
     queue, _ = queue_of(*PARTS, *PODS, release=KubeVersion.V1_36)
     popped = queue.pop()
     assert keys([popped.item, *queue.pull_group(popped.item)]) == ["x1", "x2"]
 
 
-def test_a_group_of_groups_is_no_event_to_a_scheduler_that_knows_none():
-    for release, known in ((KubeVersion.V1_36, False), (KubeVersion.V1_37, True)):
+def test_composite_group_is_no_event_before_1_37():
+    for release, supported in ((KubeVersion.V1_36, False), (KubeVersion.V1_37, True)):
         _, handlers = queue_of(release=release)
-        assert bool(handlers.change(None, PARTS[0])) == known
+        assert bool(handlers.change(None, PARTS[0])) == supported
 
 
 NAMES = ["a", "b", "c", "d"]
@@ -95,22 +95,24 @@ NAMES = ["a", "b", "c", "d"]
         max_size=14,
     )
 )
-def test_a_store_that_changed_knows_the_trees_of_what_is_left(changes):
+def test_updated_store_has_same_trees_as_fresh_store(changes):
     store = ObjectStore()
     trees = GroupTrees(store, FeatureGates())
-    left = {}
+    remaining = {}
     for is_group, name, parent, stays in changes:
         item = (group if is_group else composite)(name, parent=parent, workloadRef={"workloadName": "w"})
         (store.put if stays else store.remove)(item)
-        left.pop((item.kind, item.key), None)
+        remaining.pop((item.kind, item.key), None)
         if stays:
-            left[item.kind, item.key] = item
-    fresh = GroupTrees(ObjectStore(left.values()), FeatureGates())
+            remaining[item.kind, item.key] = item
+    fresh = GroupTrees(ObjectStore(remaining.values()), FeatureGates())
     for name in NAMES:
-        here = GroupName("default", "", name, "")
-        assert trees.unit_of(here) == fresh.unit_of(here)
-        assert trees.is_part(here) == fresh.is_part(here)
-        if trees.is_part(here):
-            assert trees.waits(here) == fresh.waits(here)
-            assert isinstance(trees.unit_of(here), TreeName) or trees.waits(here)
-        assert sorted(trees.groups(trees.unit_of(here))) == sorted(fresh.groups(fresh.unit_of(here)))
+        group_name = GroupName("default", "", name, "")
+        assert trees.unit_of(group_name) == fresh.unit_of(group_name)
+        assert trees.is_part(group_name) == fresh.is_part(group_name)
+        if trees.is_part(group_name):
+            assert trees.waits(group_name) == fresh.waits(group_name)
+            assert isinstance(trees.unit_of(group_name), TreeName) or trees.waits(group_name)
+        assert sorted(trees.groups(trees.unit_of(group_name))) == sorted(
+            fresh.groups(fresh.unit_of(group_name))
+        )

@@ -1,4 +1,4 @@
-"""An event costs what it wakes and asks, not what waits; the answers are those of asking everybody."""
+"""Hints are evaluated once per group of equivalent pods, with the same results as per pod."""
 
 import pytest
 from hypothesis import given
@@ -33,7 +33,7 @@ def copies(builder, count):
 
 
 @pytest.mark.slow
-def test_twenty_thousand_pods_of_ten_kinds_are_ten_questions():
+def test_hint_is_evaluated_once_per_pod_kind():
     queue = Queue(*(p for k in range(10) for p in copies(pod(f"kind{k}").req(cpu=str(8 + k)), 2000)))
     while (popped := queue.queue.pop()) is not None:
         queue.queue.fail(popped.item, ["NodeResourcesFit"])
@@ -45,7 +45,7 @@ def test_twenty_thousand_pods_of_ten_kinds_are_ten_questions():
     assert queue.queue.lengths() == {"active": 0, "backoff": 2000, "unschedulable": 18_000, "gated": 0}
 
 
-def test_events_that_no_rejector_waits_for_ask_nobody():
+def test_unregistered_event_evaluates_no_hint():
     queue = Queue(*copies(pod("p"), 100))
     while (popped := queue.queue.pop()) is not None:
         queue.queue.fail(popped.item, ["NodeAffinity"])
@@ -102,13 +102,13 @@ def changes(draw):
 
 @pytest.mark.slow
 @given(st.data())
-def test_asking_groups_is_asking_everybody(data):
+def test_grouped_hints_match_per_pod_hints(data):
     old, new = data.draw(changes())
     store = ObjectStore()
     profiles = profiles_of(None, RELEASES[DEFAULT_KUBE_VERSION], FeatureGates())
     hints = {name: HintMap(profile, store, FeatureGates()) for name, profile in profiles.items()}
-    together, alone = QueueCounts(), QueueCounts()
-    waiting = UnschedulablePods(hints)
+    grouped_counts, single_counts = QueueCounts(), QueueCounts()
+    unschedulable = UnschedulablePods(hints)
     items = []
     for number in range(data.draw(st.integers(1, 8))):
         name = "changed" if number == 0 and data.draw(st.booleans()) else f"p{number}"
@@ -120,24 +120,26 @@ def test_asking_groups_is_asking_everybody(data):
             item.gating_plugin = data.draw(st.sampled_from(["DefaultPreemption", "DynamicResources"]))
             item.unschedulable_plugins.add(item.gating_plugin)
         items.append(item)
-        waiting.put(item)
+        unschedulable.put(item)
     store.apply(old, new)
-    for happened in occurrences(*map(identified, (old, new))):
-        found = Judge(hints, together).woken(waiting, happened)
-        assert {item: strategy for item, strategy in found.items() if strategy} == {
-            item: strategy for item in items if (strategy := one_by_one(hints, alone, item, happened))
+    for occurrence in occurrences(*map(identified, (old, new))):
+        strategies = Judge(hints, grouped_counts).woken(unschedulable, occurrence)
+        assert {item: strategy for item, strategy in strategies.items() if strategy} == {
+            item: strategy
+            for item in items
+            if (strategy := one_by_one(hints, single_counts, item, occurrence))
         }
-        assert together.hints == alone.hints
+        assert grouped_counts.hints == single_counts.hints
 
 
 def identified(version):
     return with_uid(version) if version is not None and version.kind == "Pod" else version
 
 
-def one_by_one(hints, counts, item, happened: Occurrence):
+def one_by_one(hints, counts, item, occurrence: Occurrence):
     """Ask about one pod what the queue asks about a group."""
-    if happened.audience.name == "LOWER_OR_EQUAL" and not happened.offered(item.pod):
+    if occurrence.audience.name == "LOWER_OR_EQUAL" and not occurrence.offered(item.pod):
         return None
-    if item.gated and not hints[item.scheduler].waits(item.gating_plugin, happened.event):
+    if item.gated and not hints[item.scheduler].waits(item.gating_plugin, occurrence.event):
         return None
-    return Judge(hints, counts).worth(item, happened)
+    return Judge(hints, counts).worth(item, occurrence)

@@ -20,7 +20,7 @@ from kubestow.framework.state.state import State
 from kubestow.models.kubernetes.node import Node
 from kubestow.models.kubernetes.pod import Pod
 
-WISHES = {
+CONSTRAINTS = {
     "nothing": lambda p: p.label(app="web"),
     "a disk": lambda p: p.select(disk="ssd"),
     "spreading": lambda p: p.label(app="web").spread("zone"),
@@ -29,17 +29,17 @@ WISHES = {
     "to be near": lambda p: p.label(app="front").affinity("zone", {"app": "web"}),
     "a port": lambda p: p.host_port(80),
 }
-"""Each pod has one, so that what one plugin rejects no other one does."""
+"""Each pod has one constraint, so only one plugin can reject it."""
 
 
-class Game:
-    """A cluster in which things happen."""
+class RandomCluster:
+    """A small cluster that changes at random while it is scheduled."""
 
-    def __init__(self, seed, wish):
-        self.random = Random(f"{seed} {wish}")
+    def __init__(self, seed, constraint):
+        self.random = Random(f"{seed} {constraint}")
         self.queue = Queue()
         self.objects = self.queue.queue.objects
-        self.wishes = [wish, wish, "nothing"]
+        self.wishes = [constraint, constraint, "nothing"]
         self.made = 0
         for _ in range(2):
             self.node_comes()
@@ -76,20 +76,20 @@ class Game:
 
     def node_goes(self):
         if len(self.objects.all(Node)) > 1:
-            gone = self.random.choice(self.objects.all(Node))
-            self.queue.remove(*self.objects.pods_on(gone.name).values(), gone)
+            removed_node = self.random.choice(self.objects.all(Node))
+            self.queue.remove(*self.objects.pods_on(removed_node.name).values(), removed_node)
 
     def pod_comes(self):
-        wish = WISHES[self.random.choice(self.wishes)]
-        self.queue.add(wish(pod(self.name("p")).req(cpu=self.random.choice("012"))))
+        constraint = CONSTRAINTS[self.random.choice(self.wishes)]
+        self.queue.add(constraint(pod(self.name("p")).req(cpu=self.random.choice("012"))))
 
     def pod_goes(self):
         if running := [p for p in self.objects.all(Pod) if p.spec.node_name]:
             self.queue.remove(self.random.choice(running))
 
     def pod_tolerates(self):
-        if waiting := [p for p in self.objects.all(Pod) if not p.spec.node_name and not p.spec.tolerations]:
-            old = self.random.choice(waiting)
+        if pending := [p for p in self.objects.all(Pod) if not p.spec.node_name and not p.spec.tolerations]:
+            old = self.random.choice(pending)
             tolerations = built(pod("x").tolerate("k")).spec.tolerations
             spec = old.spec.model_copy(update={"tolerations": tolerations})
             self.queue.change(old, old.model_copy(update={"spec": spec}))
@@ -111,10 +111,10 @@ class Game:
 
     def judge(self, item):
         """Return the nodes that take a pod, and who rejects it elsewhere."""
-        found = build_cluster(cluster(self.objects.all(Node), self.objects.all(Pod)))
-        i = found.pod_index[item.key]
-        result = framework_for(found, i).filter_all(State.initial(found), i)
-        return [found.node_names[n] for n in result.feasible], result.plugins
+        cluster_index = build_cluster(cluster(self.objects.all(Node), self.objects.all(Pod)))
+        i = cluster_index.pod_index[item.key]
+        result = framework_for(cluster_index, i).filter_all(State.initial(cluster_index), i)
+        return [cluster_index.node_names[n] for n in result.feasible], result.plugins
 
     def work(self):
         """Place every pod that can be popped on the first node that takes it."""
@@ -145,17 +145,17 @@ class Game:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("wish", WISHES)
+@pytest.mark.parametrize("constraint", CONSTRAINTS)
 @pytest.mark.parametrize("seed", range(4))
-def test_no_pod_waits_while_it_fits(seed, wish):
-    game = Game(seed, wish)
+def test_no_pod_stays_unschedulable_while_it_fits(seed, constraint):
+    simulation = RandomCluster(seed, constraint)
     for _ in range(30):
-        game.happen()
-        if game.random.random() < 0.5:
-            game.pass_time(game.random.choice([0, 0.4, 2.5]))
-            game.work()
+        simulation.happen()
+        if simulation.random.random() < 0.5:
+            simulation.pass_time(simulation.random.choice([0, 0.4, 2.5]))
+            simulation.work()
         else:
-            game.rest()
-            for item in game.queue.queue.unschedulable:
-                feasible, _ = game.judge(item)
+            simulation.rest()
+            for item in simulation.queue.queue.unschedulable:
+                feasible, _ = simulation.judge(item)
                 assert not feasible, f"{item.key}, rejected by {item.rejectors}, fits {feasible}"

@@ -1,4 +1,4 @@
-"""Who is expected where."""
+"""The nominator tracks which pods are nominated to which nodes."""
 
 from support.builders.changes import Queue
 from support.builders.core import node, pod
@@ -6,44 +6,44 @@ from support.builders.core import node, pod
 from kubestow.framework.queue.nominator import Nominator
 
 
-def expected(nominator, name):
+def nominated_names(nominator, name):
     return [each.name for each in nominator.pods_on(name)]
 
 
-def test_a_status_nominates():
+def test_pod_status_adds_nomination():
     nominator = Nominator()
     nominator.add(pod("a").nominated("n").build())
     nominator.add(pod("b").nominated("n").build())
     nominator.add(pod("c").build())
-    assert expected(nominator, "n") == ["a", "b"]
+    assert nominated_names(nominator, "n") == ["a", "b"]
     assert nominator.node_of(pod("b").build()) == "n"
     nominator.delete(pod("a").build())
-    assert expected(nominator, "n") == ["b"]
-    assert expected(nominator, "m") == []
+    assert nominated_names(nominator, "n") == ["b"]
+    assert nominated_names(nominator, "m") == []
 
 
-def test_a_decision_wins_over_the_status():
+def test_explicit_nomination_overrides_status():
     nominator = Nominator()
     nominator.add(pod("a").nominated("n").build(), "m")
-    assert expected(nominator, "m") == ["a"]
+    assert nominated_names(nominator, "m") == ["a"]
     nominator.add(pod("a").nominated("n").build(), "")
     assert nominator.node_of(pod("a").build()) is None
 
 
-def test_a_pod_on_a_node_is_not_expected_anywhere():
+def test_bound_pod_is_not_nominated():
     nominator = Nominator()
     nominator.add(pod("a").nominated("n").on("n").build())
-    assert expected(nominator, "n") == []
+    assert nominated_names(nominator, "n") == []
 
 
-def test_a_decision_survives_an_update_that_says_nothing_of_it():
+def test_nomination_survives_unrelated_update():
     nominator = Nominator()
     nominator.add(pod("a").build(), "m")
     nominator.update(pod("a").build(), pod("a").label(v="2").build())
     assert [each.metadata.labels for each in nominator.pods_on("m")] == [{"v": "2"}]
 
 
-def test_an_update_of_the_status_counts():
+def test_status_update_changes_nomination():
     nominator = Nominator()
     nominator.add(pod("a").build(), "m")
     nominator.update(pod("a").build(), pod("a").nominated("n").build())
@@ -52,10 +52,10 @@ def test_an_update_of_the_status_counts():
     assert nominator.node_of(pod("a").build()) is None
 
 
-def test_the_queue_keeps_it():
+def test_queue_keeps_nominator_current():
     queue = Queue(node("n"), pod("a").nominated("n"))
     nominator = queue.queue.nominator
-    assert expected(nominator, "n") == ["a"]
+    assert nominated_names(nominator, "n") == ["a"]
     queue.change(pod("a").nominated("n"), pod("a").nominated("m"))
     assert nominator.node_of(pod("a").build()) == "m"
     queue.remove(pod("a").nominated("m"))

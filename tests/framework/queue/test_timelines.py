@@ -20,7 +20,7 @@ PAIRS = list(zip(TIMELINES, RECORDED, strict=True))
 
 
 @pytest.mark.parametrize("timeline, recorded", [pytest.param(*pair, id=pair[0].what) for pair in PAIRS])
-def test_the_queue_goes_the_way_of_the_real_one(timeline, recorded):
+def test_replay_matches_real_queue(timeline, recorded):
     assert replay(timeline) == recorded
 
 
@@ -33,11 +33,11 @@ def test_ticks_and_flushes_need_not_be_listed(timeline, recorded, tmp_path):
     assert replay(timeline) == recorded
 
 
-def test_running_a_script_twice_gives_the_same_bytes():
+def test_replay_is_deterministic():
     assert json.dumps(list(map(replay, TIMELINES))) == json.dumps(list(map(replay, TIMELINES)))
 
 
-def test_the_script_of_the_documentation_does_what_it_says(tmp_path):
+def test_documented_script_gives_documented_trace(tmp_path):
     text = (Path(kubestow.__path__[0]) / "docs/reference/queue.md").read_text(encoding="utf-8")
     file = tmp_path / "script.yaml"
     file.write_text(re.search(r"```yaml\n(.*?)```", text, re.DOTALL)[1])

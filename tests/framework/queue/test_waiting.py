@@ -1,4 +1,4 @@
-"""What wakes a waiting pod: its own updates, gates, lost nominations, events while it was in flight."""
+"""Requeueing by a pod's own updates, gates, lost nominations and in-flight events."""
 
 import pytest
 from support.builders.changes import Queue, with_uid
@@ -6,10 +6,10 @@ from support.builders.core import node, pod
 
 from kubestow.models.kubernetes.resource_api import ResourceClaim
 
-HELP = node("n", cpu="8")
+LARGE_NODE = node("n", cpu="8")
 
 
-def noted(name, **claims):
+def with_claims(name, **claims):
     statuses = [{"name": key, "resourceClaimName": value} for key, value in claims.items()]
 
     def change(doc):
@@ -20,14 +20,14 @@ def noted(name, **claims):
 
 
 class TestOwnUpdates:
-    def test_the_pod_itself_is_asked_and_nobody_else(self):
+    def test_own_update_requeues_only_that_pod(self):
         queue = Queue(pod("a"), pod("b"))
         queue.rejected("TaintToleration")
         queue.rejected("TaintToleration")
         queue.change(pod("a"), pod("a").tolerate("k"))
         assert (queue.where("a"), queue.where("b")) == ("backoff", "unschedulable")
 
-    def test_one_in_active_or_backoff_just_gets_its_new_version(self):
+    def test_update_replaces_active_or_backoff_pod_in_place(self):
         queue = Queue(pod("a"), pod("busy"))
         queue.rejected()
         queue.change(pod("a"), pod("a").label(v="2")).change(pod("busy"), pod("busy").label(v="2"))
@@ -37,40 +37,40 @@ class TestOwnUpdates:
             {"v": "2"},
         ]
 
-    def test_one_in_flight_is_asked_when_it_comes_back(self):
+    def test_in_flight_update_is_applied_on_failure(self):
         queue = Queue(pod("a"))
         queue.pop()
         queue.change(pod("a"), pod("a").tolerate("k"))
         assert queue.fail("a", "TaintToleration").where("a") == "backoff"
         assert queue.queue.backoff[0].pod.spec.tolerations
 
-    def test_the_hints_see_the_new_version(self):
+    def test_hints_see_updated_pod(self):
         old, new = (pod("a").label(app="web", v=v).spread("zone", match_label_keys=["v"]) for v in "12")
         queue = Queue(old)
         queue.rejected("PodTopologySpread")
         queue.change(old, new)
         assert queue.where("a") == "backoff"
 
-    def test_an_unknown_pod_that_is_updated_is_taken_in(self):
+    def test_update_of_unknown_pod_adds_it(self):
         assert Queue().change(pod("a"), pod("a").label(v="2")).where("a") == "active"
 
 
-class TestGoing:
+class TestDeletion:
     @pytest.mark.parametrize("rejectors", [("NodeName",), ()], ids=["unschedulable", "backoff"])
-    def test_a_pod_that_goes_is_forgotten(self, rejectors):
+    def test_deleted_pod_leaves_queue(self, rejectors):
         queue = Queue(pod("a"))
         queue.rejected(*rejectors)
         assert queue.remove(pod("a")).where("a") == "nowhere"
         assert queue.at(1000) == []
 
-    def test_one_that_goes_in_flight_does_not_come_back(self):
+    def test_pod_deleted_in_flight_is_not_requeued(self):
         queue = Queue(pod("a"))
         queue.pop()
         queue.remove(pod("a"))
         assert queue.fail("a", "NodeName").where("a") == "nowhere"
         assert not queue.queue.in_flight
 
-    def test_nor_does_one_that_was_bound_by_somebody_else(self):
+    def test_pod_bound_in_flight_is_not_requeued(self):
         queue = Queue(pod("a"))
         queue.pop()
         queue.change(pod("a"), pod("a").on("n"))
@@ -85,26 +85,26 @@ class TestGoing:
         queue.fail("a", "NodeName")
         assert [item.uid for item in queue.queue.active] == ["new"]
 
-    def test_a_pod_that_finishes_while_it_waits_is_gone(self):
+    def test_finished_pod_leaves_queue(self):
         done = pod("a").changed(lambda d: d["status"].update(phase="Failed"))
         assert Queue(pod("a")).change(pod("a"), done).where("a") == "nowhere"
 
 
 class TestNominations:
     @pytest.mark.parametrize("priority, place", [(0, "backoff"), (1, "backoff"), (2, "unschedulable")])
-    def test_a_lost_one_concerns_pods_of_at_most_that_priority(self, priority, place):
+    def test_lost_nomination_requeues_pods_up_to_its_priority(self, priority, place):
         chosen = pod("chosen").priority(1)
         queue = Queue(pod("a").priority(priority))
         queue.rejected("NodeResourcesFit")
         queue.add(chosen.nominated("n")).change(chosen.nominated("n"), chosen)
         assert queue.where("a") == place
 
-    def test_a_pod_wakes_by_the_loss_of_its_own(self):
+    def test_losing_own_nomination_requeues_pod(self):
         queue = Queue(pod("a").nominated("n"))
         queue.rejected("NodeResourcesFit")
         assert queue.change(pod("a").nominated("n"), pod("a")).where("a") == "backoff"
 
-    def test_spreading_looks_at_the_pods_own_loss_only(self):
+    def test_spread_hint_reacts_only_to_own_lost_nomination(self):
         spread = pod("a").label(app="web").spread("zone")
         twin = spread.named("twin")
         queue = Queue(spread.nominated("n"), twin)
@@ -118,17 +118,17 @@ class TestInFlight:
     def test_events_before_the_pop_do_not_count(self):
         queue = Queue(pod("a"), pod("b"))
         queue.pop()
-        queue.add(HELP)
+        queue.add(LARGE_NODE)
         queue.pop()
         assert queue.fail("b", "NodeName").where("b") == "unschedulable"
         assert queue.fail("a", "NodeName").where("a") == "backoff"
 
-    def test_events_are_kept_as_long_as_somebody_needs_them(self):
+    def test_events_are_kept_while_an_in_flight_pod_needs_them(self):
         queue = Queue(pod("a"), pod("b"))
         queue.add(node("m"))
         assert queue.queue.in_flight_events().total() == 0, "nobody is in flight"
         queue.pop()
-        queue.add(HELP)
+        queue.add(LARGE_NODE)
         queue.pop()
         queue.remove(pod("gone").on("n"))
         assert queue.queue.in_flight_events().total() == 2
@@ -137,16 +137,16 @@ class TestInFlight:
         queue.done("b")
         assert queue.queue.in_flight_events().total() == 0
 
-    def test_the_younger_one_may_come_back_first(self):
+    def test_in_flight_pods_can_finish_out_of_order(self):
         queue = Queue(pod("a"), pod("b"))
         queue.pop()
-        queue.add(HELP)
+        queue.add(LARGE_NODE)
         queue.pop()
         queue.done("b")
         assert queue.queue.in_flight_events().total() == 1
         assert queue.fail("a", "NodeName").where("a") == "backoff"
 
-    def test_events_that_nobody_waits_for_are_not_kept(self):
+    def test_unregistered_events_are_not_kept(self):
         """NodeDeclaredFeatures registers every update of a pod."""
         queue = Queue(pod("a"), gates="NodeDeclaredFeatures=false")
         queue.pop()
@@ -155,22 +155,22 @@ class TestInFlight:
 
 
 class TestGates:
-    def test_all_must_go(self):
+    def test_pod_is_gated_until_all_gates_are_removed(self):
         both, one = pod("a").gated("x").gated("y"), pod("a").gated("y")
         queue = Queue(both)
         assert queue.queue.gate_reason(queue.queue.unschedulable[0]) == "waiting for scheduling gates: x, y"
         assert queue.change(both, one).where("a") == "unschedulable"
         assert queue.change(one, pod("a")).where("a") == "active"
 
-    def test_they_are_not_looked_at_without_their_gate(self):
+    def test_scheduling_gates_are_ignored_without_feature_gate(self):
         assert Queue(pod("a").gated(), gates="PodSchedulingReadiness=false").where("a") == "active"
 
-    def test_a_gated_pod_is_asked_about_no_event_but_its_gates(self):
+    def test_gated_pod_evaluates_no_hints_for_other_events(self):
         queue = Queue(pod("a").gated())
-        queue.add(HELP).remove(pod("gone").on("n"))
+        queue.add(LARGE_NODE).remove(pod("gone").on("n"))
         assert not queue.queue.counts.hints
 
-    def test_victims_that_still_go_keep_their_preemptor_out(self):
+    def test_unfinished_async_preemption_gates_preemptor(self):
         """Its rejector says Queue, but PreEnqueue finds the preemption unfinished."""
         victims = [pod(f"victim-{n}").on("n") for n in "ab"]
         queue = Queue(*victims, pod("a"))
@@ -184,14 +184,14 @@ class TestGates:
         assert queue.where("a") == "backoff"
         assert not queue.queue.backoff[0].gated
 
-    def test_preemption_inside_the_cycle_gates_nobody(self):
+    def test_synchronous_preemption_gates_no_pod(self):
         queue = Queue(pod("a"), gates="SchedulerAsyncPreemption=false")
         queue.rejected("NodeResourcesFit")
         queue.queue.preempting.add("default/a")
         assert queue.remove(pod("v").on("n")).where("a") == "backoff"
 
-    def test_a_claim_that_is_not_made_yet_keeps_its_pod_out(self):
-        waiting = noted("a", c=None).changed(lambda d: d["status"].update(resourceClaimStatuses=[]))
+    def test_missing_generated_claim_gates_pod(self):
+        pending_pod = with_claims("a", c=None).changed(lambda d: d["status"].update(resourceClaimStatuses=[]))
         claim = ResourceClaim.model_validate(
             {
                 "metadata": {
@@ -200,13 +200,13 @@ class TestGates:
                 }
             }
         )
-        queue = Queue(waiting)
+        queue = Queue(pending_pod)
         assert (
             queue.queue.gate_reason(queue.queue.unschedulable[0])
             == 'pod "default/a": ResourceClaim not created yet'
         )
         assert queue.add(claim).where("a") == "unschedulable"
-        assert queue.change(waiting, noted("a", c="a-c")).where("a") == "active"
+        assert queue.change(pending_pod, with_claims("a", c="a-c")).where("a") == "active"
 
-    def test_a_pod_for_which_no_claim_is_needed_is_let_in(self):
-        assert Queue(noted("a", c=None)).where("a") == "active"
+    def test_pod_that_needs_no_claim_is_active(self):
+        assert Queue(with_claims("a", c=None)).where("a") == "active"

@@ -1,4 +1,4 @@
-"""The gate SchedulerQueueingHints off: how the queue was before, to measure what hints save."""
+"""The queue with the feature gate SchedulerQueueingHints off."""
 
 import pytest
 from support.builders.changes import Queue
@@ -7,28 +7,28 @@ from support.builders.core import node, pod
 OFF = "SchedulerQueueingHints=false"
 
 
-def waiting(*pods, plugin="NodeResourcesFit", gates=OFF, objects=()):
+def queue_with_rejected(*pods, plugin="NodeResourcesFit", gates=OFF, objects=()):
     queue = Queue(*pods, gates=gates, objects=objects)
     for _ in pods:
         queue.rejected(plugin)
     return queue
 
 
-def test_whatever_a_plugin_registered_wakes_its_pods():
+def test_any_registered_event_requeues_pod():
     small, less = pod("other").req(memory="2Gi").on("n"), pod("other").req(memory="1Gi").on("n")
-    wants = pod("a").req(cpu="1")
-    assert waiting(wants).change(small, less).where("a") == "backoff"
-    assert waiting(wants, gates="").change(small, less).where("a") == "unschedulable"
+    pending_pod = pod("a").req(cpu="1")
+    assert queue_with_rejected(pending_pod).change(small, less).where("a") == "backoff"
+    assert queue_with_rejected(pending_pod, gates="").change(small, less).where("a") == "unschedulable"
 
 
-def test_what_nobody_registered_does_not():
-    assert waiting(pod("a")).change(node("n").taint("k"), node("n")).where("a") == "backoff"
-    queue = waiting(pod("a"), plugin="NodeVolumeLimits")
+def test_unregistered_event_does_not_requeue_pod():
+    assert queue_with_rejected(pod("a")).change(node("n").taint("k"), node("n")).where("a") == "backoff"
+    queue = queue_with_rejected(pod("a"), plugin="NodeVolumeLimits")
     assert queue.change(node("n").taint("k"), node("n")).where("a") == "unschedulable"
 
 
 @pytest.mark.parametrize(
-    "wants, there, place",
+    "pending_pod, running, place",
     [
         pytest.param(pod("a").req(cpu="2"), [], "backoff", id="room enough"),
         pytest.param(pod("a").req(cpu="5"), [], "unschedulable", id="a node too small"),
@@ -50,19 +50,22 @@ def test_what_nobody_registered_does_not():
         ),
     ],
 )
-def test_a_node_that_comes_is_first_held_against_each_pod(wants, there, place):
-    assert waiting(wants, plugin="NodeName", objects=there).add(node("n")).where("a") == place
+def test_new_node_requeues_only_pods_passing_pre_check(pending_pod, running, place):
+    assert (
+        queue_with_rejected(pending_pod, plugin="NodeName", objects=running).add(node("n")).where("a")
+        == place
+    )
 
 
-def test_an_untolerated_taint_keeps_pods_where_they_are():
+def test_untolerated_taint_fails_pre_check():
     tainted = node("n").taint("k")
-    assert waiting(pod("a"), plugin="NodeName").add(tainted).where("a") == "unschedulable"
-    assert waiting(pod("a").tolerate("k"), plugin="NodeName").add(tainted).where("a") == "backoff"
+    assert queue_with_rejected(pod("a"), plugin="NodeName").add(tainted).where("a") == "unschedulable"
+    assert queue_with_rejected(pod("a").tolerate("k"), plugin="NodeName").add(tainted).where("a") == "backoff"
 
 
-def test_assigned_pods_are_offered_to_those_who_look_at_pods():
+def test_assigned_pod_requeues_spread_and_affinity_pods():
     """Spreading in the same namespace, or a required affinity term that matches."""
-    queue = waiting(
+    queue = queue_with_rejected(
         pod("spread"),
         pod("near").affinity("zone", {"app": "web"}),
         pod("apart").anti("zone", {"app": "web"}),
@@ -72,7 +75,7 @@ def test_assigned_pods_are_offered_to_those_who_look_at_pods():
     assert queue.unschedulable == ["spread", "near", "apart"]
     queue.add(pod("new").label(app="db").on("n"))
     assert queue.unschedulable == []
-    queue = waiting(
+    queue = queue_with_rejected(
         pod("near").affinity("zone", {"app": "web"}),
         pod("apart").anti("zone", {"app": "web"}),
         plugin="InterPodAffinity",
@@ -80,7 +83,7 @@ def test_assigned_pods_are_offered_to_those_who_look_at_pods():
     assert queue.add(pod("new").label(app="web").on("n")).unschedulable == ["apart"]
 
 
-def test_any_event_during_an_attempt_counts_for_the_one_popped_last():
+def test_event_during_attempt_counts_only_for_last_popped_pod():
     queue = Queue(pod("a"), gates=OFF)
     queue.pop()
     queue.add(node("n"))
@@ -92,8 +95,8 @@ def test_any_event_during_an_attempt_counts_for_the_one_popped_last():
     assert queue.fail("a", "NodeResourcesFit").where("a") == "unschedulable", "the event came before b"
 
 
-def test_an_update_that_may_help_wakes_the_pod_whoever_rejected_it():
-    queue = waiting(pod("a"))
+def test_relevant_own_update_requeues_pod():
+    queue = queue_with_rejected(pod("a"))
     assert queue.change(pod("a"), pod("a").condition("Ready", "False")).where("a") == "unschedulable"
     assert queue.change(pod("a"), pod("a").label(a="b")).where("a") == "backoff"
 
@@ -101,7 +104,7 @@ def test_an_update_that_may_help_wakes_the_pod_whoever_rejected_it():
 @pytest.mark.parametrize("priority, place", [(0, "backoff"), (2, "unschedulable")])
 def test_lost_nominations_concern_the_same_pods_as_with_hints(priority, place):
     chosen = pod("chosen").priority(1).nominated("n")
-    assert waiting(pod("a").priority(priority)).remove(chosen).where("a") == place
+    assert queue_with_rejected(pod("a").priority(priority)).remove(chosen).where("a") == place
 
 
 def test_no_event_is_kept_for_pods_in_flight():

@@ -13,7 +13,7 @@ MISSING = 'waiting for pod\'s pod group "g" to appear in scheduling queue'
 TOO_FEW = "waiting for minCount pods from a gang to appear in scheduling queue"
 
 
-def written(kind, version, name, spec):
+def scheduling_object(kind, version, name, spec):
     return kind.model_validate(
         {
             "apiVersion": f"scheduling.k8s.io/{version}",
@@ -24,7 +24,7 @@ def written(kind, version, name, spec):
 
 
 def pod_group(version, **spec):
-    return written(PodGroup, version, "g", spec)
+    return scheduling_object(PodGroup, version, "g", spec)
 
 
 @pytest.mark.parametrize(
@@ -80,42 +80,45 @@ def pod_group(version, **spec):
         pytest.param([group("g", "row", "rack", "row", gang=2)], 2, None, ("row", "rack"), id="several keys"),
     ],
 )
-def test_a_pod_group_in_every_spelling(objects, min_count, desired, keys):
-    (found,) = Grouped(NODES, *objects, pod("p").member("g").times(2)).groups
-    assert (found.key, found.name, found.namespace) == ("default/g", "g", "default")
-    assert (found.min_count, found.desired_count, found.topology_keys) == (min_count, desired, keys)
-    assert found.waits is None
-    assert found.enqueued
+def test_pod_group_is_parsed_in_every_api_version(objects, min_count, desired, keys):
+    (parsed,) = Grouped(NODES, *objects, pod("p").member("g").times(2)).groups
+    assert (parsed.key, parsed.name, parsed.namespace) == ("default/g", "g", "default")
+    assert (parsed.min_count, parsed.desired_count, parsed.topology_keys) == (min_count, desired, keys)
+    assert parsed.waits is None
+    assert parsed.enqueued
 
 
-def test_a_preferred_key_is_no_condition():
-    wish = {"topology": [{"key": "rack"}, {"key": "row", "mode": "Preferred"}]}
-    spec = {"schedulingPolicy": {"basic": {}}, "schedulingConstraints": wish}
-    (found,) = Grouped(NODES, pod_group("v1alpha2", **spec), pod("p").member("g")).groups
-    assert (found.topology_keys, found.preferred_keys) == (("rack",), ("row",))
+def test_preferred_key_is_not_required():
+    constraints = {"topology": [{"key": "rack"}, {"key": "row", "mode": "Preferred"}]}
+    spec = {"schedulingPolicy": {"basic": {}}, "schedulingConstraints": constraints}
+    (parsed,) = Grouped(NODES, pod_group("v1alpha2", **spec), pod("p").member("g")).groups
+    assert (parsed.topology_keys, parsed.preferred_keys) == (("rack",), ("row",))
 
 
 def test_a_group_of_a_workload_has_replicas_by_key():
     pods = [pod(f"p{k}{j}").replica("w", "half", key) for k, key in enumerate(("x", "y", "")) for j in (0, 1)]
     constraints = {"topologyConstraints": [{"level": "rack"}]}
-    found = Grouped(NODES, workload("w", {**GANG, "schedulingConstraints": constraints}), pods).groups
-    assert [g.key for g in found] == ["default/w/half/x", "default/w/half/y", "default/w/half"]
-    assert [g.members for g in found] == [(0, 1), (2, 3), (4, 5)]
-    assert {(g.min_count, g.topology_keys, g.waits) for g in found} == {(2, ("rack",), None)}
+    parsed = Grouped(NODES, workload("w", {**GANG, "schedulingConstraints": constraints}), pods).groups
+    assert [g.key for g in parsed] == ["default/w/half/x", "default/w/half/y", "default/w/half"]
+    assert [g.members for g in parsed] == [(0, 1), (2, 3), (4, 5)]
+    assert {(g.min_count, g.topology_keys, g.waits) for g in parsed} == {(2, ("rack",), None)}
 
 
-def test_names_belong_to_a_namespace():
-    found = Grouped(
+def test_group_names_are_namespaced():
+    parsed = Grouped(
         NODES,
         group("g", gang=1),
         group("g", gang=3, namespace="other"),
         pod("p").member("g"),
         pod("p", namespace="other").member("g"),
     ).groups
-    assert [(g.key, g.min_count, g.waits) for g in found] == [("default/g", 1, None), ("other/g", 3, TOO_FEW)]
+    assert [(g.key, g.min_count, g.waits) for g in parsed] == [
+        ("default/g", 1, None),
+        ("other/g", 3, TOO_FEW),
+    ]
 
 
-def test_members_by_where_they_stand():
+def test_members_are_split_into_running_pending_and_gated():
     round_ = Grouped(
         NODES,
         group("g", gang=2),
@@ -128,9 +131,9 @@ def test_members_by_where_they_stand():
         pod("elsewhere").member("g").scheduler("other"),
         pod("gone").member("g").terminating(),
     )
-    (found,) = round_.groups
+    (parsed,) = round_.groups
     by_name = {
-        field: [round_.name(i) for i in getattr(found, field)]
+        field: [round_.name(i) for i in getattr(parsed, field)]
         for field in ("members", "running", "pending", "gated")
     }
     assert by_name == {
@@ -140,17 +143,17 @@ def test_members_by_where_they_stand():
         "gated": ["held"],
     }
     assert group_of(round_.cluster, 1) is None
-    assert group_of(round_.cluster, 4) is found
+    assert group_of(round_.cluster, 4) is parsed
 
 
-def test_the_later_reference_counts_where_a_pod_has_both():
+def test_pod_group_reference_overrides_workload_reference():
     both = pod("p").replica("w", "half").member("g")
-    (found,) = Grouped(NODES, group("g", gang=1), workload("w", GANG), both).groups
-    assert found.key == "default/g"
+    (parsed,) = Grouped(NODES, group("g", gang=1), workload("w", GANG), both).groups
+    assert parsed.key == "default/g"
 
 
 @pytest.mark.parametrize(
-    "objects, waits",
+    "objects, reason",
     [
         pytest.param([pod("p").member("g")], MISSING, id="no PodGroup"),
         pytest.param(
@@ -175,12 +178,12 @@ def test_the_later_reference_counts_where_a_pod_has_both():
         pytest.param(
             [group("g", gang=2), pod("p").member("g"), pod("q").member("g").on("a")],
             None,
-            id="so is one that runs",
+            id="a running pod counts",
         ),
         pytest.param(
             [group("g", gang=2), pod("p").member("g"), pod("q").member("g").scheduler("other")],
             None,
-            id="and one of another scheduler",
+            id="a pod of another scheduler counts",
         ),
         pytest.param(
             [workload("w", GANG), [pod(n).replica("w", "half", n) for n in "pq"]],
@@ -190,10 +193,10 @@ def test_the_later_reference_counts_where_a_pod_has_both():
         pytest.param([group("g"), pod("p").member("g")], None, id="the basic policy needs none"),
     ],
 )
-def test_what_a_group_waits_for(objects, waits):
-    for found in Grouped(NODES, *objects).groups:
-        assert found.waits == waits
-        assert found.enqueued == (waits is None)
+def test_incomplete_group_reports_waiting_reason(objects, reason):
+    for parsed in Grouped(NODES, *objects).groups:
+        assert parsed.waits == reason
+        assert parsed.enqueued == (reason is None)
 
 
 TWO = {"profiles": [{"schedulerName": "one"}, {"schedulerName": "two"}]}
@@ -202,7 +205,7 @@ SAME = "all pods in a single pod group should "
 
 
 @pytest.mark.parametrize(
-    "version, spec, pods, waits",
+    "version, spec, pods, reason",
     [
         pytest.param(
             "v1alpha2",
@@ -240,20 +243,20 @@ SAME = "all pods in a single pod group should "
         ),
     ],
 )
-def test_members_at_odds(version, spec, pods, waits):
-    (found,) = Grouped(NODES, group("g", version=version, **spec), pods, configuration=TWO).groups
-    assert found.waits == waits
-    assert found.enqueued
+def test_inconsistent_members_block_group(version, spec, pods, reason):
+    (parsed,) = Grouped(NODES, group("g", version=version, **spec), pods, configuration=TWO).groups
+    assert parsed.waits == reason
+    assert parsed.enqueued
 
 
 def test_replicas_of_a_workload_may_have_two_schedulers():
     pods = [pod("p").replica("w", "half").scheduler("one"), pod("q").replica("w", "half").scheduler("two")]
-    (found,) = Grouped(NODES, workload("w", GANG), pods, configuration=TWO).groups
-    assert found.waits is None
+    (parsed,) = Grouped(NODES, workload("w", GANG), pods, configuration=TWO).groups
+    assert parsed.waits is None
 
 
 @pytest.mark.parametrize(
-    "gate, seen",
+    "gate, expected",
     [
         ("GenericWorkload", None),
         ("GangScheduling", (None, None, ("rack",))),
@@ -261,9 +264,11 @@ def test_replicas_of_a_workload_may_have_two_schedulers():
         ("WorkloadBasicPolicyDesiredCount", (2, None, ("rack",))),
     ],
 )
-def test_gates_of_a_gang(gate, seen):
-    found = Grouped(NODES, group("g", "rack", gang=2), pod("p").member("g"), gates=f"{gate}=false").groups
-    assert [(g.min_count, g.desired_count, g.topology_keys) for g in found] == ([seen] if seen else [])
+def test_feature_gates_disable_group_fields(gate, expected):
+    parsed = Grouped(NODES, group("g", "rack", gang=2), pod("p").member("g"), gates=f"{gate}=false").groups
+    assert [(g.min_count, g.desired_count, g.topology_keys) for g in parsed] == (
+        [expected] if expected else []
+    )
 
 
 def test_without_its_gate_desired_count_is_ignored():
@@ -272,10 +277,10 @@ def test_without_its_gate_desired_count_is_ignored():
     assert Grouped(*objects, gates="WorkloadBasicPolicyDesiredCount=false").groups[0].desired_count is None
 
 
-def test_without_gangs_nobody_waits_for_an_object():
-    (found,) = Grouped(NODES, pod("p").member("g"), gates="GangScheduling=false").groups
-    assert found.waits is None
-    assert not found.constrained
+def test_missing_group_does_not_block_without_gang_gate():
+    (parsed,) = Grouped(NODES, pod("p").member("g"), gates="GangScheduling=false").groups
+    assert parsed.waits is None
+    assert not parsed.constrained
 
 
 def test_classes_do_not_mix_groups():
@@ -303,7 +308,7 @@ def test_classes_do_not_mix_groups():
         pytest.param(["b", "c"], {"r2", None}, id="and on a node without the label"),
     ],
 )
-def test_pinned_domains(nodes, pinned):
+def test_running_members_pin_domains(nodes, pinned):
     running = [pod(f"r-{n}").member("g").on(n) for n in nodes]
     round_ = Grouped(NODES, group("g", "rack", gang=1), running, pod("p").member("g"))
     domains = pinned_domains(round_.cluster, round_.state, round_.groups[0], "rack")
@@ -311,15 +316,15 @@ def test_pinned_domains(nodes, pinned):
     assert {None if d == OFF_KEY else values[d] for d in domains} == pinned
 
 
-def test_a_reference_to_a_workload_of_a_later_version_finds_its_template():
-    later = written(
+def test_later_workload_version_resolves_template():
+    later = scheduling_object(
         Workload,
         "v1beta1",
         "w",
         {"podGroupTemplates": [{"name": "half", "schedulingPolicy": {"gang": {"minCount": 2}}}]},
     )
-    (found,) = Grouped(NODES, later, pod("p").replica("w", "half").times(2)).groups
-    assert found.min_count == 2
+    (parsed,) = Grouped(NODES, later, pod("p").replica("w", "half").times(2)).groups
+    assert parsed.min_count == 2
 
 
 RUNNING = [
@@ -331,7 +336,7 @@ RUNNING = [
 ]
 
 
-def test_a_preemptor_may_be_where_any_member_below_a_group_of_groups_is():
+def test_preemptor_nodes_cover_topmost_whole_composite():
     """The topmost that is evicted whole decides; the tree beside it is another unit."""
     index = build_cluster(
         cluster(
@@ -349,8 +354,8 @@ def test_a_preemptor_may_be_where_any_member_below_a_group_of_groups_is():
         )
     )
     for name, expected in {"g1": "ab", "h1": "ab", "h2": "c", "i1": "c"}.items():
-        found = preemptor_nodes(index, index.pod_index[f"default/{name}"])
-        assert "".join(index.node_names[n] for n in found) == expected, name
+        candidates = preemptor_nodes(index, index.pod_index[f"default/{name}"])
+        assert "".join(index.node_names[n] for n in candidates) == expected, name
 
 
 @pytest.mark.parametrize(
@@ -369,9 +374,9 @@ def test_a_preemptor_may_be_where_any_member_below_a_group_of_groups_is():
         pytest.param("PodGroup", "GenericWorkload=false", {"a1": "a", "b1": "b"}, id="without groups"),
     ],
 )
-def test_a_preemptor_may_be_where_any_member_of_the_unit_is(mode, gates, nodes):
+def test_preemptor_nodes_cover_whole_group(mode, gates, nodes):
     rules = group("g", disruptionMode=mode)
     index = build_cluster(cluster(NODES, rules, RUNNING, gates=gates))
     for name, expected in nodes.items():
-        found = preemptor_nodes(index, index.pod_index[f"default/{name}"])
-        assert "".join(index.node_names[n] for n in found) == expected, name
+        candidates = preemptor_nodes(index, index.pod_index[f"default/{name}"])
+        assert "".join(index.node_names[n] for n in candidates) == expected, name

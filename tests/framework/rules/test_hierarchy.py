@@ -10,31 +10,31 @@ from kubestow.framework.runs.diagnosis import diagnose
 from kubestow.framework.state.state import State
 
 
-def read(*objects, release="1.37", **options):
+def index_with(*objects, release="1.37", **options):
     return build_cluster(cluster(node("a"), *objects, release=release, **options))
 
 
-def waits(made):
+def waiting_reasons(cluster_index):
     """What each PodGroup waits for."""
-    return {group.name: group.waits for group in groups(made)}
+    return {group.name: group.waits for group in groups(cluster_index)}
 
 
 PROFILES = {"profiles": [{"schedulerName": "default-scheduler"}, {"schedulerName": "other"}]}
 
 
 @pytest.mark.parametrize("name", TREES)
-def test_a_tree_waits_as_a_whole(name):
+def test_all_groups_of_tree_share_waiting_reason(name):
     objects, text = TREES[name]
-    made = read(*objects, configuration=PROFILES)
-    assert set(waits(made).values()) == {text}
-    assert all(root.waits == text for root in composites(made))
+    cluster_index = index_with(*objects, configuration=PROFILES)
+    assert set(waiting_reasons(cluster_index).values()) == {text}
+    assert all(root.waits == text for root in composites(cluster_index))
 
 
-def test_who_waits_for_a_tree_is_told_so():
-    made = read(TWO, *ONE_OF_TWO)
-    state = State.initial(made)
-    told = [diagnose(made, state, i) for i in made.pending]
-    assert {(item.message, item.blocked_by) for item in told} == {(quorum("root"), ("GangScheduling",))}
+def test_diagnosis_names_incomplete_tree():
+    cluster_index = index_with(TWO, *ONE_OF_TWO)
+    state = State.initial(cluster_index)
+    diagnoses = [diagnose(cluster_index, state, i) for i in cluster_index.pending]
+    assert {(item.message, item.blocked_by) for item in diagnoses} == {(quorum("root"), ("GangScheduling",))}
 
 
 @pytest.mark.parametrize(
@@ -45,18 +45,18 @@ def test_who_waits_for_a_tree_is_told_so():
         pytest.param({"gates": "CompositePodGroup=false"}, id="with the gate off"),
     ],
 )
-def test_without_trees_every_group_is_by_itself(options):
-    made = read(TWO, *ONE_OF_TWO, **options)
-    assert waits(made) == {
+def test_groups_are_independent_without_tree_support(options):
+    cluster_index = index_with(TWO, *ONE_OF_TWO, **options)
+    assert waiting_reasons(cluster_index) == {
         "x": None,
         "y": "waiting for minCount pods from a gang to appear in scheduling queue",
     }
-    assert composites(made) == ()
-    assert not any(item.parent for item in groups(made))
+    assert composites(cluster_index) == ()
+    assert not any(item.parent for item in groups(cluster_index))
 
 
 def test_children_come_in_the_order_of_their_creation_then_by_name():
-    made = read(
+    cluster_index = index_with(
         composite("root", gang=2, minutes=9),
         group("late", parent="root"),
         composite("young", parent="root", minutes=1),
@@ -67,14 +67,14 @@ def test_children_come_in_the_order_of_their_creation_then_by_name():
         pods("y", 1),
         pods("x", 1),
     )
-    (root,) = composites(made)
+    (root,) = composites(cluster_index)
     assert [child.name for child in root.children] == ["late", "old", "young"]
     assert [item.name for item in root.inner()] == ["old", "young", "root"]
     assert [leaf.name for leaf in root.leaves()] == ["late", "x", "y"]
 
 
-def test_what_starts_as_one_is_the_topmost_gang():
-    made = read(
+def test_gang_of_pod_is_topmost_gang():
+    cluster_index = index_with(
         composite("root"),
         composite("whole", gang=1, parent="root"),
         group("x", gang=1, parent="whole"),
@@ -83,22 +83,25 @@ def test_what_starts_as_one_is_the_topmost_gang():
         group("alone", gang=1),
         *(pods(name, 1) for name in ("x", "y", "z", "alone")),
     )
-    by_name = {item.name: item for item in groups(made)}
-    of_group = {info.pod.name.removesuffix("-pod-0"): gang_of(made, info.index) for info in made.pods}
-    (whole,) = (item for item in above(made, by_name["x"]) if item.gang)
+    by_name = {item.name: item for item in groups(cluster_index)}
+    of_group = {
+        info.pod.name.removesuffix("-pod-0"): gang_of(cluster_index, info.index)
+        for info in cluster_index.pods
+    }
+    (top_gang,) = (item for item in above(cluster_index, by_name["x"]) if item.gang)
     assert of_group == {
-        "x": whole.index,
+        "x": top_gang.index,
         "y": by_name["y"].index,
         "z": None,
         "alone": by_name["alone"].index,
     }
-    assert tree_of(made, by_name["alone"]) is None
-    assert tree_of(made, by_name["z"]) is tree_of(made, by_name["x"])
-    numbers = [item.index for item in (*groups(made), *composites(made)[0].inner())]
+    assert tree_of(cluster_index, by_name["alone"]) is None
+    assert tree_of(cluster_index, by_name["z"]) is tree_of(cluster_index, by_name["x"])
+    numbers = [item.index for item in (*groups(cluster_index), *composites(cluster_index)[0].inner())]
     assert numbers == list(range(len(numbers)))
 
 
-def test_a_release_without_trees_says_what_it_overlooks():
+def test_ignored_parents_are_reported_before_1_37():
     parts = group("x", parent="root"), group("y", parent="root"), group("alone")
     (note,) = overlooked_parents(cluster(*parts))
     assert note == (

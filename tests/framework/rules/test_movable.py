@@ -1,4 +1,4 @@
-"""Which running pods may move, and why each other one may not."""
+"""Which running pods can move, and the reason for each that cannot."""
 
 import pytest
 from support.builders.core import budget, cluster, group, node, pod
@@ -31,22 +31,22 @@ CASES = {
 }
 
 
-def verdict(*objects, **options):
-    """Tell why pod p of a cluster may not move, None where it may."""
-    found = build_cluster(cluster(node("a"), *objects))
-    answer = movable(found, MoveOptions(**options))
-    i = found.pod_index["default/p"]
-    assert (i in answer.pods) != (i in answer.reasons)
-    return answer.reasons.get(i)
+def immovable_reason(*objects, **options):
+    """Return why pod p cannot move, or None if it can."""
+    cluster_index = build_cluster(cluster(node("a"), *objects))
+    movability = movable(cluster_index, MoveOptions(**options))
+    i = cluster_index.pod_index["default/p"]
+    assert (i in movability.pods) != (i in movability.reasons)
+    return movability.reasons.get(i)
 
 
-@pytest.mark.parametrize("built, why", CASES.values(), ids=CASES)
-def test_a_pod_by_itself(built, why):
-    assert verdict(built) == why
+@pytest.mark.parametrize("builder, reason", CASES.values(), ids=CASES)
+def test_pod_spec_determines_movability(builder, reason):
+    assert immovable_reason(builder) == reason
 
 
 @pytest.mark.parametrize(
-    "built, options, why",
+    "builder, options, reason",
     [
         pytest.param(
             PLAIN.volume(emptyDir={}), {"delete_emptydir_data": True}, None, id="data may be deleted"
@@ -54,7 +54,9 @@ def test_a_pod_by_itself(built, why):
         pytest.param(
             PLAIN.volume(hostPath={}), {"delete_emptydir_data": True}, "host-path", id="not that of the node"
         ),
-        pytest.param(PLAIN.volume(hostPath={}), {"ignore_host_path": True}, None, id="unless that is told"),
+        pytest.param(
+            PLAIN.volume(hostPath={}), {"ignore_host_path": True}, None, id="hostPath can be ignored"
+        ),
         pytest.param(PLAIN.annotate(SAFE, "false"), {"ignore_annotations": True}, None, id="told to ignore"),
         pytest.param(
             PLAIN, {"never_move": (PodSelector.parse("app=web"),)}, "never-move", id="a selector keeps it"
@@ -64,15 +66,15 @@ def test_a_pod_by_itself(built, why):
         ),
     ],
 )
-def test_options_widen_and_narrow(built, options, why):
-    assert verdict(built, **options) == why
+def test_move_options_change_movability(builder, options, reason):
+    assert immovable_reason(builder, **options) == reason
 
 
 @pytest.mark.parametrize(
-    "budgets, why",
+    "budgets, reason",
     [
         pytest.param([], None, id="none"),
-        pytest.param([budget("one", allowed=0, app="web")], None, id="one, of which the time may come"),
+        pytest.param([budget("one", allowed=0, app="web")], None, id="one exhausted PDB"),
         pytest.param(
             [budget("one", allowed=1, app="web"), budget("all", {}, allowed=1)], "several-budgets", id="two"
         ),
@@ -81,18 +83,18 @@ def test_options_widen_and_narrow(built, options, why):
         ),
     ],
 )
-def test_the_eviction_api_refuses_pods_of_several_budgets(budgets, why):
-    assert verdict(PLAIN, *budgets) == why
+def test_the_eviction_api_refuses_pods_of_several_budgets(budgets, reason):
+    assert immovable_reason(PLAIN, *budgets) == reason
 
 
 def test_members_of_a_group_that_is_evicted_whole_stay():
-    whole = group("g", disruptionMode={"all": {}}, version="v1alpha3")
-    assert verdict(whole, PLAIN.member("g")) == "evicted-whole"
-    assert verdict(group("g", version="v1alpha3"), PLAIN.member("g")) is None
+    atomic_group = group("g", disruptionMode={"all": {}}, version="v1alpha3")
+    assert immovable_reason(atomic_group, PLAIN.member("g")) == "evicted-whole"
+    assert immovable_reason(group("g", version="v1alpha3"), PLAIN.member("g")) is None
 
 
-def test_only_what_goes_with_its_node_lets_it_become_empty():
-    found = build_cluster(
+def test_only_pods_not_tied_to_node_block_emptying():
+    cluster_index = build_cluster(
         cluster(
             node("a"),
             PLAIN.named("d").owned("DaemonSet/log"),
@@ -100,9 +102,11 @@ def test_only_what_goes_with_its_node_lets_it_become_empty():
             PLAIN.named("t").terminating(),
         )
     )
-    answer = movable(found, MoveOptions())
-    assert {found.pods[i].pod.name: why for i, why in answer.blocking().items()} == {"alone": "no-controller"}
+    movability = movable(cluster_index, MoveOptions())
+    assert {cluster_index.pods[i].pod.name: reason for i, reason in movability.blocking().items()} == {
+        "alone": "no-controller"
+    }
 
 
-def test_every_reason_has_words():
-    assert set(DESCRIPTIONS) >= {why for _, why in CASES.values() if why} | WITH_NODE
+def test_every_reason_has_description():
+    assert set(DESCRIPTIONS) >= {reason for _, reason in CASES.values() if reason} | WITH_NODE

@@ -1,4 +1,4 @@
-"""What the encoders read beside the plugins: constraints, terms and budgets, parsed."""
+"""Parsed constraints, terms and PodDisruptionBudgets that plugins and encoders share."""
 
 import pytest
 from support.builders.core import budget, key, namespace, node, pod
@@ -65,7 +65,7 @@ def eligible(p, index):
         ),
     ],
 )
-def test_eligible_nodes(p, index, expected):
+def test_eligible_nodes_follow_keys_and_policies(p, index, expected):
     assert eligible(p, index) == expected
 
 
@@ -92,7 +92,7 @@ def test_eligible_nodes(p, index, expected):
         ),
     ],
 )
-def test_group_key(one, other, same):
+def test_only_equivalent_constraints_share_group_key(one, other, same):
     look = Look(*NODES, one, other)
     first, second = (
         group_key(look.cluster, i, hard_constraints(look.cluster, i)[0]) for i in look.cluster.pending
@@ -129,7 +129,7 @@ def test_a_profile_without_the_plugin_has_no_constraints():
     assert fallen_back_constraints(look.cluster, look.pod) == ()
 
 
-def test_a_term_looks_different_from_its_two_sides():
+def test_namespace_selector_differs_for_incoming_and_existing_pod():
     unlabelled = {"matchExpressions": [{"key": "team", "operator": "DoesNotExist"}]}
     look = Look(
         namespace("default", team="t"),
@@ -137,14 +137,14 @@ def test_a_term_looks_different_from_its_two_sides():
         P.anti("hostname", namespace_selector=unlabelled).affinity("zone"),
         pod("w").label(WEB).on("a"),
     )
-    (away,) = required_anti_affinity(look.cluster, look.pod)
-    (to,) = required_affinity(look.cluster, look.pod)
+    (anti_term,) = required_anti_affinity(look.cluster, look.pod)
+    (affinity_term,) = required_affinity(look.cluster, look.pod)
     w = look.cluster.pod_index["default/w"]
-    assert matches_incoming(look.cluster, away, w)
-    assert not matches_existing(look.cluster, away, w)
-    assert matches_incoming(look.cluster, to, w)
-    assert matches_existing(look.cluster, to, w)
-    assert (away.topology_key, to.topology_key) == (key("hostname"), key("zone"))
+    assert matches_incoming(look.cluster, anti_term, w)
+    assert not matches_existing(look.cluster, anti_term, w)
+    assert matches_incoming(look.cluster, affinity_term, w)
+    assert matches_existing(look.cluster, affinity_term, w)
+    assert (anti_term.topology_key, affinity_term.topology_key) == (key("hostname"), key("zone"))
 
 
 def test_budgets_without_a_selector_are_left_out():

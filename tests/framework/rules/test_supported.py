@@ -29,14 +29,14 @@ DEVICE = spec(resourceClaims=[{"name": "gpu", "resourceClaimName": "c"}])
         pytest.param(DEVICE, id="devices are built"),
     ],
 )
-def test_pods_need_nothing(p):
+def test_default_profile_supports_pod_features(p):
     assert unsupported(build_cluster(cluster(node("a"), p))) == []
 
 
 NEVER_RESERVED = profile(reserve={"disabled": [{"name": "DynamicResources"}]})
 
 
-def test_devices_that_a_profile_chooses_and_never_writes_down_are_refused():
+def test_profile_without_device_reserve_is_unsupported():
     objects = (node("a"), device_class(), claim("c", request("r")), user("p", "c"))
     snapshot = cluster(*objects, name="dump", configuration=NEVER_RESERVED)
     need = (

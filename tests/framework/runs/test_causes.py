@@ -1,4 +1,4 @@
-"""What a headline says beyond upstream's words: guards, pods on their way out, exhausted counters."""
+"""Causes reported in addition to upstream's message: guards, terminating pods and exhausted counters."""
 
 import pytest
 from support.builders.core import budget, cluster, node, pod
@@ -71,5 +71,5 @@ ALL = 'device.attributes["gpu.example.com"].model == "whole"'
         ),
     ],
 )
-def test_what_stands_behind_a_rejection(objects, expected):
+def test_explain_reports_cause_of_rejection(objects, expected):
     assert [cause["text"] for cause in explain(cluster(*objects, gates=GATES), "p")["causes"]] == expected

@@ -48,30 +48,30 @@ def diagnosis(*objects, end=None):
         pytest.param([pod("p")], "no nodes available to schedule pods", (), id="no nodes"),
     ],
 )
-def test_words(objects, message, blocked_by):
-    found = diagnosis(*objects)
-    assert (found.message, found.blocked_by) == (message, blocked_by)
+def test_diagnosis_gives_message_and_blocking_plugins(objects, message, blocked_by):
+    result = diagnosis(*objects)
+    assert (result.message, result.blocked_by) == (message, blocked_by)
 
 
-def test_a_pod_of_an_unknown_scheduler_is_told_so():
-    strange = build_cluster(cluster(node("a"), pod("p").scheduler("other")))
-    found = diagnose(strange, State.initial(strange), strange.untried[0])
-    assert "'other'" in found.message
-    assert found.blocked_by == ()
+def test_diagnosis_names_unknown_scheduler():
+    cluster_index = build_cluster(cluster(node("a"), pod("p").scheduler("other")))
+    result = diagnose(cluster_index, State.initial(cluster_index), cluster_index.untried[0])
+    assert "'other'" in result.message
+    assert result.blocked_by == ()
 
 
-def test_nominations_of_the_state_count():
-    around = (node("a", cpu="2"), pod("q").req(cpu="2").priority(9).nominated("a"), pod("p").req(cpu="2"))
-    look = Look(*around)
+def test_diagnosis_counts_nominated_pods():
+    objects = (node("a", cpu="2"), pod("q").req(cpu="2").priority(9).nominated("a"), pod("p").req(cpu="2"))
+    look = Look(*objects)
     assert look.state.nominated
-    found = diagnose(look.cluster, look.state, look.pod)
-    assert found.message.startswith("0/1 nodes are available: 1 Insufficient cpu.")
+    result = diagnose(look.cluster, look.state, look.pod)
+    assert result.message.startswith("0/1 nodes are available: 1 Insufficient cpu.")
     free = State.initial(look.cluster)
     assert diagnose(look.cluster, free, look.pod).message == "1/1 nodes are available:"
 
 
-def test_pods_of_one_class_hear_what_their_own_nominations_mean():
-    around = (
+def test_diagnosis_depends_on_own_nomination_within_class():
+    objects = (
         node("a", cpu="2"),
         pod("v")
         .req(cpu="2")
@@ -80,13 +80,13 @@ def test_pods_of_one_class_hear_what_their_own_nominations_mean():
         .condition("DisruptionTarget", "True", reason="PreemptionByScheduler"),
         pod("p").req(cpu="2").priority(5).times(2),
     )
-    index = build_cluster(cluster(*around))
+    index = build_cluster(cluster(*objects))
     state = State.initial(index)
     first, second = index.pending
     state.nominate(first, 0)
-    told = [diagnose(index, state, i).message for i in (first, second)]
-    assert told[0].endswith("preemption: not eligible due to a terminating pod on the nominated node.")
-    assert "not eligible" not in told[1]
+    messages = [diagnose(index, state, i).message for i in (first, second)]
+    assert messages[0].endswith("preemption: not eligible due to a terminating pod on the nominated node.")
+    assert "not eligible" not in messages[1]
 
 
 def test_an_error_on_one_node_ends_the_attempt():
@@ -99,19 +99,19 @@ def test_an_error_on_one_node_ends_the_attempt():
         claim("c", request("r")),
         user("p", "c"),
     )
-    found = diagnose(look.cluster, look.state, look.pod)
-    assert found.message.startswith('running "DynamicResources" filter plugin: class gpu: ')
-    assert "CEL runtime error: no such key: healthy" in found.message
-    assert found.blocked_by == ("DynamicResources",)
+    result = diagnose(look.cluster, look.state, look.pod)
+    assert result.message.startswith('running "DynamicResources" filter plugin: class gpu: ')
+    assert "CEL runtime error: no such key: healthy" in result.message
+    assert result.blocked_by == ("DynamicResources",)
 
 
-def test_who_has_left_has_used_the_budget():
+def test_evicted_pod_consumes_pdb():
     def leave(look, state):
-        gone = look.cluster.pod_index["default/gone"]
-        state.mark(gone)
-        state.remove(gone)
+        victim = look.cluster.pod_index["default/gone"]
+        state.mark(victim)
+        state.remove(victim)
 
-    around = (
+    objects = (
         node("a", cpu="1"),
         node("b", cpu="1").taint("x"),
         pod("gone").label(app="x").on("b"),
@@ -119,8 +119,8 @@ def test_who_has_left_has_used_the_budget():
         budget("k", allowed=1, app="x"),
         pod("p").req(cpu="1").priority(5),
     )
-    assert "preemption" not in diagnosis(*around).message
+    assert "preemption" not in diagnosis(*objects).message
     assert (
         "1 node(s) had pods guarded by allowDisruptionByPriorityGreaterThanOrEqual: 100"
-        in diagnosis(*around, end=leave).message
+        in diagnosis(*objects, end=leave).message
     )

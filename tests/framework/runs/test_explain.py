@@ -1,4 +1,4 @@
-"""What `explain` says: the scheduler's own verdicts, what is missing in numbers, the order of nodes."""
+"""The output of `explain`: filter verdicts, shortfalls and the order of nodes."""
 
 import re
 
@@ -24,8 +24,8 @@ SMALL = node("n", cpu="1", zone="z1")
 BIG = node("n", cpu="8", zone="z1")
 
 
-def said(*objects, name="p", **more):
-    """Node to what is missing there, line by line, in the order of the answer."""
+def shortfalls(*objects, name="p", **more):
+    """Return the shortfall texts of each node, in output order."""
     document = explain(cluster(*objects), name, **more)
     return {
         row["node"]: [
@@ -44,22 +44,24 @@ def row(*objects, node="n", name="p", **more):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", INSTANCES, ids=lambda path: f"{path.parent.name}/{path.name[:3]}")
-def test_the_scheduler_s_own_words_come_first(path):
+def test_explanation_matches_scheduler_trace(path):
     snapshot = load_snapshot([path])
     cycles = trace(snapshot)["cycles"]
     for cycle in {len(cycles) // 3: 0, len(cycles) * 2 // 3: 0, len(cycles) - 1: 0}:
         recorded = cycles[cycle]
-        told = explain(snapshot, recorded["pod"])
-        assert [told[key] for key in ("result", "node")] == [recorded[key] for key in ("result", "node")]
-        assert told["message"] == recorded.get("message", "")
+        explanation = explain(snapshot, recorded["pod"])
+        assert [explanation[key] for key in ("result", "node")] == [
+            recorded[key] for key in ("result", "node")
+        ]
+        assert explanation["message"] == recorded.get("message", "")
         if recorded.get("error"):
             continue
-        rejected = {row["node"]: row for row in told["nodes"] if not row["fits"]}
+        rejected = {row["node"]: row for row in explanation["nodes"] if not row["fits"]}
         assert {
             name: {key: row[key] for key in ("plugin", "code", "reasons")} for name, row in rejected.items()
         } == recorded["filter"]
-        assert {row["node"] for row in told["nodes"] if row["fits"]} == set(recorded["feasible"])
-        totals = {row["node"]: row["total"] for row in told["nodes"] if row["fits"]}
+        assert {row["node"] for row in explanation["nodes"] if row["fits"]} == set(recorded["feasible"])
+        totals = {row["node"]: row["total"] for row in explanation["nodes"] if row["fits"]}
         assert recorded.get("totals", totals) == totals
         victims = [
             victim["pod"]
@@ -72,7 +74,7 @@ def test_the_scheduler_s_own_words_come_first(path):
 
 # -- what is missing --
 
-TWICE = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
+TWO_ZONES = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
 
 
 @pytest.mark.parametrize(
@@ -161,12 +163,12 @@ TWICE = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
             id="a host port",
         ),
         pytest.param(
-            [*TWICE, pod("v").label(app="web").times(3).on("n"), P.spread("zone")],
+            [*TWO_ZONES, pod("v").label(app="web").times(3).on("n"), P.spread("zone")],
             [f"skew would be 4 in {ZONE}=z1 (3 there, 0 in the smallest domain): 3 over maxSkew 1"],
             id="a spread constraint",
         ),
         pytest.param(
-            [*TWICE, pod("v").label(app="web").times(3).on("n"), P.spread("zone", min_domains=5)],
+            [*TWO_ZONES, pod("v").label(app="web").times(3).on("n"), P.spread("zone", min_domains=5)],
             [
                 f"skew would be 4 in {ZONE}=z1 (3 there, minimum taken as 0: "
                 "eligible domains 2 < minDomains 5): 3 over maxSkew 1"
@@ -179,7 +181,7 @@ TWICE = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
             id="a spread constraint whose label the node lacks",
         ),
         pytest.param(
-            [*TWICE, P.affinity("zone", {"app": "db"})],
+            [*TWO_ZONES, P.affinity("zone", {"app": "db"})],
             ["no pod with app=db in topology.kubernetes.io/zone=z1"],
             id="a pod to be beside",
         ),
@@ -189,7 +191,7 @@ TWICE = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
             id="a pod to be beside, where the label is not",
         ),
         pytest.param(
-            [*TWICE, pod("v").label(app="db").times(6).on("n"), P.anti("zone", {"app": "db"})],
+            [*TWO_ZONES, pod("v").label(app="db").times(6).on("n"), P.anti("zone", {"app": "db"})],
             ["default/v-0, default/v-1, default/v-2 and 3 more in topology.kubernetes.io/zone=z1"],
             id="pods to stay away from",
         ),
@@ -210,11 +212,11 @@ TWICE = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
         ),
     ],
 )
-def test_what_is_missing_on_n(objects, expected):
-    assert said(*objects)["n"] == expected
+def test_explanation_lists_shortfalls_on_node(objects, expected):
+    assert shortfalls(*objects)["n"] == expected
 
 
-def test_amounts_are_exact_for_programs():
+def test_shortfall_fields_hold_exact_amounts():
     [item] = row(BIG, P.req(memory="17123456789"))["missing"]
     assert item == {
         "what": "memory",
@@ -256,8 +258,8 @@ USER = P.req(cpu="1").claim("c")
         ),
     ],
 )
-def test_volumes(objects, expected):
-    assert said(ZONED, WAIT, MAKE, *objects, USER)["n"] == expected
+def test_explanation_lists_volume_shortfalls(objects, expected):
+    assert shortfalls(ZONED, WAIT, MAKE, *objects, USER)["n"] == expected
 
 
 @pytest.mark.parametrize(
@@ -275,21 +277,23 @@ def test_volumes(objects, expected):
         ),
     ],
 )
-def test_devices(objects, expected):
+def test_explanation_lists_device_shortfalls(objects, expected):
     user = devices.user("p", "c")
     assert (
-        said(node("n"), devices.device_class(), devices.slice_on("m", devices.gpu("g")), *objects, user)["n"]
+        shortfalls(
+            node("n"), devices.device_class(), devices.slice_on("m", devices.gpu("g")), *objects, user
+        )["n"]
         == expected
     )
 
 
-def test_a_member_of_a_group_is_seen_beside_the_members_before_it():
+def test_member_is_explained_after_earlier_members():
     gang = [pod(f"p-{k}").req(cpu="1").member("g") for k in range(3)]
     document = explain(cluster(node("n", cpu="2"), group("g", gang=3), gang), "p-2")
     assert (document["result"], document["podGroup"]) == ("unschedulable", "default/g")
     assert document["message"].startswith("0/1 nodes are available: 1 Insufficient cpu. no new claims")
-    [there] = document["nodes"]
-    assert [item["text"] for item in there["missing"]] == ["1 cpu requested, 0 of 2 free: 1 short"]
+    [node_row] = document["nodes"]
+    assert [item["text"] for item in node_row["missing"]] == ["1 cpu requested, 0 of 2 free: 1 short"]
 
 
 # -- the order --
@@ -301,7 +305,7 @@ def test_a_member_of_a_group_is_seen_beside_the_members_before_it():
         pytest.param(
             [node("a", cpu="1"), node("b", cpu="1500m"), node("c", cpu="500m"), P],
             "b a c",
-            id="who is short of less is nearer",
+            id="a smaller shortfall comes first",
         ),
         pytest.param(
             [node("a", cpu="1").cordoned(), node("b", cpu="100m"), P],
@@ -316,7 +320,7 @@ def test_a_member_of_a_group_is_seen_beside_the_members_before_it():
                 P,
             ],
             "b a",
-            id="what may change is nearer than what is final",
+            id="a resolvable rejection comes before an unresolvable one",
         ),
         pytest.param(
             [node("b", cpu="1"), node("a", cpu="1"), P], "a b", id="of equals the smaller name comes first"
@@ -328,23 +332,23 @@ def test_a_member_of_a_group_is_seen_beside_the_members_before_it():
         ),
     ],
 )
-def test_nearest_first(objects, order):
-    assert list(said(*objects)) == order.split()
+def test_nodes_are_ordered_closest_to_fitting_first(objects, order):
+    assert list(shortfalls(*objects)) == order.split()
 
 
 # -- what evictions would do --
 
 
-def crowd(*, priority=0, name="v", on="n"):
+def running_pod(*, priority=0, name="v", on="n"):
     return pod(name).req(cpu="1").priority(priority).label(app=name).on(on)
 
 
-def test_evictions_on_each_node():
+def test_explanation_lists_victims_per_node():
     nodes = [node(name, cpu="2") for name in ("n", "m", "o")] + [node("x", cpu="1"), node("y").cordoned()]
     running = [
-        crowd(name="a", on="n"), crowd(name="b", on="n", priority=5),
-        crowd(name="c", on="m"), crowd(name="d", on="m"),
-        crowd(name="e", on="o", priority=20), crowd(name="f", on="o"),
+        running_pod(name="a", on="n"), running_pod(name="b", on="n", priority=5),
+        running_pod(name="c", on="m"), running_pod(name="d", on="m"),
+        running_pod(name="e", on="o", priority=20), running_pod(name="f", on="o"),
     ]  # fmt: skip
     rows = explain(cluster(nodes, running, budget("k", app="a", allowed=0), P), "p")["nodes"]
     assert {row["node"]: row["preemption"] for row in rows} == {
@@ -366,8 +370,8 @@ def test_evictions_on_each_node():
     }
 
 
-def test_a_pod_that_may_not_evict_says_so_once():
-    document = explain(cluster(node("n", cpu="2"), crowd().req(cpu="2"), P.never()), "p")
+def test_non_preempting_pod_is_reported_once():
+    document = explain(cluster(node("n", cpu="2"), running_pod().req(cpu="2"), P.never()), "p")
     assert document["message"].endswith("preemption: not eligible due to preemptionPolicy=Never.")
     assert [row["preemption"] for row in document["nodes"]] == [None]
 
@@ -375,7 +379,7 @@ def test_a_pod_that_may_not_evict_says_so_once():
 # -- where it goes --
 
 
-def test_a_pod_that_fits_says_where_and_with_which_scores():
+def test_schedulable_pod_shows_node_and_scores():
     document = explain(cluster(node("a", cpu="8"), node("b", cpu="4"), node("c", cpu="1"), P), "p")
     assert (document["result"], document["node"], document["message"]) == ("bound", "a", "")
     first, second, third = document["nodes"]
@@ -400,30 +404,30 @@ def test_the_nominated_node_is_taken_without_scores():
 
 
 def test_pods_before_it_in_the_queue_are_placed_first():
-    two = cluster(node("n", cpu="3"), P.named("first").priority(20), P)
-    assert explain(two, "p")["place"] == 2
-    assert [
-        said_there for said_there in said(node("n", cpu="3"), P.named("first").priority(20), P).values()
-    ] == [["2 cpu requested, 1 of 3 free: 1 short"]]
+    snapshot = cluster(node("n", cpu="3"), P.named("first").priority(20), P)
+    assert explain(snapshot, "p")["place"] == 2
+    assert [texts for texts in shortfalls(node("n", cpu="3"), P.named("first").priority(20), P).values()] == [
+        ["2 cpu requested, 1 of 3 free: 1 short"]
+    ]
 
 
-def test_alone_it_comes_before_all_others():
+def test_alone_option_ignores_earlier_pods():
     document = explain(cluster(node("n", cpu="3"), P.named("first").priority(20), P), "p", alone=True)
     assert (document["place"], document["queue"], document["result"]) == (None, 2, "bound")
 
 
-def test_room_that_is_promised_to_a_nominated_pod_is_told():
+def test_shortfall_counts_nominated_pod():
     nominated = P.named("first").priority(20).nominated("n")
-    there = row(node("n", cpu="2"), crowd(), nominated, P)
-    assert there["nominated"] == ["default/first"]
-    assert there["missing"][0]["text"] == "2 cpu requested, -1 of 2 free: 3 short"
+    node_row = row(node("n", cpu="2"), running_pod(), nominated, P)
+    assert node_row["nominated"] == ["default/first"]
+    assert node_row["missing"][0]["text"] == "2 cpu requested, -1 of 2 free: 3 short"
 
 
 # -- pods that are not tried --
 
 
 @pytest.mark.parametrize(
-    "one, result, message",
+    "pending_pod, result, message",
     [
         pytest.param(
             P.gated("example.com/wait"),
@@ -451,14 +455,14 @@ def test_room_that_is_promised_to_a_nominated_pod_is_told():
         ),
     ],
 )
-def test_pods_that_nobody_tries(one, result, message):
+def test_untried_pod_shows_reason_and_no_nodes(pending_pod, result, message):
     others = (group("pair", gang=2), P.named("other"))
-    document = explain(cluster(BIG, *others, one), "p")
+    document = explain(cluster(BIG, *others, pending_pod), "p")
     assert (document["place"], document["queue"]) == (None, 1)
     assert (document["result"], document["message"], document["nodes"]) == (result, message, [])
 
 
-def test_no_nodes_at_all():
+def test_cluster_without_nodes_has_no_rows():
     document = explain(cluster(P), "p")
     assert (document["message"], document["nodes"]) == ("no nodes available to schedule pods", [])
 
@@ -486,7 +490,7 @@ def test_no_nodes_at_all():
         pytest.param("going", f"Pod default/going is being deleted{ONLY}", id="deleted"),
     ],
 )
-def test_names_that_mean_no_waiting_pod(name, line):
+def test_name_of_no_pending_pod_raises(name, line):
     snapshot = cluster(
         BIG, P, pod("web").times(3), pod("twin"), pod("twin", namespace="other"), pod("r").on("n"),
         pod("lost").on("gone"), pod("going").terminating(),

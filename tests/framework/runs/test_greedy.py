@@ -39,56 +39,58 @@ class Run:
 BIG = pod("p").req(cpu="2").priority(10)
 
 
-def one(name="n", cpu="2"):
+def small_node(name="n", cpu="2"):
     return node(name, cpu=cpu)
 
 
-def v(name="v", *, on="n", priority=0, cpu="2"):
+def victim(name="v", *, on="n", priority=0, cpu="2"):
     return pod(name).req(cpu=cpu).priority(priority).on(on)
 
 
 @pytest.mark.parametrize(
     "objects, steps",
     [
-        pytest.param([one(), BIG], ["bind p n"], id="a pod that fits is bound"),
-        pytest.param([one(cpu="1"), BIG], [], id="one that does not waits"),
+        pytest.param([small_node(), BIG], ["bind p n"], id="a pod that fits is bound"),
+        pytest.param([small_node(cpu="1"), BIG], [], id="one that does not waits"),
         pytest.param(
-            [one(), v(), BIG], ["mark v", "leave v", "bind p n"], id="victims leave, then the preemptor binds"
+            [small_node(), victim(), BIG],
+            ["mark v", "leave v", "bind p n"],
+            id="victims leave, then the preemptor binds",
         ),
         pytest.param(
-            [one(), v("v", cpu="1"), v("w", cpu="1"), BIG, pod("q").req(cpu="1")],
+            [small_node(), victim("v", cpu="1"), victim("w", cpu="1"), BIG, pod("q").req(cpu="1")],
             ["mark v", "mark w", "leave v", "leave w", "bind p n"],
             id="all victims of a pass leave together",
         ),
         pytest.param(
-            [one(cpu="3"), v(cpu="3"), BIG, pod("q").req(cpu="1")],
+            [small_node(cpu="3"), victim(cpu="3"), BIG, pod("q").req(cpu="1")],
             ["mark v", "leave v", "bind p n", "bind q n"],
             id="what victims leave free is for the next pass",
         ),
         pytest.param(
-            [one(), pod("q").req(cpu="2").priority(5).nominated("n"), v(priority=3), BIG],
+            [small_node(), pod("q").req(cpu="2").priority(5).nominated("n"), victim(priority=3), BIG],
             ["mark v", "leave v", "bind p n"],
             id="a preemptor takes the room of a lower nominated pod",
         ),
         pytest.param(
-            [one(), v().terminating(), BIG],
+            [small_node(), victim().terminating(), BIG],
             ["leave v", "bind p n"],
-            id="who terminates already leaves for its preemptor without a mark",
+            id="a terminating victim leaves without being marked",
         ),
         pytest.param(
             [
-                one(),
+                small_node(),
                 pod("q").req(cpu="2").nominated("n").never(),
-                v(priority=0).terminating(),
-                v("w", cpu="0"),
+                victim(priority=0).terminating(),
+                victim("w", cpu="0"),
             ],
             [],
             id="a nomination of the input that does not fit is lost",
         ),
         pytest.param(
             [
-                one("a", cpu="2"),
-                one("b", cpu="4"),
+                small_node("a", cpu="2"),
+                small_node("b", cpu="4"),
                 pod("x").req(cpu="1").created(9),
                 pod("y").req(cpu="4").created(5),
             ],
@@ -97,56 +99,83 @@ def v(name="v", *, on="n", priority=0, cpu="2"):
         ),
     ],
 )
-def test_steps(objects, steps):
+def test_greedy_produces_expected_steps(objects, steps):
     assert Run(*objects).steps == steps
 
 
-GOING = v(cpu="2").terminating().condition("DisruptionTarget", "True", reason="PreemptionByScheduler")
+TERMINATING_VICTIM = (
+    victim(cpu="2").terminating().condition("DisruptionTarget", "True", reason="PreemptionByScheduler")
+)
 
 
 @pytest.mark.parametrize(
-    "objects, steps, waits",
+    "objects, steps, nominations",
     [
         pytest.param(
-            [one(), one("m"), GOING, v("w", on="m", priority=-5), BIG.nominated("n")],
+            [
+                small_node(),
+                small_node("m"),
+                TERMINATING_VICTIM,
+                victim("w", on="m", priority=-5),
+                BIG.nominated("n"),
+            ],
             [],
             {"p": "n"},
             id="for a victim of the scheduler, although a lesser pod stands elsewhere",
         ),
         pytest.param(
-            [one(), one("m"), GOING, v("w", on="m", priority=-5), BIG],
+            [small_node(), small_node("m"), TERMINATING_VICTIM, victim("w", on="m", priority=-5), BIG],
             ["mark w", "leave w", "bind p m"],
             {},
             id="not without a nomination there",
         ),
         pytest.param(
-            [one(), one("m"), v().terminating(), v("w", on="m", priority=-5), BIG.nominated("n")],
+            [
+                small_node(),
+                small_node("m"),
+                victim().terminating(),
+                victim("w", on="m", priority=-5),
+                BIG.nominated("n"),
+            ],
             ["mark w", "leave w", "bind p m"],
             {},
             id="not for a pod that somebody else deletes",
         ),
         pytest.param(
-            [one(), one("m"), GOING.priority(10), v("w", on="m", priority=-5), BIG.nominated("n")],
+            [
+                small_node(),
+                small_node("m"),
+                TERMINATING_VICTIM.priority(10),
+                victim("w", on="m", priority=-5),
+                BIG.nominated("n"),
+            ],
             ["mark w", "leave w", "bind p m"],
             {},
             id="not for a pod that is no less important",
         ),
         pytest.param(
-            [one(), one("m"), GOING, BIG.nominated("n")],
+            [small_node(), small_node("m"), TERMINATING_VICTIM, BIG.nominated("n")],
             ["bind p m"],
             {},
             id="not where another node is free",
         ),
         pytest.param(
-            [one(), one("m"), GOING, v("w", on="m", priority=7), BIG.nominated("n"), pod("q").req(cpu="2")],
+            [
+                small_node(),
+                small_node("m"),
+                TERMINATING_VICTIM,
+                victim("w", on="m", priority=7),
+                BIG.nominated("n"),
+                pod("q").req(cpu="2"),
+            ],
             [],
             {"p": "n"},
             id="and holds the room against lesser pods",
         ),
         pytest.param(
             [
-                one(),
-                v(),
+                small_node(),
+                victim(),
                 BIG.named("q").created(9).select(hostname="n"),
                 BIG.created(1).nominated("n"),
             ],
@@ -156,8 +185,8 @@ GOING = v(cpu="2").terminating().condition("DisruptionTarget", "True", reason="P
         ),
         pytest.param(
             [
-                one(cpu="4"),
-                GOING,
+                small_node(cpu="4"),
+                TERMINATING_VICTIM,
                 BIG.named("u").req(cpu="1500m").priority(50),
                 BIG.req(cpu="3").nominated("n"),
                 pod("s").req(cpu="500m"),
@@ -168,15 +197,15 @@ GOING = v(cpu="2").terminating().condition("DisruptionTarget", "True", reason="P
         ),
     ],
 )
-def test_who_waits_for_a_terminating_pod_on_its_nominated_node(objects, steps, waits):
+def test_nominated_pod_waits_only_for_terminating_victim(objects, steps, nominations):
     run = Run(*objects)
     names = run.cluster.node_names
     assert run.steps == steps
-    assert {run.name(i): names[n] for i, n in run.outcome.state.nominated.items()} == waits
+    assert {run.name(i): names[n] for i, n in run.outcome.state.nominated.items()} == nominations
 
 
 def test_nominated_pods_keep_their_victims_after_they_have_bound():
-    run = Run(one(), v(), BIG)
+    run = Run(small_node(), victim(), BIG)
     assert run.placed == {"p": "n"}
     assert run.nominations == {"p": ["v"]}
     assert run.victims == {"v": "p"}
@@ -203,8 +232,8 @@ def test_an_eviction_may_be_wasted():
     run = Run(
         node("a", zone="z", cpu="2"),
         node("b", zone="z", cpu="2"),
-        v("v", on="a"),
-        v("w", on="b"),
+        victim("v", on="a"),
+        victim("w", on="b"),
         BIG.select(hostname="a").anti("zone", {"app": "q"}).created(9),
         pod("q").label(app="q").req(cpu="2").priority(10).select(hostname="b").created(1),
     )
@@ -220,13 +249,13 @@ def test_an_eviction_may_be_wasted():
         pytest.param(2, {"p": "a", "q": "b"}, id="there is one left"),
     ],
 )
-def test_budgets_drop_by_the_victims_of_a_pass(allowed, placed):
+def test_pdb_is_charged_for_victims_of_earlier_pass(allowed, placed):
     # `q` must be beside `p`, so that its turn comes in the second pass only; its victim is guarded.
     run = Run(
         node("a", zone="z", cpu="2"),
         node("b", zone="z", cpu="2"),
-        v("v", on="a").label(app="x"),
-        v("w", on="b").label(app="x").guard(100),
+        victim("v", on="a").label(app="x"),
+        victim("w", on="b").label(app="x").guard(100),
         budget("k", allowed=allowed, app="x"),
         BIG.label(app="first").select(hostname="a"),
         pod("q").req(cpu="2").priority(9).select(hostname="b").affinity("zone", {"app": "first"}),
@@ -234,12 +263,12 @@ def test_budgets_drop_by_the_victims_of_a_pass(allowed, placed):
     assert run.placed == placed
 
 
-def test_an_unguarded_victim_is_paid_for_after_its_pass():
+def test_unguarded_victim_is_charged_after_its_pass():
     run = Run(
-        one("a"),
-        one("b"),
-        v("v", on="a").label(app="x"),
-        v("w", on="b").label(app="x").guard(100),
+        small_node("a"),
+        small_node("b"),
+        victim("v", on="a").label(app="x"),
+        victim("w", on="b").label(app="x").guard(100),
         budget("k", allowed=1, app="x"),
         BIG.select(hostname="a"),
         pod("q").req(cpu="2").priority(9).select(hostname="b"),
@@ -248,13 +277,13 @@ def test_an_unguarded_victim_is_paid_for_after_its_pass():
 
 
 def test_identical_pods_that_fail_are_tried_once():
-    run = Run(one(cpu="1"), pod("p").req(cpu="2").times(50))
+    run = Run(small_node(cpu="1"), pod("p").req(cpu="2").times(50))
     assert (run.steps, run.outcome.passes) == ([], 1)
 
 
 def test_gated_and_foreign_pods_are_left_alone():
-    assert Run(one(), pod("g").gated(), pod("f").scheduler("other")).steps == []
-    assert Run(one(), pod("g").gated(), gates="PodSchedulingReadiness=false").steps == ["bind g n"]
+    assert Run(small_node(), pod("g").gated(), pod("f").scheduler("other")).steps == []
+    assert Run(small_node(), pod("g").gated(), gates="PodSchedulingReadiness=false").steps == ["bind g n"]
 
 
 MEMBER = pod("m").member("g").label(app="x").priority(10).spread("hostname")
@@ -262,21 +291,21 @@ MOVED = [
     node("a", cpu="10"),
     node("b", cpu="2"),
     group("g", gang=3),
-    v(on="a", cpu="7"),
+    victim(on="a", cpu="7"),
     MEMBER.named("m1").req(cpu="1"),
     MEMBER.named("m2").req(cpu="2"),
     MEMBER.named("m3").req(cpu="2"),
 ]
-"""By the rules of 1.37 the gang is nominated, and no pod leaves: on an empty cluster it stands elsewhere."""
+"""In 1.37 the gang is nominated without victims, because its placement differs on an empty cluster."""
 
 
-def test_members_of_a_group_do_not_hold_nodes_against_each_other():
+def test_member_nominations_do_not_block_own_group():
     run = Run(*MOVED, release="1.37")
     assert run.placed == {"m1": "a", "m2": "b", "m3": "a"}
     assert run.victims == {}
 
 
-def test_nominations_that_are_lost_in_every_pass_end_the_run(monkeypatch):
+def test_repeatedly_lost_nominations_end_run(monkeypatch):
     monkeypatch.setattr("kubestow.framework.runs.greedy._GreedyRun._enough", lambda *_: False)
     run = Run(*MOVED, release="1.37")
     assert (run.placed, run.outcome.steps) == ({}, [])

@@ -19,7 +19,7 @@ PODS = [
 
 
 @pytest.mark.parametrize(
-    "name, namespace, meant",
+    "name, namespace, expected",
     [
         pytest.param("shop/web", None, "shop/web", id="a name with its namespace"),
         pytest.param("db", None, "db", id="the only one is left to the caller"),
@@ -35,8 +35,8 @@ PODS = [
         pytest.param("pod/odd", None, "pod/odd", id="a namespace called pod"),
     ],
 )
-def test_the_pod_that_is_meant(name, namespace, meant):
-    assert full_name(cluster(*PODS), name, namespace) == meant
+def test_full_name_resolves_namespace(name, namespace, expected):
+    assert full_name(cluster(*PODS), name, namespace) == expected
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Nominated pods: what is kept about them, and that all nodes at once hear what each node hears alone."""
+"""Cached nomination data, and filtering of all nodes at once with nominated pods."""
 
 from random import Random
 
@@ -25,18 +25,18 @@ TIGHT = Size(nodes=(3, 5), running=(12, 20), pending=(10, 16), apps=2, cores=3)
 
 
 def nominated_to(state, i, n):
-    """Whom pod i must leave room for on a node, by a look at every nomination."""
-    pods, flying = state.cluster.pods, state.nominations.in_flight
-    others = [j for j, there in state.nominated.items() if there == n and j != i]
-    least = pods[i].priority
+    """Return the nominated pods that count against pod i on node n, by a full scan."""
+    pods, in_flight = state.cluster.pods, state.nominations.in_flight
+    others = [j for j, nominated_node in state.nominated.items() if nominated_node == n and j != i]
+    min_priority = pods[i].priority
     return Nominees(
-        [j for j in others if j not in flying and pods[j].priority >= least],
-        sum(j in flying and least <= 0 for j in others),
+        [j for j in others if j not in in_flight and pods[j].priority >= min_priority],
+        sum(j in in_flight and min_priority <= 0 for j in others),
     )
 
 
-def alone(state, i, n):
-    """What a node says of a pod, asked by itself, by a framework that remembers nothing."""
+def uncached_status(state, i, n):
+    """Return the filter status of one node, computed without caches."""
     framework = Framework(state.cluster, state.cluster.profile(i))
     cycle = framework.pre_filter(state, i)
     if cycle.rejected is not None:
@@ -46,13 +46,13 @@ def alone(state, i, n):
     return NodeFilter(state.cluster, state, cycle, n).run(nominated_to(state, i, n))
 
 
-def agree(state, i, *, later=()):
+def check_batch_filter(state, i, *, later=()):
     """Compare pod i's verdicts node by node; return how many nodes a nominated pod closes to it.
 
     `later` are nominations that are withdrawn between the verdicts and the reading of their reasons.
     """
-    members, framework = state.cluster, framework_for(state.cluster, i)
-    expected = [alone(state, i, n) for n in range(members.n_nodes)]
+    cluster_index, framework = state.cluster, framework_for(state.cluster, i)
+    expected = [uncached_status(state, i, n) for n in range(cluster_index.n_nodes)]
     view = framework.view(state, i)
     if view is not None:
         open_to = [n for n, status in enumerate(expected) if status.ok]
@@ -61,7 +61,7 @@ def agree(state, i, *, later=()):
     for j in later:
         state.withdraw(j)
     assert result.codes.tolist() == [status.code for status in expected]
-    assert [result.status(n) for n in range(members.n_nodes)] == expected
+    assert [result.status(n) for n in range(cluster_index.n_nodes)] == expected
     rejectors = {status.plugin for status in expected} - {""}
     assert result.plugins == rejectors
     for name in rejectors:
@@ -70,115 +70,122 @@ def agree(state, i, *, later=()):
     return sum(free.status(n) != status for n, status in enumerate(expected))
 
 
-def stirred(members, dice):
+def random_state(cluster_index, rng):
     """A state in which pods were placed, marked and nominated anywhere, some more than once."""
-    state = State.initial(members, nominations=True)
-    for _ in range(2 * len(members.pending)):
-        i = dice.choice(members.pending)
+    state = State.initial(cluster_index, nominations=True)
+    for _ in range(2 * len(cluster_index.pending)):
+        i = rng.choice(cluster_index.pending)
         if state.node_of[i] >= 0:
             continue
-        match dice.choice(("place", "nominate", "nominate", "nominate", "withdraw", "ask")):
+        match rng.choice(("place", "nominate", "nominate", "nominate", "withdraw", "ask")):
             case "place" if state.volumes is None and state.claims is None:
                 state.withdraw(i)
-                state.place(i, dice.randrange(members.n_nodes))
+                state.place(i, rng.randrange(cluster_index.n_nodes))
             case "nominate":
-                state.nominate(i, dice.randrange(members.n_nodes))
+                state.nominate(i, rng.randrange(cluster_index.n_nodes))
             case "withdraw":
                 state.withdraw(i)
             case "ask":
                 state.nominations.expected(i)
     for j in np.flatnonzero(state.node_of >= 0).tolist():
-        if dice.random() < 0.1:
+        if rng.random() < 0.1:
             state.mark(j)
-    if dice.random() < 0.5:
-        state.fly(j for j in members.pending if dice.random() < 0.4)
+    if rng.random() < 0.5:
+        state.fly(j for j in cluster_index.pending if rng.random() < 0.4)
     return state
 
 
-def waiting(state):
+def unplaced(state):
     return [i for i in state.cluster.pending if state.node_of[i] < 0]
 
 
-def look_at(members, dice):
-    state = stirred(members, dice)
-    return sum(agree(state, i) for i in waiting(state))
+def check_random_state(cluster_index, rng):
+    state = random_state(cluster_index, rng)
+    return sum(check_batch_filter(state, i) for i in unplaced(state))
 
 
 @pytest.mark.slow
-def test_random_rounds():
+def test_batch_filter_matches_per_node_on_random_rounds():
     closed = 0
     for seed in range(40):
-        dice = Random(seed)
-        size = dice.choice((CROWDED, TIGHT, SMALL))
-        closed += look_at(build_cluster(generate(dice, size, f"nominated-{seed}")), dice)
+        rng = Random(seed)
+        size = rng.choice((CROWDED, TIGHT, SMALL))
+        closed += check_random_state(build_cluster(generate(rng, size, f"nominated-{seed}")), rng)
     assert closed > 100  # or the comparison says little
 
 
 @pytest.mark.slow
 @settings(max_examples=15, deadline=None)
 @given(st.randoms(use_true_random=False))
-def test_rounds_that_hypothesis_makes(dice):
-    look_at(build_cluster(generate(dice, TIGHT, "nominated")), dice)
+def test_batch_filter_matches_per_node_on_hypothesis_rounds(rng):
+    check_random_state(build_cluster(generate(rng, TIGHT, "nominated")), rng)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("make", [small_volumes, small_devices], ids=["volumes", "devices"])
-def test_rounds_with_what_is_shared_between_nodes(make):
+def test_batch_filter_matches_per_node_with_volumes_and_devices(make):
     for seed in range(12):
-        look_at(build_cluster(make(seed)), Random(seed))
+        check_random_state(build_cluster(make(seed)), Random(seed))
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_cycles_that_nominate_by_themselves(seed):
-    dice = Random(seed)
-    members = build_cluster(generate(dice, TIGHT, f"cycles-{seed}"))
-    state, ledger = State.initial(members, nominations=True), PdbTracker(members)
-    for i in members.pending:
-        agree(state, i)
-        apply(state, schedule_one(framework_for(members, i), state, i, ledger), ledger)
+def test_batch_filter_matches_per_node_after_preemptions(seed):
+    rng = Random(seed)
+    cluster_index = build_cluster(generate(rng, TIGHT, f"cycles-{seed}"))
+    state, pdb_tracker = State.initial(cluster_index, nominations=True), PdbTracker(cluster_index)
+    for i in cluster_index.pending:
+        check_batch_filter(state, i)
+        apply(state, schedule_one(framework_for(cluster_index, i), state, i, pdb_tracker), pdb_tracker)
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_reasons_are_those_of_the_moment_of_filtering(seed):
-    dice = Random(seed)
-    state = stirred(build_cluster(generate(dice, TIGHT, f"later-{seed}")), dice)
-    for i in waiting(state):
-        agree(state.copy(), i, later=list(state.nominated))
+def test_reasons_reflect_state_at_filter_time(seed):
+    rng = Random(seed)
+    state = random_state(build_cluster(generate(rng, TIGHT, f"later-{seed}")), rng)
+    for i in unplaced(state):
+        check_batch_filter(state.copy(), i, later=list(state.nominated))
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_what_is_kept_follows_every_nomination(seed):
-    dice = Random(seed)
-    members = build_cluster(generate(dice, CROWDED, f"kept-{seed}"))
-    state = stirred(members, dice)
-    for held in (state, state.copy()):
-        for i in waiting(state):
-            expected = held.nominations.expected(i)
-            beside = held.nominations.all_beside(i)
-            assert list(beside) == sorted(beside)
-            for n in range(members.n_nodes):
-                others, empty = nominated_to(held, i, n)
-                assert sorted(beside.get(n, ())) == sorted(others)
+def test_nomination_cache_follows_every_change(seed):
+    rng = Random(seed)
+    cluster_index = build_cluster(generate(rng, CROWDED, f"kept-{seed}"))
+    state = random_state(cluster_index, rng)
+    for current in (state, state.copy()):
+        for i in unplaced(state):
+            expected = current.nominations.expected(i)
+            by_node = current.nominations.all_beside(i)
+            assert list(by_node) == sorted(by_node)
+            for n in range(cluster_index.n_nodes):
+                others, empty = nominated_to(current, i, n)
+                assert sorted(by_node.get(n, ())) == sorted(others)
                 assert expected.count[n] == len(others) + empty
-                assert (expected.usage[:, n] == members.usage[others].sum(axis=0)).all()
-            chosen = np.array([j for j in range(len(members.pods)) if dice.random() < 0.3], dtype=np.int64)
-            named, nodes = held.nominations.among(i, chosen)
-            expected_there = {(j, n) for n in beside for j in beside[n] if j in chosen}
+                assert (expected.usage[:, n] == cluster_index.usage[others].sum(axis=0)).all()
+            chosen = np.array(
+                [j for j in range(len(cluster_index.pods)) if rng.random() < 0.3], dtype=np.int64
+            )
+            named, nodes = current.nominations.among(i, chosen)
+            expected_there = {(j, n) for n in by_node for j in by_node[n] if j in chosen}
             assert set(zip(named.tolist(), nodes.tolist(), strict=True)) == expected_there
 
 
-def test_more_priorities_than_are_kept():
-    members = build_cluster(cluster(node("a"), [pod(f"p{k}").req(cpu="1").priority(k) for k in range(20)]))
-    state = State.initial(members)
-    for i in members.pending:
+def test_nomination_counts_survive_cache_overflow():
+    cluster_index = build_cluster(
+        cluster(node("a"), [pod(f"p{k}").req(cpu="1").priority(k) for k in range(20)])
+    )
+    state = State.initial(cluster_index)
+    for i in cluster_index.pending:
         state.nominate(i, 0)
-    for i in (*members.pending, *members.pending):
-        assert state.nominations.expected(i).count[0] == members.pods[-1].priority - members.pods[i].priority
+    for i in (*cluster_index.pending, *cluster_index.pending):
+        assert (
+            state.nominations.expected(i).count[0]
+            == cluster_index.pods[-1].priority - cluster_index.pods[i].priority
+        )
 
 
-def test_a_pod_that_is_nominated_elsewhere_comes_last_there():
-    members = build_cluster(cluster(node("a"), node("b"), pod("p").times(3)))
-    state = State.initial(members)
+def test_renominated_pod_comes_last_on_new_node():
+    cluster_index = build_cluster(cluster(node("a"), node("b"), pod("p").times(3)))
+    state = State.initial(cluster_index)
     for i, n in ((0, 0), (1, 1), (2, 1), (0, 1), (1, 0)):
         state.nominate(i, n)
     assert (state.nominations.on(0), state.nominations.on(1)) == ((1,), (2, 0))
@@ -193,19 +200,19 @@ def test_a_pod_that_is_nominated_elsewhere_comes_last_there():
         pytest.param(1, True, id="nothing from a more important one, whatever its own priority was"),
     ],
 )
-def test_a_pod_in_flight_is_an_empty_pod(priority, fits):
-    tried = pod("p").req(cpu="2").priority(priority)
-    flying = pod("q").req(cpu="2").priority(9).nominated("n")
-    for room, taken in ((1, fits), (2, True)):
-        members = build_cluster(cluster(node("n", cpu="2", pods=room), tried, flying))
-        state = State.initial(members, nominations=True)
-        state.fly([members.pod_index["default/q"]])
-        i = members.pod_index["default/p"]
-        agree(state, i)
-        assert framework_for(members, i).filter_all(state, i, nominated=True).status(0).ok == taken
+def test_in_flight_pod_takes_only_a_slot(priority, fits):
+    pending_pod = pod("p").req(cpu="2").priority(priority)
+    in_flight = pod("q").req(cpu="2").priority(9).nominated("n")
+    for slots, expected in ((1, fits), (2, True)):
+        cluster_index = build_cluster(cluster(node("n", cpu="2", pods=slots), pending_pod, in_flight))
+        state = State.initial(cluster_index, nominations=True)
+        state.fly([cluster_index.pod_index["default/q"]])
+        i = cluster_index.pod_index["default/p"]
+        check_batch_filter(state, i)
+        assert framework_for(cluster_index, i).filter_all(state, i, nominated=True).status(0).ok == expected
 
 
-def close(text):
+def scenario(text):
     """The objects of a table row: a node that a nominated pod leaves little of, and pod p."""
     n, p = node("n", cpu="4", memory="8Gi", pods=3), pod("p").req(cpu="2", memory="1Gi").priority(1)
     q = pod("q").req(cpu="3", memory="2Gi").priority(5).nominated("n")
@@ -231,20 +238,20 @@ def close(text):
         ("a filter before it", ("node(s) were unschedulable",)),
     ],
 )
-def test_what_is_told(text, reasons):
-    members = build_cluster(cluster(*close(text)))
-    state = State.initial(members, nominations=True)
-    i = members.pod_index["default/p"]
-    agree(state, i)
-    result = framework_for(members, i).filter_all(state, i, nominated=True)
+def test_rejection_reasons_count_nominated_pods(text, reasons):
+    cluster_index = build_cluster(cluster(*scenario(text)))
+    state = State.initial(cluster_index, nominations=True)
+    i = cluster_index.pod_index["default/p"]
+    check_batch_filter(state, i)
+    result = framework_for(cluster_index, i).filter_all(state, i, nominated=True)
     assert result.status(0).reasons == reasons
 
 
 def test_a_reason_counts_the_nomination_of_an_equal_pod_that_was_filtered_before():
     twins = pod("p").req(cpu="2").label(app="x").spread("hostname").times(2)
-    members = build_cluster(cluster(node("n", cpu="3"), twins))
-    state, (first, second) = State.initial(members), members.pending
-    framework = framework_for(members, first)
+    cluster_index = build_cluster(cluster(node("n", cpu="3"), twins))
+    state, (first, second) = State.initial(cluster_index), cluster_index.pending
+    framework = framework_for(cluster_index, first)
     state.nominate(first, 0)
     assert framework.filter_all(state, first, nominated=True).status(0).ok
     assert framework.filter_all(state, second, nominated=True).status(0).reasons == ("Insufficient cpu",)

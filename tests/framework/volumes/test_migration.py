@@ -1,4 +1,4 @@
-"""In-tree volumes in the words of the drivers that took over."""
+"""Translation of in-tree volumes to their CSI drivers."""
 
 import pytest
 from support.builders.storage import volume
@@ -46,7 +46,7 @@ def gce(**labels):
         pytest.param({"vsphereVolume": {"volumePath": "x"}}, {}, "", id="one that is not counted"),
     ],
 )
-def test_handles(source, labels, handle):
+def test_in_tree_volume_translates_to_csi_handle(source, labels, handle):
     spec = PersistentVolumeSpec.model_validate(source)
     assert plugin_of(spec).startswith("kubernetes.io/")
     assert handle_of(spec, labels) == handle
@@ -61,7 +61,7 @@ def affine(*conditions, labels=(), plugin="awsElasticBlockStore"):
 
 
 @pytest.mark.parametrize(
-    "made, wanted",
+    "persistent_volume, expected",
     [
         pytest.param(affine((ZONE, ["z1"])), {EBS_ZONE: ("z1",)}, id="the zone"),
         pytest.param(affine((OLD_ZONE, ["z1"])), {EBS_ZONE: ("z1",)}, id="in the old spelling"),
@@ -92,10 +92,10 @@ def affine(*conditions, labels=(), plugin="awsElasticBlockStore"):
         ),
     ],
 )
-def test_affinity(made, wanted):
-    found = translated_affinity(made)
-    if wanted is None:
-        assert found is None
+def test_in_tree_affinity_translates_to_driver_labels(persistent_volume, expected):
+    affinity = translated_affinity(persistent_volume)
+    if expected is None:
+        assert affinity is None
     else:
-        (term,) = found.terms
-        assert {item.key: item.values for item in term.labels} == wanted
+        (term,) = affinity.terms
+        assert {item.key: item.values for item in term.labels} == expected

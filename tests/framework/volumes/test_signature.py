@@ -10,7 +10,7 @@ TWO = (pod("p").claim("x"), pod("q").claim("y"))
 
 
 @pytest.mark.parametrize(
-    "objects, alike",
+    "objects, equivalent",
     [
         pytest.param([claim("x"), claim("y"), TWO], True, id="claims that ask for the same"),
         pytest.param([claim("x"), claim("y", 2), TWO], False, id="of different size"),
@@ -75,7 +75,7 @@ TWO = (pod("p").claim("x"), pod("q").claim("y"))
         ),
     ],
 )
-def test_classes(objects, alike):
-    made = build_cluster(cluster(node("a"), node("b"), WAIT, MAKE, NOW, objects))
-    p, q = (made.pods[made.pod_index[f"default/{name}"]].cls for name in "pq")
-    assert (p == q) == alike
+def test_pods_with_equivalent_volumes_share_class(objects, equivalent):
+    cluster_index = build_cluster(cluster(node("a"), node("b"), WAIT, MAKE, NOW, objects))
+    p, q = (cluster_index.pods[cluster_index.pod_index[f"default/{name}"]].cls for name in "pq")
+    assert (p == q) == equivalent

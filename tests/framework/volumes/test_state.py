@@ -1,4 +1,4 @@
-"""What a round binds, and that every step back leaves no trace."""
+"""Volume bindings made during a round, and undoing them."""
 
 import pytest
 from hypothesis import given, settings
@@ -12,7 +12,7 @@ from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.state.state import State
 
 
-def seen(state):
+def volume_state(state):
     """Everything that the volume plugins read of a state."""
     volumes = state.volumes
     return (
@@ -45,7 +45,7 @@ def round_():
     )
 
 
-def test_placing_binds(round_):
+def test_placing_pod_binds_its_claims(round_):
     state = State.initial(round_)
     before = state.bindings()
     state.place(0, 1)
@@ -54,7 +54,7 @@ def test_placing_binds(round_):
     assert state.bindings() != before
 
 
-def test_who_comes_second_binds_nothing_more(round_):
+def test_second_user_of_claims_adds_no_binding(round_):
     state = State.initial(round_)
     state.place(0, 1)
     bindings = state.bindings()
@@ -63,10 +63,10 @@ def test_who_comes_second_binds_nothing_more(round_):
     state.take_back(1)
     assert state.bindings() == bindings
     state.take_back(0)
-    assert seen(state) == seen(State.initial(round_))
+    assert volume_state(state) == volume_state(State.initial(round_))
 
 
-def test_who_leaves_leaves_claims_bound(round_):
+def test_removing_pod_keeps_claims_bound(round_):
     state = State.initial(round_)
     state.place(0, 1)
     bindings = state.bindings()
@@ -76,12 +76,12 @@ def test_who_leaves_leaves_claims_bound(round_):
     assert not framework_for(round_, 1).filter_node(state, 1, 0).ok
 
 
-def test_a_copy_goes_its_own_way(round_):
+def test_volume_state_copy_is_independent(round_):
     state = State.initial(round_)
     copy = state.copy()
     copy.place(0, 1)
-    assert seen(state) == seen(State.initial(round_))
-    assert seen(copy) != seen(state)
+    assert volume_state(state) == volume_state(State.initial(round_))
+    assert volume_state(copy) != volume_state(state)
 
 
 def test_a_pod_that_runs_binds_nothing():
@@ -97,7 +97,7 @@ def test_without_reserve_nothing_is_bound():
     assert state.volumes.assumed.claim_of == {}
 
 
-def test_a_cluster_without_volumes_has_no_such_part():
+def test_cluster_without_volumes_has_no_volume_state():
     state = State.initial(build_cluster(cluster(node("a"), pod("p"))))
     assert state.volumes is None
 
@@ -122,44 +122,44 @@ def test_attachments_count_with_pods_and_without():
 
 @pytest.mark.slow
 @settings(max_examples=60)
-@given(snapshot=tiny_volume_rounds, choose=st.randoms(use_true_random=False))
-def test_taking_back_is_exact(snapshot, choose):
+@given(snapshot=tiny_volume_rounds, rng=st.randoms(use_true_random=False))
+def test_take_back_restores_volume_state(snapshot, rng):
     """Place what passes, one after the other, then take all of it back."""
-    made = build_cluster(snapshot)
-    state = State.initial(made)
+    cluster_index = build_cluster(snapshot)
+    state = State.initial(cluster_index)
     if state.volumes is None:
         return
-    before, done = [], []
-    for i in made.pending:
-        feasible = framework_for(made, i).filter_all(state, i).feasible.tolist()
+    before, placed = [], []
+    for i in cluster_index.pending:
+        feasible = framework_for(cluster_index, i).filter_all(state, i).feasible.tolist()
         if feasible:
-            before.append(seen(state))
-            state.place(i, choose.choice(feasible))
-            done.append(i)
-    for i in reversed(done):
+            before.append(volume_state(state))
+            state.place(i, rng.choice(feasible))
+            placed.append(i)
+    for i in reversed(placed):
         state.take_back(i)
-        assert seen(state) == before.pop()
+        assert volume_state(state) == before.pop()
 
 
 @pytest.mark.slow
 @settings(max_examples=60)
-@given(snapshot=tiny_volume_rounds, choose=st.randoms(use_true_random=False))
-def test_one_node_and_all_nodes_are_judged_alike(snapshot, choose):
-    """And alike whichever pod of a class is asked for, before and after others of it are bound."""
-    made = build_cluster(snapshot)
-    state = State.initial(made)
-    waiting = list(made.pending)
-    while waiting:
+@given(snapshot=tiny_volume_rounds, rng=st.randoms(use_true_random=False))
+def test_single_node_and_batch_volume_filters_agree(snapshot, rng):
+    """All pods of a class get the same verdicts, before and after some of them are bound."""
+    cluster_index = build_cluster(snapshot)
+    state = State.initial(cluster_index)
+    pending = list(cluster_index.pending)
+    while pending:
         verdicts = {}
-        for i in waiting:
-            framework = framework_for(made, i)
+        for i in pending:
+            framework = framework_for(cluster_index, i)
             result = framework.filter_all(state, i)
-            statuses = [result.status(n) for n in range(made.n_nodes)]
+            statuses = [result.status(n) for n in range(cluster_index.n_nodes)]
             state.version += 10**9  # nothing is remembered from one pod to the next
-            assert statuses == [framework.filter_node(state, i, n) for n in range(made.n_nodes)]
-            assert verdicts.setdefault(made.pods[i].cls, statuses) == statuses
+            assert statuses == [framework.filter_node(state, i, n) for n in range(cluster_index.n_nodes)]
+            assert verdicts.setdefault(cluster_index.pods[i].cls, statuses) == statuses
             state.version -= 10**9
-        i = waiting.pop(choose.randrange(len(waiting)))
-        feasible = framework_for(made, i).filter_all(state, i).feasible.tolist()
+        i = pending.pop(rng.randrange(len(pending)))
+        feasible = framework_for(cluster_index, i).filter_all(state, i).feasible.tolist()
         if feasible:
-            state.place(i, choose.choice(feasible))
+            state.place(i, rng.choice(feasible))

@@ -1,4 +1,4 @@
-"""Greedy's cycle of a tree: placements within placements, children one after another, nobody moved again."""
+"""Greedy's cycle for a group tree: nested placements, children in order, no backtracking."""
 
 import pytest
 from support.builders.core import cluster, composite, group, node, pod
@@ -11,7 +11,7 @@ from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.runs.trace import trace_cluster
 
 
-class Planted:
+class TreeRound:
     """A round with trees, and what greedy makes of it."""
 
     def __init__(self, *objects, release="1.37", **options):
@@ -26,22 +26,22 @@ class Planted:
     @property
     def placed(self):
         """Group -> the nodes of its new members."""
-        found = {}
+        nodes_by_group = {}
         for i, n in self.outcome.node_of_new.items():
             name = self.cluster.pods[i].pod.name.partition("-")[0]
-            found.setdefault(name, []).append(self.cluster.node_names[n])
-        return {name: sorted(nodes) for name, nodes in found.items()}
+            nodes_by_group.setdefault(name, []).append(self.cluster.node_names[n])
+        return {name: sorted(nodes) for name, nodes in nodes_by_group.items()}
 
     @property
     def left_out(self):
         """Group -> text and plugins of its first member that is left out."""
-        found = {}
+        reasons = {}
         for i in self.cluster.pending:
             name = self.cluster.pods[i].pod.name.partition("-")[0]
-            if self.outcome.state.node_of[i] < 0 and name not in found:
-                told = diagnose(self.cluster, self.outcome.state, i)
-                found[name] = (told.message, told.blocked_by)
-        return found
+            if self.outcome.state.node_of[i] < 0 and name not in reasons:
+                diagnosis = diagnose(self.cluster, self.outcome.state, i)
+                reasons[name] = (diagnosis.message, diagnosis.blocked_by)
+        return reasons
 
 
 def racks(**cpu):
@@ -49,9 +49,9 @@ def racks(**cpu):
     return [node(name, cpu=str(n)).label(rack=name, block=name[0]) for name, n in cpu.items()]
 
 
-def leaf(name, count, *keys, least=None, parent="root", cpu="1", minutes=None):
+def leaf(name, count, *keys, min_count=None, parent="root", cpu="1", minutes=None):
     """A PodGroup and its pods."""
-    metadata = group(name, *keys, gang=least or count, parent=parent)
+    metadata = group(name, *keys, gang=min_count or count, parent=parent)
     return [metadata, pod(name).req(cpu=cpu).member(name).times(count)]
 
 
@@ -77,11 +77,11 @@ TREES = {
         {},
     ),
     "an early child takes more than it needs": (
-        (racks(a1=4), composite("root", gang=2), leaf("p", 4, least=2), leaf("q", 2)),
+        (racks(a1=4), composite("root", gang=2), leaf("p", 4, min_count=2), leaf("q", 2)),
         {},
     ),
     "which is no harm where its sibling is not needed": (
-        (racks(a1=4), composite("root", gang=1), leaf("p", 4, least=2), leaf("q", 2)),
+        (racks(a1=4), composite("root", gang=1), leaf("p", 4, min_count=2), leaf("q", 2)),
         {"p": ["a1"] * 4},
     ),
     "without a gang at the root children are placed as far as they can be": (
@@ -135,15 +135,15 @@ TREES = {
 
 
 @pytest.mark.parametrize("name", TREES)
-def test_what_greedy_places(name):
+def test_greedy_places_tree_children_in_order(name):
     objects, placed = TREES[name]
-    assert Planted(*objects).placed == placed
+    assert TreeRound(*objects).placed == placed
 
 
-def test_before_the_release_that_serves_trees_groups_are_placed_without_their_parents():
+def test_1_36_places_groups_without_parents():
     objects, placed = TREES["an early child takes more than it needs"]
     assert placed == {}
-    assert Planted(*objects, release="1.36").placed == {"p": ["a1"] * 4}
+    assert TreeRound(*objects, release="1.36").placed == {"p": ["a1"] * 4}
 
 
 HIGH = 10
@@ -195,52 +195,52 @@ PREEMPTING = {
 
 
 @pytest.mark.parametrize("name", PREEMPTING)
-def test_the_root_preempts(name):
+def test_root_preempts_for_whole_tree(name):
     objects, steps = PREEMPTING[name]
-    assert Planted(*objects).steps == steps
+    assert TreeRound(*objects).steps == steps
 
 
 FIT = ("0/1 nodes are available: 1 Insufficient cpu.", ("NodeResourcesFit",))
 GROUP = ("GangScheduling",)
-NO_ROOM = "0/1 placements are available, first placement status: minCount (2) cannot be satisfied: "
+NO_PLACEMENT = "0/1 placements are available, first placement status: minCount (2) cannot be satisfied: "
 
 # name -> (objects, what the first member of each group is told)
-WORDS = {
+DIAGNOSES = {
     "who fits nowhere is told so, the others whose quorum is out of reach": (
-        (racks(a1=4), composite("root", gang=2), leaf("p", 4, least=2), leaf("q", 2)),
-        {"p": (f"{NO_ROOM}1 scheduled, 0 remaining", GROUP), "q": FIT},
+        (racks(a1=4), composite("root", gang=2), leaf("p", 4, min_count=2), leaf("q", 2)),
+        {"p": (f"{NO_PLACEMENT}1 scheduled, 0 remaining", GROUP), "q": FIT},
     ),
     "who was not tried is told by the group above": (
         (racks(a1=2), composite("root", gang=2), leaf("p", 3), leaf("q", 2)),
         {
-            "p": (f"{NO_ROOM.replace('(2)', '(3)')}2 scheduled, 0 remaining", GROUP),
-            "q": (f"{NO_ROOM}0 scheduled, 1 remaining", GROUP),
+            "p": (f"{NO_PLACEMENT.replace('(2)', '(3)')}2 scheduled, 0 remaining", GROUP),
+            "q": (f"{NO_PLACEMENT}0 scheduled, 1 remaining", GROUP),
         },
     ),
 }
 
 
-@pytest.mark.parametrize("name", WORDS)
-def test_words(name):
-    objects, told = WORDS[name]
-    found = Planted(*objects).left_out
-    assert found.keys() == told.keys()
-    for who, (text, plugins) in told.items():
-        assert found[who][0].startswith(text), found
-        assert found[who][1] == plugins
+@pytest.mark.parametrize("name", DIAGNOSES)
+def test_unscheduled_tree_members_get_diagnosis(name):
+    objects, expected = DIAGNOSES[name]
+    reasons = TreeRound(*objects).left_out
+    assert reasons.keys() == expected.keys()
+    for group_name, (text, plugins) in expected.items():
+        assert reasons[group_name][0].startswith(text), reasons
+        assert reasons[group_name][1] == plugins
 
 
 def test_a_trace_names_the_group_and_the_placement_of_each_member():
-    made = Planted(*TREES["a block is feasible only if every child finds a rack there"][0])
-    cycles = trace_cluster(made.cluster)["cycles"]
-    seen = {(c["podGroup"], c["placement"], c["node"], c["result"]) for c in cycles}
-    assert seen == {("default/p", "b1", "b1", "bound"), ("default/q", "b2", "b2", "bound")}
+    round_ = TreeRound(*TREES["a block is feasible only if every child finds a rack there"][0])
+    cycles = trace_cluster(round_.cluster)["cycles"]
+    entries = {(c["podGroup"], c["placement"], c["node"], c["result"]) for c in cycles}
+    assert entries == {("default/p", "b1", "b1", "bound"), ("default/q", "b2", "b2", "bound")}
     assert len(cycles) == 10
 
 
 def test_a_trace_has_an_entry_for_the_tree_with_the_groups_that_were_tried():
-    made = Planted(*STEP_BY_STEP, leaf("p", 5, "rack"), leaf("q", 5, "rack"))
-    [entry] = trace_cluster(made.cluster)["groups"]
+    round_ = TreeRound(*STEP_BY_STEP, leaf("p", 5, "rack"), leaf("q", 5, "rack"))
+    [entry] = trace_cluster(round_.cluster)["groups"]
     assert entry["compositePodGroup"] == "default/root"
     assert (entry["result"], entry["placement"], entry["victims"]) == ("scheduled", "b", [])
     assert [pod["node"] for pod in entry["placements"][0]["members"]] == ["b1"] * 5 + ["b2"] * 5
@@ -251,11 +251,11 @@ def test_a_trace_has_an_entry_for_the_tree_with_the_groups_that_were_tried():
     ]
 
 
-def test_a_trace_tells_why_a_tree_and_its_groups_are_not_placed():
-    made = Planted(
+def test_trace_reports_status_of_unschedulable_tree():
+    round_ = TreeRound(
         racks(a1=3), composite("root", "block", gang=2), leaf("p", 3, "rack"), leaf("q", 3, "rack")
     )
-    [entry] = trace_cluster(made.cluster)["groups"]
+    [entry] = trace_cluster(round_.cluster)["groups"]
     assert (entry["result"], entry["reason"]) == ("unschedulable", "Unschedulable")
     assert [(each["status"], "message" in each) for each in entry["groups"]] == [
         ("Unschedulable", True),
@@ -264,20 +264,24 @@ def test_a_trace_tells_why_a_tree_and_its_groups_are_not_placed():
     ]
 
 
-def test_an_explanation_is_that_of_the_member_s_turn():
-    made = Planted(*TREES["a block is feasible only if every child finds a rack there"][0])
-    told = explain(made.snapshot, "q-0")
-    assert (told["result"], told["podGroup"], told["placement"]) == ("bound", "default/q", "b2")
-    (row,) = told["nodes"]
+def test_explanation_shows_members_group_and_placement():
+    round_ = TreeRound(*TREES["a block is feasible only if every child finds a rack there"][0])
+    explanation = explain(round_.snapshot, "q-0")
+    assert (explanation["result"], explanation["podGroup"], explanation["placement"]) == (
+        "bound",
+        "default/q",
+        "b2",
+    )
+    (row,) = explanation["nodes"]
     assert row["node"] == "b2"
 
 
-def test_members_at_odds_end_the_cycle_of_the_whole_tree():
+def test_inconsistent_members_fail_whole_tree():
     p = leaf("p", 1)
-    made = Planted(racks(a1=4), composite("root"), p[0], p[1].priority(1), leaf("q", 1))
-    cycles = trace_cluster(made.cluster)["cycles"]
+    round_ = TreeRound(racks(a1=4), composite("root"), p[0], p[1].priority(1), leaf("q", 1))
+    cycles = trace_cluster(round_.cluster)["cycles"]
     assert {c["message"] for c in cycles} == {
         "all pods in a single pod group should match the priority of the pod group, got: 0 and 1"
     }
     assert all(c["error"] for c in cycles)
-    assert made.placed == {}
+    assert round_.placed == {}

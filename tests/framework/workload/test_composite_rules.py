@@ -1,4 +1,4 @@
-"""The rules of groups of groups in the end of a round, and where one more member may join."""
+"""Rules of composite pod groups: checking a round's result, and the nodes open to one more member."""
 
 import numpy as np
 import pytest
@@ -25,16 +25,21 @@ PAIR = (
 
 def members(**running):
     """Three pods of each group, and running ones by group and node."""
-    waiting = [pod(name).member(name).times(3) for name in ("x", "y")]
-    return [*waiting, *(pod(f"{name}-runs").member(name).on(where) for name, where in running.items())]
+    pending = [pod(name).member(name).times(3) for name in ("x", "y")]
+    return [
+        *pending,
+        *(pod(f"{name}-runs").member(name).on(node_name) for name, node_name in running.items()),
+    ]
 
 
-def read(*objects):
+def index_with(*objects):
     return build_cluster(cluster(NODES, *objects, release="1.37"))
 
 
-def numbers(made, placed):
-    return {made.pod_index[f"default/{name}"]: made.node_index[n] for name, n in placed.items()}
+def assignment(cluster_index, placed):
+    return {
+        cluster_index.pod_index[f"default/{name}"]: cluster_index.node_index[n] for name, n in placed.items()
+    }
 
 
 ALL = {"x-0": "a1", "y-0": "a1", "y-1": "a2"}
@@ -105,18 +110,21 @@ ENDS = {
 
 
 @pytest.mark.parametrize("name", ENDS)
-def test_what_the_end_of_a_round_breaks(name):
-    objects, placed, gone, faults = ENDS[name]
-    made = read(*objects)
-    end = numbers(made, placed), [made.pod_index[f"default/{who}"] for who in gone]
-    assert list(faults_of_groups(made, *end)) == faults
-    assert bool(broken_groups(made, *end)) == bool(faults)
+def test_composite_rule_violations_are_reported(name):
+    objects, placed, evicted, faults = ENDS[name]
+    cluster_index = index_with(*objects)
+    end = (
+        assignment(cluster_index, placed),
+        [cluster_index.pod_index[f"default/{victim}"] for victim in evicted],
+    )
+    assert list(faults_of_groups(cluster_index, *end)) == faults
+    assert bool(broken_groups(cluster_index, *end)) == bool(faults)
 
 
 def test_a_composite_has_a_domain_of_its_own():
-    made = read(*PAIR[:1], group("x", "rack", gang=1, parent="root"), *PAIR[2:], *members())
-    found = placements_of(made, numbers(made, ALL))
-    assert [(item.group.name, item.key, item.domain, item.scheduled) for item in found] == [
+    cluster_index = index_with(*PAIR[:1], group("x", "rack", gang=1, parent="root"), *PAIR[2:], *members())
+    placements = placements_of(cluster_index, assignment(cluster_index, ALL))
+    assert [(item.group.name, item.key, item.domain, item.scheduled) for item in placements] == [
         ("x", "rack", "a1", 1),
         ("root", "block", "A", 3),
     ]
@@ -134,8 +142,10 @@ JOINING = {
 
 
 @pytest.mark.parametrize("name", JOINING)
-def test_where_one_more_member_may_join(name):
+def test_nodes_for_member_respects_tree_rules(name):
     objects, nodes = JOINING[name]
-    made = read(*objects)
-    mask = nodes_for_member(made, State.initial(made), made.pod_index["default/x-0"])
-    assert " ".join(np.array(made.node_names)[mask]) == nodes
+    cluster_index = index_with(*objects)
+    mask = nodes_for_member(
+        cluster_index, State.initial(cluster_index), cluster_index.pod_index["default/x-0"]
+    )
+    assert " ".join(np.array(cluster_index.node_names)[mask]) == nodes

@@ -24,7 +24,7 @@ A4_B3 = [node("a", cpu="4"), node("b", cpu="3")]
         pytest.param([node("a", cpu="4"), node("b", cpu="1")], {}, id="two of four do not"),
     ],
 )
-def test_gang_of_three_with_four_members(nodes, placed, configuration):
+def test_gang_starts_only_with_min_count_members(nodes, placed, configuration):
     """The worked example: free cpu 4 and 3, or 4 and 1; members ask for 2."""
     # The first node fills up first: it is the only one that takes a member's affinity.
     members = workers(4).nodes("hostname", "In", "a", "b")
@@ -133,9 +133,9 @@ ONE_RACK_EACH = [*rack("r1", ("a", 6)), *rack("r2", ("b", 8))]
         ),
     ],
 )
-def test_where_a_group_goes(objects, placed, configuration):
-    found = Grouped(*objects, configuration=configuration).placed
-    assert {n: list(found.values()).count(n) for n in set(found.values())} == placed
+def test_group_is_placed_within_one_domain(objects, placed, configuration):
+    actual = Grouped(*objects, configuration=configuration).placed
+    assert {n: list(actual.values()).count(n) for n in set(actual.values())} == placed
 
 
 @FORMS
@@ -154,7 +154,7 @@ def test_a_group_is_tried_at_the_place_of_its_first_member(configuration):
 
 
 @FORMS
-def test_a_group_that_fails_holds_nothing(configuration):
+def test_failed_group_reserves_nothing(configuration):
     round_ = Grouped(
         node("a", cpu="10"),
         group("huge", gang=3),
@@ -183,25 +183,25 @@ def test_a_later_pass_tries_the_group_again(configuration):
 
 @FORMS
 @pytest.mark.parametrize("count, bound", [(2, {}), (3, {"p-0": "a", "p-1": "a", "p-2": "a"})])
-def test_nominations_of_the_input_bind_no_half_gang(count, bound, configuration):
+def test_input_nominations_do_not_bind_partial_gang(count, bound, configuration):
     members = [pod(f"p-{k}").member("g").req(cpu="1").nominated("a") for k in range(count)]
     round_ = Grouped(node("a"), group("g", gang=3), members, configuration=configuration)
     assert round_.placed == bound
 
 
 def test_the_basic_policy_in_the_proposal_takes_all_or_none():
-    few = [*rack("r1", ("a", 4)), *rack("r2", ("b", 2))]
-    assert Grouped(few, group("g", "rack"), workers(2)).placed == {"p-0": "a", "p-1": "a"}
-    assert Grouped(few, group("g", "rack"), workers(3)).placed == {}
+    nodes = [*rack("r1", ("a", 4)), *rack("r2", ("b", 2))]
+    assert Grouped(nodes, group("g", "rack"), workers(2)).placed == {"p-0": "a", "p-1": "a"}
+    assert Grouped(nodes, group("g", "rack"), workers(3)).placed == {}
 
 
 def test_the_basic_policy_in_the_current_form_takes_what_it_can():
-    few = [*rack("r1", ("a", 4)), *rack("r2", ("b", 2))]
-    found = Grouped(few, group("g", "rack"), workers(3), configuration=CURRENT).placed
-    assert found == {"p-0": "a", "p-1": "a"}
+    nodes = [*rack("r1", ("a", 4)), *rack("r2", ("b", 2))]
+    actual = Grouped(nodes, group("g", "rack"), workers(3), configuration=CURRENT).placed
+    assert actual == {"p-0": "a", "p-1": "a"}
 
 
-def test_without_constraint_the_basic_policy_is_no_group_in_the_proposal():
+def test_unconstrained_basic_group_is_scheduled_pod_by_pod():
     """Pod by pod: the second one may preempt, and what lies between them comes first."""
     objects = [
         node("a", cpu="2"),
@@ -223,7 +223,7 @@ def test_without_constraint_the_basic_policy_is_no_group_in_the_proposal():
         ("TopologyAwareWorkloadScheduling=false", {}),
     ],
 )
-def test_gates(gates, placed):
+def test_gang_is_enforced_only_with_its_gates(gates, placed):
     round_ = Grouped(node("a", cpu="4"), group("g", gang=3), workers(3), gates=gates)
     assert set(round_.placed) == set(placed)
 
@@ -252,17 +252,17 @@ R1_OR_R2 = [*rack("r1", ("a", 4), ("b", 4)), *rack("r2", ("c", 6))]
         pytest.param(profile(placementPlugins=[]), "a", id="no scorer: the smallest name"),
     ],
 )
-def test_scores_of_the_proposal(configuration, node_):
+def test_proposal_scorers_choose_placement(configuration, node_):
     """The worked example of the scorers."""
     round_ = Grouped(R1_OR_R2, group("g", "rack", gang=3), workers(3), configuration=configuration)
     assert node_ in round_.placed.values()
 
 
-def test_scores_of_the_current_form():
+def test_current_scorers_choose_placement():
     """Of cpu 100 against 75; of memory next to nothing against 50: by the arguments of NodeResourcesFit."""
-    only = {"scoringStrategy": {"type": "LeastAllocated", "resources": [{"name": "cpu"}]}}
+    fit_args = {"scoringStrategy": {"type": "LeastAllocated", "resources": [{"name": "cpu"}]}}
     cpu = profile(workloadCycle="Current")
-    cpu["profiles"][0]["pluginConfig"].append({"name": "NodeResourcesFit", "args": only})
+    cpu["profiles"][0]["pluginConfig"].append({"name": "NodeResourcesFit", "args": fit_args})
     assert set(
         Grouped(R1_OR_R2, group("g", "rack", gang=3), workers(3), configuration=cpu).placed.values()
     ) == {"c"}
@@ -288,7 +288,7 @@ def test_scores_of_the_current_form():
         ),
     ],
 )
-def test_desired_count(objects, gates, node_):
+def test_desired_count_prefers_rack_with_spare_capacity(objects, gates, node_):
     racks = [*rack("r1", ("a", 4)), *rack("r2", ("b", 8))]
     assert set(Grouped(racks, objects, workers(2), gates=gates).placed.values()) == {node_}
 
@@ -314,12 +314,12 @@ FIRST = NONE_OF_2 + "minCount (3) cannot be satisfied: 2 scheduled, 0 remaining"
 
 
 @FORMS
-def test_why_a_constrained_group_waits(configuration):
+def test_constrained_group_reports_first_placement_failure(configuration):
     racks = [*rack("r1", ("a", 4)), *rack("r2", ("b", 2))]
     round_ = Grouped(racks, group("g", "rack", gang=3), workers(3), configuration=configuration)
     generator = names.TOPOLOGY_PLACEMENT if configuration is None else names.TOPOLOGY_PLACEMENT_GENERATOR
-    refused = FIRST if configuration is None else f"{FIRST}, {NO_VICTIMS}"
-    assert round_.left_out == {"p-0": refused, "p-1": refused, "p-2": SHORT}
+    message = FIRST if configuration is None else f"{FIRST}, {NO_VICTIMS}"
+    assert round_.left_out == {"p-0": message, "p-1": message, "p-2": SHORT}
     assert round_.blocked_by == {
         "p-0": (names.GANG_SCHEDULING, generator),
         "p-1": (names.GANG_SCHEDULING, generator),
@@ -330,10 +330,10 @@ def test_why_a_constrained_group_waits(configuration):
 NO_VICTIMS = "pod group preemption: No preemption victims found for incoming pod"
 
 
-def test_the_rest_is_not_tried_once_it_cannot_be_enough():
+def test_remaining_members_are_skipped_once_min_count_is_unreachable():
     round_ = Grouped(node("a", cpu="1"), group("g", gang=3), workers(4))
-    refused = "minCount (3) cannot be satisfied: 0 scheduled, 2 remaining"
-    assert round_.left_out == {"p-0": SHORT, "p-1": SHORT, "p-2": refused, "p-3": refused}
+    message = "minCount (3) cannot be satisfied: 0 scheduled, 2 remaining"
+    assert round_.left_out == {"p-0": SHORT, "p-1": SHORT, "p-2": message, "p-3": message}
 
 
 @pytest.mark.parametrize(
@@ -354,26 +354,26 @@ def test_the_rest_is_not_tried_once_it_cannot_be_enough():
         ),
     ],
 )
-def test_why_members_are_not_tried(objects, text):
+def test_untried_members_report_reason(objects, text):
     round_ = Grouped(node("a"), *objects)
     assert round_.left_out.pop("p-0") == text
     assert round_.blocked_by["p-0"] == (names.GANG_SCHEDULING,)
 
 
-def test_a_gated_member_says_so_itself():
+def test_gated_member_reports_its_gates():
     round_ = Grouped(
         node("a"), group("g", gang=2), workers(1), pod("held").member("g").gated("example.com/quota")
     )
     assert round_.left_out["held"] == "waiting for scheduling gates: [example.com/quota]"
 
 
-def test_what_is_left_of_a_group_that_started():
+def test_surplus_member_reports_own_reason():
     round_ = Grouped(A4_B3, group("g", gang=3), workers(4))
     assert round_.left_out == {"p-3": "0/2 nodes are available: 2 Insufficient cpu."}
 
 
 @FORMS
-def test_a_running_gang_for_which_nobody_fits(configuration):
+def test_running_gang_reports_no_schedulable_pods(configuration):
     round_ = Grouped(
         node("a", cpu="2"),
         group("g", gang=1),
@@ -388,14 +388,14 @@ def test_a_running_gang_for_which_nobody_fits(configuration):
 # -- trace --
 
 
-def test_a_member_is_scored_beside_the_members_before_it():
+def test_member_is_scored_after_earlier_members():
     cycles = Grouped(node("a"), node("b"), group("g", gang=2), workers(2)).trace
     first, second = (cycle["totals"] for cycle in cycles.values())
     assert first["a"] == first["b"]
     assert second["a"] < second["b"]
 
 
-def test_cycles_of_a_group_that_starts():
+def test_trace_of_scheduled_group_shows_placement():
     cycles = Grouped(R1_OR_R2, group("g", "rack", gang=3), workers(3)).trace
     assert [(name, c["result"], c["node"], c["podGroup"], c["placement"]) for name, c in cycles.items()] == [
         (f"p-{k}", "bound", "c", "default/g", "r2") for k in range(3)
@@ -404,7 +404,7 @@ def test_cycles_of_a_group_that_starts():
     assert all(c["filter"] == {} for c in cycles.values())
 
 
-def test_cycles_of_a_group_that_does_not():
+def test_trace_of_failed_group_shows_first_placement():
     cycles = Grouped(rack("r1", ("a", 4)), rack("r2", ("b", 2)), group("g", "rack", gang=3), workers(3)).trace
     assert {c["placement"] for c in cycles.values()} == {"r1"}
     assert [(c["result"], c["node"], c["feasible"], c["message"]) for c in cycles.values()] == [
@@ -417,12 +417,12 @@ def test_cycles_of_a_group_that_does_not():
     }
 
 
-def test_members_that_wait_for_others_have_no_cycle():
+def test_members_of_incomplete_gang_have_no_cycle():
     cycles = Grouped(node("a"), group("g", gang=3), workers(2), pod("lone")).trace
     assert list(cycles) == ["lone"]
 
 
-def test_members_at_odds_have_cycles_that_end_in_an_error():
+def test_inconsistent_members_end_in_error():
     two = {"profiles": [{"schedulerName": "one"}, {"schedulerName": "two"}]}
     members = [pod("p").member("g").scheduler("one"), pod("q").member("g").scheduler("two")]
     cycles = Grouped(node("a"), group("g", gang=1), members, configuration=two).trace
@@ -432,7 +432,7 @@ def test_members_at_odds_have_cycles_that_end_in_an_error():
     }
 
 
-def test_a_placed_group_takes_away_what_it_took():
+def test_only_placed_group_consumes_capacity():
     """A later pod of the pass sees the members; one that failed leaves nothing behind."""
     objects = [node("a", cpu="4"), group("g", gang=3), pod("lone").req(cpu="4").created(1)]
     assert (
@@ -443,7 +443,7 @@ def test_a_placed_group_takes_away_what_it_took():
     )
 
 
-def test_budgets_do_not_matter_to_groups_of_the_proposal():
+def test_proposal_does_not_preempt_despite_pdb_allowance():
     """Groups make no room: what is below them stays."""
     round_ = Grouped(
         node("a", cpu="2"),
@@ -467,13 +467,13 @@ def test_budgets_do_not_matter_to_groups_of_the_proposal():
     ],
 )
 @FORMS
-def test_entries_of_groups(objects, result, statuses, configuration):
+def test_trace_has_entry_for_each_tried_group(objects, result, statuses, configuration):
     """Only the placement that the members' cycles are of is kept."""
     nodes = rack("r1", ("a", 4))
     gang = 2 if result != "unschedulable" else 9
     document = Grouped(nodes, group("g", "rack", gang=gang), *objects, configuration=configuration).document
-    found = [(g["result"], [p["status"] for p in g["placements"]]) for g in document["groups"]]
-    assert found == ([(result, statuses)] if result else [])
+    actual = [(g["result"], [p["status"] for p in g["placements"]]) for g in document["groups"]]
+    assert actual == ([(result, statuses)] if result else [])
     assert document["gated"] == ([] if result else ["default/p-0"])
 
 

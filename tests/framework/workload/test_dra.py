@@ -98,7 +98,7 @@ ALL_OF_F2 = name("f2", "g0", "g1", "g2", "g3")
         ),
     ],
 )
-def test_placements(objects, placements):
+def test_shared_claims_generate_placements(objects, placements):
     assert Grouped(NODES, CARDS, *objects, configuration=SHARED).placements() == placements
 
 
@@ -111,12 +111,12 @@ def test_local_devices_are_one_node_each():
 def test_members_follow_their_devices():
     round_ = Grouped(NODES, CARDS, GANG, FOUR, members("c", cpu="3"), configuration=SHARED)
     assert round_.placed == {"p0": "c", "p1": "d"}
-    found = round_.outcome.state.claims.allocations["default/c"]
-    assert devices(found) == ["r=g0", "r=g1", "r=g2", "r=g3"]
+    allocation = round_.outcome.state.claims.allocations["default/c"]
+    assert devices(allocation) == ["r=g0", "r=g1", "r=g2", "r=g3"]
     assert round_.outcome.state.claims.reserved["default/c"] == {0, 1}
 
 
-def test_the_first_member_brings_the_devices_along():
+def test_first_member_allocates_shared_claim():
     cycles = Grouped(NODES, CARDS, GANG, FOUR, members("c"), configuration=SHARED).trace
     assert ["allocations" in cycle for cycle in cycles.values()] == [True, False]
 

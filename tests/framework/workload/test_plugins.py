@@ -71,18 +71,18 @@ TWO_CPU = pod("p").member("g").req(cpu="2")
     ],
 )
 @pytest.mark.parametrize("configuration", [None, CURRENT], ids=["proposal", "current"])
-def test_placements(objects, placements, configuration):
+def test_topology_keys_generate_placements(objects, placements, configuration):
     assert Grouped(NODES, *objects, TWO_CPU, configuration=configuration).placements() == placements
 
 
-def test_keys_that_cross_leave_out_what_is_empty():
+def test_crossing_keys_omit_empty_placements():
     nodes = [
         node("a").label(rack="r1", power="p1"),
         node("b").label(rack="r1", power="p2"),
         node("c").label(rack="r2", power="p2"),
     ]
-    found = Grouped(nodes, group("g", "rack", "power"), TWO_CPU).placements()
-    assert found == {"r1/p1": ["a"], "r1/p2": ["b"], "r2/p2": ["c"]}
+    candidates = Grouped(nodes, group("g", "rack", "power"), TWO_CPU).placements()
+    assert candidates == {"r1/p1": ["a"], "r1/p2": ["b"], "r2/p2": ["c"]}
 
 
 class Scored(Grouped):
@@ -91,14 +91,14 @@ class Scored(Grouped):
     def score(self, make, **assignment):
         scorer = make(self.cluster)
         index, names = self.cluster.pod_index, self.cluster.node_index
-        there = {index[f"default/{p.replace('_', '-')}"]: names[n] for p, n in assignment.items()}
-        found = [self.everywhere()]
+        node_of = {index[f"default/{p.replace('_', '-')}"]: names[n] for p, n in assignment.items()}
+        candidates = [self.everywhere()]
         for generator in self.variant.generators:
-            found = generator.generate_placements(self.state, self.info, found)
+            candidates = generator.generate_placements(self.state, self.info, candidates)
         return {
-            p.name: scorer.score_placement(self.state, self.info, p, there)
-            for p in found
-            if all(p.nodes[n] for n in there.values())
+            p.name: scorer.score_placement(self.state, self.info, p, node_of)
+            for p in candidates
+            if all(p.nodes[n] for n in node_of.values())
         }
 
 
@@ -116,14 +116,14 @@ RACKS = (NODES, group("g", "rack", gang=3), TWO_CPU.times(3))
         pytest.param(PlacementPodCountScorer, 4, 3, id="the pod count the one with room for a fourth"),
     ],
 )
-def test_the_proposals_scores(scorer, in_r1, in_r2):
+def test_proposal_scorers_match_worked_example(scorer, in_r1, in_r2):
     """The worked example: r1 has 8 cpu on two nodes, r2 6 on one, the group asks for 6."""
     round_ = Scored(*RACKS)
     assert round_.score(scorer, p_0="a", p_1="a", p_2="b") == {"r1": in_r1}
     assert round_.score(scorer, p_0="c", p_1="c", p_2="c") == {"r2": in_r2}
 
 
-def test_the_current_scores():
+def test_current_scorers_match_worked_example():
     """The same example: 100 against 75 of cpu; both hold three of three."""
     memory = [n.offer(memory="6Gi") for n in rack("r2", ("c", 6))] + [
         n.offer(memory="4Gi") for n in rack("r1", ("a", 4), ("b", 4))
@@ -142,7 +142,7 @@ def test_members_that_ran_before_count_in_the_current_form():
 
 
 @pytest.mark.parametrize(
-    "running, asks, share",
+    "running, requests, share",
     [
         pytest.param([], {"cpu": "3"}, 50.0, id="of one resource"),
         pytest.param([pod("x").req(cpu="3").on("c")], {"cpu": "3"}, 100.0, id="with what others take"),
@@ -155,8 +155,8 @@ def test_members_that_ran_before_count_in_the_current_form():
         pytest.param([], {"example.com/gpu": "1"}, 0.0, id="nobody has it"),
     ],
 )
-def test_bin_packing(running, asks, share):
-    round_ = Scored(rack("r2", ("c", 6)), group("g", "rack"), running, pod("p").member("g").req(asks))
+def test_bin_packing_score_is_mean_utilisation(running, requests, share):
+    round_ = Scored(rack("r2", ("c", 6)), group("g", "rack"), running, pod("p").member("g").req(requests))
     assert round_.score(PlacementBinPacking, p="c") == {"r2": share}
 
 
@@ -169,12 +169,12 @@ def test_bin_packing(running, asks, share):
         pytest.param({}, TWO_CPU.select(rack="r2"), 1, id="only where a pod may go: the assignment counts"),
     ],
 )
-def test_how_many_pods_fit(extra, pods, count):
+def test_pod_count_score_counts_pods_that_fit(extra, pods, count):
     nodes = [n.offer(extra) for n in rack("r1", ("a", 4), ("b", 4))]
     assert Scored(nodes, group("g", "rack"), pods).score(PlacementPodCountScorer, p="a") == {"r1": count}
 
 
-def test_the_largest_pod_set_is_what_more_pods_are_like():
+def test_pod_count_score_extrapolates_largest_pod_set():
     small = pod("s").member("g").req(cpu="1").times(2)
     round_ = Scored(rack("r1", ("a", 8)), group("g", "rack"), TWO_CPU.priority(5), small)
     assert round_.score(PlacementPodCountScorer, p="a", s_0="a", s_1="a") == {"r1": 3 + 4}
@@ -201,13 +201,13 @@ def test_the_largest_pod_set_is_what_more_pods_are_like():
         pytest.param([TWO_CPU.select(hostname="c").times(2)], 2, ["r1"], id="only nodes where a pod may go"),
     ],
 )
-def test_prefilter(objects, needed, too_small):
+def test_prefilter_drops_placements_with_too_little_capacity(objects, needed, too_small):
     round_ = Scored(rack("r1", ("a", 4), ("b", 4)), rack("r2", ("c", 6)), group("g", "rack"), objects)
-    room = GroupCapacity(round_.cluster, round_.state, round_.info)
-    found = [round_.everywhere()]
+    capacity = GroupCapacity(round_.cluster, round_.state, round_.info)
+    candidates = [round_.everywhere()]
     for generator in round_.variant.generators:
-        found = generator.generate_placements(round_.state, round_.info, found)
-    assert [p.name for p in found if room.too_small(p, needed)] == too_small
+        candidates = generator.generate_placements(round_.state, round_.info, candidates)
+    assert [p.name for p in candidates if capacity.too_small(p, needed)] == too_small
 
 
 DEVICES = [
@@ -243,14 +243,14 @@ def users(*claims):
         pytest.param(users(["busy"], ["c1"]), 2, [], id="one has its devices already"),
     ],
 )
-def test_prefilter_by_devices(members, needed, too_small):
+def test_prefilter_drops_placements_with_too_few_devices(members, needed, too_small):
     round_ = Scored(NODES[:3], DEVICES, group("g", "rack"), members)
-    room = GroupCapacity(round_.cluster, round_.state, round_.info)
-    (found,) = [
+    capacity = GroupCapacity(round_.cluster, round_.state, round_.info)
+    (candidates,) = [
         g.generate_placements(round_.state, round_.info, [round_.everywhere()])
         for g in round_.variant.generators
     ]
-    assert [p.name for p in found if room.too_small(p, needed)] == too_small
+    assert [p.name for p in candidates if capacity.too_small(p, needed)] == too_small
 
 
 def test_devices_that_several_nodes_reach_count_everywhere():

@@ -15,11 +15,11 @@ def member(name="p", *, priority=10):
     return pod(name).member("g").req(cpu="2").priority(priority)
 
 
-def low(name, on, *, priority=0, cpu="2"):
+def running_pod(name, on, *, priority=0, cpu="2"):
     return pod(name).req(cpu=cpu).priority(priority).on(on)
 
 
-BOTH = (low("v", "a"), low("w", "b"))
+BOTH = (running_pod("v", "a"), running_pod("w", "b"))
 DEVICES = [device_class(), slice_on("a", gpu("g0"), gpu("g1")), claim("c0"), claim("c1")]
 PAIR = member().times(2)
 
@@ -38,7 +38,9 @@ PAIR = member().times(2)
             id="a member that needs no room waits for the other's victim",
         ),
         pytest.param(
-            [TWO, GANG, PAIR, BOTH[0], low("peer", "b", priority=10)], [], id="nobody goes for half a gang"
+            [TWO, GANG, PAIR, BOTH[0], running_pod("peer", "b", priority=10)],
+            [],
+            id="no eviction for half a gang",
         ),
         pytest.param(
             [TWO, GANG, PAIR, BOTH[0], member("q").times(2)],
@@ -67,9 +69,9 @@ PAIR = member().times(2)
                 node("a", cpu="4"),
                 GANG,
                 PAIR,
-                low("x", "a", cpu="1"),
-                low("y", "a", cpu="2"),
-                low("z", "a", cpu="1"),
+                running_pod("x", "a", cpu="1"),
+                running_pod("y", "a", cpu="2"),
+                running_pod("z", "a", cpu="1"),
             ],
             ["mark x", "mark y", "mark z", "leave x", "leave y", "leave z", "bind p-0 a", "bind p-1 a"],
             id="all of a node",
@@ -79,19 +81,19 @@ PAIR = member().times(2)
                 node("a", cpu="3"),
                 group("g", gang=1),
                 member(),
-                low("x", "a", cpu="1"),
-                low("y", "a", cpu="2"),
+                running_pod("x", "a", cpu="1"),
+                running_pod("y", "a", cpu="2"),
             ],
             ["mark y", "leave y", "bind p a"],
-            id="who can stay is put back, the first one first",
+            id="pods that still fit are reprieved in order",
         ),
         pytest.param(
             [
                 node("a", cpu="3"),
                 group("g", gang=1),
                 member(),
-                low("x", "a", cpu="1"),
-                low("y", "a", cpu="2", priority=1),
+                running_pod("x", "a", cpu="1"),
+                running_pod("y", "a", cpu="2", priority=1),
             ],
             ["mark y", "leave y", "bind p a"],
             id="the more important one is tried first, and fits no more",
@@ -101,8 +103,8 @@ PAIR = member().times(2)
                 TWO,
                 GANG,
                 PAIR,
-                low("v", "a").label(app="v"),
-                low("w", "b"),
+                running_pod("v", "a").label(app="v"),
+                running_pod("w", "b"),
                 budget("keep", app="v", allowed=0),
             ],
             ["mark v", "mark w", "leave v", "leave w", "bind p-0 a", "bind p-1 b"],
@@ -113,8 +115,8 @@ PAIR = member().times(2)
                 TWO,
                 GANG,
                 PAIR,
-                low("v", "a").label(app="v").guard(99),
-                low("w", "b"),
+                running_pod("v", "a").label(app="v").guard(99),
+                running_pod("w", "b"),
                 budget("keep", app="v", allowed=0),
             ],
             [],
@@ -140,13 +142,13 @@ PAIR = member().times(2)
                 node("a", cpu="4"),
                 GANG,
                 PAIR,
-                low("v", "a").label(app="v"),
-                low("w", "a"),
-                low("x", "a", cpu="0").label(app="v"),
+                running_pod("v", "a").label(app="v"),
+                running_pod("w", "a"),
+                running_pod("x", "a", cpu="0").label(app="v"),
                 budget("keep", app="v", allowed=1),
             ],
             ["mark v", "mark w", "leave v", "leave w", "bind p-0 a", "bind p-1 a"],
-            id="who would break a budget is put back first",
+            id="PDB-violating pods are reprieved first",
         ),
         pytest.param(
             [
@@ -171,26 +173,26 @@ PAIR = member().times(2)
             id="on other nodes, too",
         ),
         pytest.param(
-            [node("a", cpu="2"), GANG, PAIR, low("v", "a").terminating()],
+            [node("a", cpu="2"), GANG, PAIR, running_pod("v", "a").terminating()],
             [],
             id="half a gang beside a terminating pod",
         ),
         pytest.param(
-            [node("a", cpu="4"), GANG, PAIR, low("v", "a", cpu="4").terminating()],
+            [node("a", cpu="4"), GANG, PAIR, running_pod("v", "a", cpu="4").terminating()],
             ["leave v", "bind p-0 a", "bind p-1 a"],
-            id="who terminates is gone for nothing",
+            id="a terminating victim needs no eviction",
         ),
     ],
 )
-def test_steps(objects, steps):
+def test_group_preemption_produces_expected_steps(objects, steps):
     assert Grouped(*objects, configuration=CURRENT).steps == steps
 
 
-def test_the_proposal_makes_no_room_for_groups():
+def test_proposal_does_not_preempt_for_groups():
     assert Grouped(TWO, GANG, PAIR, *BOTH).steps == []
 
 
-def test_victims_are_with_the_member_on_their_node():
+def test_victims_are_attributed_to_member_on_their_node():
     round_ = Grouped(TWO, GANG, PAIR, *BOTH, configuration=CURRENT)
     nominations = {
         round_.name(i): [round_.name(j) for j in victims]
@@ -200,13 +202,13 @@ def test_victims_are_with_the_member_on_their_node():
     assert {round_.name(v): round_.name(p) for v, _, p in round_.outcome.victims} == {"v": "p-0", "w": "p-1"}
 
 
-def test_cycles_of_a_group_that_preempts():
+def test_trace_of_preempting_group_shows_nominations():
     objects = [
         TWO,
         GANG,
         PAIR,
-        low("v", "a").label(app="v"),
-        low("w", "b"),
+        running_pod("v", "a").label(app="v"),
+        running_pod("w", "b"),
         budget("keep", app="v", allowed=0),
     ]
     cycles = Grouped(*objects, configuration=CURRENT).trace
@@ -231,7 +233,7 @@ def without_preemption():
     }
 
 
-HELPLESS = "pod group preemption: Preemption is not helpful for scheduling"
+NOT_HELPFUL = "pod group preemption: Preemption is not helpful for scheduling"
 
 
 @pytest.mark.parametrize(
@@ -245,20 +247,20 @@ HELPLESS = "pod group preemption: Preemption is not helpful for scheduling"
             id="members that do not preempt",
         ),
         pytest.param(
-            [TWO, GANG, PAIR, low("v", "a", priority=10), low("w", "b", priority=10)],
+            [TWO, GANG, PAIR, running_pod("v", "a", priority=10), running_pod("w", "b", priority=10)],
             CURRENT,
             "pod group preemption: No preemption victims found for incoming pod",
             id="nobody is less important",
         ),
         pytest.param(
-            [TWO, GANG, PAIR, low("v", "a"), low("w", "b", priority=10)],
+            [TWO, GANG, PAIR, running_pod("v", "a"), running_pod("w", "b", priority=10)],
             CURRENT,
-            HELPLESS,
+            NOT_HELPFUL,
             id="not enough of them",
         ),
     ],
 )
-def test_why_no_room_is_made(objects, configuration, text):
-    refusal = Grouped(*objects, configuration=configuration).cycle().rejection_reason
-    assert refusal.startswith("0/1 placements are available, first placement status: minCount (")
-    assert refusal.endswith(f", {text}")
+def test_failed_group_preemption_reports_reason(objects, configuration, text):
+    reason = Grouped(*objects, configuration=configuration).cycle().rejection_reason
+    assert reason.startswith("0/1 placements are available, first placement status: minCount (")
+    assert reason.endswith(f", {text}")

@@ -1,4 +1,4 @@
-"""The group cycle of kube-scheduler 1.36.2: who is tried, in which order, where, and what each is told."""
+"""The group cycle of kube-scheduler 1.36.2: gating, order, placements and messages."""
 
 import pytest
 from support.builders.core import group, node, pod, workload
@@ -49,14 +49,14 @@ def member(name="p", *, cpu="2", of="g"):
         pytest.param("1.37", profile(workloadCycle="Proposal"), Proposal, id="the proposal in 1.37"),
     ],
 )
-def test_the_release_and_the_profile_choose(release, configuration, variant):
+def test_release_and_profile_select_variant(release, configuration, variant):
     round_ = Grouped(
         node("a"), group("g"), pod("p").member("g"), release=release, configuration=configuration
     )
     assert type(round_.variant) is variant
 
 
-def test_the_plugins_of_a_placement():
+def test_1_36_uses_upstream_placement_plugins():
     round_ = Round(node("a"), group("g"), member())
     assert [p.name for p in (*round_.variant.generators, *round_.variant.scorers)] == [
         names.TOPOLOGY_PLACEMENT_GENERATOR,
@@ -81,30 +81,32 @@ KNOWN = [node("a", cpu="8"), group("g", gang=2), member("p", cpu="1")]
         ),
         pytest.param([member("q", cpu="1").terminating()], [], id="one that is being deleted counts"),
         pytest.param([member("q", cpu="1").on("a")], [], id="one that runs counts"),
-        pytest.param([member("q", cpu="1").on("a").terminating()], [], id="and does until it is gone"),
+        pytest.param(
+            [member("q", cpu="1").on("a").terminating()], [], id="a terminating running member counts"
+        ),
         pytest.param([FINISHED], ["p"], id="one that finished does not"),
         pytest.param([member("q", cpu="1").scheduler("other")], ["p"], id="nor does a foreign scheduler's"),
     ],
 )
-def test_who_makes_up_the_quorum_beforehand(other, gated):
+def test_gang_is_gated_until_enough_members_exist(other, gated):
     round_ = Round(*KNOWN, *other)
     assert [key.partition("/")[2] for key in round_.document["gated"]] == gated
     assert ("p" in round_.trace) == ("p" not in gated)
 
 
-def test_a_group_without_its_object_is_kept_out():
+def test_member_without_pod_group_is_gated():
     round_ = Round(node("a"), member())
     assert (round_.document["cycles"], round_.document["gated"]) == ([], ["default/p"])
 
 
-def test_a_member_that_is_kept_out_holds_no_node():
+def test_gated_member_holds_no_nomination():
     late = pod("late").req(cpu="2").priority(-1)
     objects = [node("a", cpu="2"), group("g", gang=2), member().nominated("a"), late]
     assert Round(*objects).placed == {"late": "a"}
     assert Grouped(*objects).trace["late"]["result"] == "unschedulable"  # the proposal's do
 
 
-def test_pods_that_left_no_longer_count():
+def test_evicted_members_do_not_count_towards_min_count():
     """With its running member gone the gang is too small for the queue: nobody is evicted for it again."""
     objects = [
         node("a", cpu="2"),
@@ -124,7 +126,9 @@ def test_pods_that_left_no_longer_count():
     "members, order",
     [
         pytest.param(
-            [member("p").created(1), member("q").created(2)], "q p", id="who came first, among equals"
+            [member("p").created(1), member("q").created(2)],
+            "q p",
+            id="the older member first at equal priority",
         ),
         pytest.param(
             [member("p").created(1).priority(5), member("q").created(2)], "p q", id="higher priority first"
@@ -142,12 +146,12 @@ def test_members_are_tried_in_the_order_of_the_queue(members, order):
     [
         pytest.param([], "lone p q", id="at the place of its first member"),
         pytest.param(
-            [member("d").created(9).terminating()], "p q lone", id="be it one that is being deleted"
+            [member("d").created(9).terminating()], "p q lone", id="a terminating member sets the position"
         ),
         pytest.param([member("d").created(9).terminating().gated()], "lone p q", id="not a gated one"),
     ],
 )
-def test_when_a_group_is_tried(first, order):
+def test_group_is_tried_at_position_of_first_member(first, order):
     members = [member("p").created(3), member("q").created(1)]
     round_ = Round(node("a", cpu="8"), group("g", gang=2), first, pod("lone").created(5), members)
     assert list(round_.trace) == order.split()
@@ -158,7 +162,7 @@ def test_a_group_whose_waiting_members_are_all_being_deleted_has_no_cycle():
     assert (round_.document["cycles"], round_.document["groups"]) == ([], [])
 
 
-def test_two_schedulers_in_one_group_are_an_error_without_a_cycle_of_the_group():
+def test_mixed_scheduler_names_are_an_error():
     two = {"profiles": [{"schedulerName": "one"}, {"schedulerName": "two"}]}
     members = [member("p").scheduler("one"), member("q").scheduler("two").terminating()]
     round_ = Round(node("a", cpu="8"), group("g"), members, configuration=two)
@@ -179,13 +183,13 @@ def test_members_may_differ_in_priority():
 # -- all are tried --
 
 
-def test_nobody_is_left_out_although_there_cannot_be_enough():
+def test_all_members_are_tried_even_if_min_count_is_unreachable():
     round_ = Round(node("a", cpu="2"), group("g", gang=3), member().times(3))
-    own = f"0/1 nodes are available: 1 Insufficient cpu. {BY_GROUP}"
+    member_message = f"0/1 nodes are available: 1 Insufficient cpu. {BY_GROUP}"
     assert {name: cycle["message"] for name, cycle in round_.trace.items()} == {
         "p-0": NOT_PERMITTED,
-        "p-1": own,
-        "p-2": own,
+        "p-1": member_message,
+        "p-2": member_message,
     }
     (placement,) = round_.group_cycles["g"]["placements"]
     assert [(m["node"], m.get("permit")) for m in placement["members"]] == [
@@ -212,7 +216,7 @@ def test_nobody_is_left_out_although_there_cannot_be_enough():
         ),
     ],
 )
-def test_permit(objects, permits):
+def test_permit_waits_until_min_count_is_reached(objects, permits):
     round_ = Round(node("a", cpu="8"), *objects, member().times(3))
     (placement,) = round_.group_cycles["g"]["placements"]
     assert [m["permit"] for m in placement["members"]] == permits.split()
@@ -223,7 +227,7 @@ def test_a_gang_that_runs_still_needs_one_new_member():
     assert round_.group_cycles["g"]["result"] == "unschedulable"
 
 
-def test_who_fits_starts_and_the_rest_is_told_its_own_reason():
+def test_surplus_member_reports_own_reason():
     round_ = Round(node("a", cpu="4"), group("g", gang=2), member().times(3))
     assert round_.placed == {"p-0": "a", "p-1": "a"}
     assert round_.trace["p-2"]["message"] == f"0/1 nodes are available: 1 Insufficient cpu. {BY_GROUP}"
@@ -234,7 +238,7 @@ def test_who_fits_starts_and_the_rest_is_told_its_own_reason():
 # -- nominations --
 
 
-def test_a_member_tries_its_own_node_first_and_alone():
+def test_member_tries_nominated_node_first():
     nodes = [node("a", cpu="8"), node("b", cpu="3")]
     cycle = Round(nodes, group("g"), member().nominated("b")).trace["p"]
     assert (cycle["node"], cycle["feasible"]) == ("b", ["b"])
@@ -247,7 +251,7 @@ def test_a_member_tries_its_own_node_first_and_alone():
         pytest.param(1, "a", id="nothing against more important ones"),
     ],
 )
-def test_what_other_members_hold_during_the_cycle(priority, node_):
+def test_in_flight_member_takes_only_a_slot(priority, node_):
     """Node a has one slot and would score higher; the member that is nominated there comes last."""
     nodes = [node("a", cpu="8", pods=1), node("b", cpu="4")]
     members = [member("p").priority(priority).created(2), member("q").priority(0).created(1).nominated("a")]
@@ -273,7 +277,7 @@ def test_a_member_that_fits_nowhere_keeps_its_nomination(gang, result):
     assert without.trace["late"]["node"] == "b"
 
 
-def test_a_member_that_found_a_node_for_nothing_loses_its_nomination():
+def test_feasible_member_of_failed_gang_loses_nomination():
     members = [member("p").created(9).nominated("a"), member("q", cpu="9").created(8)]
     late = pod("late").req(cpu="2").created(1)
     round_ = Round(node("a", cpu="2"), group("g", gang=2), members, late)
@@ -310,11 +314,13 @@ def test_one_placement_that_fits_is_not_scored():
     assert not any("scores" in p for p in placements)
 
 
-def test_members_are_told_of_the_first_placement_where_none_fits():
+def test_members_report_first_placement_if_none_fits():
     round_ = Round(RACKS, group("g", "rack", gang=4), member().times(4))
     text = "0/3 placements are available, first placement status: pod group is unschedulable, "
-    refused = "workload aware preemption is not supported for pod groups with scheduling constraints"
-    assert round_.group_cycles["g"]["message"] == text + refused
+    preemption_message = (
+        "workload aware preemption is not supported for pod groups with scheduling constraints"
+    )
+    assert round_.group_cycles["g"]["message"] == text + preemption_message
     assert {cycle["placement"] for cycle in round_.trace.values()} == {"r1"}
     assert [cycle["message"] for cycle in round_.trace.values()] == [
         NOT_PERMITTED,
@@ -323,7 +329,7 @@ def test_members_are_told_of_the_first_placement_where_none_fits():
     ]
 
 
-def test_without_a_placement_the_groups_text_is_the_members():
+def test_members_report_group_message_without_placements():
     round_ = Round(node("a", cpu="8"), group("g", "rack"), member().nominated("a"), pod("late").req(cpu="7"))
     text = (
         "no feasible placements found, "
@@ -341,23 +347,23 @@ def test_without_a_placement_the_groups_text_is_the_members():
         pytest.param("x", "no topology domain found for pod default/r-0", id="on a node without the label"),
     ],
 )
-def test_running_members_that_leave_no_rack(running, text):
-    there = [member(f"r-{k}", cpu="1").on(name) for k, name in enumerate(running.split())]
-    round_ = Round(RACKS, node("x"), group("g", "rack"), there, member("p", cpu="1"))
+def test_running_members_without_common_rack_are_an_error(running, text):
+    running_members = [member(f"r-{k}", cpu="1").on(name) for k, name in enumerate(running.split())]
+    round_ = Round(RACKS, node("x"), group("g", "rack"), running_members, member("p", cpu="1"))
     entry = round_.group_cycles["g"]
     assert (entry["result"], entry["reason"]) == ("error", "SchedulerError")
     assert entry["message"] == f"cannot determine domain for already scheduled pods: {text}"
     assert round_.trace["p"]["error"]
 
 
-def test_running_members_leave_their_rack_alone():
+def test_running_member_pins_rack():
     round_ = Round(
         RACKS, group("g", "rack"), member("r", cpu="1").on("c").terminating(), member("p", cpu="1")
     )
     assert [p["name"] for p in round_.group_cycles["g"]["placements"]] == ["r3"]
 
 
-def test_without_topology_one_run_over_all_nodes():
+def test_group_has_no_placements_without_topology_gate():
     gates = "TopologyAwareWorkloadScheduling=false"
     round_ = Round(RACKS, group("g", "rack", gang=9), member().times(9), gates=gates)
     entry = round_.group_cycles["g"]
@@ -378,7 +384,7 @@ def test_members_share_a_claim_that_the_first_one_allocates():
     assert ["allocations" in cycle for cycle in round_.trace.values()] == [True, False]
 
 
-def test_a_claim_of_a_group_that_stands_nowhere_is_given_back_once():
+def test_idle_group_claim_is_deallocated_once():
     stuck = claim("c", has=[("r", "gone", "x")], at="gone")
     reserved = [{"resource": "podgroups", "name": "g"}]
     status = {**stuck.status.model_dump(by_alias=True), "reservedFor": reserved}
@@ -392,16 +398,16 @@ def test_a_claim_of_a_group_that_stands_nowhere_is_given_back_once():
 
 
 def test_an_error_of_one_member_ends_the_groups_cycle():
-    """A preference that cannot be read: the member and the others are told so, each in its own words."""
+    """One member has an invalid preferred term; the others report its error with a prefix."""
     members = [member("o").created(3), member("p").created(2).wish_nodes(5, "x", "Gt", "many")]
     round_ = Round(node("a", cpu="9"), node("b", cpu="9"), group("g"), members, member("q").created(1))
-    own = round_.trace["p"]["message"]
-    assert own.startswith('running PreScore plugin "NodeAffinity"')
-    whole = f"failed to schedule other pod from a pod group: {own}"
-    assert [round_.trace[name]["message"] for name in "oq"] == [whole, whole]
+    member_message = round_.trace["p"]["message"]
+    assert member_message.startswith('running PreScore plugin "NodeAffinity"')
+    group_message = f"failed to schedule other pod from a pod group: {member_message}"
+    assert [round_.trace[name]["message"] for name in "oq"] == [group_message, group_message]
     assert [cycle["error"] for cycle in round_.trace.values()] == [True, True, True]
     entry = round_.group_cycles["g"]
-    assert (entry["result"], entry["message"], "preemption" in entry) == ("error", whole, False)
+    assert (entry["result"], entry["message"], "preemption" in entry) == ("error", group_message, False)
     assert round_.placed == {}
 
 

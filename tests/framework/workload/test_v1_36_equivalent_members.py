@@ -1,4 +1,4 @@
-"""Members of a group of 1.36 that are counted: as many as would be placed one after another."""
+"""In 1.36, counting equivalent members gives the same result as placing them one by one."""
 
 from collections import Counter
 from random import Random
@@ -34,7 +34,7 @@ from kubestow.instances.manifests import snapshot_of
 
 RELEASE = "1.36"
 
-WANTS = (
+REQUESTS = (
     [request("r")],
     [request("r", count=2)],
     [request("r", model("a"))],
@@ -63,8 +63,8 @@ def nodes_of(rng):
             *([slice_on(name, *cards)] if cards else []),
         ]
         if size and rng.random() < 0.5:
-            held = claim(f"held{k}", has=[("r", name, "g0")], at=name, users=[f"v{k}"])
-            objects += [held, user(f"v{k}", f"held{k}").req(cpu="1").on(name)]
+            allocated_claim = claim(f"held{k}", has=[("r", name, "g0")], at=name, users=[f"v{k}"])
+            objects += [allocated_claim, user(f"v{k}", f"held{k}").req(cpu="1").on(name)]
         if rng.random() < 0.2:
             apart = pod(f"w{k}").req(cpu="1").on(name)
             objects.append(apart.anti("zone", {"app": "p"}))
@@ -77,9 +77,9 @@ def round_of(seed):
     """Gangs whose members differ in name, number and claim alone, or in more."""
     rng = Random(seed)
     objects = nodes_of(rng)
-    wants = rng.sample(WANTS, 2)
+    request_options = rng.sample(REQUESTS, 2)
     for g in "ghi":
-        size, cpu, own = rng.randint(2, 7), str(rng.randint(1, 3)), rng.choice([*wants, None])
+        size, cpu, requests = rng.randint(2, 7), str(rng.randint(1, 3)), rng.choice([*request_options, None])
         odd, one_model = rng.random(), rng.random() < 0.3
         keys = ["rack"] if rng.random() < 0.8 else []  # without a rack they evict
         objects.append(group(g, *keys, gang=rng.randint(1, size), priority=10))
@@ -87,13 +87,15 @@ def round_of(seed):
             name = f"{g}{k}"
             shared = odd < 0.1
             of = f"{g}-all" if shared else name
-            member = user(name, of) if own is not None else pod(name)
+            member = user(name, of) if requests is not None else pod(name)
             member = member.member(g).req(cpu="1" if 0.1 <= odd < 0.2 and not k else cpu).priority(10)
             member = member.label(app="p" if rng.random() < 0.95 else "q", number=str(k))
             if rng.random() < 0.01:
                 member = member.nominated("n0")
-            if own is not None and not (shared and k):
-                objects.append(claim(of, *own, match="model" if one_model and len(own) == 1 else None))
+            if requests is not None and not (shared and k):
+                objects.append(
+                    claim(of, *requests, match="model" if one_model and len(requests) == 1 else None)
+                )
             objects.append(member)
     if rng.random() < 0.3:
         objects.append(
@@ -103,35 +105,35 @@ def round_of(seed):
 
 
 @pytest.mark.slow
-def test_as_many_are_counted_as_are_placed():
+def test_counted_members_match_placed_members():
     """In one state after the other: groups are placed, and pods leave with their devices."""
-    seen = Counter()
+    outcomes = Counter()
     for seed in range(50):
         rng, run = Random(seed), round_of(seed)
-        state, ledger = initial_state(run), PdbTracker(run)
+        state, pdb_tracker = initial_state(run), PdbTracker(run)
         everywhere = Placement("", np.ones(run.n_nodes, dtype=np.bool_))
-        for one in (*groups(run), *groups(run)):
-            info = info_of(run, state, one)
-            if not info.pods or not one.enqueued:
+        for pod_group in (*groups(run), *groups(run)):
+            info = info_of(run, state, pod_group)
+            if not info.pods or not pod_group.enqueued:
                 continue
             variant = variant_for(run, info.pods[0])
             trial = with_members_in_flight(state, info)
-            alike = EquivalentMembers.of(variant, trial, info)
+            equivalent = EquivalentMembers.of(variant, trial, info)
             placements = variant.generators[0].generate_placements(state, info, [everywhere])
             for placement in placements if isinstance(placements, list) else ():
-                found = None if alike is None else alike.count(trial, placement.nodes)
-                whole = attempt(variant, trial, info, placement, ledger, post=True)
-                seen["counted" if found is not None else "tried", whole.feasible] += 1
-                if found is not None:
-                    assert list(whole.assignment) == list(info.pods[:found])
-                    assert alike.enough(found) == whole.feasible
-            cycle = schedule_group(run, state, one, ledger)
-            cycle.apply_to(state, ledger)
+                count = None if equivalent is None else equivalent.count(trial, placement.nodes)
+                full_attempt = attempt(variant, trial, info, placement, pdb_tracker, post=True)
+                outcomes["counted" if count is not None else "tried", full_attempt.feasible] += 1
+                if count is not None:
+                    assert list(full_attempt.assignment) == list(info.pods[:count])
+                    assert equivalent.enough(count) == full_attempt.feasible
+            cycle = schedule_group(run, state, pod_group, pdb_tracker)
+            cycle.apply_to(state, pdb_tracker)
             for j in np.flatnonzero(state.node_of >= 0).tolist():
                 if rng.random() < 0.15:
                     state.remove(j)
-    assert min(seen.values()) > 15  # or the comparison says little
-    assert len(seen) == 4
+    assert min(outcomes.values()) > 15  # or the comparison says little
+    assert len(outcomes) == 4
 
 
 def outcome_of(run):
@@ -140,27 +142,27 @@ def outcome_of(run):
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_greedy_ends_as_it_does_without_counting(seed, monkeypatch):
-    counted, written = outcome_of(round_of(seed)), trace_cluster(round_of(seed))
+def test_greedy_result_is_same_without_counting(seed, monkeypatch):
+    counted, trace = outcome_of(round_of(seed)), trace_cluster(round_of(seed))
     monkeypatch.setattr(EquivalentMembers, "of", lambda *_: None)
     assert counted == outcome_of(round_of(seed))
-    assert written == trace_cluster(round_of(seed))
+    assert trace == trace_cluster(round_of(seed))
 
 
-def test_racks_of_the_generator_are_counted(monkeypatch):
+def test_generated_rack_instance_uses_counting(monkeypatch):
     def run():
         return build_cluster(snapshot_of(racks(2, racks=4, nodes=3, devices=4, gangs=6)))
 
     counted = outcome_of(run())
-    tried = Counter()
+    attempts = Counter()
 
-    def noted(variant, trial, info, placement, ledger, *, post):
-        tried[info.group.key] += 1
-        return attempt(variant, trial, info, placement, ledger, post=post)
+    def noted(variant, trial, info, placement, pdb_tracker, *, post):
+        attempts[info.group.key] += 1
+        return attempt(variant, trial, info, placement, pdb_tracker, post=post)
 
     monkeypatch.setattr("kubestow.framework.workload.v1_36.cycle.attempt", noted)
     assert counted == outcome_of(run())
-    assert max(tried.values()) <= 2  # once in each pass, whatever the number of racks
+    assert max(attempts.values()) <= 2  # once in each pass, whatever the number of racks
     monkeypatch.setattr(EquivalentMembers, "of", lambda *_: None)
     assert counted == outcome_of(run())
 
@@ -174,7 +176,7 @@ def pair(change=lambda member, k: member):
 
 
 @pytest.mark.parametrize(
-    "objects, alike",
+    "objects, equivalent",
     [
         pytest.param([*OWN, pair()], True, id="claims of their own that ask for the same"),
         pytest.param(
@@ -203,13 +205,13 @@ def pair(change=lambda member, k: member):
         pytest.param([*OWN, pair(lambda m, k: m.disk(f"d{k}"))], False, id="disks"),
     ],
 )
-def test_who_is_counted(objects, alike):
+def test_only_equivalent_members_are_counted(objects, equivalent):
     run = build_cluster(cluster(node("a"), node("b"), CARDS, group("g", gang=2), *objects, release=RELEASE))
     state = initial_state(run)
-    (one,) = groups(run)
-    info = info_of(run, state, one)
-    found = EquivalentMembers.of(variant_for(run, info.pods[0]), with_members_in_flight(state, info), info)
-    assert (found is not None) == alike
+    (pod_group,) = groups(run)
+    info = info_of(run, state, pod_group)
+    counter = EquivalentMembers.of(variant_for(run, info.pods[0]), with_members_in_flight(state, info), info)
+    assert (counter is not None) == equivalent
 
 
 @pytest.mark.parametrize(
@@ -220,13 +222,13 @@ def test_who_is_counted(objects, alike):
         pytest.param([pod("lone").req(cpu="1").nominated("a")], None, id="a pod that is expected there"),
     ],
 )
-def test_what_is_not_known_without_trying(more, count):
+def test_count_is_unknown_with_shared_devices_or_nominations(more, count):
     objects = [node("a").label(rack="r"), node("b"), CARDS, claim("c2"), *OWN, more]
     members = [user(f"p{k}", f"c{k}").member("g").req(cpu="1") for k in range(3)]
     run = build_cluster(cluster(objects, group("g", gang=2), members, release=RELEASE))
     state = initial_state(run)
-    (one,) = groups(run)
-    info = info_of(run, state, one)
+    (pod_group,) = groups(run)
+    info = info_of(run, state, pod_group)
     trial = with_members_in_flight(state, info)
     within = np.array([True, False])
     assert EquivalentMembers.of(variant_for(run, info.pods[0]), trial, info).count(trial, within) == count

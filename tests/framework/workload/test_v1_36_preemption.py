@@ -1,4 +1,4 @@
-"""Who leaves for a group of kube-scheduler 1.36.2: for the group as one, or else for its members."""
+"""Group preemption in kube-scheduler 1.36.2, for the whole group or member by member."""
 
 from random import Random
 
@@ -37,7 +37,7 @@ class Round(Grouped):
 
     @property
     def victims(self):
-        """Who leaves for group g in the first pass."""
+        """The names of group g's victims in the first pass."""
         return " ".join(key.partition("/")[2] for key in self.group_cycles["g"]["victims"])
 
 
@@ -45,13 +45,13 @@ def member(name="p", *, cpu="2"):
     return pod(name).member("g").req(cpu=cpu)
 
 
-def low(name, on, *, priority=0, cpu="2", of=None):
+def running_pod(name, on, *, priority=0, cpu="2", of=None):
     plain = pod(name).req(cpu=cpu).priority(priority).on(on)
     return plain.member(of) if of else plain
 
 
 PAIR = member().times(2)
-BOTH = (low("v", "a"), low("w", "b"))
+BOTH = (running_pod("v", "a"), running_pod("w", "b"))
 WHOLE = group("h", disruptionMode="PodGroup")
 
 
@@ -66,7 +66,7 @@ WHOLE = group("h", disruptionMode="PodGroup")
         pytest.param(
             [
                 [node("a", cpu="2"), node("b", cpu="2"), group("g", gang=3, priority=10)],
-                [member(cpu="1").times(3), low("whole", "a"), low("half", "b", cpu="1")],
+                [member(cpu="1").times(3), running_pod("whole", "a"), running_pod("half", "b", cpu="1")],
             ],
             "whole",
             id="members may stand elsewhere in each try",
@@ -74,15 +74,18 @@ WHOLE = group("h", disruptionMode="PodGroup")
         pytest.param(
             [
                 [node("a", cpu="3"), group("g", gang=1, priority=10), member()],
-                [low("old", "a", cpu="1").started(9), low("new", "a", cpu="2").started(1)],
+                [running_pod("old", "a", cpu="1").started(9), running_pod("new", "a", cpu="2").started(1)],
             ],
             "new",
-            id="of equals who started first is put back first",
+            id="at equal priority the earlier start is reprieved first",
         ),
         pytest.param(
             [
                 [node("a", cpu="3"), group("g", gang=1, priority=10), member()],
-                [low("old", "a", cpu="2").started(9), low("high", "a", cpu="1", priority=1).started(1)],
+                [
+                    running_pod("old", "a", cpu="2").started(9),
+                    running_pod("high", "a", cpu="1", priority=1).started(1),
+                ],
             ],
             "old",
             id="the more important one before that",
@@ -90,7 +93,10 @@ WHOLE = group("h", disruptionMode="PodGroup")
         pytest.param(
             [
                 [node("a", cpu="2"), group("g", gang=1, priority=10), group("h"), member(cpu="1")],
-                [low("old", "a", cpu="1").started(9), low("m", "a", cpu="1", of="h").started(1)],
+                [
+                    running_pod("old", "a", cpu="1").started(9),
+                    running_pod("m", "a", cpu="1", of="h").started(1),
+                ],
             ],
             "old",
             id="a member of a group before a pod that started earlier",
@@ -99,18 +105,18 @@ WHOLE = group("h", disruptionMode="PodGroup")
             [
                 [node("a", cpu="2"), group("g", gang=1, priority=10), member(cpu="1")],
                 [
-                    low("old", "a", cpu="1").label(app="x").started(9),
-                    low("kept", "a", cpu="1").label(app="k"),
+                    running_pod("old", "a", cpu="1").label(app="x").started(9),
+                    running_pod("kept", "a", cpu="1").label(app="k"),
                 ],
                 [budget("none", app="k", allowed=0)],
             ],
             "old",
-            id="who breaks a budget before all others",
+            id="a PDB-violating pod is reprieved before all others",
         ),
         pytest.param(
             [
                 [node("a", cpu="4"), WHOLE, group("g", gang=1, priority=10), member(cpu="1")],
-                [low("m", "a", of="h").times(2)],
+                [running_pod("m", "a", of="h").times(2)],
             ],
             "m-0 m-1",
             id="a whole group, although one pod would be enough",
@@ -118,7 +124,7 @@ WHOLE = group("h", disruptionMode="PodGroup")
         pytest.param(
             [
                 [node("a", cpu="4"), group("h"), group("g", gang=1, priority=10), member(cpu="1")],
-                [low("m", "a", of="h").times(2)],
+                [running_pod("m", "a", of="h").times(2)],
             ],
             "m-1",
             id="one pod of a group that may be split",
@@ -126,7 +132,7 @@ WHOLE = group("h", disruptionMode="PodGroup")
         pytest.param(
             [
                 [node("a", cpu="4"), group("h", disruptionMode="PodGroup", priority=10)],
-                [group("g", gang=1, priority=10), member(cpu="1"), low("m", "a", of="h").times(2)],
+                [group("g", gang=1, priority=10), member(cpu="1"), running_pod("m", "a", of="h").times(2)],
             ],
             "",
             id="nobody of a whole group that is as important, whatever its pods are",
@@ -134,33 +140,43 @@ WHOLE = group("h", disruptionMode="PodGroup")
         pytest.param(
             [
                 [node("a", cpu="4"), WHOLE, group("g", gang=1, priority=10), member(cpu="1")],
-                [low("m", "a", of="h", priority=99).times(2)],
+                [running_pod("m", "a", of="h", priority=99).times(2)],
             ],
             "m-0 m-1",
             id="a whole group without a priority counts as 0",
         ),
         pytest.param(
-            [node("a", cpu="2"), group("g", gang=1), member().priority(99), low("v", "a")],
+            [node("a", cpu="2"), group("g", gang=1), member().priority(99), running_pod("v", "a")],
             "",
             id="nobody for a group without a priority, whatever its members' is",
         ),
         pytest.param(
-            [node("a", cpu="2"), group("g", gang=1, priority=10), member().priority(-5), low("v", "a")],
+            [
+                node("a", cpu="2"),
+                group("g", gang=1, priority=10),
+                member().priority(-5),
+                running_pod("v", "a"),
+            ],
             "v",
             id="more important pods for unimportant members of an important group",
         ),
         pytest.param(
-            [node("a", cpu="2"), group("g", gang=1, priority=10), member(), low("r", "a", of="g")],
+            [node("a", cpu="2"), group("g", gang=1, priority=10), member(), running_pod("r", "a", of="g")],
             "r",
             id="a running member of the same group",
         ),
         pytest.param(
-            [node("a", cpu="2"), group("g", gang=2, priority=10), member(), low("r", "a", of="g")],
+            [node("a", cpu="2"), group("g", gang=2, priority=10), member(), running_pod("r", "a", of="g")],
             "r",
             id="which still counts as standing",
         ),
         pytest.param(
-            [node("a", cpu="2"), group("g", gang=1, priority=10), member(), low("v", "a").terminating()],
+            [
+                node("a", cpu="2"),
+                group("g", gang=1, priority=10),
+                member(),
+                running_pod("v", "a").terminating(),
+            ],
             "v",
             id="one that terminates already",
         ),
@@ -176,12 +192,12 @@ WHOLE = group("h", disruptionMode="PodGroup")
         ),
     ],
 )
-def test_victims(objects, victims):
+def test_group_preemption_selects_victims(objects, victims):
     assert Round(*objects).victims == victims
 
 
 @pytest.mark.parametrize(
-    "objects, code, why",
+    "objects, code, reason",
     [
         pytest.param(
             [TWO, GANG, PAIR.never(), *BOTH],
@@ -190,33 +206,33 @@ def test_victims(objects, victims):
             id="a member does not preempt",
         ),
         pytest.param(
-            [TWO, GANG, PAIR, low("v", "a", priority=10), low("w", "b", priority=10)],
+            [TWO, GANG, PAIR, running_pod("v", "a", priority=10), running_pod("w", "b", priority=10)],
             "UnschedulableAndUnresolvable",
             "No preemption victims found for incoming preemptor",
             id="nobody is less important",
         ),
         pytest.param(
-            [TWO, GANG, PAIR, low("v", "a"), low("w", "b", priority=10)],
+            [TWO, GANG, PAIR, running_pod("v", "a"), running_pod("w", "b", priority=10)],
             "Unschedulable",
             TEXT,
             id="it would not help",
         ),
     ],
 )
-def test_why_nobody_leaves(objects, code, why):
+def test_failed_group_preemption_reports_reason(objects, code, reason):
     entry = Round(*objects).group_cycles["g"]
-    assert (entry["result"], entry["message"]) == ("unschedulable", f"{TEXT}, {why}")
-    assert (entry["preemption"]["code"], entry["preemption"]["message"]) == (code, why)
+    assert (entry["result"], entry["message"]) == ("unschedulable", f"{TEXT}, {reason}")
+    assert (entry["preemption"]["code"], entry["preemption"]["message"]) == (code, reason)
 
 
-def test_without_the_plugin_nobody_leaves():
+def test_group_does_not_preempt_without_plugin():
     off = {"profiles": [{"plugins": {"postFilter": {"disabled": [{"name": "DefaultPreemption"}]}}}]}
     entry = Round(TWO, GANG, PAIR, *BOTH, configuration=off).group_cycles["g"]
-    why = "default preemption plugin is not registered, workload aware preemption is disabled"
-    assert entry["message"] == f"{TEXT}, {why}"
+    reason = "default preemption plugin is not registered, workload aware preemption is disabled"
+    assert entry["message"] == f"{TEXT}, {reason}"
 
 
-def test_what_a_waiting_group_is_told():
+def test_group_waiting_on_preemption_nominates_fitting_member():
     """The member that fits at once is nominated there, the other one, which needs the victim, is not."""
     round_ = Round(TWO, GANG, PAIR, BOTH[0])
     assert [(c["result"], c["node"], c["victims"]) for c in round_.trace.values()] == [
@@ -239,26 +255,26 @@ def units(*objects):
     return run, sorted(units_of(run, state), key=lambda unit: unit.rank)
 
 
-def words(run, found):
-    return [" ".join(run.pods[j].pod.name for j in unit.pods) for unit in found]
+def unit_names(run, victim_units):
+    return [" ".join(run.pods[j].pod.name for j in unit.pods) for unit in victim_units]
 
 
-def test_the_order_of_units():
-    run, found = units(
+def test_victim_units_are_sorted_by_importance():
+    run, victim_units = units(
         node("a", cpu="64"),
         node("b", cpu="64"),
         group("h", disruptionMode="PodGroup", priority=5),
         group("i", disruptionMode="PodGroup", priority=5),
         group("j", priority=5),
-        low("late", "a", priority=5).started(1),
-        low("early", "b", priority=5).started(9),
-        low("one", "a", of="j", priority=5).started(2),
-        low("two", "b", of="j", priority=5).started(8),
-        [low(f"h-{k}", "b", of="h").started(3) for k in range(2)],
-        [low(f"i-{k}", "ab"[k], of="i").started(9 - k) for k in range(2)],
-        low("top", "a", priority=6),
+        running_pod("late", "a", priority=5).started(1),
+        running_pod("early", "b", priority=5).started(9),
+        running_pod("one", "a", of="j", priority=5).started(2),
+        running_pod("two", "b", of="j", priority=5).started(8),
+        [running_pod(f"h-{k}", "b", of="h").started(3) for k in range(2)],
+        [running_pod(f"i-{k}", "ab"[k], of="i").started(9 - k) for k in range(2)],
+        running_pod("top", "a", priority=6),
     )
-    assert words(run, found) == ["top", "i-0 i-1", "h-0 h-1", "two", "one", "early", "late"]
+    assert unit_names(run, victim_units) == ["top", "i-0 i-1", "h-0 h-1", "two", "one", "early", "late"]
 
 
 @pytest.mark.parametrize(
@@ -267,27 +283,28 @@ def test_the_order_of_units():
         pytest.param({"x": 1, "y": 1}, ["x", "x"], [1], id="the second of one budget"),
         pytest.param({"x": 0, "y": 1}, ["x y", "y"], [0], id="a pod stops at the first empty budget"),
         pytest.param({"x": 1, "y": 0}, ["x y", "x"], [0, 1], id="what it drew on before that is gone"),
-        pytest.param({"x": 1, "y": 1}, ["", "y", "x"], [], id="who has no budget breaks none"),
+        pytest.param({"x": 1, "y": 1}, ["", "y", "x"], [], id="a pod without a PDB violates none"),
     ],
 )
-def test_budgets_of_units(allowed, pods, broken):
+def test_units_that_violate_pdb_are_identified(allowed, pods, broken):
     objects = [
-        low(f"p-{k}", "a").label({name: "1" for name in named.split()}) for k, named in enumerate(pods)
+        running_pod(f"p-{k}", "a").label({name: "1" for name in named.split()})
+        for k, named in enumerate(pods)
     ]
-    run, found = units(
+    run, victim_units = units(
         node("a"), objects, [budget(n, allowed=left, **{n: "1"}) for n, left in allowed.items()]
     )
-    assert sorted(breaking(found, PdbTracker(run))) == broken
+    assert sorted(breaking(victim_units, PdbTracker(run))) == broken
 
 
 def test_a_unit_stops_at_its_first_pod_that_breaks_a_budget():
-    members = [low("m-0", "a", of="h").label(x="1"), low("m-1", "a", of="h").label(y="1")]
-    lone = low("z", "a", priority=-1).label(y="1")
-    run, found = units(
+    members = [running_pod("m-0", "a", of="h").label(x="1"), running_pod("m-1", "a", of="h").label(y="1")]
+    lone = running_pod("z", "a", priority=-1).label(y="1")
+    run, victim_units = units(
         node("a"), WHOLE, members, lone, budget("none", allowed=0, x="1"), budget("one", allowed=1, y="1")
     )
-    assert words(run, found) == ["m-0 m-1", "z"]
-    assert breaking(found, PdbTracker(run)) == {0}  # m-1 has not drawn on the budget that z needs
+    assert unit_names(run, victim_units) == ["m-0 m-1", "z"]
+    assert breaking(victim_units, PdbTracker(run)) == {0}  # m-1 has not drawn on the budget that z needs
 
 
 # -- to quiescence --
@@ -307,15 +324,15 @@ def test_a_unit_stops_at_its_first_pod_that_breaks_a_budget():
             id="with the nominated member on its node",
         ),
         pytest.param(
-            [node("a", cpu="2"), GANG, PAIR, low("v", "a").terminating()], [], id="half a gang waits"
+            [node("a", cpu="2"), GANG, PAIR, running_pod("v", "a").terminating()], [], id="half a gang waits"
         ),
         pytest.param(
-            [node("a", cpu="4"), GANG, PAIR, low("v", "a", cpu="4").terminating()],
+            [node("a", cpu="4"), GANG, PAIR, running_pod("v", "a", cpu="4").terminating()],
             ["leave v", "bind p-0 a", "bind p-1 a"],
-            id="who terminates is gone for nothing",
+            id="a terminating victim needs no eviction",
         ),
         pytest.param(
-            [node("a", cpu="2"), group("g", priority=10), PAIR.priority(10), low("v", "a")],
+            [node("a", cpu="2"), group("g", priority=10), PAIR.priority(10), running_pod("v", "a")],
             ["mark v", "leave v", "bind p-0 a"],
             id="a basic group starts with one",
         ),
@@ -325,28 +342,28 @@ def test_a_unit_stops_at_its_first_pod_that_breaks_a_budget():
             id="members of lower priority than their group make way for each other",
         ),
         pytest.param(
-            [node("a", cpu="4"), WHOLE, GANG, PAIR, low("m", "a", of="h").times(2)],
+            [node("a", cpu="4"), WHOLE, GANG, PAIR, running_pod("m", "a", of="h").times(2)],
             ["mark m-0", "mark m-1", "leave m-0", "leave m-1", "bind p-0 a", "bind p-1 a"],
             id="a whole group leaves",
         ),
     ],
 )
-def test_steps(objects, steps):
+def test_group_preemption_produces_expected_steps(objects, steps):
     assert Round(*objects).steps == steps
 
 
 # -- members on their own --
 
 
-def test_members_that_preempt_one_by_one():
+def test_members_preempt_singly_without_workload_aware_gate():
     round_ = Round(TWO, GANG, PAIR.priority(10), *BOTH, gates=PODWISE)
     assert [(c["result"], c["node"], c["victims"]) for c in round_.trace.values()] == [
         ("nominated", "a", ["default/v"]),
         ("nominated", "b", ["default/w"]),
     ]
     entry = round_.group_cycles["g"]
-    waits = "pod group is unschedulable, pod group is waiting for preemption to complete"
-    assert (entry["result"], entry["message"], entry["victims"]) == ("waitingOnPreemption", waits, [])
+    message = "pod group is unschedulable, pod group is waiting for preemption to complete"
+    assert (entry["result"], entry["message"], entry["victims"]) == ("waitingOnPreemption", message, [])
     assert round_.steps == ["mark v", "mark w", "leave v", "leave w", "bind p-0 a", "bind p-1 b"]
 
 
@@ -360,8 +377,8 @@ def test_a_member_that_fits_waits_for_the_others_victims():
     assert [(c["result"], c["node"]) for c in cycles.values()] == [("nominated", "b"), ("nominated", "a")]
 
 
-def test_victims_are_gone_though_the_group_then_fails():
-    objects = [node("a", cpu="2"), GANG, PAIR.priority(10), low("v", "a")]
+def test_victims_are_evicted_even_if_group_fails():
+    objects = [node("a", cpu="2"), GANG, PAIR.priority(10), running_pod("v", "a")]
     round_ = Round(*objects, gates=PODWISE)
     first, second = round_.trace.values()
     assert (first["result"], first["node"], first["victims"]) == ("unschedulable", None, ["default/v"])
@@ -371,7 +388,7 @@ def test_victims_are_gone_though_the_group_then_fails():
     assert round_.steps == ["mark v", "leave v"]
 
 
-def test_a_member_that_makes_room_takes_nominations_away():
+def test_preempting_member_clears_nominations():
     """Of a less important pod outside, and of another member: in flight it counts as of priority 0."""
     other = member("q", cpu="1").priority(10).created(1).nominated("a")
     outside = pod("lone").req(cpu="1").priority(5).nominated("a").never()
@@ -392,53 +409,58 @@ def random_round(seed):
         mode = rng.choice(["Pod", "PodGroup"])
         objects.append(group(name, disruptionMode=mode, priority=rng.choice([None, 0, 5])))
     for k in range(rng.randint(3, 8)):
-        there = low(f"v{k}", rng.choice(names), cpu=str(rng.randint(1, 2)))
-        there = there.priority(rng.choice([-1, 0, 5, 50])).started(rng.randint(1, 5))
+        running = running_pod(f"v{k}", rng.choice(names), cpu=str(rng.randint(1, 2)))
+        running = running.priority(rng.choice([-1, 0, 5, 50])).started(rng.randint(1, 5))
         if rng.random() < 0.4:
-            there = there.member(rng.choice("ghi"))
+            running = running.member(rng.choice("ghi"))
         if rng.random() < 0.2:
-            there = there.label(app="x").anti("zone", {"app": "p"})
+            running = running.label(app="x").anti("zone", {"app": "p"})
         if rng.random() < 0.2:
-            there = there.terminating()
-        objects.append(there)
+            running = running.terminating()
+        objects.append(running)
     size = rng.randint(1, 4)
     objects.append(group("g", gang=rng.choice([None, rng.randint(1, size)]), priority=rng.choice([None, 10])))
     for k in range(size):
-        one = member(f"p{k}", cpu=str(rng.randint(1, 3))).label(app="p").priority(rng.choice([0, 3, 10]))
+        pending_member = (
+            member(f"p{k}", cpu=str(rng.randint(1, 3))).label(app="p").priority(rng.choice([0, 3, 10]))
+        )
         if rng.random() < 0.2:
-            one = one.nominated(rng.choice(names))
+            pending_member = pending_member.nominated(rng.choice(names))
         if rng.random() < 0.2:
-            one = one.anti("hostname", {"app": "p"})
-        objects.append(one)
+            pending_member = pending_member.anti("hostname", {"app": "p"})
+        objects.append(pending_member)
     objects += [pod(f"lone{k}").req(cpu="1").priority(rng.choice([0, 7])) for k in range(rng.randint(0, 2))]
     return objects
 
 
 @pytest.mark.parametrize("seed", range(60))
-def test_a_run_that_ends_early_says_what_a_whole_run_says(seed):
-    """Whoever is taken away, and in one state after the other, as the reprieve does it."""
+def test_early_exit_fit_check_matches_full_attempt(seed):
+    """Random pods are removed in successive states, as during the reprieve."""
     rng = Random(seed)
     run = build_cluster(cluster(*random_round(seed)))
-    state, ledger = initial_state(run), PdbTracker(run)
-    one = next(g for g in groups(run) if g.name == "g")
-    if not one.enqueued:
+    state, pdb_tracker = initial_state(run), PdbTracker(run)
+    pod_group = next(g for g in groups(run) if g.name == "g")
+    if not pod_group.enqueued:
         return
-    info, variant = info_of(run, state, one), variant_for(run, one.pending[0])
+    info, variant = info_of(run, state, pod_group), variant_for(run, pod_group.pending[0])
     everywhere = Placement("", np.ones(run.n_nodes, dtype=bool))
     trial = with_members_in_flight(state, info)
     before = trial.node_of.copy()
-    for steady in (False, is_error_free(variant, trial, info)):
+    for error_free in (False, is_error_free(variant, trial, info)):
         for j in np.flatnonzero(trial.node_of >= 0).tolist():
             if rng.random() < 0.5:
                 trial.remove(j, devices=False)
-            whole = attempt(variant, trial, info, everywhere, ledger, post=False)
-            kept = trial.node_of.copy()
-            assert group_fits(variant, trial, info, everywhere, ledger, error_free=steady) == whole.feasible
-            assert (trial.node_of == kept).all()
+            full_attempt = attempt(variant, trial, info, everywhere, pdb_tracker, post=False)
+            placement_before = trial.node_of.copy()
+            assert (
+                group_fits(variant, trial, info, everywhere, pdb_tracker, error_free=error_free)
+                == full_attempt.feasible
+            )
+            assert (trial.node_of == placement_before).all()
     assert (state.node_of == before).all()
 
 
-def alike_round(seed):
+def equivalent_members_round(seed):
     """Members that differ in nothing, among pods that keep away from them, nominated ones and full nodes."""
     rng = Random(seed)
     names = [f"n{k}" for k in range(rng.randint(2, 5))]
@@ -447,12 +469,14 @@ def alike_round(seed):
         for k, name in enumerate(names)
     ]
     for k in range(rng.randint(3, 10)):
-        there = low(f"v{k}", rng.choice(names), cpu=str(rng.randint(1, 2)), priority=rng.choice([0, 5, 50]))
-        objects.append(there.anti("zone", {"app": "p"}) if rng.random() < 0.2 else there)
+        running = running_pod(
+            f"v{k}", rng.choice(names), cpu=str(rng.randint(1, 2)), priority=rng.choice([0, 5, 50])
+        )
+        objects.append(running.anti("zone", {"app": "p"}) if rng.random() < 0.2 else running)
     size = rng.randint(2, 6)
     priority = rng.choice([0, 6])
-    one = member(cpu=str(rng.randint(1, 3))).label(app="p").priority(priority)
-    objects += [group("g", gang=rng.randint(1, size), priority=10), one.times(size)]
+    pending_member = member(cpu=str(rng.randint(1, 3))).label(app="p").priority(priority)
+    objects += [group("g", gang=rng.randint(1, size), priority=10), pending_member.times(size)]
     objects += [
         pod(f"lone{k}").req(cpu="1").priority(rng.choice([0, 7])).nominated(rng.choice(names))
         for k in range(rng.randint(0, 3))
@@ -461,28 +485,28 @@ def alike_round(seed):
 
 
 @pytest.mark.slow
-def test_members_that_are_alike_are_counted_as_they_would_be_placed():
+def test_equivalent_member_count_matches_full_attempt():
     answers = []
     for seed in range(80):
         rng = Random(seed)
-        run = build_cluster(cluster(*alike_round(seed)))
-        state, ledger = initial_state(run), PdbTracker(run)
-        (one,) = groups(run)
-        info, variant = info_of(run, state, one), variant_for(run, one.pending[0])
+        run = build_cluster(cluster(*equivalent_members_round(seed)))
+        state, pdb_tracker = initial_state(run), PdbTracker(run)
+        (pod_group,) = groups(run)
+        info, variant = info_of(run, state, pod_group), variant_for(run, pod_group.pending[0])
         everywhere = Placement("", np.ones(run.n_nodes, dtype=bool))
         trial = with_members_in_flight(state, info)
-        alike = EquivalentMembers.of(variant, trial, info)
+        equivalent = EquivalentMembers.of(variant, trial, info)
         for j in np.flatnonzero(trial.node_of >= 0).tolist():
             if rng.random() < 0.2:
                 trial.remove(j, devices=False)
-            whole = attempt(variant, trial, info, everywhere, ledger, post=False).feasible
-            answers.append(whole)
-            assert alike.fit(trial) == whole
+            full_attempt = attempt(variant, trial, info, everywhere, pdb_tracker, post=False).feasible
+            answers.append(full_attempt)
+            assert equivalent.fit(trial) == full_attempt
     assert 0.2 < sum(answers) / len(answers) < 0.8  # or the comparison says little
 
 
 @pytest.mark.parametrize(
-    "members, alike",
+    "members, equivalent",
     [
         pytest.param(PAIR, True, id="equal members"),
         pytest.param([member("p"), member("q", cpu="1")], False, id="of two sizes"),
@@ -492,21 +516,23 @@ def test_members_that_are_alike_are_counted_as_they_would_be_placed():
         pytest.param(PAIR.label(app="p").spread("hostname"), False, id="that spread"),
     ],
 )
-def test_who_is_counted(members, alike):
+def test_only_equivalent_members_are_counted(members, equivalent):
     run = build_cluster(cluster(TWO, GANG, members))
     state = initial_state(run)
-    (one,) = groups(run)
-    info = info_of(run, state, one)
-    found = EquivalentMembers.of(variant_for(run, one.pending[0]), with_members_in_flight(state, info), info)
-    assert (found is not None) == alike
+    (pod_group,) = groups(run)
+    info = info_of(run, state, pod_group)
+    counter = EquivalentMembers.of(
+        variant_for(run, pod_group.pending[0]), with_members_in_flight(state, info), info
+    )
+    assert (counter is not None) == equivalent
 
 
 @pytest.mark.parametrize("gates", ["", PODWISE], ids=["as one", "one by one"])
 @pytest.mark.parametrize("seed", range(40))
-def test_greedy_ends_and_its_steps_can_be_followed(seed, gates):
+def test_greedy_terminates_and_plan_replays(seed, gates):
     """A replay of the steps would fail where one of them is not possible; nobody evicted comes back."""
     plan = solve_greedy(cluster(*random_round(seed), gates=gates))
-    gone = {eviction.pod for eviction in plan.evictions}
+    evicted = {eviction.pod for eviction in plan.evictions}
     assert plan.stats.verified
-    assert not gone & {*plan.placed()}
-    assert len(gone) == len(plan.evictions)
+    assert not evicted & {*plan.placed()}
+    assert len(evicted) == len(plan.evictions)

@@ -1,4 +1,4 @@
-"""What differs between the two texts of the workload cycle, and their interfaces."""
+"""The variants of the workload cycle and their plugin interfaces."""
 
 from random import Random
 
@@ -38,7 +38,7 @@ def test_the_proposal_is_the_default():
     ]
 
 
-def test_a_profile_chooses_the_current_form():
+def test_profile_selects_current_variant():
     round_ = Grouped(node("a"), group("g", gang=1), pod("p").member("g"), configuration=CURRENT)
     assert isinstance(round_.variant, V1_37)
     assert [p.name for p in (*round_.variant.generators, *round_.variant.scorers)] == [
@@ -48,7 +48,7 @@ def test_a_profile_chooses_the_current_form():
     ]
 
 
-def test_each_scheduler_has_the_form_of_its_profile():
+def test_each_scheduler_uses_variant_of_its_profile():
     two = {"profiles": [{"schedulerName": "old"}, {"schedulerName": "new", **CURRENT["profiles"][0]}]}
     pods = [pod("p").member("g").scheduler("old"), pod("q").member("h").scheduler("new")]
     round_ = Grouped(node("a"), group("g"), group("h"), pods, configuration=two)
@@ -68,7 +68,7 @@ def test_each_scheduler_has_the_form_of_its_profile():
         ("profiles: [{percentageOfPlacementsToScore: -1}]", r"profiles\[0\].percentageOfPlacementsToScore"),
     ],
 )
-def test_what_no_form_knows_is_refused(fields, fault):
+def test_invalid_variant_configuration_raises(fields, fault):
     text = f"apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n{fields}\n"
     with pytest.raises(KubestowError, match=f"KubeSchedulerConfiguration.*{fault}"):
         parse_snapshot([("file.yaml", text.encode())], name="file.yaml")
@@ -78,7 +78,7 @@ def test_what_no_form_knows_is_refused(fields, fault):
 
 
 @pytest.mark.parametrize(
-    "top, own, racks, nodes, enough",
+    "global_percentage, profile_percentage, racks, nodes, enough",
     [
         pytest.param(0, None, 10, 1, 10, id="by default all of a few nodes"),
         pytest.param(0, None, 10, 500, 10, id="by default all of many nodes"),
@@ -89,10 +89,10 @@ def test_what_no_form_knows_is_refused(fields, fault):
         pytest.param(100, None, 10, 250, 10, id="all"),
     ],
 )
-def test_percentage_of_placements_to_score(top, own, racks, nodes, enough):
+def test_percentage_limits_scored_placements(global_percentage, profile_percentage, racks, nodes, enough):
     configuration = {
-        "percentageOfPlacementsToScore": top,
-        "profiles": [{**CURRENT["profiles"][0], "percentageOfPlacementsToScore": own}],
+        "percentageOfPlacementsToScore": global_percentage,
+        "profiles": [{**CURRENT["profiles"][0], "percentageOfPlacementsToScore": profile_percentage}],
     }
     round_ = Grouped(node("a"), group("g", gang=1), pod("p").member("g"), configuration=configuration)
     placements = [Placement(str(k), np.ones(nodes, dtype=bool)) for k in range(racks)]
@@ -160,12 +160,12 @@ def plugins(log, *, refuse=()):
 
 def with_plugins(round_, log, **options):
     generator, state, scorer = (make(round_.cluster) for make in plugins(log, **options))
-    form = Proposal(round_.cluster, [generator], [state], [scorer])
-    round_.cluster.caches[variant_for] = {"default-scheduler": form}
-    return form
+    variant = Proposal(round_.cluster, [generator], [state], [scorer])
+    round_.cluster.caches[variant_for] = {"default-scheduler": variant}
+    return variant
 
 
-def test_the_interfaces_in_the_order_of_the_phases():
+def test_placement_plugins_are_called_in_phase_order():
     log = Log()
     round_ = Grouped(node("a"), node("b"), group("g", gang=2), pod("p").member("g").times(2))
     with_plugins(round_, log)
@@ -181,7 +181,7 @@ def test_the_interfaces_in_the_order_of_the_phases():
     assert {"score /0 2", "score /1 2"} <= set(log.lines)
 
 
-def test_what_cannot_be_assumed_is_ruled_out():
+def test_placement_that_cannot_be_assumed_is_skipped():
     log = Log()
     round_ = Grouped(node("a"), node("b"), group("g", gang=2), pod("p").member("g").times(2))
     with_plugins(round_, log, refuse=["/1"])
@@ -189,7 +189,7 @@ def test_what_cannot_be_assumed_is_ruled_out():
     assert "revert /1" not in log.lines
 
 
-def test_a_cycle_leaves_the_state_alone():
+def test_group_cycle_does_not_modify_state():
     round_ = Grouped(rack("r1", ("a", 4)), group("g", "rack", gang=2), pod("p").member("g").times(2))
     before = round_.state.version, round_.state.node_of.tolist()
     assert round_.cycle().placed
@@ -229,41 +229,41 @@ def random_round(seed):
 
 @pytest.mark.parametrize("configuration", [None, CURRENT], ids=["proposal", "current"])
 @pytest.mark.parametrize("seed", range(60))
-def test_greedy_keeps_the_rules_of_groups(seed, configuration):
+def test_greedy_respects_group_rules(seed, configuration):
     run = build_cluster(cluster(*random_round(seed), configuration=configuration))
     outcome = run_to_quiescence(run)
-    gone = [victim for victim, _, _ in outcome.victims]
-    if set(gone) <= set(run.bound):
-        assert list(faults_of_groups(run, outcome.node_of_new, gone)) == []
+    evicted = [victim for victim, _, _ in outcome.victims]
+    if set(evicted) <= set(run.bound):
+        assert list(faults_of_groups(run, outcome.node_of_new, evicted)) == []
 
 
 @pytest.mark.parametrize("seed", range(60))
-def test_what_is_not_tried_could_not_have_won(seed):
+def test_pruning_keeps_best_placement(seed):
     """The best of all placements, each tried, is the one that the cycle finds."""
     round_ = Grouped(*random_round(seed))
-    run, state, ledger = round_.cluster, round_.state, PdbTracker(round_.cluster)
+    run, state, pdb_tracker = round_.cluster, round_.state, PdbTracker(round_.cluster)
     for one in round_.groups:
         if one.waits is not None or not one.pending or not one.constrained:
             continue
-        found = schedule_group(run, state, one, ledger)
+        cycle = schedule_group(run, state, one, pdb_tracker)
         placements = [round_.everywhere()]
-        for generator in found.variant.generators:
-            placements = generator.generate_placements(state, found.info, placements)
+        for generator in cycle.variant.generators:
+            placements = generator.generate_placements(state, cycle.info, placements)
         if isinstance(placements, Status):
-            assert not found.placed
+            assert not cycle.placed
             continue
-        tried = [attempt(found.variant, state, found.info, p, ledger) for p in placements]
-        feasible = [Candidate(t.placement, t.assignment) for t in tried if not t.rejection_reason]
-        assert found.placed == bool(feasible)
+        attempts = [attempt(cycle.variant, state, cycle.info, p, pdb_tracker) for p in placements]
+        feasible = [Candidate(t.placement, t.assignment) for t in attempts if not t.rejection_reason]
+        assert cycle.placed == bool(feasible)
         if feasible:
-            best = found.variant.choose(state, found.info, feasible)
-            assert (found.attempt.placement.name, found.attempt.assignment) == (
+            best = cycle.variant.choose(state, cycle.info, feasible)
+            assert (cycle.attempt.placement.name, cycle.attempt.assignment) == (
                 best.placement.name,
                 best.assignment,
             )
 
 
-def test_forms_of_one_profile_are_made_once():
+def test_variant_is_cached_per_profile():
     round_ = Grouped(node("a"), group("g", gang=1), pod("p").member("g"), configuration=profile())
     assert round_.variant is round_.variant
 
@@ -271,6 +271,6 @@ def test_forms_of_one_profile_are_made_once():
 def test_the_configuration_in_the_documentation_is_accepted():
     page = (ROOT / "docs/reference/groups.md").read_text()
     text = page.partition("```yaml\n")[2].partition("```")[0]
-    found = parse_snapshot([("groups.md", text.encode())], name="groups.md").configuration
-    assert found.percentage_of_placements_to_score == 50
-    assert found.profiles[0].args(names.GANG_SCHEDULING).workload_cycle == "Current"
+    configuration = parse_snapshot([("groups.md", text.encode())], name="groups.md").configuration
+    assert configuration.percentage_of_placements_to_score == 50
+    assert configuration.profiles[0].args(names.GANG_SCHEDULING).workload_cycle == "Current"

@@ -1,4 +1,4 @@
-"""What of the free amounts the workload cannot use."""
+"""Fragmentation: the share of free capacity that the workload cannot use."""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -9,8 +9,8 @@ from kubestow.framework.state.state import State
 
 
 def share(*objects, resource="cpu"):
-    built = build_cluster(cluster(*objects))
-    return fragmentation(built, State.initial(built)).get(resource)
+    cluster_index = build_cluster(cluster(*objects))
+    return fragmentation(cluster_index, State.initial(cluster_index)).get(resource)
 
 
 big, small = pod("big").req(cpu="3", memory="1Gi"), pod("small").req(cpu="1", memory="1Gi")
@@ -28,14 +28,14 @@ big, small = pod("big").req(cpu="3", memory="1Gi"), pod("small").req(cpu="1", me
             1 / 5,
             id="what a running pod takes is not free",
         ),
-        pytest.param([node("a", cpu="2")], None, id="without pods nothing is said"),
-        pytest.param([node("a", cpu="3"), big.on("a")], None, id="nor where nothing is free"),
+        pytest.param([node("a", cpu="2")], None, id="undefined without pods"),
+        pytest.param([node("a", cpu="3"), big.on("a")], None, id="undefined without free capacity"),
     ],
 )
-def test_the_unusable_share(objects, expected):
-    found = share(*objects)
-    assert found is None if expected is None else found == pytest.approx(expected)
+def test_fragmentation_is_unusable_share_of_free_capacity(objects, expected):
+    actual = share(*objects)
+    assert actual is None if expected is None else actual == pytest.approx(expected)
 
 
-def test_a_resource_is_unusable_where_another_one_is_short():
+def test_resource_is_unusable_if_another_is_short():
     assert share(node("a", cpu="8", memory="512Mi"), small) == 1

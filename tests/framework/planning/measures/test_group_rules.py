@@ -1,3 +1,5 @@
+"""Checking a round's result against the rules of pod groups."""
+
 import pytest
 from support.builders.core import composite, group, node, pod
 from support.runners.groups import Grouped
@@ -25,9 +27,11 @@ def judge(objects, placed, victims=(), release="1.34"):
     round_ = Grouped(NODES, *objects, release=release)
     index = round_.cluster.pod_index
     end = {index[f"default/{p}"]: round_.cluster.node_index[n] for p, n in placed.items()}
-    gone = [index[f"default/{p}"] for p in victims]
-    domains = [(d.group.key, d.key, d.domain, d.scheduled) for d in placements_of(round_.cluster, end, gone)]
-    return list(faults_of_groups(round_.cluster, end, gone)), domains
+    evicted = [index[f"default/{p}"] for p in victims]
+    domains = [
+        (d.group.key, d.key, d.domain, d.scheduled) for d in placements_of(round_.cluster, end, evicted)
+    ]
+    return list(faults_of_groups(round_.cluster, end, evicted)), domains
 
 
 GANG = group("g", gang=2)
@@ -89,7 +93,9 @@ QUORUM = "gang default/g has only {} of {} members"
             ["pod group default/g is in more than one domain of rack: r1, r2"],
             id="apart from one that runs",
         ),
-        pytest.param([RACK, *members(running=["a"])], {"p0": "c"}, ["r0"], [], id="from one that has left"),
+        pytest.param(
+            [RACK, *members(running=["a"])], {"p0": "c"}, ["r0"], [], id="apart from an evicted member"
+        ),
         pytest.param(
             [RACK, *members(running=["a", "c"])], {}, (), [], id="already in two racks, and gains nobody"
         ),
@@ -141,13 +147,13 @@ QUORUM = "gang default/g has only {} of {} members"
             {"p0": "c"},
             ["r0"],
             ["default/p0 is placed, and its pod group default/g is evicted"],
-            id="who is evicted gains nobody",
+            id="an evicted group gains no member",
         ),
     ],
 )
-def test_faults_of_groups(objects, placed, victims, faults):
-    found, _ = judge(objects, placed, victims)
-    assert found == faults
+def test_group_rule_violations_are_reported(objects, placed, victims, faults):
+    actual, _ = judge(objects, placed, victims)
+    assert actual == faults
 
 
 TREE = [
@@ -179,9 +185,9 @@ TREE = [
         ),
     ],
 )
-def test_a_group_of_groups_is_evicted_whole(placed, victims, faults):
-    found, _ = judge(TREE, placed, victims, release="1.37")
-    assert found == faults
+def test_composite_group_must_be_evicted_whole(placed, victims, faults):
+    actual, _ = judge(TREE, placed, victims, release="1.37")
+    assert actual == faults
 
 
 @pytest.mark.parametrize(
@@ -209,10 +215,10 @@ def test_a_group_of_groups_is_evicted_whole(placed, victims, faults):
             {"p0": "c"},
             ["r0"],
             [("default/g", "rack", "r2", 1)],
-            id="who has left pins nothing",
+            id="an evicted member pins no domain",
         ),
     ],
 )
-def test_placements(objects, placed, victims, domains):
-    _, found = judge(objects, placed, victims)
-    assert found == domains
+def test_placements_list_domains_of_new_members(objects, placed, victims, domains):
+    _, actual = judge(objects, placed, victims)
+    assert actual == domains
