@@ -9,13 +9,13 @@ from support.docs.import_graph import (
     PACKAGES,
     PAGE,
     ROOT,
-    circles,
     file_of,
     graph,
+    import_cycles,
     imported,
     modules,
+    package_graph,
     reachable,
-    rooms,
     with_picture,
 )
 
@@ -74,16 +74,16 @@ def test_a_circle_is_seen_however_long(tmp_path):
         models__c="from typing import TYPE_CHECKING\nif TYPE_CHECKING:\n    from .a import z\n",
         models__d="from .a import z\n",
     )
-    assert circles(graph(folder)) == [{"models.a", "models.b", "models.c"}]
+    assert import_cycles(graph(folder)) == [{"models.a", "models.b", "models.c"}]
 
 
 def test_no_modules_import_each_other_in_a_circle():
-    assert circles(ARROWS) == []
+    assert import_cycles(ARROWS) == []
 
 
 @pytest.mark.slow
 def test_no_rooms_import_each_other_in_a_circle():
-    assert circles(rooms(ARROWS)) == []
+    assert import_cycles(package_graph(ARROWS)) == []
 
 
 @pytest.mark.parametrize(

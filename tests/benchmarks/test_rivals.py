@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 from ortools.sat.python import cp_model
-from support.assertions.plans import PLENTY
+from support.assertions.plans import AMPLE_SECONDS
 from support.builders.core import budget, cluster, node, pod
 
 import kubestow
@@ -42,7 +42,7 @@ ROUNDS = {
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ROUNDS)
 def test_everybody_who_proves_a_round_proves_the_same(name):
-    results = module("contest").contest(ROUNDS[name](), seconds=PLENTY, workers=1)
+    results = module("contest").contest(ROUNDS[name](), seconds=AMPLE_SECONDS, workers=1)
     ours = results["ours"]
     assert ours.proven
     for way in ("booleans", "counts", "mip"):

@@ -1,6 +1,6 @@
 """Moves beside slow pods and other actors. A frozen node neither starts nor ends its pods."""
 
-from support.control_plane.client import pod_path, until
+from support.control_plane.client import pod_path, poll_until
 from support.control_plane.objects import apart, bare, budget, node, workload
 
 LWS = "leaderworkerset.sigs.k8s.io/"
@@ -54,7 +54,7 @@ def test_finished_lost_and_new_pods_do_not_block_a_drain(cluster):
     cluster.await_running("web", 2)
     assert cluster.nodes_of("web") == ["n1", "n1"]
     cluster.shell("kubectl uncordon n2")
-    until(lambda: "unschedulable" not in str([item["spec"] for item in cluster.api.list("Node")]))
+    poll_until(lambda: "unschedulable" not in str([item["spec"] for item in cluster.api.list("Node")]))
     cluster.add(bare("arrival", 10, nodeName="n2"))
     assert "skip shop/cron" in cluster.apply(answer).stdout
     assert (cluster.nodes_of("web"), cluster.cordoned(), cluster.leftovers()) == (["n2", "n2"], ["n1"], [])

@@ -1,6 +1,6 @@
 """The real controllers behave as the answers predict."""
 
-from support.control_plane.client import pod_path, until
+from support.control_plane.client import pod_path, poll_until
 from support.control_plane.objects import node, workload
 
 
@@ -24,7 +24,7 @@ def test_a_lower_partition_resumes_a_rollout_that_hangs_as_predicted(cluster):
     )
     before = cluster.uids("db")
     cluster.shell("kubectl set resources statefulset db -n shop --requests cpu=2")
-    until(lambda: cluster.uids("db") - before)
+    poll_until(lambda: cluster.uids("db") - before)
     cluster.await_running("db", 3)
     answer = cluster.ask("what-if", "--set", "sts/shop/db:spec.updateStrategy.rollingUpdate.partition=0")
     [rollout] = answer["scenarios"][0]["rollouts"]

@@ -3,7 +3,7 @@
 from itertools import count
 
 import pytest
-from support.control_plane.client import until
+from support.control_plane.client import poll_until
 from support.control_plane.objects import apart, bare, budget, documented_role, node, workload
 
 
@@ -117,7 +117,7 @@ def test_a_node_stays_cordoned_until_it_is_ready_after_its_maintenance(cluster):
         'case "$*" in *nodes/n1*Ready*) echo >>polls ;; esac; exec kubectl "$@"'
     )
     with cluster.applying(answer, MAINTAIN="sh ready-False.sh", KUBECTL="sh counting.sh"):
-        until(lambda: len(polls.read_text()) > 1)
+        poll_until(lambda: len(polls.read_text()) > 1)
         assert cluster.cordoned() == ["n1"]
         cluster.shell("sh ready-True.sh n1")
     assert (cluster.cordoned(), cluster.leftovers()) == ([], [])

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from support.control_plane.client import collection, until
+from support.control_plane.client import collection, poll_until
 from support.control_plane.objects import DISK, GPU, bare, gpu, node, resource, workload
 
 from kubestow import load
@@ -52,7 +52,9 @@ def test_expanded_pods_are_admitted_like_real_ones(cluster, kind):
         resource("v1", "LimitRange", "defaults", spec=limits),
         resource("node.k8s.io/v1", "RuntimeClass", kind.lower(), **RUNTIME),
     )
-    until(lambda: b"1Gi" in cluster.api.send("POST", f"{collection('Pod')}?dryRun=All", bare("probe", 1))[1])
+    poll_until(
+        lambda: b"1Gi" in cluster.api.send("POST", f"{collection('Pod')}?dryRun=All", bare("probe", 1))[1]
+    )
     claims = {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": DISK}]}
     spec = {"runtimeClassName": kind.lower(), "priorityClassName": "mid", **GPU}
     spec["volumes"] = [{"name": "scratch", "ephemeral": {"volumeClaimTemplate": {"spec": DISK}}}]
@@ -85,7 +87,7 @@ def test_a_replacement_comes_from_the_current_template(cluster):
     cluster.add(node("n1"))
     cluster.run(workload("db", 1000, 1, "StatefulSet", {"updateStrategy": {"type": "OnDelete"}}))
     cluster.shell("kubectl set resources sts db -n shop --requests=cpu=3")
-    until(lambda: cluster.api.list("StatefulSet", "apps/v1")[0]["status"]["observedGeneration"] == 2)
+    poll_until(lambda: cluster.api.list("StatefulSet", "apps/v1")[0]["status"]["observedGeneration"] == 2)
     before = snapshot_of(cluster, dump(cluster))
     cluster.shell("kubectl delete pod db-0 -n shop --wait=false")
     cluster.await_running("db")
@@ -96,12 +98,12 @@ def test_a_replacement_comes_from_the_current_template(cluster):
 def test_a_quota_admits_as_many_pods_as_fit_promises(cluster):
     quota = resource("v1", "ResourceQuota", "team", spec={"hard": {"requests.cpu": "3"}})
     cluster.add(node("n1", 16), quota)
-    until(
+    poll_until(
         lambda: b"exceeded" in cluster.api.send("POST", f"{collection('Pod')}?dryRun=All", bare("p", 4000))[1]
     )
     item = workload("web", 1000, 5)
     item["metadata"]["namespace"] = "shop"
     assert cluster.ask("fit", "--pod", cluster.save(item, "web.json"))["optimal"]["copies"] == 3
     cluster.add(item)
-    until(lambda: "exceeded quota" in str(cluster.api.list("ReplicaSet", "apps/v1")))
+    poll_until(lambda: "exceeded quota" in str(cluster.api.list("ReplicaSet", "apps/v1")))
     cluster.await_running("web", 3)

@@ -5,7 +5,7 @@ from contextlib import contextmanager
 from functools import partial
 
 import pytest
-from support.control_plane.client import NAMESPACE, collection, pod_path, until
+from support.control_plane.client import NAMESPACE, collection, pod_path, poll_until
 from support.control_plane.objects import HOST, apart, node, resource, workload
 
 KUEUE, RACK = "kueue.x-k8s.io", "example.com/rack"
@@ -31,7 +31,7 @@ def custom_resources(cluster, *items):
         }
         names.add(name := f"{plural}.{group}")
         cluster.api.send("POST", DEFINITIONS, {"metadata": {"name": name}, "spec": definition})
-    until(lambda: names <= set(cluster.shell("kubectl api-resources -o name", None).stdout.split()))
+    poll_until(lambda: names <= set(cluster.shell("kubectl api-resources -o name", None).stdout.split()))
     with ThreadPoolExecutor() as threads:  # the server delays each request for a new kind by two seconds
         list(threads.map(partial(cluster.api.call, "POST"), paths, items))
     yield
@@ -101,7 +101,7 @@ def test_a_move_frees_a_rack_for_a_queued_job(cluster):
 def test_no_script_is_offered_for_pods_that_kueue_has_pinned(cluster):
     gates = [{"name": f"{KUEUE}/topology"}]
     cluster.add(*racked("a1", "a2", "b1", "b2"), queued_job(suspend=False, schedulingGates=gates))
-    until(lambda: len(cluster.pods("train")) == 2)
+    poll_until(lambda: len(cluster.pods("train")) == 2)
     for pod, home in zip(cluster.pods("train"), ("a1", "a2"), strict=True):
         cluster.api.call(
             "PATCH", pod_path(pod), {"spec": {"nodeSelector": {HOST: home}, "schedulingGates": None}}

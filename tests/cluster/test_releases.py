@@ -4,7 +4,7 @@ import json
 from random import Random
 
 from support.builders import ecosystem
-from support.control_plane.client import until
+from support.control_plane.client import poll_until
 from support.control_plane.objects import bare, documented_role, node
 
 
@@ -26,7 +26,7 @@ def test_placements_and_messages_match(cluster):
         plan["notes"]
     )
     cluster.await_unschedulable("p8")
-    until(lambda: sum("nodeName" in pod["spec"] for pod in cluster.pods()) == 8)
+    poll_until(lambda: sum("nodeName" in pod["spec"] for pod in cluster.pods()) == 8)
     assert {b["pod"]: [b["node"]] for b in plan["bindings"]} == {
         f"shop/p{k}": cluster.nodes_of(f"p{k}") for k in range(8)
     }
@@ -52,7 +52,7 @@ def test_the_documented_role_reads_kueue_workloads(cluster):
     cluster.shell(f"kubectl create -f {cluster.save(definition, 'crd.json')}")
     try:
         queued = cluster.save(ecosystem.workload(ecosystem.pod_set(3, required="rack")))
-        until(lambda: cluster.shell(f"kubectl create -f {queued}", None).returncode == 0)
+        poll_until(lambda: cluster.shell(f"kubectl create -f {queued}", None).returncode == 0)
         plan = greedy(
             cluster, "--kubeconfig", cluster.account("gangs", documented_role("deploy/exporter.yaml"))
         )

@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from support.control_plane.client import until
+from support.control_plane.client import poll_until
 from support.control_plane.objects import DISK, GPU, bare, gpu, node, resource, workload
 from support.fakes.lossy_kubectl import lossy_kubectl
 from support.paths import ROOT
@@ -27,7 +27,7 @@ def test_the_predicted_cascade_happens(held):
     assert any("would preempt shop/cache in turn" in note for note in plan["notes"])
     held.apply(plan, CORDON="0")
     held.plane.start_scheduler()
-    until(lambda: held.nodes_of("api") == ["n2"])
+    poll_until(lambda: held.nodes_of("api") == ["n2"])
     assert (held.nodes_of("vip"), held.nodes_of("cache")) == (["n1"], [])
 
 
@@ -82,7 +82,7 @@ def test_a_plan_is_applied_with_the_documented_permissions_if_the_response_to_ea
             spec=volume | {key: DISK[key] for key in ("accessModes", "storageClassName")},
         )
     )
-    until(lambda: cluster.api.list("PersistentVolume")[0]["status"]["phase"] == "Available")
+    poll_until(lambda: cluster.api.list("PersistentVolume")[0]["status"]["phase"] == "Available")
     plan, config = device_preemption(cluster), cluster.account("binder", documented_permissions())
     output = cluster.apply(plan, KUBECONFIG=config, KUBECTL=lossy_kubectl(cluster.folder)).stdout
     assert "reserve volume disk" in output

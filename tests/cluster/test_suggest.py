@@ -3,7 +3,7 @@
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from support.control_plane.client import collection, until
+from support.control_plane.client import collection, poll_until
 from support.control_plane.objects import (
     DRA,
     GPU,
@@ -99,7 +99,9 @@ def test_a_pod_survives_if_its_replacement_is_refused(cluster):
     cluster.add(node("n1"), bare("web", 5000))
     script, before = commands(cluster, "request"), cluster.uids()
     cluster.add(resource("v1", "LimitRange", "minimum", spec=limits))
-    until(lambda: cluster.api.send("POST", f"{collection('Pod')}?dryRun=All", bare("probe", 1))[0] == 403)
+    poll_until(
+        lambda: cluster.api.send("POST", f"{collection('Pod')}?dryRun=All", bare("probe", 1))[0] == 403
+    )
     assert "minimum cpu" in cluster.shell(script, code=1).stderr
     assert cluster.uids() == before
 

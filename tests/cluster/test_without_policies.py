@@ -1,7 +1,7 @@
 """A server without MutatingAdmissionPolicy, and a scheduler that packs pods."""
 
 import pytest
-from support.control_plane.client import until
+from support.control_plane.client import poll_until
 from support.control_plane.objects import node, workload
 
 PACKING = {"name": "NodeResourcesFit", "args": {"scoringStrategy": {"type": "MostAllocated"}}}
@@ -38,5 +38,5 @@ def test_moves_that_need_no_steering_outlast_a_restart_of_the_api_server(cluster
         await_output("is gone")
         (cluster.folder / "failed").unlink(missing_ok=True)
         with cluster.plane.api_server_down():
-            until((cluster.folder / "failed").exists)
+            poll_until((cluster.folder / "failed").exists)
     assert (cluster.nodes_of("web"), cluster.cordoned(), cluster.leftovers()) == (["n2"], ["n1"], [])

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
-from support.builders.traces import event, openb_tables, pod, written
+from support.builders.traces import event, openb_tables, pod, write_simkube_trace
 
 import kubestow as ks
 from kubestow.cli import main
@@ -49,7 +49,7 @@ def small(tmp_path):
 @pytest.mark.slow
 def test_traces_are_run_once_and_a_trace_that_has_grown_is_run_again(tmp_path):
     (tmp_path / "node.yaml").write_text(NODE)
-    trace = written(tmp_path / "shop.sktrace", event(0, pod("a")), event(9, pod("b")))
+    trace = write_simkube_trace(tmp_path / "shop.sktrace", event(0, pod("a")), event(9, pod("b")))
     openb_tables(tmp_path)
     (tmp_path / "study.yaml").write_text(
         "schedulers: [greedy]\ninstances:\n- {trace: shop.sktrace, cluster: node.yaml, every: 9s}\n"
@@ -69,7 +69,7 @@ def test_traces_are_run_once_and_a_trace_that_has_grown_is_run_again(tmp_path):
     counts = []
     for _ in range(2):
         counts.append(json.loads(run(*words).stdout))
-    written(trace, event(0, pod("a")), event(9, pod("b")), event(18))
+    write_simkube_trace(trace, event(0, pod("a")), event(9, pod("b")), event(18))
     counts.append(json.loads(run(*words, "--resume").stdout))
     assert [(each["total"], each["before"], each["now"]) for each in counts] == [
         (3, 0, 3),

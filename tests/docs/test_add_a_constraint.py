@@ -14,7 +14,7 @@ from support.assertions.plans import check_optimal
 from support.builders.core import cluster, node, pod
 from support.docs.plugin_table import rows
 from support.paths import DATA
-from support.runners.filters import Look
+from support.runners.filters import PodProbe
 
 from kubestow.encoders import ENCODERS, encode
 from kubestow.encoders.build import build_problem
@@ -85,7 +85,7 @@ def placed(plan):
     ],
 )
 def test_it_is_filtered(toy, objects, rejected):
-    assert Look(*objects).rejected == rejected
+    assert PodProbe(*objects).rejected == rejected
 
 
 def test_it_is_encoded(toy):

@@ -4,7 +4,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from support.docs.import_graph import graph, room_of
+from support.docs.import_graph import graph, package_of
 
 import kubestow.encoders
 import kubestow.encoders.preferences
@@ -133,13 +133,13 @@ def test_only_registry_and_listed_modules_import_families():
     families = {family.encode.__module__.removeprefix("kubestow.") for family in ENCODERS}
     imports = graph()
     family_modules = {
-        module for module in imports if module in families or room_of(module) == "encoders.devices"
+        module for module in imports if module in families or package_of(module) == "encoders.devices"
     }
     family_imports = {
         (module, target)
         for module, targets in imports.items()
         for target in targets & family_modules
-        if module != "encoders" and room_of(module) != room_of(target)
+        if module != "encoders" and package_of(module) != package_of(target)
     }
     assert family_imports == ALLOWED_IMPORTS.keys()
 

@@ -6,7 +6,7 @@ from random import Random
 import numpy as np
 import pytest
 from support.generators.devices import small_mixed
-from support.generators.why import asked_round
+from support.generators.why import round_with_queried_pod
 from support.runners.simulation import Run, bundled
 
 from kubestow.framework.build import build_cluster
@@ -23,7 +23,7 @@ SEEDS = [0, 2, 3, 4, 6, 8, 9]
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_derived_cluster_equals_fresh_cluster(seed):
-    snapshot = asked_round(seed)
+    snapshot = round_with_queried_pod(seed)
     first = build_cluster(snapshot)
     for reason in reasons_of(find_subject(first, snapshot.asked[0])):
         changed = lifted(snapshot, [reason])
@@ -41,7 +41,7 @@ def test_derived_cluster_equals_fresh_cluster(seed):
 
 
 def test_derived_cluster_equals_fresh_after_time_change():
-    snapshot = asked_round(SEEDS[0])
+    snapshot = round_with_queried_pod(SEEDS[0])
     first = build_cluster(snapshot)
     later = replace(snapshot, now=snapshot.now.replace(year=snapshot.now.year + 1))
     fresh, derived = build_cluster(later), build_cluster(later, like=first)

@@ -4,7 +4,7 @@ import hashlib
 import tracemalloc
 
 import pytest
-from support.builders.traces import CRON_JOB, DEPLOYMENT, START, event, pod, written
+from support.builders.traces import CRON_JOB, DEPLOYMENT, START, event, pod, write_simkube_trace
 from support.paths import EXTERNAL_DATA
 
 from kubestow.instances.scenarios.cluster import ClusterSource
@@ -30,13 +30,13 @@ def trace(tmp_path):
         ("v1.Pod", "shop/a"): [{"Finished": [START + 5, START + 35]}],
         ("v1.Pod", "shop/b"): [{"Running": START + 25}],
     }
-    return written(
+    return write_simkube_trace(
         tmp_path / "shop.sktrace",
         event(0, pod("a", nodeName="gone"), DEPLOYMENT, CRON_JOB),
         event(20, pod("b")),
         event(40, THREE),
         event(60, deleted=[THREE]),
-        lives=lives,
+        lifecycles=lives,
     )
 
 
@@ -69,12 +69,12 @@ def test_a_trace_has_these_pods(trace, seconds, names):
 
 def test_a_pod_that_comes_again_under_its_name_is_not_over(tmp_path):
     """Its first life ended before it came the second time."""
-    trace = written(
+    trace = write_simkube_trace(
         tmp_path / "t.sktrace",
         event(0, pod("a")),
         event(20, deleted=[pod("a")]),
         event(40, pod("a")),
-        lives={("v1.Pod", "shop/a"): [{"Finished": [START, START + 10]}, {"Running": START + 41}]},
+        lifecycles={("v1.Pod", "shop/a"): [{"Finished": [START, START + 10]}, {"Running": START + 41}]},
     )
     assert [[item.name for item in pods_at(trace, time).pods] for time in (5, 10, 40)] == [["a"], [], ["a"]]
 
@@ -89,7 +89,7 @@ def test_a_long_trace_is_read_event_by_event(tmp_path):
     """What is in memory is what is there at a time, not the file."""
     heavy = pod("a")
     heavy["metadata"]["annotations"]["of/ballast"] = "x" * 100_000
-    trace = written(tmp_path / "t.sktrace", *(event(k, heavy) for k in range(100)))
+    trace = write_simkube_trace(tmp_path / "t.sktrace", *(event(k, heavy) for k in range(100)))
     tracemalloc.start()
     try:
         assert len(objects_at(trace, 50 * SECOND).objects) == 1
@@ -108,7 +108,7 @@ REFUSED = {
 
 @pytest.mark.parametrize("what, words", REFUSED.values(), ids=REFUSED)
 def test_what_cannot_be_in_a_round_is_told_in_one_line(tmp_path, what, words):
-    trace = written(tmp_path / "t.sktrace", what)
+    trace = write_simkube_trace(tmp_path / "t.sktrace", what)
     with pytest.raises(InputError) as refused:
         pods_at(trace, 0)
     assert str(refused.value).startswith(str(trace))

@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 from support.generators.drains import drain_round
-from support.oracle.drains import Oracle
+from support.oracle.drains import DrainOracle
 from support.sweeps import few_or_all
 
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain
@@ -16,7 +16,7 @@ ANSWERS = {True: "possible", False: "impossible"}
 def check(seed):
     snapshot, nodes, rolling = drain_round(seed)
     result = drain(snapshot, nodes, DrainOptions(rolling=rolling), SolveOptions(workers=1))
-    assert result.verdict in ("undecided", ANSWERS[Oracle(snapshot, nodes, rolling).possible()])
+    assert result.verdict in ("undecided", ANSWERS[DrainOracle(snapshot, nodes, rolling).possible()])
     if result.in_name_order.finished:
         assert result.verdict == "possible"
     return result

@@ -12,7 +12,7 @@ from support.builders.combined_rounds import side_by_side
 from support.builders.core import budget, cluster, group, node
 from support.generators.eviction_limits import tiny_limits
 from support.generators.rounds import tiny
-from support.runners.decomposition import APART, WHOLE, parts_of, solved
+from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, components_of, solved
 from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
@@ -158,14 +158,14 @@ def test_limits_often_worsen_optimum_of_generated_rounds():
 def test_decomposition_respects_round_wide_limit(limits, seed):
     combined = side_by_side(tiny(2 * seed), tiny(2 * seed + 1), name=f"limited-two-{seed}")
     snapshot = replace(combined, limits=limits)
-    check_same(snapshot, solved(snapshot, WHOLE), solved(snapshot, APART))
+    check_same(snapshot, solved(snapshot, NEVER_SPLIT), solved(snapshot, ALWAYS_SPLIT))
 
 
 def test_only_binding_limit_couples_components():
     single = cluster(node("a", cpu="1"), low.on("a"), high)
     combined = side_by_side(single, single, single)
     component_counts = [
-        len(parts_of(replace(combined, limits=EvictionLimits(evictions=k)))) for k in (0, 1, 2, 3)
+        len(components_of(replace(combined, limits=EvictionLimits(evictions=k)))) for k in (0, 1, 2, 3)
     ]
     assert component_counts == [3, 1, 1, 3]
 

@@ -1,10 +1,10 @@
 """The allocator of 1.36 loses counters while it backtracks. That affects greedy, but not optimal plans."""
 
 import pytest
-from support.assertions.plans import solve_and_replay, told
+from support.assertions.plans import failure_report, solve_and_replay
 from support.builders.core import cluster
 from support.generators.partitions import partitioned_objects
-from support.runners.filters import Look
+from support.runners.filters import PodProbe
 from support.sweeps import few_or_all
 
 from kubestow.models.kubernetes.kube_version import KubeVersion
@@ -17,7 +17,7 @@ def test_leaked_counters_do_not_change_optimum(seed):
     for version in (KubeVersion.V1_34, KubeVersion.V1_36):
         snapshot = cluster(*partitioned_objects(seed), release=version)
         plans[version], greedy = solve_and_replay(snapshot)
-        assert plans[version].vector() <= greedy.vector(), told(snapshot, "worse than greedy")
+        assert plans[version].vector() <= greedy.vector(), failure_report(snapshot, "worse than greedy")
     one, other = plans.values()
     assert [t.value for t in one.tiers] == [t.value for t in other.tiers]
 
@@ -26,7 +26,7 @@ def test_leaked_counters_do_not_change_optimum(seed):
 def test_generated_rounds_leak_counters():
     lost = 0
     for seed in range(120):
-        look = Look(*partitioned_objects(seed), name="p0")
+        look = PodProbe(*partitioned_objects(seed), name="p0")
         result = look.framework.filter_all(look.state, look.pod)
         for n in range(look.cluster.n_nodes):
             allocated, permitted = result.status(n).ok, look.framework.filter_node(look.state, look.pod, n).ok

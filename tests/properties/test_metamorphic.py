@@ -12,14 +12,14 @@ from support.assertions.plans import (
     OPTIONS,
     SHORT,
     check_bounds_agree,
+    failure_report,
     most_are_proven,
     skip_unless_admissible,
-    told,
 )
 from support.builders.combined_rounds import side_by_side
 from support.generators.devices import small_mixed, tiny_devices, tiny_mixed
 from support.generators.groups import small_groups, tiny_groups
-from support.generators.metamorphic import padded, read, renamed, scaled, shuffled, written
+from support.generators.metamorphic import from_documents, padded, renamed, scaled, shuffled, to_documents
 from support.generators.rounds import small, tiny
 from support.generators.volumes import tiny_volumes
 from support.sweeps import few_or_all
@@ -57,9 +57,9 @@ def test_irrelevant_changes_keep_bounds_consistent(make, seed):
 def check_changes(snapshot, rng, changes=CHANGES):
     before = solve(snapshot, SHORT)
     skip_unless_admissible(before)
-    documents = written(snapshot)
+    documents = to_documents(snapshot)
     for change in changes:
-        after = solve(read(change(documents, rng), snapshot), SHORT)
+        after = solve(from_documents(change(documents, rng), snapshot), SHORT)
         if after.stats.admissible:
             check_bounds_agree(snapshot, before, after, change.__name__)
 
@@ -86,7 +86,7 @@ def disjoint(snapshot):
     A constraint that looks at nodes where the pod may not be, an affinity term over all namespaces, and a
     device that other nodes reach as well tie them.
     """
-    text = str(written(snapshot))
+    text = str(to_documents(snapshot))
     local = all(item.spec.node_name for item in snapshot.resource_slices)
     common = ("'nodeAffinityPolicy': 'Ignore'", "'namespaceSelector'", "DeviceTaintRule")
     return local and not any(word in text for word in common)
@@ -100,8 +100,12 @@ def check_copies(snapshot):
     for single, both in zip(one.tiers, two.tiers, strict=True):
         assert single.name == both.name
         sign = -1 if single.sense == "max" else 1
-        assert sign * both.value >= sign * 2 * single.bound, told(twice, f"{single} and {both}", plan=two)
-        assert sign * 2 * single.value >= sign * both.bound, told(twice, f"{single} and {both}", plan=two)
+        assert sign * both.value >= sign * 2 * single.bound, failure_report(
+            twice, f"{single} and {both}", plan=two
+        )
+        assert sign * 2 * single.value >= sign * both.bound, failure_report(
+            twice, f"{single} and {both}", plan=two
+        )
         if not (single.proven and both.proven):
             break
 

@@ -2,7 +2,7 @@
 
 import pytest
 from hypothesis import given, settings
-from support.assertions.plans import HURRIED, solve_and_replay, told
+from support.assertions.plans import VERY_SHORT, failure_report, solve_and_replay
 from support.generators.devices import small_devices, small_mixed
 from support.generators.group_trees import small_trees
 from support.generators.groups import small_groups
@@ -25,9 +25,9 @@ SWEEPS = [
 
 def check_not_worse(snapshot):
     """Assert that the optimal plan is lexicographically no worse than greedy's."""
-    optimal, greedy = solve_and_replay(snapshot, HURRIED)
+    optimal, greedy = solve_and_replay(snapshot, VERY_SHORT)
     assert [t.name for t in optimal.tiers] == [t.name for t in greedy.tiers]
-    assert optimal.vector() <= greedy.vector(), told(
+    assert optimal.vector() <= greedy.vector(), failure_report(
         snapshot, f"greedy has {greedy.vector()}, the optimal plan {optimal.vector()}"
     )
     assert optimal.stats.verified
@@ -39,7 +39,7 @@ def check_not_worse(snapshot):
                 optimal_tier.bound >= greedy_tier.value
                 if optimal_tier.sense == "max"
                 else optimal_tier.bound <= greedy_tier.value
-            ), told(
+            ), failure_report(
                 snapshot,
                 f"{optimal_tier.name}: bound {optimal_tier.bound}, greedy attains {greedy_tier.value}",
             )

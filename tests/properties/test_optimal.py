@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 
 import pytest
 from hypothesis import given, settings
-from support.assertions.plans import OPTIONS, PLENTY, check_optimal
+from support.assertions.plans import AMPLE_SECONDS, OPTIONS, check_optimal
 from support.generators.devices import tiny_device_rounds, tiny_devices, tiny_mixed
 from support.generators.eviction_limits import tiny_limit_rounds, tiny_limits
 from support.generators.families import TINY, supported_cluster
@@ -55,7 +55,7 @@ LARGE_MODEL = {"small_model": 0}
 DEFAULT = Configuration("default")
 THREE_WORKERS = Configuration("three-workers", replace(OPTIONS, workers=3), cp_sat_first=False)
 AS_LARGE = Configuration("as-large", parameters=LARGE_MODEL)
-AS_LARGE_METERED = Configuration("as-large-metered", replace(OPTIONS, work_limit=PLENTY), LARGE_MODEL)
+AS_LARGE_METERED = Configuration("as-large-metered", replace(OPTIONS, work_limit=AMPLE_SECONDS), LARGE_MODEL)
 BOUNDS_FIRST = [
     Configuration("bounds-first", cp_sat_first=False),
     Configuration("bounds-first-as-large", parameters=LARGE_MODEL, cp_sat_first=False),

@@ -4,7 +4,7 @@ from dataclasses import replace
 from functools import cache
 
 import pytest
-from support.assertions.plans import SHORT, solve_and_replay, told
+from support.assertions.plans import SHORT, failure_report, solve_and_replay
 from support.generators.devices import small_devices, small_mixed
 from support.generators.groups import small_groups
 from support.generators.rounds import small
@@ -36,7 +36,7 @@ def test_bounds_are_valid_at_any_work_limit(make, seed, limit):
     snapshot = make(seed)
     best = best_known_plan(make, seed)
     optimal, greedy = solve_and_replay(snapshot, replace(SHORT, work_limit=limit))
-    assert optimal.vector() <= greedy.vector(), told(snapshot, "worse than greedy", plan=optimal)
+    assert optimal.vector() <= greedy.vector(), failure_report(snapshot, "worse than greedy", plan=optimal)
     assert (optimal.status == "OPTIMAL") == all(t.proven for t in optimal.tiers)
     if not (best.stats.admissible and optimal.stats.admissible):
         return
@@ -46,7 +46,7 @@ def test_bounds_are_valid_at_any_work_limit(make, seed, limit):
             if limited_tier.sense == "max"
             else limited_tier.bound <= best_tier.value
         )
-        assert admits, told(
+        assert admits, failure_report(
             snapshot,
             f"{limited_tier.name}: bound {limited_tier.bound}, known {best_tier.value}",
             plan=optimal,

@@ -12,7 +12,7 @@ from support.generators.whole_groups import (
     tiny_wholes,
     tiny_wholes_in_trees,
 )
-from support.runners.decomposition import APART, WHOLE, parts_of, solved
+from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, components_of, solved
 from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
@@ -91,14 +91,14 @@ def test_generated_rounds_often_evict_whole_groups():
 @pytest.mark.parametrize("seed", range(few_or_all(15, 40)))
 def test_decomposition_of_combined_rounds_keeps_optimum(seed):
     snapshot = side_by_side(tiny_wholes(2 * seed), tiny_wholes(2 * seed + 1), name=f"wholes-{seed}")
-    whole, apart = solved(snapshot, WHOLE), solved(snapshot, APART)
+    whole, apart = solved(snapshot, NEVER_SPLIT), solved(snapshot, ALWAYS_SPLIT)
     check_same(snapshot, whole, apart)
 
 
 @pytest.mark.parametrize("seed", range(1000, 1000 + few_or_all(15, 40)))
 def test_decomposition_of_single_round_keeps_optimum(seed):
     snapshot = tiny_wholes(seed)
-    check_same(snapshot, solved(snapshot, WHOLE), solved(snapshot, APART))
+    check_same(snapshot, solved(snapshot, NEVER_SPLIT), solved(snapshot, ALWAYS_SPLIT))
 
 
 @dataclass(frozen=True)
@@ -273,5 +273,5 @@ def test_whole_group_couples_nodes_of_its_members():
     """Two pods with a node each are parts of their own, unless a group that is evicted whole is on both."""
     pinned = [URGENT.named(f"u{n}").nodes("hostname", "In", n) for n in "ab"]
     apart = group("g", gang=1, disruptionMode="Pod")
-    assert len(parts_of(cluster(A, B, apart, BOTH, pinned))) == 2
-    assert len(parts_of(cluster(A, B, TEAM, BOTH, pinned))) == 1
+    assert len(components_of(cluster(A, B, apart, BOTH, pinned))) == 2
+    assert len(components_of(cluster(A, B, TEAM, BOTH, pinned))) == 1

@@ -265,7 +265,7 @@ def test_members_bind_together_where_pods_terminate_already(tmp_path):
     [gone] = done.times("PodGone", pod="default/low")
     assert set(done.times("PodBound")) == {gone}
     assert done.record.evictions == 0
-    assert not overfull(done, room=4)
+    assert not overfull(done, capacity=4)
     assert most_rounds(done) == 1
 
 
@@ -328,7 +328,7 @@ def test_no_gang_is_ever_bound_in_part(scheduler, seed):
                 standing[gang].add(entry["pod"])
                 gained.add(gang)
         assert all(len(standing[gang]) >= least[gang] for gang in gained)
-    assert not overfull(done, room=4)
+    assert not overfull(done, capacity=4)
     assert repr(Run(made, scheduler).log) == repr(done.log)
 
 

@@ -242,5 +242,5 @@ def test_no_tree_is_ever_bound_in_part(scheduler, seed):
             while name is not None:
                 assert stands[name], (name, entries)
                 name = parents.get(name)
-    assert not overfull(done, room=4)
+    assert not overfull(done, capacity=4)
     assert repr(Run(made, scheduler).log) == repr(done.log)

@@ -3,7 +3,7 @@
 import pytest
 from support.assertions.plans import OPTIONS
 from support.builders.core import cluster, node, pod
-from support.runners.decomposition import APART, WHOLE
+from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.plan import Plan, Tier
@@ -111,7 +111,7 @@ def packed(rack):
 ROUND = cluster(*packed("r"), *packed("s"))
 
 
-@pytest.mark.parametrize("least", [WHOLE, APART], ids=["as a whole", "by its parts"])
+@pytest.mark.parametrize("least", [NEVER_SPLIT, ALWAYS_SPLIT], ids=["as a whole", "by its parts"])
 def test_every_point_is_true_of_its_moment(least):
     index = build_cluster(ROUND)
     greedy, _ = greedy_outcome(index, "none")

@@ -7,8 +7,8 @@ import sys
 import time
 
 import pytest
-from support.builders.traces import event, openb_tables, pod, written
-from support.fakes.study_runs import Noting
+from support.builders.traces import event, openb_tables, pod, write_simkube_trace
+from support.fakes.study_runs import LoggingRunner
 from support.sweeps import few_or_all
 
 from kubestow.solver.options import SolveOptions
@@ -45,7 +45,13 @@ def session(place, form, pipe):
     runs = plan_of(study, file)
 
     with writing(place / "results", study, runs, form, {"kubestow": "of a test"}) as folder:
-        execute(folder, runs, SolveOptions(workers=2, engine="local"), Telling(pipe), Noting(place / "begun"))
+        execute(
+            folder,
+            runs,
+            SolveOptions(workers=2, engine="local"),
+            Telling(pipe),
+            LoggingRunner(place / "begun"),
+        )
 
 
 class Session:
@@ -85,7 +91,7 @@ def test_a_study_that_is_killed_loses_nothing_and_does_nothing_twice(tmp_path, f
     if form == "parquet":
         pytest.importorskip("pyarrow")
     (tmp_path / "study.yaml").write_text(STUDY)
-    written(tmp_path / "shop.sktrace", event(0, pod("a")), event(19, pod("b")))
+    write_simkube_trace(tmp_path / "shop.sktrace", event(0, pod("a")), event(19, pod("b")))
     openb_tables(tmp_path)
     results = tmp_path / "results"
     rng = random.Random(kills)

@@ -2,7 +2,7 @@
 
 import orjson
 import pytest
-from support.builders.traces import DEPLOYMENT, START, event, openb_tables, pod, written
+from support.builders.traces import DEPLOYMENT, START, event, openb_tables, pod, write_simkube_trace
 from support.paths import EXTERNAL_DATA
 
 from kubestow.models.errors import InputError
@@ -38,7 +38,9 @@ def place(tmp_path):
     (tmp_path / "profile.yaml").write_text(PROFILE)
     (tmp_path / "node.yaml").write_text(NODE)
     lives = {("v1.Pod", "shop/a"): [{"Finished": [START, START + 30]}]}
-    written(tmp_path / "shop.sktrace", event(0, pod("a")), event(60, DEPLOYMENT), lives=lives)
+    write_simkube_trace(
+        tmp_path / "shop.sktrace", event(0, pod("a")), event(60, DEPLOYMENT), lifecycles=lives
+    )
     openb_tables(tmp_path)
     export = {"nodes": [item_of(NODE)], "pods": [item_of(POD)], "schedulerConfig": None}
     (tmp_path / "export.json").write_bytes(orjson.dumps(export))

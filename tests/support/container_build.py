@@ -1,4 +1,4 @@
-"""The steps of the Containerfile, carried out without a container: `make container-test`.
+"""Run the steps of the Containerfile without a container: `make container-test`.
 
 No image is built and no base image is needed: each stage is an environment of its own below one folder, what
 is copied is copied there, and what is run is run by a shell that finds the environment's Python first. Paths
@@ -28,7 +28,7 @@ LOAD_KERNELS = (
 
 @dataclass
 class Stage:
-    """What follows a FROM: the image, its name, and the instructions in their order."""
+    """A build stage: its base image, its name and its instructions."""
 
     image: str
     name: str
@@ -37,71 +37,71 @@ class Stage:
     @property
     def environment(self) -> dict[str, str]:
         """The variables that its ENV instructions set, one each."""
-        return dict(rest.split("=", 1) for word, rest in self.steps if word == "ENV")
+        return dict(rest.split("=", 1) for instruction, rest in self.steps if instruction == "ENV")
 
 
 def stages(text: str) -> list[Stage]:
-    """Read a Containerfile as far as ours goes: comments, continued lines, one instruction a line."""
+    """Parse the syntax that our Containerfile uses: comments, continuations and instructions."""
     lines = [line for line in text.splitlines() if line.strip() and not line.startswith("#")]
     joined = "\n".join(lines).replace("\\\n", " ").splitlines()
-    found: list[Stage] = []
+    parsed: list[Stage] = []
     for line in joined:
-        word, _, rest = line.partition(" ")
-        if word == "FROM":
+        instruction, _, rest = line.partition(" ")
+        if instruction == "FROM":
             image, _, name = rest.partition(" AS ")
-            found.append(Stage(image, name or str(len(found))))
+            parsed.append(Stage(image, name or str(len(parsed))))
         else:
-            found[-1].steps.append((word, rest.strip()))
-    return found
+            parsed[-1].steps.append((instruction, rest.strip()))
+    return parsed
 
 
-def carry_out(folder: Path) -> Path:
-    """Carry all steps out below a folder, and return the folder of the last stage's programs."""
-    made: dict[str, Path] = {}
+def run_stages(folder: Path) -> Path:
+    """Run all stages below a folder, and return the last stage's bin directory."""
+    roots: dict[str, Path] = {}
     for stage in stages(FILE.read_text()):
-        root = made[stage.name] = folder / stage.name
+        root = roots[stage.name] = folder / stage.name
         for path in PATHS:
             (root / path[1:]).mkdir(parents=True)
         subprocess.run([sys.executable, "-m", "venv", root / "env"], check=True)
         useradd = root / "env/bin/useradd"
         useradd.write_text("#!/bin/sh\n")
         useradd.chmod(0o755)
-        here = root
-        for word, rest in stage.steps:
-            print(f"{stage.name}: {word} {rest}", flush=True)
-            if word == "WORKDIR":
-                here = root / rest[1:]
-            elif word == "COPY":
-                _copy(rest, made, root, here)
-            elif word == "RUN":
-                _run(rest, root, here, stage.environment)
+        workdir = root
+        for instruction, rest in stage.steps:
+            print(f"{stage.name}: {instruction} {rest}", flush=True)
+            if instruction == "WORKDIR":
+                workdir = root / rest[1:]
+            elif instruction == "COPY":
+                _copy(rest, roots, root, workdir)
+            elif instruction == "RUN":
+                _run(rest, root, workdir, stage.environment)
     return root / "env/bin"
 
 
-def _copy(words: str, made: dict[str, Path], root: Path, here: Path) -> None:
-    *options, source, target = shlex.split(words)
-    place = here if target == "." else root / target[1:]
+def _copy(arguments: str, roots: dict[str, Path], root: Path, workdir: Path) -> None:
+    *options, source, target = shlex.split(arguments)
+    destination = workdir if target == "." else root / target[1:]
     if options:
         [option] = options
-        shutil.copytree(made[option.removeprefix("--from=")] / source[1:], place, dirs_exist_ok=True)
+        shutil.copytree(roots[option.removeprefix("--from=")] / source[1:], destination, dirs_exist_ok=True)
     elif source == ".":
-        left_out = [line.removeprefix("**/") for line in (ROOT / ".dockerignore").read_text().split()]
-        shutil.copytree(ROOT, place, ignore=shutil.ignore_patterns(*left_out), dirs_exist_ok=True)
+        ignored = [line.removeprefix("**/") for line in (ROOT / ".dockerignore").read_text().split()]
+        shutil.copytree(ROOT, destination, ignore=shutil.ignore_patterns(*ignored), dirs_exist_ok=True)
     else:
-        shutil.copy(ROOT / source, place)
+        shutil.copy(ROOT / source, destination)
 
 
-def _run(words: str, root: Path, here: Path, variables: dict[str, str]) -> None:
-    of_the_image = "|".join(PATHS)
-    words = re.sub(rf"(?<![\w./])(?=({of_the_image})\b)", str(root), words)
+def _run(arguments: str, root: Path, workdir: Path, variables: dict[str, str]) -> None:
+    image_paths = "|".join(PATHS)
+    arguments = re.sub(rf"(?<![\w./])(?=({image_paths})\b)", str(root), arguments)
     environment = {**variables, "PATH": f"{root}/env/bin:/usr/bin:/bin", "HOME": str(root)}
-    subprocess.run(["/bin/sh", "-ec", words], cwd=here, env=environment, check=True)
+    subprocess.run(["/bin/sh", "-ec", arguments], cwd=workdir, env=environment, check=True)
 
 
 def main() -> None:
-    """Carry the steps out, and try what is installed then."""
-    with tempfile.TemporaryDirectory() as place:
-        programs = carry_out(Path(place))
+    """Run the stages, then smoke-test the installation."""
+    with tempfile.TemporaryDirectory() as folder:
+        programs = run_stages(Path(folder))
         environment = {**stages(FILE.read_text())[-1].environment, "PATH": f"{programs}:/bin"}
         for line in (
             f"python -c '{LOAD_KERNELS}'",
@@ -114,7 +114,7 @@ def main() -> None:
             "python -c 'import distributed, msgpack, prometheus_client'",
         ):
             print(line, flush=True)
-            subprocess.run(["/bin/sh", "-ec", line], cwd=place, env=environment, check=True)
+            subprocess.run(["/bin/sh", "-ec", line], cwd=folder, env=environment, check=True)
 
 
 if __name__ == "__main__":

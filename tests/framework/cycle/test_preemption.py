@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import budget, node, pod
-from support.runners.filters import Look, pass_over, profile
+from support.runners.filters import PodProbe, profile, run_pass
 
 from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.rules.budgets import budgets_of
@@ -119,7 +119,7 @@ ONE_SHORT = "1 Insufficient cpu"
     ],
 )
 def test_preemption_selects_victims_or_reports_reason(objects, expected):
-    assert outcome(pass_over(*objects)["p"]) == expected
+    assert outcome(run_pass(*objects)["p"]) == expected
 
 
 @pytest.mark.parametrize(
@@ -163,7 +163,7 @@ def test_preemption_selects_victims_or_reports_reason(objects, expected):
     ],
 )
 def test_preemption_ranks_candidate_nodes(objects, expected):
-    assert outcome(pass_over(two_cpu_node("a"), two_cpu_node("b"), objects, BIG)["p"]) == expected
+    assert outcome(run_pass(two_cpu_node("a"), two_cpu_node("b"), objects, BIG)["p"]) == expected
 
 
 def pods_by_importance():
@@ -209,13 +209,13 @@ def pods_by_importance():
 )
 def test_preemption_minimises_pdb_violations(pdbs, expected):
     assert (
-        outcome(pass_over(node("n", cpu="3"), pods_by_importance(), pdbs, BIG.req(cpu="1"))["p"]) == expected
+        outcome(run_pass(node("n", cpu="3"), pods_by_importance(), pdbs, BIG.req(cpu="1"))["p"]) == expected
     )
 
 
 def test_pod_without_labels_matches_no_pdb():
     selector = {"matchExpressions": [{"key": "app", "operator": "DoesNotExist"}]}
-    look = Look(
+    look = PodProbe(
         two_cpu_node(),
         pod("v").on("n"),
         pod("w").label(x="y").on("n"),
@@ -360,12 +360,12 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
     ],
 )
 def test_guard_prevents_pdb_violation(objects, expected):
-    assert outcome(pass_over(*objects)["p"]) == expected
+    assert outcome(run_pass(*objects)["p"]) == expected
 
 
 def test_guards_are_ignored_without_the_gate():
     objects = [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), EXHAUSTED_PDB, BIG]
-    disabled = pass_over(*objects, gates="DisruptionPolicyInPriorityClass=false")["p"]
+    disabled = run_pass(*objects, gates="DisruptionPolicyInPriorityClass=false")["p"]
     assert outcome(disabled) == "n: v, w (2 violate)"
 
 
@@ -373,15 +373,17 @@ def test_guarded_victims_consume_pdb_immediately():
     # 6: what the first preemptor took is gone for the second; an unguarded victim is taken anyway.
     objects = [two_cpu_node("a"), two_cpu_node("b"), budget("k", allowed=1, app="low"), BIG, BIG.named("q")]
     victims = [small("v", on="a").req(cpu="2"), small("w", on="b").req(cpu="2")]
-    guarded = pass_over(*objects, [victim.guard(1000) for victim in victims])
+    guarded = run_pass(*objects, [victim.guard(1000) for victim in victims])
     assert outcome(guarded["p"]) == "a: v"
     assert guarded["q"]["result"] == "unschedulable"
-    plain = pass_over(*objects, victims)
+    plain = run_pass(*objects, victims)
     assert [outcome(cycle) for cycle in plain.values()] == ["a: v", "b: w"]
 
 
 def test_pdb_tracker_charges_victim_once_and_stops_at_zero():
-    look = Look(two_cpu_node(), guarded_pod("v"), guarded_pod("w"), BIG, budget("k", allowed=1, app="low"))
+    look = PodProbe(
+        two_cpu_node(), guarded_pod("v"), guarded_pod("w"), BIG, budget("k", allowed=1, app="low")
+    )
     pdb_tracker = PdbTracker(look.cluster)
     v, w = (look.cluster.pod_index[f"default/{name}"] for name in "vw")
     pdb_tracker.pay([v, v])
@@ -395,7 +397,7 @@ def test_pdb_tracker_charges_victim_once_and_stops_at_zero():
 
 def test_nomination_blocks_pods_of_equal_or_lower_priority():
     objects = [two_cpu_node(), small("v").req(cpu="2"), BIG, BIG.named("q"), BIG.named("z").priority(50)]
-    cycles = pass_over(*objects)
+    cycles = run_pass(*objects)
     assert outcome(cycles["p"]) == "n: v"
     assert outcome(cycles["q"]) == unschedulable_message(1, ONE_SHORT, preemption_failure(1, ONE_SHORT))
     assert outcome(cycles["z"]) == unschedulable_message(
@@ -410,7 +412,7 @@ def test_preemptor_with_terminating_victims_is_not_eligible():
         .terminating()
         .condition("DisruptionTarget", "True", reason="PreemptionByScheduler")
     )
-    cycle = pass_over(
+    cycle = run_pass(
         two_cpu_node(),
         two_cpu_node("m"),
         terminating_victim,
@@ -423,7 +425,7 @@ def test_preemptor_with_terminating_victims_is_not_eligible():
 
 
 def test_a_pod_that_terminates_for_another_reason_does_not_block():
-    cycle = pass_over(
+    cycle = run_pass(
         two_cpu_node(),
         two_cpu_node("m"),
         small("v").req(cpu="2").terminating(),
@@ -440,7 +442,7 @@ def test_unresolvable_nominated_node_does_not_block_preemption():
         .terminating()
         .condition("DisruptionTarget", "True", reason="PreemptionByScheduler")
     )
-    cycle = pass_over(
+    cycle = run_pass(
         two_cpu_node().taint("x"),
         two_cpu_node("m"),
         terminating_victim,
@@ -451,20 +453,20 @@ def test_unresolvable_nominated_node_does_not_block_preemption():
 
 
 def test_nominated_node_is_tried_first_without_scoring():
-    cycle = pass_over(two_cpu_node("a"), two_cpu_node("b"), BIG.nominated("b"))["p"]
+    cycle = run_pass(two_cpu_node("a"), two_cpu_node("b"), BIG.nominated("b"))["p"]
     assert (cycle["node"], cycle["feasible"], cycle["filter"]) == ("b", ["b"], {})
     assert "scores" not in cycle
 
 
 def test_preemptor_clears_lower_priority_nominations():
-    cycles = pass_over(
+    cycles = run_pass(
         two_cpu_node(), small("v").req(cpu="2"), BIG, BIG.named("q").priority(200).nominated("n")
     )
     assert cycles["p"]["clearedNominations"] == ["default/q"]
 
 
 def test_nominations_survive_if_all_victims_were_terminating():
-    cycles = pass_over(
+    cycles = run_pass(
         two_cpu_node(),
         small("v").req(cpu="2").terminating(),
         BIG,
@@ -476,7 +478,7 @@ def test_nominations_survive_if_all_victims_were_terminating():
 
 def test_profile_can_disable_preemption():
     disabled = profile(postFilter={"disabled": [{"name": "DefaultPreemption"}]})
-    cycle = pass_over(two_cpu_node(), small("v").req(cpu="2"), BIG, configuration=disabled)["p"]
+    cycle = run_pass(two_cpu_node(), small("v").req(cpu="2"), BIG, configuration=disabled)["p"]
     assert cycle["message"] == "0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate"
 
 
@@ -491,5 +493,5 @@ def test_preemption_stops_at_candidate_limit():
         small("w", on="b", priority=1).req(cpu="2"),
         BIG,
     ]
-    assert outcome(pass_over(*objects)["p"]) == "b: w"
-    assert outcome(pass_over(*objects, configuration=few)["p"]) == "a: v"
+    assert outcome(run_pass(*objects)["p"]) == "b: w"
+    assert outcome(run_pass(*objects, configuration=few)["p"]) == "a: v"

@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import cluster, node, pod
-from support.runners.filters import pass_over
+from support.runners.filters import run_pass
 
 from kubestow.framework.definitions.message import fit_error
 from kubestow.framework.definitions.status import Code, Status
@@ -13,7 +13,7 @@ def filter_message(short, tainted):
     nodes = [node(f"s{k}", cpu="1") for k in range(short)] + [
         node(f"t{k}").taint("x", "y") for k in range(tainted)
     ]
-    return pass_over(*nodes, pod("p").req(cpu="2").never())["p"]["message"].partition(". ")[0]
+    return run_pass(*nodes, pod("p").req(cpu="2").never())["p"]["message"].partition(". ")[0]
 
 
 @pytest.mark.parametrize(
@@ -46,13 +46,13 @@ def test_each_reason_of_a_node_is_counted():
 
 
 def test_cluster_without_nodes_reports_no_nodes_available():
-    cycle = pass_over(pod("p"))["p"]
+    cycle = run_pass(pod("p"))["p"]
     assert (cycle["message"], cycle["result"]) == ("no nodes available to schedule pods", "unschedulable")
     assert "error" not in cycle
 
 
 def test_message_omits_claims_without_dra():
-    cycle = pass_over(node("a", cpu="1"), pod("p").req(cpu="2"), gates="DynamicResourceAllocation=false")["p"]
+    cycle = run_pass(node("a", cpu="1"), pod("p").req(cpu="2"), gates="DynamicResourceAllocation=false")["p"]
     assert cycle["message"] == (
         "0/1 nodes are available: 1 Insufficient cpu. "
         "preemption: 0/1 nodes are available: 1 Preemption is not helpful for scheduling."
@@ -76,6 +76,6 @@ def test_pass_visits_pods_in_queue_order():
 
 
 def test_equal_totals_go_to_the_smallest_name():
-    cycle = pass_over(node("n7"), node("n12"), pod("p"))["p"]
+    cycle = run_pass(node("n7"), node("n12"), pod("p"))["p"]
     assert cycle["totals"]["n7"] == cycle["totals"]["n12"]
     assert cycle["node"] == "n12"

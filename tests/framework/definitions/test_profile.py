@@ -1,6 +1,6 @@
 import pytest
 from support.builders.core import node, pod
-from support.runners.filters import Look, pass_over, profile
+from support.runners.filters import PodProbe, profile, run_pass
 
 from kubestow.framework.definitions import names
 from kubestow.framework.definitions.default_plugins import (
@@ -166,7 +166,7 @@ def test_profile_determines_plugin_order(plugins, point, expected):
 )
 def test_profile_determines_score_weight(plugins, weight):
     assert expanded(**plugins).weights["TaintToleration"] == weight
-    look = Look(node("a"), pod("p"), configuration=profile(**plugins))
+    look = PodProbe(node("a"), pod("p"), configuration=profile(**plugins))
     assert look.scores("TaintToleration") == {"a": 100 * weight}
 
 
@@ -227,7 +227,7 @@ def test_each_pod_uses_its_own_profile():
     }
     running = pod("v").req(cpu="1", memory="2Gi").on("a")
     pending_pod = pod("spread").req(cpu="1", memory="2Gi").created(9)
-    cycles = pass_over(
+    cycles = run_pass(
         node("a"),
         node("b"),
         running,
@@ -243,7 +243,7 @@ def test_each_pod_uses_its_own_profile():
 
 def test_without_score_plugins_the_smallest_name_wins():
     configuration = profile(score={"disabled": [{"name": "*"}]})
-    cycle = pass_over(
+    cycle = run_pass(
         node("b"), node("a"), pod("v").req(cpu="1").on("a"), pod("p"), configuration=configuration
     )["p"]
     assert cycle["node"] == "a"

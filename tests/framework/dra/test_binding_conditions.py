@@ -4,7 +4,7 @@ import pytest
 from support.assertions.plans import check_optimal
 from support.builders.core import ago, cluster, node
 from support.builders.devices import allocated, claim, device_class, gpu, request, slice_on, user
-from support.runners.filters import pass_over
+from support.runners.filters import run_pass
 
 from kubestow.models.kubernetes.resource_api import ResourceClaim
 
@@ -53,7 +53,7 @@ def test_failed_or_timed_out_binding_rejects_node(item, fails):
 
 
 def test_failed_claim_is_deallocated():
-    cycle = pass_over(*BASE_OBJECTS, user("p", "c"), allocated_claim(BROKEN, users=["p"]))["p"]
+    cycle = run_pass(*BASE_OBJECTS, user("p", "c"), allocated_claim(BROKEN, users=["p"]))["p"]
     assert cycle["deallocated"] == ["default/c"]
     assert "deallocation of ResourceClaim completed" in cycle["message"]
     check_optimal(cluster(*BASE_OBJECTS, user("p", "c"), allocated_claim(BROKEN, users=["p"])))
@@ -61,7 +61,7 @@ def test_failed_claim_is_deallocated():
 
 def test_failed_claim_of_running_pod_stays_allocated():
     objects = [*BASE_OBJECTS, user("v", "c").on("a"), user("p", "c"), allocated_claim(BROKEN, users=["v"])]
-    assert pass_over(*objects)["p"]["result"] == "unschedulable"
+    assert run_pass(*objects)["p"]["result"] == "unschedulable"
     check_optimal(cluster(*objects))
 
 

@@ -15,7 +15,7 @@ from support.builders.devices import (
     user,
     zone,
 )
-from support.runners.filters import Look, pass_over
+from support.runners.filters import PodProbe, run_pass
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.runs.trace import trace
@@ -39,7 +39,7 @@ def summarise(cycle):
 
 
 def cycles(*objects, **more):
-    return {name: summarise(cycle) for name, cycle in pass_over(*CLUSTER, *objects, **more).items()}
+    return {name: summarise(cycle) for name, cycle in run_pass(*CLUSTER, *objects, **more).items()}
 
 
 def test_second_pod_is_rejected_when_only_device_is_allocated():
@@ -65,7 +65,7 @@ def test_shared_claim_is_allocated_once_and_restricts_nodes():
 
 def test_allocation_failure_is_reported_before_inaccessible_claim():
     elsewhere = claim("c", has=[("r", "b", "g1")], at="b")
-    look = Look(*CLUSTER, slice_on("b", gpu("g1")), user("p", "c", "d"), elsewhere, claim("d"))
+    look = PodProbe(*CLUSTER, slice_on("b", gpu("g1")), user("p", "c", "d"), elsewhere, claim("d"))
     assert set(look.rejected.values()) == {"UAU DynamicResources: cannot allocate all claims"}
 
 
@@ -94,7 +94,7 @@ ELSEWHERE = claim("c", has=[("r", "b", "g1")], at="b")
 )
 def test_blocking_claim_is_deallocated_unless_others_reserve_it(allocated_claim, message, freed):
     full = pod("filler").req(cpu="4").on("b")
-    cycle = pass_over(
+    cycle = run_pass(
         *CLUSTER, slice_on("b", gpu("g1")), full, user("p", "c").req(cpu="1").priority(-1), allocated_claim
     )["p"]
     assert f". {message}, preemption: " in cycle["message"]
@@ -113,7 +113,7 @@ def test_deallocated_claim_is_reallocated_in_next_cycle():
 def test_first_of_two_blocking_claims_is_deallocated():
     allocated_claim = [claim(name, has=[("r", "b", f"g{name}")], at="b") for name in ("d", "c")]
     slices = slice_on("b", gpu("gc"), gpu("gd"))
-    cycle = pass_over(*CLUSTER, slices, user("p", "d", "c").select(zone="z1"), *allocated_claim)["p"]
+    cycle = run_pass(*CLUSTER, slices, user("p", "d", "c").select(zone="z1"), *allocated_claim)["p"]
     assert cycle["deallocated"] == ["default/d"]
 
 
@@ -149,7 +149,7 @@ def test_earlier_pre_filter_rejection_leaves_no_cycle_state():
 def test_allocation_error_ends_attempt():
     resource_claim = claim("c", request("r", mode="All"))
     low = pod("low").req(cpu="4").on("a").priority(-5)
-    cycle = pass_over(*CLUSTER, slice_on("a", gpu("g0"), of=2), low, user("p", "c"), resource_claim)["p"]
+    cycle = run_pass(*CLUSTER, slice_on("a", gpu("g0"), of=2), low, user("p", "c"), resource_claim)["p"]
     assert cycle == {
         "pod": "default/p",
         "filter": {},
@@ -174,7 +174,7 @@ def test_an_error_clears_a_nomination():
     resource_claim = claim("c", request("r", mode="All"))
     slices = slice_on("a", gpu("g0"), of=2)
     stale = user("p", "c").priority(5).nominated("b")
-    results = pass_over(*CLUSTER, slices, stale, resource_claim, pod("q").req(cpu="4").select(zone="z2"))
+    results = run_pass(*CLUSTER, slices, stale, resource_claim, pod("q").req(cpu="4").select(zone="z2"))
     assert results["p"]["error"]
     assert results["q"]["result"] == "bound"
 

@@ -3,7 +3,7 @@
 import pytest
 from support.builders.core import cluster, group, node, pod
 from support.builders.devices import allocated, claim, device_class, gpu, request, slice_on, user
-from support.runners.filters import Look, pass_over
+from support.runners.filters import PodProbe, run_pass
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.extended import class_by_resource
@@ -72,7 +72,7 @@ def test_extended_resource_request_allocates_devices(objects, expected):
 
 
 def test_a_node_that_offers_the_resource_is_left_to_node_resources_fit():
-    look = Look(
+    look = PodProbe(
         node("a"),
         node("b").offer({GPU: "1"}),
         node("c").offer({GPU: "4"}),
@@ -96,7 +96,7 @@ def test_a_node_that_offers_the_resource_is_left_to_node_resources_fit():
     ],
 )
 def test_zero_capacity_falls_back_to_devices_since_1_36(release, rejected):
-    look = Look(
+    look = PodProbe(
         node("a").offer({GPU: "0"}),
         node("b"),
         node("c").offer({GPU: "0"}),
@@ -181,14 +181,12 @@ def test_pods_allocate_and_release_extended_resource_devices():
     snapshot = cluster(
         node("a"), SERVED, TWO, pod_requesting({GPU: "1"}), pod_requesting({GPU: "2"}, name="q")
     )
-    cycles = pass_over(
-        *[item for kind in vars(snapshot).values() if isinstance(kind, tuple) for item in kind]
-    )
+    cycles = run_pass(*[item for kind in vars(snapshot).values() if isinstance(kind, tuple) for item in kind])
     assert cycles["p"]["result"] == "bound"
     assert "cannot allocate all claims" in cycles["q"]["message"]
     index = build_cluster(snapshot)
     state = State.initial(index)
-    look = Look(node("a"), SERVED, TWO, pod_requesting({GPU: "1"}))
+    look = PodProbe(node("a"), SERVED, TWO, pod_requesting({GPU: "1"}))
     look.state.place(look.pod, 0, look.framework.reserve(look.state, look.pod, 0))
     assert list(look.state.claims.allocations) == ["default/p-extended-resources"]
     look.state.remove(look.pod)
@@ -202,13 +200,13 @@ def stale_claim(**more):
 
 def test_the_claim_of_an_earlier_attempt_is_deleted_first():
     stale = stale_claim(has=[("r", "a", "g0")], at="a")
-    cycle = pass_over(node("a"), SERVED, TWO, pod_requesting({GPU: "2"}), stale)["p"]
+    cycle = run_pass(node("a"), SERVED, TWO, pod_requesting({GPU: "2"}), stale)["p"]
     assert cycle["message"].startswith(
         "0/1 nodes are available: 1 cannot schedule extended resource claim. deletion of ResourceClaim "
         "completed, "
     )
     assert cycle["deallocated"] == ["default/p-extended-resources-x"]
-    look = Look(node("a"), SERVED, TWO, pod_requesting({GPU: "2"}), stale)
+    look = PodProbe(node("a"), SERVED, TWO, pod_requesting({GPU: "2"}), stale)
     look.state.deallocate("default/p-extended-resources-x")
     assert look.rejected == {}
 

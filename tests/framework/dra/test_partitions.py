@@ -15,7 +15,7 @@ from support.builders.devices import (
     taint_rule,
     user,
 )
-from support.runners.filters import pass_over
+from support.runners.filters import run_pass
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.state import ClaimState
@@ -243,7 +243,7 @@ def shared(policy=None, total="40"):
 )
 def test_request_policy_determines_consumed_capacity(policy, requested, consumed):
     demand = claim("c", request("r", capacity=None if requested is None else {"mem": requested}))
-    cycle = pass_over(node("a"), device_class(), slice_on("a", shared(policy)), user("p", "c"), demand)["p"]
+    cycle = run_pass(node("a"), device_class(), slice_on("a", shared(policy)), user("p", "c"), demand)["p"]
     if consumed is None:
         assert cycle["result"] == "unschedulable"
     else:
@@ -254,7 +254,7 @@ def test_request_policy_determines_consumed_capacity(policy, requested, consumed
 def test_claims_share_a_device_until_it_is_full():
     requested = [claim(f"c{k}", request("r", capacity={f"{DRIVER}/mem": "15"})) for k in range(3)]
     pods = [user(f"p{k}", f"c{k}") for k in range(3)]
-    cycles = pass_over(node("a"), device_class(), slice_on("a", shared()), *pods, *requested)
+    cycles = run_pass(node("a"), device_class(), slice_on("a", shared()), *pods, *requested)
     assert [cycles[f"p{k}"]["result"] for k in range(3)] == ["bound", "bound", "unschedulable"]
     shares = [cycles[f"p{k}"]["allocations"][0]["devices"][0]["shareID"] for k in range(2)]
     assert len(set(shares)) == 2
@@ -299,7 +299,7 @@ def test_capacity_request_filters_devices(device, demand, expected):
 
 def test_a_shared_device_belongs_to_one_claim_without_the_gate():
     pods = [user("p0", "c0"), user("p1", "c1")]
-    cycles = pass_over(
+    cycles = run_pass(
         node("a"),
         device_class(),
         slice_on("a", shared()),

@@ -3,7 +3,7 @@
 import pytest
 from support.builders.core import cluster, group, node, pod
 from support.builders.devices import claim, device_class, gpu, request, slice_on, user
-from support.runners.filters import Look, written
+from support.runners.filters import PodProbe, status_text
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.index import device_index
@@ -11,9 +11,9 @@ from kubestow.framework.dra.index import device_index
 
 def pre_filter_message(*objects):
     """Return the message with which PreFilter rejects the pod."""
-    look = Look(node("a"), device_class(), slice_on("a", gpu("g0")), *objects)
+    look = PodProbe(node("a"), device_class(), slice_on("a", gpu("g0")), *objects)
     rejection = look.framework.filter_all(look.state, look.pod).pre_filter
-    text = "" if rejection is None else written(rejection)
+    text = "" if rejection is None else status_text(rejection)
     return text.removeprefix("UAU DynamicResources: ")
 
 

@@ -5,7 +5,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.builders.core import cluster, node
 from support.builders.devices import allocated, claim, device_class, gpu, request, slice_, slice_on, user
-from support.runners.filters import Look, pass_over, written
+from support.runners.filters import PodProbe, run_pass, status_text
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.checker_view import ServedDevices
@@ -185,9 +185,9 @@ def test_1_36_search_leaks_counters_of_tainted_device(release, count, expected):
         slice_("n", pool="a", of=2, counters=CARD),
     ]
     resource_claim = claim("c", request("r", count=count))
-    look = Look(node("a"), device_class(), *slices, user("p", "c"), resource_claim, release=release)
+    look = PodProbe(node("a"), device_class(), *slices, user("p", "c"), resource_claim, release=release)
     result = look.framework.filter_all(look.state, look.pod)
-    assert written(result.status(0)) == expected
+    assert status_text(result.status(0)) == expected
     assert look.framework.filter_node(look.state, look.pod, 0).ok, "the rules permit it"
 
 
@@ -198,7 +198,7 @@ def test_optimal_plan_is_not_limited_by_leaked_counters():
         slice_("n", pool="a", of=2, counters=CARD),
     ]
     objects = [node("a"), device_class(), *slices, user("p", "c"), claim("c", request("r", count=2))]
-    assert pass_over(*objects)["p"]["result"] == "unschedulable"
+    assert run_pass(*objects)["p"]["result"] == "unschedulable"
     optimal, greedy = solve_both(cluster(*objects), SolveOptions(workers=1))
     assert optimal.placed() == {"default/p": "a"}
     assert greedy.placed() == {}
@@ -211,6 +211,6 @@ def test_search_leaks_counters_of_device_failing_constraint():
     devices = [gpu("g0", numa=0, takes={"card": {"memory": "2"}}), part("g1", numa=1), part("g2", numa=0)]
     slices = [slice_on("a", *devices, of=2), slice_("n", pool="a", of=2, counters=CARD)]
     resource_claim = claim("c", request("r", count=2), match="numa")
-    look = Look(node("a"), device_class(), *slices, user("p", "c"), resource_claim)
-    assert written(look.framework.filter_all(look.state, look.pod).status(0)) == NONE
+    look = PodProbe(node("a"), device_class(), *slices, user("p", "c"), resource_claim)
+    assert status_text(look.framework.filter_all(look.state, look.pod).status(0)) == NONE
     assert look.framework.filter_node(look.state, look.pod, 0).ok

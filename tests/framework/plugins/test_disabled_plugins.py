@@ -5,7 +5,7 @@ from support.builders.core import cluster, node, pod
 from support.builders.devices import claim, device_class, gpu, request, slice_on, user
 from support.builders.storage import DRIVER, MAKE, NOW, WAIT, bound, csi_node, volume
 from support.builders.storage import claim as volume_claim
-from support.runners.filters import Look, pass_over, profile
+from support.runners.filters import PodProbe, profile, run_pass
 
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.index.cluster import Cluster
@@ -96,12 +96,12 @@ def rejectors(look):
 @pytest.mark.parametrize("plugin, objects", REJECTED)
 def test_disabled_filter_rejects_no_node(plugin, objects):
     """It rejects node a by default, and not where it is off, at filter alone or altogether."""
-    plugins, feasible = rejectors(Look(*objects))
+    plugins, feasible = rejectors(PodProbe(*objects))
     assert plugin in plugins
     assert 0 not in feasible
     more = ("VolumeZone",) if plugin == "VolumeZone" else ()
     for configuration in (disable(plugin), disable(filter=(plugin, *more))):
-        look = Look(*objects, configuration=configuration)
+        look = PodProbe(*objects, configuration=configuration)
         assert 0 in rejectors(look)[1]
         assert look.framework.static_mask(look.pod)[0]
 
@@ -120,19 +120,19 @@ NEEDS_PRE_FILTER = [
 @pytest.mark.parametrize("plugin", NEEDS_PRE_FILTER)
 def test_filter_without_pre_filter_is_an_error(plugin):
     """The filter fails to read its cycle state, even for a pod without requests."""
-    cycles = pass_over(node("a"), node("b"), pod("p"), configuration=disable(preFilter=(plugin,)))
+    cycles = run_pass(node("a"), node("b"), pod("p"), configuration=disable(preFilter=(plugin,)))
     assert cycles["p"]["result"] == "unschedulable"
     state = f'error reading "PreFilter{plugin}" from cycleState: not found'
     if plugin in ("VolumeBinding", "DynamicResources"):
         state = "not found"
     assert cycles["p"]["message"] == f'running "{plugin}" filter plugin: {state}'
-    look = Look(node("a"), pod("p"), configuration=disable(preFilter=(plugin,)))
+    look = PodProbe(node("a"), pod("p"), configuration=disable(preFilter=(plugin,)))
     assert not look.framework.static_mask(look.pod).any()
 
 
 def test_an_earlier_filter_may_still_reject_all_nodes():
     objects = [node("a").cordoned(), pod("p")]
-    look = Look(*objects, configuration=disable(preFilter=("NodeResourcesFit",)))
+    look = PodProbe(*objects, configuration=disable(preFilter=("NodeResourcesFit",)))
     assert look.rejected == {"a": "UAU NodeUnschedulable: node(s) were unschedulable"}
 
 
@@ -186,7 +186,7 @@ def test_stateless_filter_works_without_pre_filter(plugin, objects, rejected):
     configuration = disable(preFilter=(plugin,))
     if plugin == "VolumeZone":
         configuration = disable("VolumeBinding", preFilter=(plugin,))
-    assert Look(*objects, configuration=configuration).rejected == rejected
+    assert PodProbe(*objects, configuration=configuration).rejected == rejected
 
 
 @pytest.mark.parametrize(
@@ -212,7 +212,7 @@ def test_pre_filter_rejects_although_filter_is_disabled(plugin, objects, reason)
         filter={"disabled": [{"name": plugin}]},
         multiPoint={"disabled": [{"name": name} for name in more]},
     )
-    look = Look(node("a"), *objects, configuration=configuration)
+    look = PodProbe(node("a"), *objects, configuration=configuration)
     assert look.rejected == {"a": f"UAU {plugin}: {reason}"}
     assert not look.framework.static_mask(look.pod).any()
 
@@ -233,12 +233,12 @@ def test_pre_filter_rejects_although_filter_is_disabled(plugin, objects, reason)
 def test_score_without_pre_score_fails_if_it_needs_state(plugin, error_prefix):
     """The attempt ends in an error if several nodes are feasible; a single node is not scored."""
     configuration = disable(preScore=(plugin,))
-    cycle = pass_over(node("a"), node("b"), pod("p").req(cpu="1"), configuration=configuration)["p"]
+    cycle = run_pass(node("a"), node("b"), pod("p").req(cpu="1"), configuration=configuration)["p"]
     text = f'{error_prefix} "PreScore{plugin}" from cycleState: not found'
     assert cycle.get("message", "") == (
         f'running Score plugins: plugin "{plugin}" failed with: {text}' if error_prefix else ""
     )
-    assert pass_over(node("a"), pod("p"), configuration=configuration)["p"]["node"] == "a"
+    assert run_pass(node("a"), pod("p"), configuration=configuration)["p"]["node"] == "a"
 
 
 # -- Reserve and PreBind --
@@ -315,7 +315,7 @@ STORED = [node("a"), node("b"), WAIT, volume_claim("x"), volume("v")]
     ],
 )
 def test_binding_fails_if_earlier_extension_point_is_disabled(configuration, objects, error):
-    look = Look(node("a"), node("b"), *objects, configuration=configuration)
+    look = PodProbe(node("a"), node("b"), *objects, configuration=configuration)
     assert rejectors(look)[1] == [0, 1], "the filters let the pod pass"
     assert look.message == error
     assert look.framework.filter_node(look.state, look.pod, 0).ok == (not error)
@@ -337,7 +337,7 @@ def test_binding_fails_if_earlier_extension_point_is_disabled(configuration, obj
     ],
 )
 def test_volume_is_assumed_only_with_filter_and_reserve(configuration, assumed):
-    look = Look(*STORED, pod("p").claim("x"), configuration=configuration)
+    look = PodProbe(*STORED, pod("p").claim("x"), configuration=configuration)
     look.state.place(look.pod, 0)
     assert bool(look.state.volumes.assumed.claim_of) == assumed
 
@@ -360,7 +360,7 @@ DEVICES = [node("a"), device_class(), slice_on("a", gpu("d0")), claim("c", reque
     ],
 )
 def test_claim_is_allocated_only_with_filter_and_reserve(configuration, allocates):
-    look = Look(*DEVICES, user("p", "c"), configuration=configuration)
+    look = PodProbe(*DEVICES, user("p", "c"), configuration=configuration)
     look.state.place(look.pod, 0, look.framework.reserve(look.state, look.pod, 0))
     assert ("default/c" in look.state.claims.allocations) == allocates
     assert ("default/c" in look.state.claims.reserved) == allocates
@@ -387,10 +387,10 @@ def test_claim_is_allocated_only_with_filter_and_reserve(configuration, allocate
 )
 def test_preemption_needs_working_post_filter(configuration, helps):
     objects = [node("a", cpu="1"), pod("v").req(cpu="1").on("a"), pod("p").priority(9).req(cpu="1")]
-    assert pass_over(*objects, configuration=configuration)["p"]["result"] == (
+    assert run_pass(*objects, configuration=configuration)["p"]["result"] == (
         "nominated" if helps else "unschedulable"
     )
-    cluster_index = Look(*objects, configuration=configuration).cluster
+    cluster_index = PodProbe(*objects, configuration=configuration).cluster
     assert cluster_index.pods[cluster_index.pod_index["default/p"]].preempts == helps
 
 
@@ -408,10 +408,10 @@ def test_preemption_needs_working_post_filter(configuration, helps):
     ],
 )
 def test_unrecorded_device_allocation_is_unsupported(points, refused):
-    needs = unsupported(Look(*DEVICES, user("p", "c"), configuration=disable(**points)).cluster)
+    needs = unsupported(PodProbe(*DEVICES, user("p", "c"), configuration=disable(**points)).cluster)
     assert [refused in need for need in needs] == ([True] if refused else [])
     assert all("profile default-scheduler" in need and "Pod default/p" in need for need in needs)
-    assert unsupported(Look(*DEVICES, pod("p"), configuration=disable(**points)).cluster) == []
+    assert unsupported(PodProbe(*DEVICES, pod("p"), configuration=disable(**points)).cluster) == []
 
 
 def test_each_pod_is_filtered_by_its_own_profile():
@@ -425,7 +425,7 @@ def test_each_pod_is_filtered_by_its_own_profile():
         ]
     }
     big = pod("p").req(cpu="9")
-    look = Look(node("a"), big, big.named("q").scheduler("careless"), configuration=configuration)
+    look = PodProbe(node("a"), big, big.named("q").scheduler("careless"), configuration=configuration)
     state = State.initial(look.cluster)
     assert isinstance(look.cluster, Cluster)
     fits = {

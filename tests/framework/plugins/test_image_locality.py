@@ -1,6 +1,6 @@
 import pytest
 from support.builders.core import node, pod
-from support.runners.filters import Look
+from support.runners.filters import PodProbe
 
 from kubestow.framework.plugins.image_locality import normalized
 
@@ -47,12 +47,12 @@ def four_nodes(image, size, *, on=("a",)):
     ],
 )
 def test_score_depends_on_image_size_and_spread(nodes, p, score):
-    assert Look(*nodes, p).scores("ImageLocality")["a"] == score
+    assert PodProbe(*nodes, p).scores("ImageLocality")["a"] == score
 
 
 def test_image_size_comes_from_first_node():
     nodes = [node("a").image("app:1", size=600 * MIB), node("b").image("app:1", size=60 * MIB)]
-    scores = Look(*nodes, pod("p").image("app:1")).scores("ImageLocality")
+    scores = PodProbe(*nodes, pod("p").image("app:1")).scores("ImageLocality")
     assert scores["a"] == scores["b"] == 100 * (600 - 23) // (1000 - 23)
 
 

@@ -1,6 +1,6 @@
 import pytest
 from support.builders.core import namespace, node, pod
-from support.runners.filters import Look, pass_over, profile
+from support.runners.filters import PodProbe, profile, run_pass
 
 AFFINITY = "UAU InterPodAffinity: node(s) didn't match pod affinity rules"
 ANTI = "U InterPodAffinity: node(s) didn't match pod anti-affinity rules"
@@ -165,11 +165,11 @@ def rejected_except(nodes, text):
     ],
 )
 def test_filter_enforces_required_terms(others, p, rejected):
-    assert Look(*NODES, others, p).rejected == rejected
+    assert PodProbe(*NODES, others, p).rejected == rejected
 
 
 def test_preemption_evicts_pod_with_conflicting_anti_affinity():
-    cycle = pass_over(node("a", zone="z1"), pod("v").anti("zone", WEB).on("a"), P.priority(10))["p"]
+    cycle = run_pass(node("a", zone="z1"), pod("v").anti("zone", WEB).on("a"), P.priority(10))["p"]
     assert (cycle["result"], cycle["victims"]) == ("nominated", ["default/v"])
 
 
@@ -273,5 +273,5 @@ def weight(hard, *, ignore=False):
     ],
 )
 def test_score_sums_weights_of_matching_terms(others, p, configuration, scores):
-    actual = Look(*THREE, others, p, configuration=configuration).scores("InterPodAffinity")
+    actual = PodProbe(*THREE, others, p, configuration=configuration).scores("InterPodAffinity")
     assert (actual and list(actual.values())) == scores

@@ -1,6 +1,6 @@
 import pytest
 from support.builders.core import cluster, node, pod
-from support.runners.filters import Look, pass_over, profile
+from support.runners.filters import PodProbe, profile, run_pass
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.runtime import framework_for
@@ -79,7 +79,7 @@ def named(*names, operator="In"):
     ],
 )
 def test_filter_enforces_selector_and_required_terms(p, fits):
-    rejected = Look(*NODES, p).rejected
+    rejected = PodProbe(*NODES, p).rejected
     assert rejected == {name: NO_MATCH for name in "abc" if name not in fits}
 
 
@@ -117,14 +117,14 @@ def test_filter_enforces_selector_and_required_terms(p, fits):
     ],
 )
 def test_pre_filter_restricts_to_named_nodes(p, rejected):
-    look = Look(*NODES, p)
+    look = PodProbe(*NODES, p)
     assert look.rejected == rejected
     assert look.framework.static_mask(look.pod).tolist() == [name not in rejected for name in "abc"]
 
 
 def test_conflicting_names_end_before_preemption():
     p = required({"matchFields": named("a")["matchFields"] + named("b")["matchFields"]})
-    cycle = pass_over(*NODES, p)["p"]
+    cycle = run_pass(*NODES, p)["p"]
     assert cycle["message"] == "0/3 nodes are available: pod affinity terms conflict. not found"
     assert cycle["preFilter"]["plugin"] == "NodeAffinity"
 
@@ -146,7 +146,7 @@ ENFORCED = profile(
 
 
 def test_added_affinity_is_checked_first():
-    assert Look(*NODES, pod("p").select(disk="ssd"), configuration=ENFORCED).rejected == {
+    assert PodProbe(*NODES, pod("p").select(disk="ssd"), configuration=ENFORCED).rejected == {
         "b": NO_MATCH,
         "c": ADDED,
     }
@@ -172,12 +172,12 @@ def test_added_affinity_is_checked_first():
     ],
 )
 def test_score_sums_weights_of_preferred_terms(p, configuration, scores):
-    actual = Look(*NODES, p, configuration=configuration).scores("NodeAffinity")
+    actual = PodProbe(*NODES, p, configuration=configuration).scores("NodeAffinity")
     assert (actual and list(actual.values())) == scores
 
 
 def test_invalid_preferred_term_is_an_error():
-    cycle = pass_over(*NODES, preferred((5, label("gen", "Gt", "-1"))).nominated("zz"))["p"]
+    cycle = run_pass(*NODES, preferred((5, label("gen", "Gt", "-1"))).nominated("zz"))["p"]
     assert cycle["error"]
     assert cycle["result"] == "unschedulable"
     assert "NodeAffinity" in cycle["message"]

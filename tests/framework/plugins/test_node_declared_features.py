@@ -2,7 +2,7 @@ import pytest
 from support.assertions.plans import check_optimal
 from support.builders.changes import hint
 from support.builders.core import cluster, node, pod
-from support.runners.filters import Look
+from support.runners.filters import PodProbe
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import KubestowError
@@ -47,9 +47,9 @@ def test_node_must_declare_required_features(p, needed):
     nodes = [node("a"), node("b").declare(RESTART), node("c").declare(RESTART, USERS)]
     declared = {"a": set(), "b": {RESTART}, "c": {RESTART, USERS}}
     rejected = {name: LACKING for name, features in declared.items() if not set(needed) <= features}
-    assert Look(*nodes, p).rejected == rejected
-    assert Look(*nodes, p, gates="NodeDeclaredFeatures=false").rejected == {}
-    assert Look(*nodes, p, release="1.34").rejected == {}
+    assert PodProbe(*nodes, p).rejected == rejected
+    assert PodProbe(*nodes, p, gates="NodeDeclaredFeatures=false").rejected == {}
+    assert PodProbe(*nodes, p, release="1.34").rejected == {}
 
 
 def test_1_34_does_not_know_the_plugin():

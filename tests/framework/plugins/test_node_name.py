@@ -1,5 +1,5 @@
 from support.builders.core import cluster, node, pod
-from support.runners.filters import Look
+from support.runners.filters import PodProbe
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.plugins.node_name import REASON, NodeName
@@ -7,7 +7,7 @@ from kubestow.models.kubernetes.config import PluginArgs
 
 
 def test_a_pod_that_names_no_node_may_go_anywhere():
-    assert Look(node("a"), node("b"), pod("p")).rejected == {}
+    assert PodProbe(node("a"), node("b"), pod("p")).rejected == {}
 
 
 def test_a_pod_that_names_its_node_fits_on_no_other():

@@ -1,6 +1,6 @@
 import pytest
 from support.builders.core import node, pod
-from support.runners.filters import Look
+from support.runners.filters import PodProbe
 
 TAKEN = {"a": "U NodePorts: node(s) didn't have free ports for the requested pod ports"}
 
@@ -56,9 +56,9 @@ def with_init(builder, *, restart):
     ],
 )
 def test_filter_rejects_conflicting_host_port(holder, p, rejected):
-    assert Look(node("a"), node("b"), holder.on("a"), p).rejected == rejected
+    assert PodProbe(node("a"), node("b"), holder.on("a"), p).rejected == rejected
 
 
 def test_sidecar_port_is_ignored_without_gate():
     holder = with_init(pod("v"), restart=True).on("a")
-    assert Look(node("a"), holder, pod("p").host_port(80), gates="SidecarContainers=false").rejected == {}
+    assert PodProbe(node("a"), holder, pod("p").host_port(80), gates="SidecarContainers=false").rejected == {}

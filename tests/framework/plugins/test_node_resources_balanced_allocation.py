@@ -1,6 +1,6 @@
 import pytest
 from support.builders.core import node, pod
-from support.runners.filters import Look, profile
+from support.runners.filters import PodProbe, profile
 
 GPU = "example.com/gpu"
 THREE = profile(
@@ -100,7 +100,7 @@ def test_score_reflects_balance_of_resource_shares(configuration, running, p, ol
     """1.34 scores the shares, 1.36 their change."""
     target = node("a", cpu="4", memory="8Gi").offer({GPU: "2"})
     for release, score in (("1.34", old), ("1.36", new)):
-        scores = Look(
+        scores = PodProbe(
             target, *(v.on("a") for v in running), p, configuration=configuration, release=release
         ).scores(NAME)
         assert scores == (None if score is None else {"a": score})
@@ -108,9 +108,9 @@ def test_score_reflects_balance_of_resource_shares(configuration, running, p, ol
 
 def test_resource_missing_on_node_is_ignored():
     p = pod("p").req({"cpu": "1", "memory": "1Gi", GPU: "1"})
-    assert Look(node("a"), p, configuration=THREE, release="1.34").scores(NAME) == {"a": 93}
+    assert PodProbe(node("a"), p, configuration=THREE, release="1.34").scores(NAME) == {"a": 93}
 
 
 def test_a_node_with_one_resource_only_has_no_deviation():
     p = pod("p").req(cpu="1")
-    assert Look(node("a", memory="0"), p, release="1.34").scores(NAME) == {"a": 100}
+    assert PodProbe(node("a", memory="0"), p, release="1.34").scores(NAME) == {"a": 100}

@@ -1,6 +1,6 @@
 import pytest
 from support.builders.core import node, pod
-from support.runners.filters import Look, pass_over, profile
+from support.runners.filters import PodProbe, profile, run_pass
 
 from kubestow.framework.plugins.node_resources_fit import shape_table
 from kubestow.models.errors import KubestowError
@@ -123,7 +123,7 @@ def resources(builder, *, init=(), overhead=None, pod_level=None):
     ],
 )
 def test_filter_reports_insufficient_resources(target, running, p, rejected):
-    assert Look(target, *(v.on("a") for v in running), p).rejected == rejected
+    assert PodProbe(target, *(v.on("a") for v in running), p).rejected == rejected
 
 
 @pytest.mark.parametrize(
@@ -147,7 +147,7 @@ def test_filter_reports_insufficient_resources(target, running, p, rejected):
     ],
 )
 def test_request_includes_init_containers_and_overhead(p, milli):
-    look = Look(node("a"), p)
+    look = PodProbe(node("a"), p)
     assert look.cluster.pods[look.pod].request[0] == milli
 
 
@@ -169,7 +169,7 @@ def test_request_includes_init_containers_and_overhead(p, milli):
     ],
 )
 def test_request_ignores_feature_when_gate_is_off(gate, p, milli):
-    look = Look(node("a"), p, gates=f"{gate}=false")
+    look = PodProbe(node("a"), p, gates=f"{gate}=false")
     assert look.cluster.pods[look.pod].request[0] == milli
 
 
@@ -177,8 +177,8 @@ def test_container_status_is_ignored_without_in_place_resize():
     status = {"name": "main", "resources": {"requests": {"cpu": "3"}}, "allocatedResources": {"cpu": "3"}}
     resized = pod("v").req(cpu="1").on("a").changed(lambda d: d["status"].update(containerStatuses=[status]))
     objects = (node("a", cpu="4"), resized, pod("p").req(cpu="2"))
-    assert Look(*objects).rejected == short("cpu")
-    assert Look(*objects, gates="InPlacePodVerticalScaling=false").rejected == {}
+    assert PodProbe(*objects).rejected == short("cpu")
+    assert PodProbe(*objects, gates="InPlacePodVerticalScaling=false").rejected == {}
 
 
 def test_ignored_resources_are_not_checked():
@@ -186,8 +186,8 @@ def test_ignored_resources_are_not_checked():
         args={"NodeResourcesFit": {"ignoredResources": [GPU], "ignoredResourceGroups": ["acme.org"]}}
     )
     p = pod("p").req({GPU: "1", "acme.org/tpu": "1"})
-    assert Look(node("a"), p, configuration=configuration).rejected == {}
-    assert Look(node("a"), p).rejected == short(GPU, "acme.org/tpu", code="UAU")
+    assert PodProbe(node("a"), p, configuration=configuration).rejected == {}
+    assert PodProbe(node("a"), p).rejected == short(GPU, "acme.org/tpu", code="UAU")
 
 
 def strategy(kind, *, names=("cpu", "memory"), weights=(1, 1), shape=None):
@@ -269,13 +269,13 @@ UP = ((0, 0), (100, 10))
 )
 def test_score_follows_scoring_strategy(configuration, running, p, score):
     target = node("a", cpu="4", memory="8Gi").offer({GPU: "2"})
-    look = Look(target, *(v.on("a") for v in running), p, configuration=configuration)
+    look = PodProbe(target, *(v.on("a") for v in running), p, configuration=configuration)
     assert look.scores("NodeResourcesFit") == {"a": score}
 
 
 def test_a_node_without_any_of_the_resources_scores_zero():
     bare = strategy("LeastAllocated", names=(GPU,), weights=(1,))
-    assert Look(node("a"), pod("p").req({GPU: "1"}), configuration=bare).scores("NodeResourcesFit") == {
+    assert PodProbe(node("a"), pod("p").req({GPU: "1"}), configuration=bare).scores("NodeResourcesFit") == {
         "a": 0
     }
 
@@ -297,14 +297,14 @@ def test_shape_table_interpolates_between_points(shape, used, score):
 
 def test_a_ratio_without_a_shape_is_refused():
     with pytest.raises(KubestowError, match="shape"):
-        Look(node("a"), pod("p"), configuration=strategy("RequestedToCapacityRatio"))
+        PodProbe(node("a"), pod("p"), configuration=strategy("RequestedToCapacityRatio"))
 
 
 EIB = 2**60
 
 
 def test_exbibytes_are_counted_to_the_byte():
-    look = Look(
+    look = PodProbe(
         node("a", memory=str(7 * EIB)),
         node("b", memory=str(7 * EIB - 1)),
         *(pod(f"v{k}").req(memory=str(3 * EIB)).on(name) for k, name in enumerate("aabb")),
@@ -314,7 +314,7 @@ def test_exbibytes_are_counted_to_the_byte():
 
 
 def test_scores_of_exbibytes_are_exact():
-    look = Look(node("a", cpu="4", memory=str(8 * EIB - 1)), pod("p").req(cpu="1", memory=str(2 * EIB)))
+    look = PodProbe(node("a", cpu="4", memory=str(8 * EIB - 1)), pod("p").req(cpu="1", memory=str(2 * EIB)))
     assert look.scores("NodeResourcesFit") == {
         "a": 74
     }  # (75 + 74) // 2: memory lacks one byte of three quarters
@@ -322,7 +322,7 @@ def test_scores_of_exbibytes_are_exact():
 
 
 def test_too_small_node_is_no_preemption_candidate():
-    cycle = pass_over(
+    cycle = run_pass(
         node("a", cpu="2"),
         node("b", cpu="2"),
         pod("v").req(cpu="2").on("a"),

@@ -1,6 +1,6 @@
 import pytest
 from support.builders.core import node, pod
-from support.runners.filters import Look, profile
+from support.runners.filters import PodProbe, profile
 
 CORDONED = "UAU NodeUnschedulable: node(s) were unschedulable"
 
@@ -23,9 +23,9 @@ CORDONED = "UAU NodeUnschedulable: node(s) were unschedulable"
     ],
 )
 def test_cordoned_node_needs_toleration(p, rejected):
-    assert Look(node("a").cordoned(), node("b"), p).rejected == rejected
+    assert PodProbe(node("a").cordoned(), node("b"), p).rejected == rejected
 
 
 def test_profile_can_disable_node_unschedulable():
     off = profile(filter={"disabled": [{"name": "NodeUnschedulable"}]})
-    assert Look(node("a").cordoned(), pod("p"), configuration=off).rejected == {}
+    assert PodProbe(node("a").cordoned(), pod("p"), configuration=off).rejected == {}

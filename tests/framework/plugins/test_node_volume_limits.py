@@ -1,7 +1,7 @@
 import pytest
 from support.builders.core import node, pod
 from support.builders.storage import MAKE, attachment, bound, claim, csi_driver, csi_node, volume
-from support.runners.filters import Look, pass_over
+from support.runners.filters import PodProbe, run_pass
 
 FULL = "U NodeVolumeLimits: node(s) exceed max volume count"
 EBS = "kubernetes.io/aws-ebs"
@@ -159,7 +159,7 @@ def ebs_volume(name, volume_id):
     ],
 )
 def test_filter_enforces_attachment_limit(objects, rejected):
-    assert Look(node("a"), node("b"), objects).rejected == rejected
+    assert PodProbe(node("a"), node("b"), objects).rejected == rejected
 
 
 @pytest.mark.parametrize(
@@ -172,11 +172,11 @@ def test_filter_enforces_attachment_limit(objects, rejected):
 def test_portworx_counts_only_if_migrated(migrated, rejected):
     limits = csi_node("a", migrated=migrated, **{"pxd.portworx.com": 0})
     p = pod("p").volume(portworxVolume={"volumeID": "x"})
-    assert Look(node("a"), limits, p).rejected == rejected
+    assert PodProbe(node("a"), limits, p).rejected == rejected
 
 
 def test_preemption_detaches_what_only_victims_use():
-    cycles = pass_over(
+    cycles = run_pass(
         node("a"),
         csi_node("a", volumes=2),
         [bound(name) for name in ("x", "y", "z")],
@@ -190,7 +190,7 @@ def test_preemption_detaches_what_only_victims_use():
 
 
 def test_a_nominated_pod_holds_its_attachment():
-    cycles = pass_over(
+    cycles = run_pass(
         node("a", cpu="2"),
         csi_node("a", volumes=1),
         bound("x"),
@@ -229,7 +229,7 @@ REQUIRED = csi_driver(required=True)
 )
 def test_required_driver_must_be_installed(objects, rejected):
     p = pod("p").claim("x")
-    assert Look(node("a"), *objects, p).rejected == rejected
+    assert PodProbe(node("a"), *objects, p).rejected == rejected
     limit_rejections = {name: text for name, text in rejected.items() if text == FULL}
-    assert Look(node("a"), *objects, p, gates="VolumeLimitScaling=false").rejected == limit_rejections
-    assert Look(node("a"), *objects, p, release="1.34").rejected == limit_rejections
+    assert PodProbe(node("a"), *objects, p, gates="VolumeLimitScaling=false").rejected == limit_rejections
+    assert PodProbe(node("a"), *objects, p, release="1.34").rejected == limit_rejections

@@ -2,7 +2,7 @@ from random import Random
 
 import pytest
 from support.builders.core import budget, key, node, pod
-from support.runners.filters import Look, pass_over, profile
+from support.runners.filters import PodProbe, profile, run_pass
 
 from kubestow.framework.plugins import pod_topology_spread
 from kubestow.framework.rules.spread import hard_constraints, soft_constraints
@@ -109,7 +109,7 @@ def running(places, *, labels=WEB, namespace="default"):
     ],
 )
 def test_filter_enforces_max_skew(nodes, others, p, rejected):
-    assert Look(*nodes, others, p).rejected == rejected
+    assert PodProbe(*nodes, others, p).rejected == rejected
 
 
 @pytest.mark.parametrize(
@@ -140,16 +140,16 @@ def test_filter_enforces_max_skew(nodes, others, p, rejected):
     ],
 )
 def test_minimum_is_zero_below_min_domains(nodes, places, p, fits):
-    rejected = Look(*nodes, running(places), p).rejected
+    rejected = PodProbe(*nodes, running(places), p).rejected
     assert {n.doc["metadata"]["name"] for n in nodes} - rejected.keys() == set(fits)
 
 
 def test_min_domains_holds_replicas_back_until_nodes_join():
     replicas = pod("r").label(WEB).spread("hostname", max_skew=2, min_domains=5).times(10)
-    cycles = pass_over(zones("z1", "z1", "z1"), replicas)
+    cycles = run_pass(zones("z1", "z1", "z1"), replicas)
     assert [cycle["result"] for cycle in cycles.values()] == ["bound"] * 6 + ["unschedulable"] * 4
     assert sorted(cycle["node"] for cycle in cycles.values() if cycle["node"]) == list("aabbcc")
-    joined = pass_over(zones(*["z1"] * 5), replicas)
+    joined = run_pass(zones(*["z1"] * 5), replicas)
     assert all(cycle["result"] == "bound" for cycle in joined.values())
 
 
@@ -190,7 +190,7 @@ def test_min_domains_holds_replicas_back_until_nodes_join():
 )
 def test_inclusion_policies_select_counted_domains(c, p, fits):
     pool_nodes = [node("a", zone="z1").label(pool="mine"), node("b", zone="z2").label(pool="mine")]
-    rejected = Look(*pool_nodes, c, running("ab"), p).rejected
+    rejected = PodProbe(*pool_nodes, c, running("ab"), p).rejected
     assert {"a", "b"} - rejected.keys() == set(fits)
 
 
@@ -223,7 +223,7 @@ REVISION = P.label(rev="2").spread("zone", select=WEB, match_label_keys=("rev",)
 )
 def test_match_label_keys_narrow_selector(gates, p, rejected):
     old = running("a", labels={"app": "web", "rev": "1"})
-    assert Look(*zones("z1", "z2"), old, p, gates=gates).rejected == rejected
+    assert PodProbe(*zones("z1", "z2"), old, p, gates=gates).rejected == rejected
 
 
 @pytest.mark.parametrize(
@@ -249,8 +249,10 @@ def test_spread_field_is_ignored_when_gate_is_off(gate, p, others, fits):
     nodes = zones("z1", "z2")
     if "Inclusion" in gate:
         nodes.append(node("c", zone="z3").taint("x"))
-    assert {"a", "b"} - Look(*nodes, running(others), p).rejected.keys() != set(fits)
-    assert {"a", "b"} - Look(*nodes, running(others), p, gates=f"{gate}=false").rejected.keys() == set(fits)
+    assert {"a", "b"} - PodProbe(*nodes, running(others), p).rejected.keys() != set(fits)
+    assert {"a", "b"} - PodProbe(*nodes, running(others), p, gates=f"{gate}=false").rejected.keys() == set(
+        fits
+    )
 
 
 # -- KEP-3990 --
@@ -316,11 +318,11 @@ TIMEOUT = profile(args={"PodTopologySpread": {"nodeProvisioningTimeout": "300s",
     ],
 )
 def test_constraint_falls_back_when_all_criteria_hold(p, configuration, soft):
-    look = Look(*zones("z1", "z2"), running("a"), p, configuration=configuration)
+    look = PodProbe(*zones("z1", "z2"), running("a"), p, configuration=configuration)
     assert look.rejected == ({} if soft else {"a": SKEWED})
     assert [c.fallen_back for c in soft_constraints(look.cluster, look.pod)] == [True] * soft
     # Without the gate the criteria are ignored and the constraint stays hard.
-    off = Look(
+    off = PodProbe(
         *zones("z1", "z2"),
         running("a"),
         p,
@@ -331,7 +333,7 @@ def test_constraint_falls_back_when_all_criteria_hold(p, configuration, soft):
 
 
 def test_fallen_back_constraint_scores_without_requiring_label():
-    look = Look(*zones("z1", "z2", None), running("a"), TRIED.spread("hostname"))
+    look = PodProbe(*zones("z1", "z2", None), running("a"), TRIED.spread("hostname"))
     assert look.rejected == {
         "a": SKEWED
     }  # by the hostname constraint, for which node c, without a zone, counts
@@ -391,7 +393,7 @@ ANYWAY = {"when": "ScheduleAnyway"}
     ],
 )
 def test_score_prefers_emptier_domain(nodes, places, p, scores):
-    actual = Look(*nodes, running(places), p).scores("PodTopologySpread")
+    actual = PodProbe(*nodes, running(places), p).scores("PodTopologySpread")
     assert (actual and list(actual.values())) == scores
 
 
@@ -481,7 +483,7 @@ def look_with(*objects, extra, configuration=None):
     """Look at a cluster with services and controllers."""
     services = tuple(item for item in extra if isinstance(item, Service))
     sets = tuple(item for item in extra if isinstance(item, ReplicaSet))
-    return Look(*objects, configuration=configuration, services=services, replica_sets=sets)
+    return PodProbe(*objects, configuration=configuration, services=services, replica_sets=sets)
 
 
 def test_system_defaults_score_node_without_zone():
@@ -492,7 +494,7 @@ def test_system_defaults_score_node_without_zone():
 
 def test_preemption_counts_terminating_victims_through_its_hooks():
     # The victim terminates: the count of z1 is 0 with it and, by the hook, -1 without it. Upstream has it so.
-    cycle = pass_over(
+    cycle = run_pass(
         node("a", zone="z1", cpu="1"),
         node("b", zone="z2", cpu="1"),
         pod("v").label(WEB).req(cpu="1").on("a").terminating(),
@@ -512,7 +514,7 @@ def test_scalar_and_array_filters_agree(threshold, monkeypatch):
         places = rng.choices("abcdef", k=rng.randrange(9))
         p = P.spread("zone", max_skew=rng.choice((1, 2)), min_domains=rng.choice((1, 4)))
         p = p.spread("hostname", max_skew=3)
-        look = Look(*zones("z1", "z2", "z1", None, "z3", "z2"), running(places), p)
+        look = PodProbe(*zones("z1", "z2", "z1", None, "z3", "z2"), running(places), p)
         state, i = look.state, look.pod
         [(plugin, data)] = [
             entry

@@ -1,6 +1,6 @@
 import pytest
 from support.builders.core import node, pod
-from support.runners.filters import Look
+from support.runners.filters import PodProbe
 
 GPU = node("a").taint("dedicated", "gpu")
 
@@ -61,7 +61,7 @@ UNTOLERATED = {"a": "UAU TaintToleration: node(s) had untolerated taint(s)"}
     ],
 )
 def test_filter_rejects_untolerated_taint(tainted, p, rejected):
-    assert Look(tainted, node("b"), p).rejected == rejected
+    assert PodProbe(tainted, node("b"), p).rejected == rejected
 
 
 AGED = node("a").taint("age", "7")
@@ -80,17 +80,17 @@ AGED = node("a").taint("age", "7")
 )
 def test_lt_and_gt_tolerations_compare_numbers(operator, value, tolerated):
     p = pod("p").tolerate("age", value, operator=operator)
-    assert Look(AGED, p).rejected == ({} if tolerated else UNTOLERATED)
-    assert Look(AGED, p, gates="TaintTolerationComparisonOperators=false").rejected == UNTOLERATED
+    assert PodProbe(AGED, p).rejected == ({} if tolerated else UNTOLERATED)
+    assert PodProbe(AGED, p, gates="TaintTolerationComparisonOperators=false").rejected == UNTOLERATED
     text = "UAU TaintToleration: node(s) had untolerated taint {age: 7}"
-    assert Look(AGED, p, release="1.34").rejected == {"a": text}
+    assert PodProbe(AGED, p, release="1.34").rejected == {"a": text}
 
 
 def test_comparison_tolerations_apply_to_soft_taints():
     soft = node("a").taint("age", "7", effect="PreferNoSchedule")
     p = pod("p").tolerate("age", "8", operator="Lt")
-    assert Look(soft, node("b"), p).scores("TaintToleration") == {"a": 300, "b": 300}
-    off = Look(soft, node("b"), p, gates="TaintTolerationComparisonOperators=false")
+    assert PodProbe(soft, node("b"), p).scores("TaintToleration") == {"a": 300, "b": 300}
+    off = PodProbe(soft, node("b"), p, gates="TaintTolerationComparisonOperators=false")
     assert off.scores("TaintToleration") == {"a": 0, "b": 300}
 
 
@@ -107,7 +107,7 @@ def test_1_34_names_the_taint(taints, text):
     tainted = node("a")
     for key, value in taints:
         tainted = tainted.taint(key, value, effect="PreferNoSchedule" if key == "soft" else "NoSchedule")
-    look = Look(tainted, pod("p").tolerate("kept"), release="1.34")
+    look = PodProbe(tainted, pod("p").tolerate("kept"), release="1.34")
     assert look.rejected == {"a": f"UAU TaintToleration: node(s) had untolerated taint {{{text}}}"}
 
 
@@ -139,4 +139,4 @@ SOFT = {"effect": "PreferNoSchedule"}
     ],
 )
 def test_score_penalises_untolerated_soft_taints(nodes, p, scores):
-    assert list(Look(*nodes, p).scores("TaintToleration").values()) == scores
+    assert list(PodProbe(*nodes, p).scores("TaintToleration").values()) == scores

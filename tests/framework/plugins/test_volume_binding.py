@@ -12,7 +12,7 @@ from support.builders.storage import (
     storage_class,
     volume,
 )
-from support.runners.filters import Look, pass_over
+from support.runners.filters import PodProbe, run_pass
 
 from kubestow.models.kubernetes.storage import PersistentVolume
 
@@ -29,7 +29,7 @@ def everywhere(text):
 
 
 def rejected(*objects):
-    return Look(NODES, WAIT, MAKE, NOW, objects).rejected
+    return PodProbe(NODES, WAIT, MAKE, NOW, objects).rejected
 
 
 @pytest.mark.parametrize(
@@ -195,7 +195,7 @@ def test_missing_volume_is_reported_by_volume_zone_first():
     missing = 'UAU VolumeZone: persistentvolume "gone" not found'
     assert rejected(claim("x", to="gone"), pod("p").claim("x")) == everywhere(missing)
     configuration = {"profiles": [{"plugins": {"multiPoint": {"disabled": [{"name": "VolumeZone"}]}}}]}
-    look = Look(NODES, claim("x", to="gone"), pod("p").claim("x"), configuration=configuration)
+    look = PodProbe(NODES, claim("x", to="gone"), pod("p").claim("x"), configuration=configuration)
     assert look.rejected == everywhere(MISSING_VOLUME)
 
 
@@ -257,7 +257,7 @@ def test_a_claim_that_is_used_twice_looks_for_two_volumes():
 
 
 def test_claim_binds_smallest_volume_then_first_by_name():
-    cycles = pass_over(
+    cycles = run_pass(
         node("a"),
         WAIT,
         volume("c", 5),
@@ -274,7 +274,7 @@ def test_claim_binds_smallest_volume_then_first_by_name():
 
 
 def test_volume_is_bound_only_once():
-    cycles = pass_over(
+    cycles = run_pass(
         node("a"),
         WAIT,
         volume("v"),
@@ -290,7 +290,7 @@ def test_volume_is_bound_only_once():
 
 
 def test_pod_sharing_claim_follows_bound_volume():
-    cycles = pass_over(
+    cycles = run_pass(
         NODES,
         WAIT,
         volume("v", on="b"),
@@ -304,7 +304,7 @@ def test_pod_sharing_claim_follows_bound_volume():
 
 
 def test_pod_sharing_claim_follows_provisioned_volume():
-    cycles = pass_over(
+    cycles = run_pass(
         NODES,
         MAKE,
         claim("x", storage="make"),
@@ -315,7 +315,7 @@ def test_pod_sharing_claim_follows_provisioned_volume():
 
 
 def test_preemption_frees_no_volume():
-    cycles = pass_over(node("a"), WAIT, claim("x"), pod("v").on("a"), pod("p").claim("x").priority(10))
+    cycles = run_pass(node("a"), WAIT, claim("x"), pod("v").on("a"), pod("p").claim("x").priority(10))
     assert cycles["p"]["message"].endswith("1 Preemption is not helpful for scheduling.")
 
 
@@ -341,6 +341,6 @@ def in_tree(**fields):
 )
 def test_migrated_volume_uses_driver_zone_label(migrated, expected):
     csi = csi_node("a", migrated=migrated, other=9)
-    assert Look(NODES, csi, in_tree(), pod("p").claim("x")).rejected == expected
+    assert PodProbe(NODES, csi, in_tree(), pod("p").claim("x")).rejected == expected
     labelled = (NODES[0].label({"topology.ebs.csi.aws.com/zone": "z1"}), NODES[1])
-    assert Look(labelled, csi, in_tree(), pod("p").claim("x")).rejected == {"b": AFFINITY_CONFLICT}
+    assert PodProbe(labelled, csi, in_tree(), pod("p").claim("x")).rejected == {"b": AFFINITY_CONFLICT}

@@ -1,7 +1,7 @@
 import pytest
 from support.builders.core import node, pod
 from support.builders.storage import WAIT, bound, claim, volume
-from support.runners.filters import Look, pass_over
+from support.runners.filters import PodProbe, run_pass
 
 DISK = "U VolumeRestrictions: node(s) had no available disk"
 CLAIM = "PersistentVolumeClaim with ReadWriteOncePod access mode"
@@ -74,7 +74,7 @@ def rbd(*monitors, image="i", pool="", read_only=False):
     ],
 )
 def test_filter_rejects_conflicting_disk(pending_pod, running_pod, conflicts):
-    look = Look(node("a"), node("b"), running_pod.on("a"), pending_pod)
+    look = PodProbe(node("a"), node("b"), running_pod.on("a"), pending_pod)
     assert look.rejected == ({"a": DISK} if conflicts else {})
 
 
@@ -125,11 +125,11 @@ def test_filter_rejects_conflicting_disk(pending_pod, running_pod, conflicts):
     ],
 )
 def test_read_write_once_pod_claim_allows_one_user(objects, rejected):
-    assert Look(node("a"), node("b"), WAIT, objects).rejected == rejected
+    assert PodProbe(node("a"), node("b"), WAIT, objects).rejected == rejected
 
 
 def test_preemption_frees_an_exclusive_claim():
-    cycles = pass_over(
+    cycles = run_pass(
         node("a"), node("b"), EXCLUSIVE, pod("v").claim("x").on("b"), pod("p").claim("x").priority(10)
     )
     assert (cycles["p"]["result"], cycles["p"]["node"], cycles["p"]["victims"]) == (
@@ -140,13 +140,13 @@ def test_preemption_frees_an_exclusive_claim():
 
 
 def test_preemption_frees_a_disk():
-    cycles = pass_over(node("a"), pod("v").disk("d").on("a"), pod("p").disk("d").priority(10))
+    cycles = run_pass(node("a"), pod("v").disk("d").on("a"), pod("p").disk("d").priority(10))
     assert (cycles["p"]["result"], cycles["p"]["victims"]) == ("nominated", ["default/v"])
 
 
 def test_preemption_hooks_ignore_claim_namespace():
     """Upstream's: evicting a pod of another namespace seems to free the claim of the same name."""
-    cycles = pass_over(
+    cycles = run_pass(
         node("a", cpu="1"),
         node("b"),
         EXCLUSIVE,
@@ -159,7 +159,7 @@ def test_preemption_hooks_ignore_claim_namespace():
 
 
 def test_a_pod_bound_in_the_pass_uses_its_claim():
-    cycles = pass_over(
+    cycles = run_pass(
         node("a"),
         WAIT,
         claim("x", modes=("ReadWriteOncePod",)),

@@ -1,7 +1,7 @@
 import pytest
 from support.builders.core import KEYS, node, pod
 from support.builders.storage import MAKE, NOW, WAIT, bound, claim
-from support.runners.filters import Look
+from support.runners.filters import PodProbe
 
 OLD_ZONE = "failure-domain.beta.kubernetes.io/zone"
 ELSEWHERE = "UAU VolumeZone: node(s) had no available volume zone"
@@ -30,7 +30,7 @@ def test_filter_matches_volume_zone_labels(labels, allowed):
         node("c").label({OLD_ZONE: "z3"}),
         node("d"),
     ]
-    look = Look(nodes, bound("x", labels=labels), pod("p").claim("x"))
+    look = PodProbe(nodes, bound("x", labels=labels), pod("p").claim("x"))
     assert look.rejected == {n: ELSEWHERE for n in "abcd" if n not in allowed}
 
 
@@ -69,5 +69,5 @@ ONLY_ZONES = {
     ],
 )
 def test_pre_filter_rejects_unresolvable_claim(claimed, reason):
-    look = Look(node("a"), WAIT, MAKE, NOW, claimed, pod("p").claim("x"), configuration=ONLY_ZONES)
+    look = PodProbe(node("a"), WAIT, MAKE, NOW, claimed, pod("p").claim("x"), configuration=ONLY_ZONES)
     assert look.rejected == ({"a": f"UAU VolumeZone: {reason}"} if reason else {})

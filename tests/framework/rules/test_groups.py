@@ -1,6 +1,6 @@
 import pytest
 from support.builders.core import cluster, composite, group, node, pod, workload
-from support.runners.groups import Grouped
+from support.runners.groups import GroupRound
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.eviction_units import preemptor_nodes
@@ -81,7 +81,7 @@ def pod_group(version, **spec):
     ],
 )
 def test_pod_group_is_parsed_in_every_api_version(objects, min_count, desired, keys):
-    (parsed,) = Grouped(NODES, *objects, pod("p").member("g").times(2)).groups
+    (parsed,) = GroupRound(NODES, *objects, pod("p").member("g").times(2)).groups
     assert (parsed.key, parsed.name, parsed.namespace) == ("default/g", "g", "default")
     assert (parsed.min_count, parsed.desired_count, parsed.topology_keys) == (min_count, desired, keys)
     assert parsed.waits is None
@@ -91,21 +91,21 @@ def test_pod_group_is_parsed_in_every_api_version(objects, min_count, desired, k
 def test_preferred_key_is_not_required():
     constraints = {"topology": [{"key": "rack"}, {"key": "row", "mode": "Preferred"}]}
     spec = {"schedulingPolicy": {"basic": {}}, "schedulingConstraints": constraints}
-    (parsed,) = Grouped(NODES, pod_group("v1alpha2", **spec), pod("p").member("g")).groups
+    (parsed,) = GroupRound(NODES, pod_group("v1alpha2", **spec), pod("p").member("g")).groups
     assert (parsed.topology_keys, parsed.preferred_keys) == (("rack",), ("row",))
 
 
 def test_a_group_of_a_workload_has_replicas_by_key():
     pods = [pod(f"p{k}{j}").replica("w", "half", key) for k, key in enumerate(("x", "y", "")) for j in (0, 1)]
     constraints = {"topologyConstraints": [{"level": "rack"}]}
-    parsed = Grouped(NODES, workload("w", {**GANG, "schedulingConstraints": constraints}), pods).groups
+    parsed = GroupRound(NODES, workload("w", {**GANG, "schedulingConstraints": constraints}), pods).groups
     assert [g.key for g in parsed] == ["default/w/half/x", "default/w/half/y", "default/w/half"]
     assert [g.members for g in parsed] == [(0, 1), (2, 3), (4, 5)]
     assert {(g.min_count, g.topology_keys, g.waits) for g in parsed} == {(2, ("rack",), None)}
 
 
 def test_group_names_are_namespaced():
-    parsed = Grouped(
+    parsed = GroupRound(
         NODES,
         group("g", gang=1),
         group("g", gang=3, namespace="other"),
@@ -119,7 +119,7 @@ def test_group_names_are_namespaced():
 
 
 def test_members_are_split_into_running_pending_and_gated():
-    round_ = Grouped(
+    round_ = GroupRound(
         NODES,
         group("g", gang=2),
         pod("first").member("g").created(9),
@@ -148,7 +148,7 @@ def test_members_are_split_into_running_pending_and_gated():
 
 def test_pod_group_reference_overrides_workload_reference():
     both = pod("p").replica("w", "half").member("g")
-    (parsed,) = Grouped(NODES, group("g", gang=1), workload("w", GANG), both).groups
+    (parsed,) = GroupRound(NODES, group("g", gang=1), workload("w", GANG), both).groups
     assert parsed.key == "default/g"
 
 
@@ -194,7 +194,7 @@ def test_pod_group_reference_overrides_workload_reference():
     ],
 )
 def test_incomplete_group_reports_waiting_reason(objects, reason):
-    for parsed in Grouped(NODES, *objects).groups:
+    for parsed in GroupRound(NODES, *objects).groups:
         assert parsed.waits == reason
         assert parsed.enqueued == (reason is None)
 
@@ -244,14 +244,14 @@ SAME = "all pods in a single pod group should "
     ],
 )
 def test_inconsistent_members_block_group(version, spec, pods, reason):
-    (parsed,) = Grouped(NODES, group("g", version=version, **spec), pods, configuration=TWO).groups
+    (parsed,) = GroupRound(NODES, group("g", version=version, **spec), pods, configuration=TWO).groups
     assert parsed.waits == reason
     assert parsed.enqueued
 
 
 def test_replicas_of_a_workload_may_have_two_schedulers():
     pods = [pod("p").replica("w", "half").scheduler("one"), pod("q").replica("w", "half").scheduler("two")]
-    (parsed,) = Grouped(NODES, workload("w", GANG), pods, configuration=TWO).groups
+    (parsed,) = GroupRound(NODES, workload("w", GANG), pods, configuration=TWO).groups
     assert parsed.waits is None
 
 
@@ -265,7 +265,7 @@ def test_replicas_of_a_workload_may_have_two_schedulers():
     ],
 )
 def test_feature_gates_disable_group_fields(gate, expected):
-    parsed = Grouped(NODES, group("g", "rack", gang=2), pod("p").member("g"), gates=f"{gate}=false").groups
+    parsed = GroupRound(NODES, group("g", "rack", gang=2), pod("p").member("g"), gates=f"{gate}=false").groups
     assert [(g.min_count, g.desired_count, g.topology_keys) for g in parsed] == (
         [expected] if expected else []
     )
@@ -273,18 +273,18 @@ def test_feature_gates_disable_group_fields(gate, expected):
 
 def test_without_its_gate_desired_count_is_ignored():
     objects = (NODES, group("g", desired=4), pod("p").member("g"))
-    assert Grouped(*objects).groups[0].desired_count == 4
-    assert Grouped(*objects, gates="WorkloadBasicPolicyDesiredCount=false").groups[0].desired_count is None
+    assert GroupRound(*objects).groups[0].desired_count == 4
+    assert GroupRound(*objects, gates="WorkloadBasicPolicyDesiredCount=false").groups[0].desired_count is None
 
 
 def test_missing_group_does_not_block_without_gang_gate():
-    (parsed,) = Grouped(NODES, pod("p").member("g"), gates="GangScheduling=false").groups
+    (parsed,) = GroupRound(NODES, pod("p").member("g"), gates="GangScheduling=false").groups
     assert parsed.waits is None
     assert not parsed.constrained
 
 
 def test_classes_do_not_mix_groups():
-    round_ = Grouped(
+    round_ = GroupRound(
         NODES,
         group("g", gang=1),
         group("h", gang=1),
@@ -295,7 +295,7 @@ def test_classes_do_not_mix_groups():
     g0, g1, h, alone = (info.cls for info in round_.cluster.pods)
     assert g0 == g1
     assert len({g0, h, alone}) == 3
-    without = Grouped(NODES, pod("q").member("h"), pod("r"), gates="GenericWorkload=false")
+    without = GroupRound(NODES, pod("q").member("h"), pod("r"), gates="GenericWorkload=false")
     assert len({info.cls for info in without.cluster.pods}) == 1
 
 
@@ -310,7 +310,7 @@ def test_classes_do_not_mix_groups():
 )
 def test_running_members_pin_domains(nodes, pinned):
     running = [pod(f"r-{n}").member("g").on(n) for n in nodes]
-    round_ = Grouped(NODES, group("g", "rack", gang=1), running, pod("p").member("g"))
+    round_ = GroupRound(NODES, group("g", "rack", gang=1), running, pod("p").member("g"))
     domains = pinned_domains(round_.cluster, round_.state, round_.groups[0], "rack")
     values = round_.cluster.domains("rack").values
     assert {None if d == OFF_KEY else values[d] for d in domains} == pinned
@@ -323,7 +323,7 @@ def test_later_workload_version_resolves_template():
         "w",
         {"podGroupTemplates": [{"name": "half", "schedulingPolicy": {"gang": {"minCount": 2}}}]},
     )
-    (parsed,) = Grouped(NODES, later, pod("p").replica("w", "half").times(2)).groups
+    (parsed,) = GroupRound(NODES, later, pod("p").replica("w", "half").times(2)).groups
     assert parsed.min_count == 2
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import budget, key, namespace, node, pod
-from support.runners.filters import Look, profile
+from support.runners.filters import PodProbe, profile
 
 from kubestow.framework.rules.affinity import (
     matches_existing,
@@ -31,7 +31,7 @@ NODES = [
 
 
 def eligible(p, index):
-    look = Look(*NODES, p)
+    look = PodProbe(*NODES, p)
     return eligible_nodes(look.cluster, look.pod, constraints_of(look.cluster, look.pod)[index]).tolist()
 
 
@@ -93,7 +93,7 @@ def test_eligible_nodes_follow_keys_and_policies(p, index, expected):
     ],
 )
 def test_only_equivalent_constraints_share_group_key(one, other, same):
-    look = Look(*NODES, one, other)
+    look = PodProbe(*NODES, one, other)
     first, second = (
         group_key(look.cluster, i, hard_constraints(look.cluster, i)[0]) for i in look.cluster.pending
     )
@@ -101,7 +101,7 @@ def test_only_equivalent_constraints_share_group_key(one, other, same):
 
 
 def test_spread_matches_counts_pods_of_the_namespace_that_the_selector_names():
-    look = Look(
+    look = PodProbe(
         node("a", zone="z1"),
         P.spread("zone").spread("zone", select={}).spread("zone", select=None),
         pod("w").label(WEB).on("a"),
@@ -121,17 +121,17 @@ def test_spread_matches_counts_pods_of_the_namespace_that_the_selector_names():
 
 def test_a_profile_without_the_plugin_has_no_constraints():
     off = profile(multiPoint={"disabled": [{"name": "PodTopologySpread"}]})
-    look = Look(node("a"), P.spread("zone"), configuration=off)
+    look = PodProbe(node("a"), P.spread("zone"), configuration=off)
     assert constraints_of(look.cluster, look.pod) == ()
     only_scores = profile(filter={"disabled": [{"name": "PodTopologySpread"}]})
-    look = Look(node("a"), P.spread("zone"), configuration=only_scores)
+    look = PodProbe(node("a"), P.spread("zone"), configuration=only_scores)
     assert hard_constraints(look.cluster, look.pod) == ()
     assert fallen_back_constraints(look.cluster, look.pod) == ()
 
 
 def test_namespace_selector_differs_for_incoming_and_existing_pod():
     unlabelled = {"matchExpressions": [{"key": "team", "operator": "DoesNotExist"}]}
-    look = Look(
+    look = PodProbe(
         namespace("default", team="t"),
         node("a"),
         P.anti("hostname", namespace_selector=unlabelled).affinity("zone"),
@@ -148,5 +148,5 @@ def test_namespace_selector_differs_for_incoming_and_existing_pod():
 
 
 def test_budgets_without_a_selector_are_left_out():
-    look = Look(node("a"), pod("p"), budget("all", {}, allowed=1), budget("web", WEB, allowed=-1))
+    look = PodProbe(node("a"), pod("p"), budget("all", {}, allowed=1), budget("web", WEB, allowed=-1))
     assert [(b.key, b.allowed) for b in budgets(look.cluster)] == [("default/web", 0)]

@@ -1,7 +1,7 @@
 """The greedy baseline against fixed samples of cycles recorded from the real kube-scheduler, by release."""
 
 import pytest
-from support.assertions.recorded_traces import SAMPLES, cycle, group, number, ours, recorded, traces
+from support.assertions.recorded_traces import SAMPLES, computed_trace, cycle, group, number, recorded, traces
 
 TRACES = [
     pytest.param(version, path, id=f"{version}/{number(path)}")
@@ -12,7 +12,7 @@ TRACES = [
 
 @pytest.mark.parametrize("version, path", TRACES)
 def test_every_cycle_matches_real_scheduler(version, path):
-    real, actual = recorded(path), ours(version, path)
+    real, actual = recorded(path), computed_trace(version, path)
     assert list(map(cycle, actual["cycles"])) == list(map(cycle, real["cycles"]))
     assert list(map(group, actual.get("groups", []))) == list(map(group, real.get("groups", [])))
     assert actual.get("gated", []) == real.get("gated", [])

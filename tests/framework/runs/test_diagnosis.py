@@ -1,7 +1,7 @@
 import pytest
 from support.builders.core import budget, cluster, node, pod
 from support.builders.devices import claim, device_class, gpu, request, slice_on, user
-from support.runners.filters import Look
+from support.runners.filters import PodProbe
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.runs.diagnosis import diagnose
@@ -9,7 +9,7 @@ from kubestow.framework.state.state import State
 
 
 def diagnosis(*objects, end=None):
-    look = Look(*objects)
+    look = PodProbe(*objects)
     state = State.initial(look.cluster)
     if end:
         end(look, state)
@@ -62,7 +62,7 @@ def test_diagnosis_names_unknown_scheduler():
 
 def test_diagnosis_counts_nominated_pods():
     objects = (node("a", cpu="2"), pod("q").req(cpu="2").priority(9).nominated("a"), pod("p").req(cpu="2"))
-    look = Look(*objects)
+    look = PodProbe(*objects)
     assert look.state.nominated
     result = diagnose(look.cluster, look.state, look.pod)
     assert result.message.startswith("0/1 nodes are available: 1 Insufficient cpu.")
@@ -91,7 +91,7 @@ def test_diagnosis_depends_on_own_nomination_within_class():
 
 def test_an_error_on_one_node_ends_the_attempt():
     """Another node would take the pod: kube-scheduler does not get that far."""
-    look = Look(
+    look = PodProbe(
         [node("a"), node("b")],
         device_class("gpu", 'device.attributes["gpu.example.com"].healthy'),
         slice_on("a", gpu("a0")),

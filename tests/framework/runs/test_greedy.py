@@ -1,6 +1,6 @@
 import pytest
 from support.builders.core import budget, cluster, group, node, pod
-from support.runners.moves import in_words
+from support.runners.moves import format_moves
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.runs.greedy import run_to_quiescence
@@ -18,7 +18,7 @@ class Run:
 
     @property
     def steps(self):
-        return in_words(self.cluster, self.outcome.steps)
+        return format_moves(self.cluster, self.outcome.steps)
 
     @property
     def placed(self):

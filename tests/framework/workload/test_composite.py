@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import cluster, composite, group, node, pod
-from support.runners.moves import in_words
+from support.runners.moves import format_moves
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.runs.diagnosis import diagnose
@@ -21,7 +21,7 @@ class TreeRound:
 
     @property
     def steps(self):
-        return in_words(self.cluster, self.outcome.steps)
+        return format_moves(self.cluster, self.outcome.steps)
 
     @property
     def placed(self):

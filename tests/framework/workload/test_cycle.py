@@ -1,6 +1,6 @@
 import pytest
 from support.builders.core import budget, group, node, pod, workload
-from support.runners.groups import CURRENT, Grouped, profile, rack
+from support.runners.groups import CURRENT, GroupRound, profile, rack
 
 from kubestow.framework.definitions import names
 
@@ -28,7 +28,7 @@ def test_gang_starts_only_with_min_count_members(nodes, placed, configuration):
     """The worked example: free cpu 4 and 3, or 4 and 1; members ask for 2."""
     # The first node fills up first: it is the only one that takes a member's affinity.
     members = workers(4).nodes("hostname", "In", "a", "b")
-    round_ = Grouped(nodes, group("g", gang=3), members, configuration=configuration)
+    round_ = GroupRound(nodes, group("g", gang=3), members, configuration=configuration)
     assert sorted(round_.placed) == sorted(placed)
     assert sorted(round_.placed.values()) == sorted(placed.values())
 
@@ -134,14 +134,14 @@ ONE_RACK_EACH = [*rack("r1", ("a", 6)), *rack("r2", ("b", 8))]
     ],
 )
 def test_group_is_placed_within_one_domain(objects, placed, configuration):
-    actual = Grouped(*objects, configuration=configuration).placed
+    actual = GroupRound(*objects, configuration=configuration).placed
     assert {n: list(actual.values()).count(n) for n in set(actual.values())} == placed
 
 
 @FORMS
 def test_a_group_is_tried_at_the_place_of_its_first_member(configuration):
     """The lone pod comes between the first and the second member, and finds what the group has left."""
-    round_ = Grouped(
+    round_ = GroupRound(
         node("a", cpu="3"),
         group("g", gang=2),
         pod("p").member("g").req(cpu="1").created(9),
@@ -155,7 +155,7 @@ def test_a_group_is_tried_at_the_place_of_its_first_member(configuration):
 
 @FORMS
 def test_failed_group_reserves_nothing(configuration):
-    round_ = Grouped(
+    round_ = GroupRound(
         node("a", cpu="10"),
         group("huge", gang=3),
         group("modest", gang=1),
@@ -169,7 +169,7 @@ def test_failed_group_reserves_nothing(configuration):
 @FORMS
 def test_a_later_pass_tries_the_group_again(configuration):
     """A victim's room is enough for the gang as well, once it is gone."""
-    round_ = Grouped(
+    round_ = GroupRound(
         node("a", cpu="4"),
         group("g", gang=2),
         pod("v").req(cpu="4").on("a"),
@@ -185,19 +185,19 @@ def test_a_later_pass_tries_the_group_again(configuration):
 @pytest.mark.parametrize("count, bound", [(2, {}), (3, {"p-0": "a", "p-1": "a", "p-2": "a"})])
 def test_input_nominations_do_not_bind_partial_gang(count, bound, configuration):
     members = [pod(f"p-{k}").member("g").req(cpu="1").nominated("a") for k in range(count)]
-    round_ = Grouped(node("a"), group("g", gang=3), members, configuration=configuration)
+    round_ = GroupRound(node("a"), group("g", gang=3), members, configuration=configuration)
     assert round_.placed == bound
 
 
 def test_the_basic_policy_in_the_proposal_takes_all_or_none():
     nodes = [*rack("r1", ("a", 4)), *rack("r2", ("b", 2))]
-    assert Grouped(nodes, group("g", "rack"), workers(2)).placed == {"p-0": "a", "p-1": "a"}
-    assert Grouped(nodes, group("g", "rack"), workers(3)).placed == {}
+    assert GroupRound(nodes, group("g", "rack"), workers(2)).placed == {"p-0": "a", "p-1": "a"}
+    assert GroupRound(nodes, group("g", "rack"), workers(3)).placed == {}
 
 
 def test_the_basic_policy_in_the_current_form_takes_what_it_can():
     nodes = [*rack("r1", ("a", 4)), *rack("r2", ("b", 2))]
-    actual = Grouped(nodes, group("g", "rack"), workers(3), configuration=CURRENT).placed
+    actual = GroupRound(nodes, group("g", "rack"), workers(3), configuration=CURRENT).placed
     assert actual == {"p-0": "a", "p-1": "a"}
 
 
@@ -211,7 +211,7 @@ def test_unconstrained_basic_group_is_scheduled_pod_by_pod():
         pod("lone").req(cpu="1").priority(5).created(5),
         pod("q").member("g").req(cpu="1").priority(5).created(1),
     ]
-    assert Grouped(*objects).steps == ["bind p a", "mark v", "leave v", "bind lone a"]
+    assert GroupRound(*objects).steps == ["bind p a", "mark v", "leave v", "bind lone a"]
 
 
 @pytest.mark.parametrize(
@@ -224,14 +224,14 @@ def test_unconstrained_basic_group_is_scheduled_pod_by_pod():
     ],
 )
 def test_gang_is_enforced_only_with_its_gates(gates, placed):
-    round_ = Grouped(node("a", cpu="4"), group("g", gang=3), workers(3), gates=gates)
+    round_ = GroupRound(node("a", cpu="4"), group("g", gang=3), workers(3), gates=gates)
     assert set(round_.placed) == set(placed)
 
 
 def test_without_its_gate_the_rack_does_not_matter():
     objects = [rack("r1", ("a", 4)), rack("r2", ("b", 4)), group("g", "rack", gang=3), workers(3)]
-    assert Grouped(*objects).placed == {}
-    assert len(Grouped(*objects, gates="TopologyAwareWorkloadScheduling=false").placed) == 3
+    assert GroupRound(*objects).placed == {}
+    assert len(GroupRound(*objects, gates="TopologyAwareWorkloadScheduling=false").placed) == 3
 
 
 # -- which placement --
@@ -254,7 +254,7 @@ R1_OR_R2 = [*rack("r1", ("a", 4), ("b", 4)), *rack("r2", ("c", 6))]
 )
 def test_proposal_scorers_choose_placement(configuration, node_):
     """The worked example of the scorers."""
-    round_ = Grouped(R1_OR_R2, group("g", "rack", gang=3), workers(3), configuration=configuration)
+    round_ = GroupRound(R1_OR_R2, group("g", "rack", gang=3), workers(3), configuration=configuration)
     assert node_ in round_.placed.values()
 
 
@@ -264,11 +264,11 @@ def test_current_scorers_choose_placement():
     cpu = profile(workloadCycle="Current")
     cpu["profiles"][0]["pluginConfig"].append({"name": "NodeResourcesFit", "args": fit_args})
     assert set(
-        Grouped(R1_OR_R2, group("g", "rack", gang=3), workers(3), configuration=cpu).placed.values()
+        GroupRound(R1_OR_R2, group("g", "rack", gang=3), workers(3), configuration=cpu).placed.values()
     ) == {"c"}
     members = workers(3).req(memory="1Gi")
     both = [*rack("r1", ("a", 4), ("b", 4), memory="3Gi"), *rack("r2", ("c", 6), memory="64Gi")]
-    assert "a" in Grouped(both, group("g", "rack", gang=2), members, configuration=CURRENT).placed.values()
+    assert "a" in GroupRound(both, group("g", "rack", gang=2), members, configuration=CURRENT).placed.values()
 
 
 @pytest.mark.parametrize(
@@ -290,19 +290,19 @@ def test_current_scorers_choose_placement():
 )
 def test_desired_count_prefers_rack_with_spare_capacity(objects, gates, node_):
     racks = [*rack("r1", ("a", 4)), *rack("r2", ("b", 8))]
-    assert set(Grouped(racks, objects, workers(2), gates=gates).placed.values()) == {node_}
+    assert set(GroupRound(racks, objects, workers(2), gates=gates).placed.values()) == {node_}
 
 
 def test_a_tie_goes_to_the_smallest_domain():
     racks = [*rack("r10", ("a", 4)), *rack("r2", ("b", 4)), *rack("r1", ("c", 4))]
-    assert Grouped(racks, group("g", "rack", gang=1), workers(1)).placed == {"p-0": "c"}
+    assert GroupRound(racks, group("g", "rack", gang=1), workers(1)).placed == {"p-0": "c"}
 
 
 @pytest.mark.parametrize("configuration", [None, CURRENT], ids=["proposal", "current"])
 def test_the_placement_of_a_nominated_member_wins_a_tie(configuration):
     racks = [*rack("r1", ("a", 4)), *rack("r2", ("b", 4))]
     members = [pod("p").member("g").nominated("b"), pod("q").member("g")]
-    round_ = Grouped(racks, group("g", "rack", gang=2), members, configuration=configuration)
+    round_ = GroupRound(racks, group("g", "rack", gang=2), members, configuration=configuration)
     assert round_.placed == {"p": "b", "q": "b"}
 
 
@@ -316,7 +316,7 @@ FIRST = NONE_OF_2 + "minCount (3) cannot be satisfied: 2 scheduled, 0 remaining"
 @FORMS
 def test_constrained_group_reports_first_placement_failure(configuration):
     racks = [*rack("r1", ("a", 4)), *rack("r2", ("b", 2))]
-    round_ = Grouped(racks, group("g", "rack", gang=3), workers(3), configuration=configuration)
+    round_ = GroupRound(racks, group("g", "rack", gang=3), workers(3), configuration=configuration)
     generator = names.TOPOLOGY_PLACEMENT if configuration is None else names.TOPOLOGY_PLACEMENT_GENERATOR
     message = FIRST if configuration is None else f"{FIRST}, {NO_VICTIMS}"
     assert round_.left_out == {"p-0": message, "p-1": message, "p-2": SHORT}
@@ -331,7 +331,7 @@ NO_VICTIMS = "pod group preemption: No preemption victims found for incoming pod
 
 
 def test_remaining_members_are_skipped_once_min_count_is_unreachable():
-    round_ = Grouped(node("a", cpu="1"), group("g", gang=3), workers(4))
+    round_ = GroupRound(node("a", cpu="1"), group("g", gang=3), workers(4))
     message = "minCount (3) cannot be satisfied: 0 scheduled, 2 remaining"
     assert round_.left_out == {"p-0": SHORT, "p-1": SHORT, "p-2": message, "p-3": message}
 
@@ -355,26 +355,26 @@ def test_remaining_members_are_skipped_once_min_count_is_unreachable():
     ],
 )
 def test_untried_members_report_reason(objects, text):
-    round_ = Grouped(node("a"), *objects)
+    round_ = GroupRound(node("a"), *objects)
     assert round_.left_out.pop("p-0") == text
     assert round_.blocked_by["p-0"] == (names.GANG_SCHEDULING,)
 
 
 def test_gated_member_reports_its_gates():
-    round_ = Grouped(
+    round_ = GroupRound(
         node("a"), group("g", gang=2), workers(1), pod("held").member("g").gated("example.com/quota")
     )
     assert round_.left_out["held"] == "waiting for scheduling gates: [example.com/quota]"
 
 
 def test_surplus_member_reports_own_reason():
-    round_ = Grouped(A4_B3, group("g", gang=3), workers(4))
+    round_ = GroupRound(A4_B3, group("g", gang=3), workers(4))
     assert round_.left_out == {"p-3": "0/2 nodes are available: 2 Insufficient cpu."}
 
 
 @FORMS
 def test_running_gang_reports_no_schedulable_pods(configuration):
-    round_ = Grouped(
+    round_ = GroupRound(
         node("a", cpu="2"),
         group("g", gang=1),
         pod("r").member("g").req(cpu="2").on("a"),
@@ -389,14 +389,14 @@ def test_running_gang_reports_no_schedulable_pods(configuration):
 
 
 def test_member_is_scored_after_earlier_members():
-    cycles = Grouped(node("a"), node("b"), group("g", gang=2), workers(2)).trace
+    cycles = GroupRound(node("a"), node("b"), group("g", gang=2), workers(2)).trace
     first, second = (cycle["totals"] for cycle in cycles.values())
     assert first["a"] == first["b"]
     assert second["a"] < second["b"]
 
 
 def test_trace_of_scheduled_group_shows_placement():
-    cycles = Grouped(R1_OR_R2, group("g", "rack", gang=3), workers(3)).trace
+    cycles = GroupRound(R1_OR_R2, group("g", "rack", gang=3), workers(3)).trace
     assert [(name, c["result"], c["node"], c["podGroup"], c["placement"]) for name, c in cycles.items()] == [
         (f"p-{k}", "bound", "c", "default/g", "r2") for k in range(3)
     ]
@@ -405,7 +405,9 @@ def test_trace_of_scheduled_group_shows_placement():
 
 
 def test_trace_of_failed_group_shows_first_placement():
-    cycles = Grouped(rack("r1", ("a", 4)), rack("r2", ("b", 2)), group("g", "rack", gang=3), workers(3)).trace
+    cycles = GroupRound(
+        rack("r1", ("a", 4)), rack("r2", ("b", 2)), group("g", "rack", gang=3), workers(3)
+    ).trace
     assert {c["placement"] for c in cycles.values()} == {"r1"}
     assert [(c["result"], c["node"], c["feasible"], c["message"]) for c in cycles.values()] == [
         ("unschedulable", None, ["a"], FIRST),
@@ -418,14 +420,14 @@ def test_trace_of_failed_group_shows_first_placement():
 
 
 def test_members_of_incomplete_gang_have_no_cycle():
-    cycles = Grouped(node("a"), group("g", gang=3), workers(2), pod("lone")).trace
+    cycles = GroupRound(node("a"), group("g", gang=3), workers(2), pod("lone")).trace
     assert list(cycles) == ["lone"]
 
 
 def test_inconsistent_members_end_in_error():
     two = {"profiles": [{"schedulerName": "one"}, {"schedulerName": "two"}]}
     members = [pod("p").member("g").scheduler("one"), pod("q").member("g").scheduler("two")]
-    cycles = Grouped(node("a"), group("g", gang=1), members, configuration=two).trace
+    cycles = GroupRound(node("a"), group("g", gang=1), members, configuration=two).trace
     text = 'all pods in a single pod group should have the same .spec.schedulerName set, got: "two" and "one"'
     assert {(c["result"], c.get("error"), c["message"]) for c in cycles.values()} == {
         ("unschedulable", True, text)
@@ -436,16 +438,18 @@ def test_only_placed_group_consumes_capacity():
     """A later pod of the pass sees the members; one that failed leaves nothing behind."""
     objects = [node("a", cpu="4"), group("g", gang=3), pod("lone").req(cpu="4").created(1)]
     assert (
-        Grouped(*objects, pod("p").member("g").req(cpu="2").times(3).created(9)).trace["lone"]["node"] == "a"
+        GroupRound(*objects, pod("p").member("g").req(cpu="2").times(3).created(9)).trace["lone"]["node"]
+        == "a"
     )
     assert (
-        Grouped(*objects, pod("p").member("g").req(cpu="1").times(3).created(9)).trace["lone"]["node"] is None
+        GroupRound(*objects, pod("p").member("g").req(cpu="1").times(3).created(9)).trace["lone"]["node"]
+        is None
     )
 
 
 def test_proposal_does_not_preempt_despite_pdb_allowance():
     """Groups make no room: what is below them stays."""
-    round_ = Grouped(
+    round_ = GroupRound(
         node("a", cpu="2"),
         group("g", gang=1),
         pod("v").req(cpu="2").label(app="v").on("a"),
@@ -471,11 +475,13 @@ def test_trace_has_entry_for_each_tried_group(objects, result, statuses, configu
     """Only the placement that the members' cycles are of is kept."""
     nodes = rack("r1", ("a", 4))
     gang = 2 if result != "unschedulable" else 9
-    document = Grouped(nodes, group("g", "rack", gang=gang), *objects, configuration=configuration).document
+    document = GroupRound(
+        nodes, group("g", "rack", gang=gang), *objects, configuration=configuration
+    ).document
     actual = [(g["result"], [p["status"] for p in g["placements"]]) for g in document["groups"]]
     assert actual == ([(result, statuses)] if result else [])
     assert document["gated"] == ([] if result else ["default/p-0"])
 
 
 def test_a_trace_without_groups_has_no_entries_of_groups():
-    assert set(Grouped(node("a"), pod("p")).document) == {"version", "cycles"}
+    assert set(GroupRound(node("a"), pod("p")).document) == {"version", "cycles"}

@@ -14,7 +14,7 @@ from support.builders.devices import (
     slice_on,
     user,
 )
-from support.runners.groups import Grouped, profile, rack
+from support.runners.groups import GroupRound, profile, rack
 
 SHARED = profile(
     placementPlugins=["PlacementBinPackingPlugin", "PlacementPodCountScorerPlugin", "DRATestPlugin"]
@@ -99,17 +99,17 @@ ALL_OF_F2 = name("f2", "g0", "g1", "g2", "g3")
     ],
 )
 def test_shared_claims_generate_placements(objects, placements):
-    assert Grouped(NODES, CARDS, *objects, configuration=SHARED).placements() == placements
+    assert GroupRound(NODES, CARDS, *objects, configuration=SHARED).placements() == placements
 
 
 def test_local_devices_are_one_node_each():
     local = [device_class(), slice_on("a", gpu("g0")), slice_on("c", gpu("g0"))]
-    round_ = Grouped(NODES, local, GANG, claim("c", request("r")), members("c"), configuration=SHARED)
+    round_ = GroupRound(NODES, local, GANG, claim("c", request("r")), members("c"), configuration=SHARED)
     assert list(round_.placements().values()) == [["a"], ["c"]]
 
 
 def test_members_follow_their_devices():
-    round_ = Grouped(NODES, CARDS, GANG, FOUR, members("c", cpu="3"), configuration=SHARED)
+    round_ = GroupRound(NODES, CARDS, GANG, FOUR, members("c", cpu="3"), configuration=SHARED)
     assert round_.placed == {"p0": "c", "p1": "d"}
     allocation = round_.outcome.state.claims.allocations["default/c"]
     assert devices(allocation) == ["r=g0", "r=g1", "r=g2", "r=g3"]
@@ -117,7 +117,7 @@ def test_members_follow_their_devices():
 
 
 def test_first_member_allocates_shared_claim():
-    cycles = Grouped(NODES, CARDS, GANG, FOUR, members("c"), configuration=SHARED).trace
+    cycles = GroupRound(NODES, CARDS, GANG, FOUR, members("c"), configuration=SHARED).trace
     assert ["allocations" in cycle for cycle in cycles.values()] == [True, False]
 
 
@@ -125,11 +125,11 @@ def test_a_fabric_whose_nodes_are_too_small_is_passed_over():
     """One after another, the first member would settle for f1, where the second finds no room."""
     tight = [pod("x").req(cpu="3").on("b")]
     objects = [NODES, tight, CARDS, GANG, TWO, members("c", cpu="4")]
-    assert Grouped(*objects).placed == {}
-    assert Grouped(*objects, configuration=SHARED).placed == {"p0": "c", "p1": "d"}
+    assert GroupRound(*objects).placed == {}
+    assert GroupRound(*objects, configuration=SHARED).placed == {"p0": "c", "p1": "d"}
 
 
 def test_a_group_that_fails_takes_no_devices():
-    round_ = Grouped(NODES, CARDS, GANG, TWO, members("c", cpu="5"), configuration=SHARED)
+    round_ = GroupRound(NODES, CARDS, GANG, TWO, members("c", cpu="5"), configuration=SHARED)
     assert round_.placed == {}
     assert round_.outcome.state.claims.allocations == {}

@@ -11,7 +11,7 @@ from support.builders.devices import (
     slice_on,
     user,
 )
-from support.runners.groups import CURRENT, Grouped, rack
+from support.runners.groups import CURRENT, GroupRound, rack
 
 from kubestow.framework.workload.bin_packing import PlacementBinPacking
 from kubestow.framework.workload.pod_count import PlacementPodCountScorer
@@ -72,7 +72,7 @@ TWO_CPU = pod("p").member("g").req(cpu="2")
 )
 @pytest.mark.parametrize("configuration", [None, CURRENT], ids=["proposal", "current"])
 def test_topology_keys_generate_placements(objects, placements, configuration):
-    assert Grouped(NODES, *objects, TWO_CPU, configuration=configuration).placements() == placements
+    assert GroupRound(NODES, *objects, TWO_CPU, configuration=configuration).placements() == placements
 
 
 def test_crossing_keys_omit_empty_placements():
@@ -81,11 +81,11 @@ def test_crossing_keys_omit_empty_placements():
         node("b").label(rack="r1", power="p2"),
         node("c").label(rack="r2", power="p2"),
     ]
-    candidates = Grouped(nodes, group("g", "rack", "power"), TWO_CPU).placements()
+    candidates = GroupRound(nodes, group("g", "rack", "power"), TWO_CPU).placements()
     assert candidates == {"r1/p1": ["a"], "r1/p2": ["b"], "r2/p2": ["c"]}
 
 
-class Scored(Grouped):
+class Scored(GroupRound):
     """Scores of the placements of the one group, with given members on nodes."""
 
     def score(self, make, **assignment):

@@ -3,7 +3,7 @@
 import pytest
 from support.builders.core import budget, group, node, pod
 from support.builders.devices import claim, device_class, gpu, slice_on, user
-from support.runners.groups import CURRENT, Grouped
+from support.runners.groups import CURRENT, GroupRound
 
 from kubestow.framework.workload.preemption import NO_PLUGIN
 
@@ -185,15 +185,15 @@ PAIR = member().times(2)
     ],
 )
 def test_group_preemption_produces_expected_steps(objects, steps):
-    assert Grouped(*objects, configuration=CURRENT).steps == steps
+    assert GroupRound(*objects, configuration=CURRENT).steps == steps
 
 
 def test_proposal_does_not_preempt_for_groups():
-    assert Grouped(TWO, GANG, PAIR, *BOTH).steps == []
+    assert GroupRound(TWO, GANG, PAIR, *BOTH).steps == []
 
 
 def test_victims_are_attributed_to_member_on_their_node():
-    round_ = Grouped(TWO, GANG, PAIR, *BOTH, configuration=CURRENT)
+    round_ = GroupRound(TWO, GANG, PAIR, *BOTH, configuration=CURRENT)
     nominations = {
         round_.name(i): [round_.name(j) for j in victims]
         for i, (_, victims) in round_.outcome.nominations.items()
@@ -211,7 +211,7 @@ def test_trace_of_preempting_group_shows_nominations():
         running_pod("w", "b"),
         budget("keep", app="v", allowed=0),
     ]
-    cycles = Grouped(*objects, configuration=CURRENT).trace
+    cycles = GroupRound(*objects, configuration=CURRENT).trace
     assert [(c["result"], c["node"], c["victims"], c["pdbViolations"]) for c in cycles.values()] == [
         ("nominated", "a", ["default/v"], 1),
         ("nominated", "b", ["default/w"], 0),
@@ -222,7 +222,7 @@ def test_trace_of_preempting_group_shows_nominations():
 def test_a_nominated_group_holds_its_nodes():
     """A later pod of the same priority finds no room, one more important takes it."""
     objects = [TWO, GANG, PAIR.created(9), *BOTH]
-    same = Grouped(*objects, pod("late").req(cpu="1").priority(10).created(1), configuration=CURRENT)
+    same = GroupRound(*objects, pod("late").req(cpu="1").priority(10).created(1), configuration=CURRENT)
     assert same.placed == {"p-0": "a", "p-1": "b"}
     assert same.trace["late"]["result"] == "unschedulable"
 
@@ -261,6 +261,6 @@ NOT_HELPFUL = "pod group preemption: Preemption is not helpful for scheduling"
     ],
 )
 def test_failed_group_preemption_reports_reason(objects, configuration, text):
-    reason = Grouped(*objects, configuration=configuration).cycle().rejection_reason
+    reason = GroupRound(*objects, configuration=configuration).cycle().rejection_reason
     assert reason.startswith("0/1 placements are available, first placement status: minCount (")
     assert reason.endswith(f", {text}")

@@ -3,7 +3,7 @@
 import pytest
 from support.builders.core import group, node, pod, workload
 from support.builders.devices import claim, device_class, gpu, slice_on, user
-from support.runners.groups import CURRENT, Grouped, profile, rack
+from support.runners.groups import CURRENT, GroupRound, profile, rack
 
 from kubestow.framework.definitions import names
 from kubestow.framework.workload.proposal import Proposal
@@ -22,7 +22,7 @@ NOT_PERMITTED = (
 NO_VICTIMS = "No preemption victims found for incoming preemptor"
 
 
-class Round(Grouped):
+class Round(GroupRound):
     """A round of 1.36."""
 
     def __init__(self, *objects, **options):
@@ -50,7 +50,7 @@ def member(name="p", *, cpu="2", of="g"):
     ],
 )
 def test_release_and_profile_select_variant(release, configuration, variant):
-    round_ = Grouped(
+    round_ = GroupRound(
         node("a"), group("g"), pod("p").member("g"), release=release, configuration=configuration
     )
     assert type(round_.variant) is variant
@@ -103,7 +103,7 @@ def test_gated_member_holds_no_nomination():
     late = pod("late").req(cpu="2").priority(-1)
     objects = [node("a", cpu="2"), group("g", gang=2), member().nominated("a"), late]
     assert Round(*objects).placed == {"late": "a"}
-    assert Grouped(*objects).trace["late"]["result"] == "unschedulable"  # the proposal's do
+    assert GroupRound(*objects).trace["late"]["result"] == "unschedulable"  # the proposal's do
 
 
 def test_evicted_members_do_not_count_towards_min_count():

@@ -5,7 +5,7 @@ from random import Random
 import numpy as np
 import pytest
 from support.builders.core import budget, cluster, group, node, pod
-from support.runners.groups import Grouped
+from support.runners.groups import GroupRound
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.budget_ledger import PdbTracker
@@ -29,7 +29,7 @@ GANG = group("g", gang=2, priority=10)
 TEXT = "0/1 placements are available, first placement status: pod group is unschedulable"
 
 
-class Round(Grouped):
+class Round(GroupRound):
     """A round of 1.36."""
 
     def __init__(self, *objects, **options):

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from support.builders.core import cluster, group, node, pod
 from support.paths import ROOT
-from support.runners.groups import CURRENT, Grouped, profile, rack
+from support.runners.groups import CURRENT, GroupRound, profile, rack
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.budget_ledger import PdbTracker
@@ -27,7 +27,7 @@ from kubestow.models.errors import KubestowError
 
 
 def test_the_proposal_is_the_default():
-    round_ = Grouped(node("a"), group("g", gang=1), pod("p").member("g"))
+    round_ = GroupRound(node("a"), group("g", gang=1), pod("p").member("g"))
     assert isinstance(round_.variant, Proposal)
     assert [
         p.name for p in (*round_.variant.generators, *round_.variant.states, *round_.variant.scorers)
@@ -39,7 +39,7 @@ def test_the_proposal_is_the_default():
 
 
 def test_profile_selects_current_variant():
-    round_ = Grouped(node("a"), group("g", gang=1), pod("p").member("g"), configuration=CURRENT)
+    round_ = GroupRound(node("a"), group("g", gang=1), pod("p").member("g"), configuration=CURRENT)
     assert isinstance(round_.variant, V1_37)
     assert [p.name for p in (*round_.variant.generators, *round_.variant.scorers)] == [
         names.TOPOLOGY_PLACEMENT_GENERATOR,
@@ -51,7 +51,7 @@ def test_profile_selects_current_variant():
 def test_each_scheduler_uses_variant_of_its_profile():
     two = {"profiles": [{"schedulerName": "old"}, {"schedulerName": "new", **CURRENT["profiles"][0]}]}
     pods = [pod("p").member("g").scheduler("old"), pod("q").member("h").scheduler("new")]
-    round_ = Grouped(node("a"), group("g"), group("h"), pods, configuration=two)
+    round_ = GroupRound(node("a"), group("g"), group("h"), pods, configuration=two)
     # The proposal leaves the basic policy to the usual cycle, the current form does not.
     assert ["podGroup" in cycle for cycle in round_.trace.values()] == [False, True]
 
@@ -94,7 +94,7 @@ def test_percentage_limits_scored_placements(global_percentage, profile_percenta
         "percentageOfPlacementsToScore": global_percentage,
         "profiles": [{**CURRENT["profiles"][0], "percentageOfPlacementsToScore": profile_percentage}],
     }
-    round_ = Grouped(node("a"), group("g", gang=1), pod("p").member("g"), configuration=configuration)
+    round_ = GroupRound(node("a"), group("g", gang=1), pod("p").member("g"), configuration=configuration)
     placements = [Placement(str(k), np.ones(nodes, dtype=bool)) for k in range(racks)]
     assert round_.variant.enough(placements) == enough
 
@@ -104,8 +104,8 @@ def test_the_search_ends_with_enough_feasible_placements():
     racks = [*rack("r1", ("a", 1)), *rack("r2", ("b", 8)), *rack("r3", ("c", 2))]
     objects = [racks, group("g", "rack", gang=1), pod("p").member("g").req(cpu="2")]
     one = {**CURRENT, "percentageOfPlacementsToScore": 34}
-    assert Grouped(*objects, configuration=one).placed == {"p": "b"}
-    assert Grouped(*objects, configuration=CURRENT).placed == {"p": "c"}
+    assert GroupRound(*objects, configuration=one).placed == {"p": "b"}
+    assert GroupRound(*objects, configuration=CURRENT).placed == {"p": "c"}
 
 
 # -- plugins of one's own --
@@ -167,7 +167,7 @@ def with_plugins(round_, log, **options):
 
 def test_placement_plugins_are_called_in_phase_order():
     log = Log()
-    round_ = Grouped(node("a"), node("b"), group("g", gang=2), pod("p").member("g").times(2))
+    round_ = GroupRound(node("a"), node("b"), group("g", gang=2), pod("p").member("g").times(2))
     with_plugins(round_, log)
     cycle = round_.cycle()
     assert cycle.attempt.placement.name == "/1"
@@ -183,14 +183,14 @@ def test_placement_plugins_are_called_in_phase_order():
 
 def test_placement_that_cannot_be_assumed_is_skipped():
     log = Log()
-    round_ = Grouped(node("a"), node("b"), group("g", gang=2), pod("p").member("g").times(2))
+    round_ = GroupRound(node("a"), node("b"), group("g", gang=2), pod("p").member("g").times(2))
     with_plugins(round_, log, refuse=["/1"])
     assert round_.cycle().attempt.placement.name == "/0"
     assert "revert /1" not in log.lines
 
 
 def test_group_cycle_does_not_modify_state():
-    round_ = Grouped(rack("r1", ("a", 4)), group("g", "rack", gang=2), pod("p").member("g").times(2))
+    round_ = GroupRound(rack("r1", ("a", 4)), group("g", "rack", gang=2), pod("p").member("g").times(2))
     before = round_.state.version, round_.state.node_of.tolist()
     assert round_.cycle().placed
     assert (round_.state.version, round_.state.node_of.tolist()) == before
@@ -240,7 +240,7 @@ def test_greedy_respects_group_rules(seed, configuration):
 @pytest.mark.parametrize("seed", range(60))
 def test_pruning_keeps_best_placement(seed):
     """The best of all placements, each tried, is the one that the cycle finds."""
-    round_ = Grouped(*random_round(seed))
+    round_ = GroupRound(*random_round(seed))
     run, state, pdb_tracker = round_.cluster, round_.state, PdbTracker(round_.cluster)
     for one in round_.groups:
         if one.waits is not None or not one.pending or not one.constrained:
@@ -264,7 +264,7 @@ def test_pruning_keeps_best_placement(seed):
 
 
 def test_variant_is_cached_per_profile():
-    round_ = Grouped(node("a"), group("g", gang=1), pod("p").member("g"), configuration=profile())
+    round_ = GroupRound(node("a"), group("g", gang=1), pod("p").member("g"), configuration=profile())
     assert round_.variant is round_.variant
 
 

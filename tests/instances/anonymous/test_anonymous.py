@@ -13,7 +13,7 @@ from support.assertions.plans import OPTIONS, check_same
 from support.generators.devices import tiny_devices, tiny_mixed
 from support.generators.group_trees import tiny_trees
 from support.generators.groups import tiny_groups
-from support.generators.metamorphic import written
+from support.generators.metamorphic import to_documents
 from support.generators.rounds import small, tiny
 from support.generators.volumes import tiny_volumes
 
@@ -149,7 +149,7 @@ MAKERS = [tiny, small, tiny_groups, tiny_devices, tiny_mixed, tiny_volumes, tiny
 @given(st.sampled_from(MAKERS), st.integers(min_value=0, max_value=10_000))
 def test_a_random_round_is_the_same_for_greedy(make, seed):
     made = make(seed)
-    raw = written(made)
+    raw = to_documents(made)
     given = {"feature_gates": made.feature_gates}
     before, after = snapshot_of(raw, **given), snapshot_of(made_anonymous(raw), **given)
     release = {"kube_version": made.kube_version}
@@ -161,7 +161,7 @@ def test_a_random_round_is_the_same_for_greedy(make, seed):
 @given(st.sampled_from(MAKERS), st.integers(min_value=0, max_value=10_000))
 def test_a_random_round_has_the_same_optimum(make, seed):
     made = make(seed)
-    raw = written(made)
+    raw = to_documents(made)
     given = {"feature_gates": made.feature_gates}
     release = {"kube_version": made.kube_version}
     before = replace(snapshot_of(raw, **given), **release)

@@ -10,14 +10,14 @@ from hypothesis import strategies as st
 from support.builders.ecosystem import template
 from support.fakes.list_server import (
     FakeCluster,
-    broken,
-    busy,
-    cut,
-    fine,
-    forgotten,
-    moved,
+    cut_connection,
+    expired,
+    expired_with_token,
+    invalid_json,
+    no_fault,
     raw_objects,
     serving,
+    too_many_requests,
 )
 from support.paths import ROOT
 
@@ -133,20 +133,29 @@ def test_nothing_is_asked_but_discovery_and_lists_of_what_is_read():
 
 
 WHOLE = [
-    pytest.param([busy("7")], [7.0], "", id="A busy server is asked again after as long as it says"),
-    pytest.param([busy()], [0.2], "", id="A busy server that does not say how long is asked again soon"),
-    pytest.param([busy("86400")], [LONGEST_WAIT], "", id="No server makes us wait for a day"),
-    pytest.param([busy("soon")], [0.2], "", id="A time that is no number is none"),
-    pytest.param([cut], [0.2], "", id="A first page that is cut off is asked for again"),
-    pytest.param([fine, cut, cut], [0.2, 0.4], "", id="A later page that is cut off twice, too"),
     pytest.param(
-        [fine, forgotten("3:")],
+        [too_many_requests("7")], [7.0], "", id="A busy server is asked again after as long as it says"
+    ),
+    pytest.param(
+        [too_many_requests()], [0.2], "", id="A busy server that does not say how long is asked again soon"
+    ),
+    pytest.param([too_many_requests("86400")], [LONGEST_WAIT], "", id="No server makes us wait for a day"),
+    pytest.param([too_many_requests("soon")], [0.2], "", id="A time that is no number is none"),
+    pytest.param([cut_connection], [0.2], "", id="A first page that is cut off is asked for again"),
+    pytest.param(
+        [no_fault, cut_connection, cut_connection],
+        [0.2, 0.4],
+        "",
+        id="A later page that is cut off twice, too",
+    ),
+    pytest.param(
+        [no_fault, expired("3:")],
         [],
         "pages may be inconsistent",
         id="A forgotten list goes on with the token that the server offers",
     ),
     pytest.param(
-        [fine, fine, forgotten()],
+        [no_fault, no_fault, expired()],
         [],
         "pages may be inconsistent",
         id="A forgotten list without a token is begun anew and each object comes once",
@@ -168,12 +177,16 @@ def test_the_list_is_whole(small_pages, faults, waits, note):
 
 def lost(handler):
     """A list that was begun is forgotten altogether."""
-    return "continue=" in handler.path and forgotten()(handler)
+    return "continue=" in handler.path and expired()(handler)
 
 
 @pytest.mark.slow
 @settings(max_examples=8)
-@given(st.lists(st.sampled_from([fine, cut, busy(), moved, lost]), max_size=8))
+@given(
+    st.lists(
+        st.sampled_from([no_fault, cut_connection, too_many_requests(), expired_with_token, lost]), max_size=8
+    )
+)
 def test_whatever_goes_wrong_a_list_is_whole_or_an_error(faults):
     with pytest.MonkeyPatch.context() as patch, serving(bundled()) as cluster:
         patch.setattr(pages, "LIMIT", 3)
@@ -205,19 +218,23 @@ def counting(handler):
 
 HOPELESS = [
     pytest.param(
-        [busy("1")] * MAX_ATTEMPTS, "does not answer .* after 6 tries: too many", id="A server stays busy"
+        [too_many_requests("1")] * MAX_ATTEMPTS,
+        "does not answer .* after 6 tries: too many",
+        id="A server stays busy",
     ),
     pytest.param(
-        [cut] * MAX_ATTEMPTS, "does not answer .* the connection was lost", id="A page is always cut off"
+        [cut_connection] * MAX_ATTEMPTS,
+        "does not answer .* the connection was lost",
+        id="A page is always cut off",
     ),
-    pytest.param([fine, *[forgotten()] * 5], "token expired 5 times", id="A list is always forgotten"),
+    pytest.param([no_fault, *[expired()] * 5], "token expired 5 times", id="A list is always forgotten"),
     pytest.param(
         [sending(["x", 3])],
         r"/pods: page 1: items\[0\] must be an object",
         id="A list has what is no object",
     ),
     pytest.param(
-        [fine, sending([{"metadata": {"name": "p"}}, None])],
+        [no_fault, sending([{"metadata": {"name": "p"}}, None])],
         r"/pods: page 2: items\[1\] must be an object",
         id="A later page has what is no object",
     ),
@@ -228,7 +245,7 @@ HOPELESS = [
         id="A server repeats a token",
     ),
     pytest.param([counting] * 500, "/pods: pagination loops", id="A server counts for ever"),
-    pytest.param([broken], "is not a JSON object; check the API", id="What answers is something else"),
+    pytest.param([invalid_json], "is not a JSON object; check the API", id="What answers is something else"),
 ]
 
 
@@ -237,7 +254,7 @@ def test_the_end_is_one_clear_line(small_pages, monkeypatch, faults, words):
     monkeypatch.setattr(pages, "_MAX_RESTARTS", 5)
     cluster = bundled()
     if "expired" in words:  # every beginning gets a first page
-        faults = [fine, forgotten()] * 5
+        faults = [no_fault, expired()] * 5
     cluster.faults[PODS] += faults
     with serving(cluster), pytest.raises(KubestowError, match=words):
         Fetched(cluster)

@@ -4,7 +4,7 @@ import os
 import sys
 
 import pytest
-from support.builders.traces import CRON_JOB, DEPLOYMENT, START, event, pod, written
+from support.builders.traces import CRON_JOB, DEPLOYMENT, START, event, pod, write_simkube_trace
 from support.paths import EXTERNAL_DATA
 from support.runners.simulation import Run
 
@@ -23,7 +23,9 @@ def trace(tmp_path):
 
 
 def test_events_are_at_their_times_from_the_first_one_on(trace):
-    written(trace, event(0), event(0, DEPLOYMENT, pod("a")), event(90, pod("b"), deleted=[DEPLOYMENT]))
+    write_simkube_trace(
+        trace, event(0), event(0, DEPLOYMENT, pod("a")), event(90, pod("b"), deleted=[DEPLOYMENT])
+    )
     found = load_sktrace(trace)
     told = [
         (item.at // SECOND, [(made.kind, made.key) for made in item.action.objects])
@@ -47,21 +49,21 @@ def test_a_pod_that_finished_runs_as_long_again(trace):
         ("v1.Pod", 7): [{"Finished": [START, START + 1]}],
         ("v1.Pod",): None,
     }
-    written(trace, event(0, pod("a"), pod("b"), DEPLOYMENT), lives=lives)
+    write_simkube_trace(trace, event(0, pod("a"), pod("b"), DEPLOYMENT), lifecycles=lives)
     [put] = load_sktrace(trace).events
     times = {item.key: item.metadata.annotations.get(RUNS_FOR) for item in put.action.objects}
     assert times == {"shop/a": str(30 * SECOND), "shop/b": None, "shop/web": None}
 
 
 def test_where_a_pod_ran_is_left_out(trace):
-    written(trace, event(0, {**pod("a", nodeName="gone"), "status": {"phase": "Running"}}))
+    write_simkube_trace(trace, event(0, {**pod("a", nodeName="gone"), "status": {"phase": "Running"}}))
     [put] = load_sktrace(trace).events
     assert not put.action.objects[0].spec.node_name
     assert put.action.objects[0].status.phase == "Pending"
 
 
 def test_kinds_that_play_no_part_are_noted_and_time_goes_on(trace):
-    written(trace, event(0, CRON_JOB), event(60, deleted=[CRON_JOB]))
+    write_simkube_trace(trace, event(0, CRON_JOB), event(60, deleted=[CRON_JOB]))
     found = load_sktrace(trace)
     assert found.notes == ("the trace has kinds that play no part: 1 CronJob",)
     assert (found.events, found.end) == ((), 60 * SECOND)
@@ -69,7 +71,7 @@ def test_kinds_that_play_no_part_are_noted_and_time_goes_on(trace):
 
 def test_a_scenario_runs_a_trace_to_a_minute_after_its_end(trace):
     lives = {("v1.Pod", "shop/a"): [{"Finished": [START, START + 20]}]}
-    written(trace, event(0, pod("a")), event(30, DEPLOYMENT, CRON_JOB), lives=lives)
+    write_simkube_trace(trace, event(0, pod("a")), event(30, DEPLOYMENT, CRON_JOB), lifecycles=lives)
     scenario = trace.with_name("s.yaml")
     cluster = 'cluster: {nodes: [{count: 1, allocatable: {cpu: "2"}}]}'
     scaled = "events: [{at: 40s, scale: Deployment shop/web, replicas: 3}]"
@@ -87,7 +89,7 @@ def test_a_scenario_runs_a_trace_to_a_minute_after_its_end(trace):
 
 @pytest.mark.parametrize("cluster", ["{nodes: []}", "{}", "{objects: []}"])
 def test_a_trace_without_any_node_to_run_on_is_refused(trace, cluster):
-    written(trace, event(0, pod("a")))
+    write_simkube_trace(trace, event(0, pod("a")))
     scenario = trace.with_name("s.yaml")
     scenario.write_text(f"trace: {trace.name}\ncluster: {cluster}")
     with pytest.raises(InputError, match=r"s\.yaml: cluster\.nodes: no nodes: a trace has no nodes"):
@@ -98,24 +100,48 @@ def test_a_trace_without_any_node_to_run_on_is_refused(trace, cluster):
 
 
 def cut(path):
-    path.write_bytes(written(path, event(0, DEPLOYMENT)).read_bytes()[:200])
+    path.write_bytes(write_simkube_trace(path, event(0, DEPLOYMENT)).read_bytes()[:200])
 
 
 def glued(path):
-    path.write_bytes(written(path, event(0, DEPLOYMENT)).read_bytes() * 2)
+    path.write_bytes(write_simkube_trace(path, event(0, DEPLOYMENT)).read_bytes() * 2)
 
 
 EMPTY = pod("a", containers=[])
 CROWD = {**DEPLOYMENT, "spec": {**DEPLOYMENT["spec"], "replicas": 10**6}}
 NO_KEY = b"\x82\xa7version\x02\xa6events\x91\x81\x80\x01"  # {version: 2, events: [{{}: 1}]}
 REFUSED = {
-    "another version": (lambda path: written(path, version=1), "version", "must be 2, not version 1"),
-    "no version": (lambda path: written(path, version=None), "version", "not a trace without a version"),
-    "time that runs back": (lambda path: written(path, event(5), event(0)), "events[1].ts", "must not be"),
-    "an event without a time": (lambda path: written(path, {}), "events[0].ts", "a time in whole seconds"),
-    "what is no object": (lambda path: written(path, event(0, "a")), "events[0].applied_objs[0]", "is no"),
-    "a pod of nothing": (lambda path: written(path, event(0, EMPTY)), "Pod shop/a", "spec.containers"),
-    "a crowd": (lambda path: written(path, event(0, CROWD)), "spec", "the limit is 150000"),
+    "another version": (
+        lambda path: write_simkube_trace(path, version=1),
+        "version",
+        "must be 2, not version 1",
+    ),
+    "no version": (
+        lambda path: write_simkube_trace(path, version=None),
+        "version",
+        "not a trace without a version",
+    ),
+    "time that runs back": (
+        lambda path: write_simkube_trace(path, event(5), event(0)),
+        "events[1].ts",
+        "must not be",
+    ),
+    "an event without a time": (
+        lambda path: write_simkube_trace(path, {}),
+        "events[0].ts",
+        "a time in whole seconds",
+    ),
+    "what is no object": (
+        lambda path: write_simkube_trace(path, event(0, "a")),
+        "events[0].applied_objs[0]",
+        "is no",
+    ),
+    "a pod of nothing": (
+        lambda path: write_simkube_trace(path, event(0, EMPTY)),
+        "Pod shop/a",
+        "spec.containers",
+    ),
+    "a crowd": (lambda path: write_simkube_trace(path, event(0, CROWD)), "spec", "the limit is 150000"),
     "a file that ends too early": (cut, "", "ends too early"),
     "two traces in one file": (glued, "", "it has trailing data"),
     "a text": (lambda path: path.write_text("kind: Scenario"), "", "is not MessagePack"),
@@ -136,7 +162,7 @@ def test_what_is_no_trace_is_told_in_one_line(make, field, words, trace):
 
 
 def test_the_extra_that_is_missing_is_named(trace, monkeypatch):
-    written(trace, event(0))
+    write_simkube_trace(trace, event(0))
     monkeypatch.setitem(sys.modules, "msgpack", None)
     with pytest.raises(KubestowError, match=r"pip install 'kubestow\[traces\]'"):
         load_sktrace(trace)

@@ -16,7 +16,7 @@ from support.generators.groups import tiny_groups
 from support.generators.guards import tiny_guards
 from support.generators.rounds import small
 from support.generators.volumes import tiny_volumes
-from support.runners.apply import Client, Unexpected, cluster_of, faults, run_script
+from support.runners.apply import Client, UnexpectedResponse, cluster_of, faults, run_script
 
 from kubestow.instances import catalogue
 from kubestow.planners.apply.requests import requests_of
@@ -270,6 +270,6 @@ def test_what_has_changed_meanwhile_ends_it(name, kind, changed, fields, done, t
     documents, [plan, *_] = solved(manifest(ROUNDS[name]), tmp_path)
     change(documents, kind, changed, **fields)
     server = ApiServer(documents)
-    with pytest.raises(Unexpected):
+    with pytest.raises(UnexpectedResponse):
         carry_out(server, plan)
     assert len(server.log) == done

@@ -5,10 +5,10 @@ from random import Random
 
 import pytest
 from support.assertions.expected_optima import high, low
-from support.assertions.plans import OPTIONS, told
+from support.assertions.plans import OPTIONS, failure_report
 from support.builders.core import budget, cluster, group, node, pod
 from support.builders.storage import NOW, WAIT, volume
-from support.generators.guards import contested
+from support.generators.guards import guard_round
 from support.oracle.exhaustive import best_plan
 
 from kubestow.framework.build import build_cluster
@@ -171,7 +171,7 @@ def test_no_bound_is_named_where_all_copies_that_were_tried_fit(monkeypatch):
 def test_the_number_is_that_of_the_exhaustive_search(seed, evict):
     """The search tries the round as it is written: copies by hand, priorities and guards not doubled."""
     rng = Random(seed)
-    base = contested(rng, f"fit-{seed}")
+    base = guard_round(rng, f"fit-{seed}")
     base = replace(base, pods=tuple(p for p in base.pods if p.spec.node_name or rng.random() < 0.5))
     priority = rng.choice((15, 25))  # a level of its own
     item = pod("x").label(app=rng.choice("xy")).req(cpu="1").priority(priority)
@@ -183,7 +183,9 @@ def test_the_number_is_that_of_the_exhaustive_search(seed, evict):
     if not found.stats.admissible:
         pytest.skip("greedy's inadmissible outcome is better than every plan")
     _, wanted = best.tiers[f"scheduled[priority={priority}]"]
-    assert found.optimal.copies == wanted, told(tried, f"{found.optimal.copies} copies of {wanted}", best)
+    assert found.optimal.copies == wanted, failure_report(
+        tried, f"{found.optimal.copies} copies of {wanted}", best
+    )
     assert found.optimal.proven
 
 
@@ -191,7 +193,7 @@ def test_the_number_is_that_of_the_exhaustive_search(seed, evict):
 def test_the_number_of_gangs_is_that_of_the_exhaustive_search(seed):
     """Gangs that are counted as plain pods first, beside what runs and waits, one of whose sizes is one."""
     rng = Random(seed)
-    base = contested(rng, f"fit-gangs-{seed}")
+    base = guard_round(rng, f"fit-gangs-{seed}")
     base = replace(base, pods=tuple(p for p in base.pods if rng.random() < 0.6))
     size, priority = rng.choice((1, 2, 2, 3)), rng.choice((15, 25))
     item = pod("x").label(app=rng.choice("xy")).req(cpu="1").priority(priority)
@@ -214,7 +216,9 @@ def test_the_number_of_gangs_is_that_of_the_exhaustive_search(seed):
     best = best_plan(build_cluster(tried))
     found = fit(base, copied, asked(most=3), OPTIONS)
     _, wanted = best.tiers[f"scheduled[priority={priority}]"]
-    assert size * found.optimal.copies == wanted, told(tried, f"{found.optimal.copies} copies", best)
+    assert size * found.optimal.copies == wanted, failure_report(
+        tried, f"{found.optimal.copies} copies", best
+    )
     assert found.optimal.proven
 
 

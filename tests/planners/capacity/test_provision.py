@@ -3,7 +3,7 @@
 import pytest
 from support.assertions.plans import OPTIONS
 from support.builders.core import cluster, group, key, node, pod
-from support.generators.purchases import best_worth, tiny_purchase
+from support.generators.purchases import best_objective, tiny_purchase
 from support.oracle.filter_estimator import Filters
 from support.sweeps import few_or_all
 
@@ -169,7 +169,7 @@ def searched(round_):
 def held(seed):
     """Hold the search of a round to the exhaustive one."""
     round_ = tiny_purchase(seed)
-    best = best_worth(round_)
+    best = best_objective(round_)
     if best is None:
         with pytest.raises(KubestowError):
             searched(round_)
@@ -230,7 +230,7 @@ def test_each_method_alone_respects_the_exhaustive_optimum(seed, names, monkeypa
         compile_all()
     only(monkeypatch, *names)
     round_ = tiny_purchase(seed)
-    if (best := best_worth(round_)) is None:
+    if (best := best_objective(round_)) is None:
         with pytest.raises(KubestowError):
             searched(round_)
         return

@@ -4,7 +4,7 @@ import json
 from dataclasses import replace
 
 import pytest
-from support.assertions.plans import told as words
+from support.assertions.plans import failure_report as words
 from support.builders.core import cluster, group, node, pod
 from support.builders.devices import (
     alternative,

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 from click.testing import CliRunner
-from support.assertions.plans import told as words
+from support.assertions.plans import failure_report as words
 from support.builders.core import budget, cluster, group, node, pod
 from support.builders.devices import claim, device_class, gpu, request, slice_on, user
 from support.generators.devices import tiny_devices

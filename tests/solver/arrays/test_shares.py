@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 from support.assertions.plans import OPTIONS
-from support.generators.device_shares import drawn, on_shelf, round_of, sharing, shelf
+from support.generators.device_shares import gpu_node, pod_with_share, random_shares, round_of, running_share
 from support.runners.kernels import model_of
 from support.runners.search_params import only_methods, search_with
 
@@ -26,39 +26,46 @@ def placements(snapshot):
 
 
 def test_a_running_pod_reduces_the_free_capacity_of_its_card_only():
-    snapshot = round_of(shelf("a", "1000", "1000"), on_shelf("old", "a", "g1", "300"), sharing("new", "600"))
+    snapshot = round_of(
+        gpu_node("a", "1000", "1000"), running_share("old", "a", "g1", "300"), pod_with_share("new", "600")
+    )
     shares = model_of(snapshot).shares
     assert (shares.free.tolist(), shares.size.tolist(), shares.count.tolist()) == ([[1000, 700]], [600], [1])
 
 
 def test_a_share_is_not_split_over_two_devices():
-    snapshot = round_of(shelf("a", "1000", "1000"), *(sharing(f"p{k}", "600", cpu="100m") for k in range(3)))
+    snapshot = round_of(
+        gpu_node("a", "1000", "1000"), *(pod_with_share(f"p{k}", "600", cpu="100m") for k in range(3))
+    )
     assert placements(snapshot) == [(2, 2)]
 
 
 def test_small_shares_are_packed_so_that_whole_devices_stay_free():
-    small = [sharing(f"a{k}", "500", cpu="100m") for k in range(4)]
-    whole = [sharing(f"b{k}", "1000", cpu="100m") for k in range(2)]
-    several = sharing("c", "1000", cpu="100m", count=3)
-    snapshot = round_of(shelf("x", *["1000"] * 4), shelf("y", *["1000"] * 3), *small, *whole, several)
+    small = [pod_with_share(f"a{k}", "500", cpu="100m") for k in range(4)]
+    whole = [pod_with_share(f"b{k}", "1000", cpu="100m") for k in range(2)]
+    several = pod_with_share("c", "1000", cpu="100m", count=3)
+    snapshot = round_of(gpu_node("x", *["1000"] * 4), gpu_node("y", *["1000"] * 3), *small, *whole, several)
     assert placements(snapshot) == [(7, 7)]
 
 
 def test_higher_priorities_get_their_shares_first():
-    high = [sharing(f"a{k}", "1000", priority=10) for k in range(2)]
-    low = [sharing(f"b{k}", "500", priority=0) for k in range(4)]
-    assert placements(round_of(shelf("x", "1000", "1000", "1000", cpu="8"), *high, *low)) == [(2, 2), (2, 2)]
+    high = [pod_with_share(f"a{k}", "1000", priority=10) for k in range(2)]
+    low = [pod_with_share(f"b{k}", "500", priority=0) for k in range(4)]
+    assert placements(round_of(gpu_node("x", "1000", "1000", "1000", cpu="8"), *high, *low)) == [
+        (2, 2),
+        (2, 2),
+    ]
 
 
 def test_anti_affinity_limits_pods_that_would_fit_on_one_device():
     apart = [
         [pods.label(app="a").anti("hostname"), claim]
-        for pods, claim in (sharing(f"p{k}", "300", cpu="100m") for k in range(3))
+        for pods, claim in (pod_with_share(f"p{k}", "300", cpu="100m") for k in range(3))
     ]
-    assert placements(round_of(shelf("x", "1000"), shelf("y", "1000"), *apart)) == [(2, 2)]
+    assert placements(round_of(gpu_node("x", "1000"), gpu_node("y", "1000"), *apart)) == [(2, 2)]
 
 
 def test_a_round_of_forty_pods_is_proven_and_beats_greedy():
-    snapshot = drawn(4, nodes=6, pods=40, devices=3, cpu=("8", "16"))
+    snapshot = random_shares(4, nodes=6, pods=40, devices=3, cpu=("8", "16"))
     [(value, bound)] = placements(snapshot)
     assert value == bound > solve_greedy(snapshot).tiers[0].value

@@ -4,13 +4,13 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
-from support.assertions.plans import OPTIONS, check_bounds_agree, check_same, told
+from support.assertions.plans import OPTIONS, check_bounds_agree, check_same, failure_report
 from support.builders.combined_rounds import side_by_side
 from support.builders.core import budget, cluster, group, node, pod
 from support.builders.storage import claim, storage_class
 from support.generators.guards import tiny_guards
 from support.generators.rounds import small, tiny
-from support.runners.decomposition import APART, WHOLE, parts_of, plan_of, solved
+from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, components_of, plan_of, solved
 from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
@@ -26,7 +26,7 @@ from kubestow.solver.plans.replay import replay
 )
 def test_two_rounds_side_by_side_have_the_sum_of_their_values(make, seed):
     snapshot = side_by_side(make(2 * seed), make(2 * seed + 1), name=f"two-{seed}")
-    whole, apart = solved(snapshot, WHOLE), solved(snapshot, APART)
+    whole, apart = solved(snapshot, NEVER_SPLIT), solved(snapshot, ALWAYS_SPLIT)
     check_same(snapshot, whole, apart)
 
 
@@ -35,12 +35,12 @@ def test_two_rounds_side_by_side_have_the_sum_of_their_values(make, seed):
 def test_preferences_add_up_as_well(prefer, seed):
     snapshot = side_by_side(tiny(seed), tiny(seed + 500), name=f"{prefer}-{seed}")
     options = replace(OPTIONS, prefer=prefer)
-    check_same(snapshot, solved(snapshot, WHOLE, options), solved(snapshot, APART, options))
+    check_same(snapshot, solved(snapshot, NEVER_SPLIT, options), solved(snapshot, ALWAYS_SPLIT, options))
 
 
 def test_rounds_side_by_side_do_fall_apart():
     snapshots = [side_by_side(tiny(2 * seed), tiny(2 * seed + 1)) for seed in range(40)]
-    assert sum(len(parts_of(snapshot)) > 1 for snapshot in snapshots) > 30
+    assert sum(len(components_of(snapshot)) > 1 for snapshot in snapshots) > 30
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(20, 60)))
@@ -48,7 +48,9 @@ def test_rounds_side_by_side_do_fall_apart():
 def test_what_falls_apart_by_itself_adds_up(seed):
     snapshot = small(1000 + seed)
     options = replace(OPTIONS, work_limit=2)
-    check_bounds_agree(snapshot, solved(snapshot, WHOLE, options), solved(snapshot, APART, options))
+    check_bounds_agree(
+        snapshot, solved(snapshot, NEVER_SPLIT, options), solved(snapshot, ALWAYS_SPLIT, options)
+    )
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(6, 15)))
@@ -56,11 +58,11 @@ def test_what_falls_apart_by_itself_adds_up(seed):
 def test_bounds_of_parts_that_ran_out_of_time_admit_the_best_plan(seed):
     """A bound of a tier holds for every plan that has the values of the tiers above."""
     snapshot = side_by_side(small(seed), small(seed + 300), name=f"hurried-{seed}")
-    best = solved(snapshot, WHOLE, replace(OPTIONS, work_limit=5))
-    hurried = solved(snapshot, APART, replace(OPTIONS, work_limit=0.001))
+    best = solved(snapshot, NEVER_SPLIT, replace(OPTIONS, work_limit=5))
+    hurried = solved(snapshot, ALWAYS_SPLIT, replace(OPTIONS, work_limit=0.001))
     for tier, reached in zip(hurried.tiers, best.tiers, strict=True):
         admits = tier.bound >= reached.value if tier.sense == "max" else tier.bound <= reached.value
-        assert admits, told(snapshot, f"{tier} excludes {reached}", plan=hurried)
+        assert admits, failure_report(snapshot, f"{tier} excludes {reached}", plan=hurried)
         if tier.value != reached.value:
             break
 
@@ -70,21 +72,21 @@ def test_bounds_of_parts_that_ran_out_of_time_admit_the_best_plan(seed):
 def test_an_interruption_keeps_what_is_known_of_every_part(seed):
     """The part in work gives its best, those that were not begun give greedy's plan; bounds stay bounds."""
     snapshot = side_by_side(small(seed), small(seed + 40), tiny(seed), name=f"interrupted-{seed}")
-    best = solved(snapshot, WHOLE, replace(OPTIONS, work_limit=5))
+    best = solved(snapshot, NEVER_SPLIT, replace(OPTIONS, work_limit=5))
     index = build_cluster(snapshot)
     greedy, value = greedy_outcome(index)
 
     def interrupt(progress):
         raise KeyboardInterrupt
 
-    found = search_round(index, greedy, OPTIONS, interrupt, monotonic(), min_weight=APART)
+    found = search_round(index, greedy, OPTIONS, interrupt, monotonic(), min_weight=ALWAYS_SPLIT)
     plan = plan_of(index, found)
     replay(index, plan)
     assert found.interrupted
     assert not greedy.admissible or found.valuation.costs <= value.costs
     for tier, reached in zip(plan.tiers, best.tiers, strict=True):
         admits = tier.bound >= reached.value if tier.sense == "max" else tier.bound <= reached.value
-        assert admits, told(snapshot, f"{tier} excludes {reached}", plan=plan)
+        assert admits, failure_report(snapshot, f"{tier} excludes {reached}", plan=plan)
         if tier.value != reached.value:
             break
 
@@ -101,7 +103,7 @@ def groups_of(*objects, prefer="none"):
     index = build_cluster(snapshot)
     return sorted(
         sorted({index.pods[i].key.split("/")[1].split("-")[0] for i in part.pods})
-        for part in parts_of(snapshot, prefer)
+        for part in components_of(snapshot, prefer)
     )
 
 
@@ -197,13 +199,13 @@ def test_a_round_is_split_only_if_greedy_leaves_something_to_gain(pods, split, m
     calls = []
     monkeypatch.setattr("kubestow.solver.decomposition.search.find_parts", lambda *_: calls.append(1) or ())
     nodes, waiting = pool("a", pods=pods - 1)
-    plan = solved(cluster(*nodes, waiting, pod("other").req(cpu="1")), APART)
+    plan = solved(cluster(*nodes, waiting, pod("other").req(cpu="1")), ALWAYS_SPLIT)
     assert (plan.status, bool(calls)) == ("OPTIMAL", split)
 
 
 def test_small_rounds_are_searched_as_a_whole():
     """Every part of a test's size is below what a search of its own is worth."""
-    assert sum(part.weight for part in parts_of(cluster(*POOLS, A, B))) < MIN_PART_WEIGHT
+    assert sum(part.weight for part in components_of(cluster(*POOLS, A, B))) < MIN_PART_WEIGHT
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from random import Random
 
 import numpy as np
 import pytest
-from support.assertions.plans import PLENTY
+from support.assertions.plans import AMPLE_SECONDS
 from support.builders.core import cluster, group, node, pod
 from support.generators.rounds import SMALL, generate
 
@@ -45,7 +45,7 @@ def search_of(documents, workers=1, params=DEFAULT):
 
 def begin(problem, lns, names):
     outcome = complete(problem, ()).outcome
-    assert lns.start(names, *counted(problem, outcome), PLENTY)
+    assert lns.start(names, *counted(problem, outcome), AMPLE_SECONDS)
     return outcome
 
 

@@ -4,7 +4,7 @@ import threading
 from dataclasses import replace
 
 import pytest
-from support.assertions.plans import OPTIONS, PLENTY
+from support.assertions.plans import AMPLE_SECONDS, OPTIONS
 from support.runners.kernels import compiled, model_of
 from support.runners.search_params import only_methods, search_with
 
@@ -54,7 +54,7 @@ def test_a_background_thread_builds_a_solution_by_itself(monkeypatch):
     construct = local.construct
     monkeypatch.setattr(local, "construct", lambda *a, **k: (construct(*a, **k), built.set()))
     local.resume(1)
-    built.wait(PLENTY)
+    built.wait(AMPLE_SECONDS)
     local.pause()
     assert local.best is not None
     assert local.moves > 0

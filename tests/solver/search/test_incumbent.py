@@ -6,7 +6,7 @@ import pytest
 from support.assertions.plans import OPTIONS
 from support.builders.combined_rounds import side_by_side
 from support.builders.core import cluster, node, pod
-from support.runners.decomposition import APART, WHOLE, solved
+from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, solved
 from support.runners.search_params import only_methods
 
 from kubestow.encoders.build import build_problem
@@ -238,8 +238,8 @@ def test_a_wrong_bound_of_a_part_is_no_bound_of_the_round(above, monkeypatch):
 
     monkeypatch.setattr(decomposition, "search_part", wrong)
     with pytest.raises(BoundContradiction, match="the plan attains"):
-        solved(BESIDE, APART)
-    assert solved(BESIDE, WHOLE).status == "OPTIMAL"
+        solved(BESIDE, ALWAYS_SPLIT)
+    assert solved(BESIDE, NEVER_SPLIT).status == "OPTIMAL"
 
 
 FALLING = cluster(

@@ -1,4 +1,4 @@
-"""What a search knows of the tiers of placed pods, and whether all plans of a tiny round agree."""
+"""Check a search's values and bounds of the placement tiers against the exhaustive optimum."""
 
 from kubestow.models import tiers
 from support.oracle.exhaustive import costs
@@ -11,11 +11,11 @@ def placed(state):
 
 
 def check_placed(state, best):
-    """No plan is better than the best of all, and no bound beats it."""
+    """Assert that the incumbent does not beat the optimum, and that no bound excludes it."""
     assert state.incumbent.valuation.costs >= costs(best.tiers)
     for level in state.problem.levels:
         name = tiers.scheduled(level)
-        truth = best.tiers[name][1]
-        assert state.bound(name) >= truth
-        if state.value(name) != truth:
+        optimum = best.tiers[name][1]
+        assert state.bound(name) >= optimum
+        if state.value(name) != optimum:
             break  # bounds below hold of plans that are as good above, and the best one is better

@@ -9,19 +9,19 @@ from kubestow.solver.api import SolveOptions, solve, solve_both
 from kubestow.solver.plans.replay import replay
 from support.builders.core import manifest
 from support.oracle.exhaustive import best_plan
-from support.runners.moves import in_words
+from support.runners.moves import format_moves
 
-PLENTY = 600.0
-"""Seconds that no search of a tiny round comes near: it ends by proof, however busy the machine is."""
+AMPLE_SECONDS = 600.0
+"""A time limit that no tiny round reaches, even on a busy machine."""
 
-OPTIONS = SolveOptions(workers=1, seed=0, time_limit=PLENTY)
+OPTIONS = SolveOptions(workers=1, seed=0, time_limit=AMPLE_SECONDS)
 """One worker and a seed: the same run everywhere."""
 
 SHORT = replace(OPTIONS, work_limit=2)
 """Caps the cost of small rounds; use it only for assertions that hold at any time limit."""
 
-HURRIED = replace(OPTIONS, work_limit=0.5)
-"""For what holds at any time limit: that no plan is worse than greedy's."""
+VERY_SHORT = replace(OPTIONS, work_limit=0.5)
+"""For assertions that hold at any time limit, such as being no worse than greedy."""
 
 
 def solve_and_replay(snapshot, options=OPTIONS):
@@ -39,32 +39,36 @@ def solve_and_replay(snapshot, options=OPTIONS):
 
 
 def check_optimal(snapshot, options=OPTIONS):
-    """Hold the optimal plan of a tiny round to the exhaustive search, tier by tier; return both plans."""
+    """Check a tiny round's plan against the exhaustive search, tier by tier; return both plans."""
     optimal, greedy = solve_and_replay(snapshot, options)
     best = best_plan(build_cluster(snapshot), options.prefer)
     names = [tier.name for tier in optimal.tiers]
-    strangers = [name for name in best.tiers if name not in names]
-    assert not strangers, told(snapshot, f"the plan has no tiers {strangers}")
-    reached = {name: value for name, (_, value) in best.tiers.items()}
-    wanted = {name: reached.get(name, 0) for name in names}
-    if not greedy.stats.admissible and greedy.vector() < costs_of(optimal, wanted):
+    missing_tiers = [name for name in best.tiers if name not in names]
+    assert not missing_tiers, failure_report(snapshot, f"the plan has no tiers {missing_tiers}")
+    optimum = {name: value for name, (_, value) in best.tiers.items()}
+    expected = {name: optimum.get(name, 0) for name in names}
+    if not greedy.stats.admissible and greedy.vector() < costs_of(optimal, expected):
         # greedy's outcome is no plan, but better than every plan: it is the answer, and is said to be none
-        wanted = {tier.name: tier.value for tier in greedy.tiers}
-        assert not optimal.stats.admissible, told(snapshot, "greedy's inadmissible outcome is better")
+        expected = {tier.name: tier.value for tier in greedy.tiers}
+        assert not optimal.stats.admissible, failure_report(
+            snapshot, "greedy's inadmissible outcome is better"
+        )
     else:
-        assert optimal.stats.admissible, told(snapshot, "greedy's inadmissible outcome is not better")
-    found = {tier.name: tier.value for tier in optimal.tiers}
-    differing = next((name for name in names if found[name] != wanted[name]), None)
-    assert differing is None, told(
+        assert optimal.stats.admissible, failure_report(
+            snapshot, "greedy's inadmissible outcome is not better"
+        )
+    actual = {tier.name: tier.value for tier in optimal.tiers}
+    differing = next((name for name in names if actual[name] != expected[name]), None)
+    assert differing is None, failure_report(
         snapshot,
-        f"{differing}: the plan has {found[differing]}, the exhaustive search {wanted[differing]}"
+        f"{differing}: the plan has {actual[differing]}, the exhaustive search {expected[differing]}"
         if differing
         else "",
         best,
         optimal,
     )
     open_tiers = [tier.name for tier in optimal.tiers if not tier.proven or tier.bound != tier.value]
-    assert not open_tiers, told(snapshot, f"not proven: {open_tiers}", best, optimal)
+    assert not open_tiers, failure_report(snapshot, f"not proven: {open_tiers}", best, optimal)
     assert optimal.status == "OPTIMAL"
     return optimal, greedy
 
@@ -72,10 +76,12 @@ def check_optimal(snapshot, options=OPTIONS):
 def check_same(snapshot, one, other):
     """Assert that two plans of one round are proven optimal, with equal values in every tier."""
     for plan in (one, other):
-        assert all(tier.proven for tier in plan.tiers), told(snapshot, "not proven", plan=plan)
+        assert all(tier.proven for tier in plan.tiers), failure_report(snapshot, "not proven", plan=plan)
     for a, b in zip(one.tiers, other.tiers, strict=True):
         assert a.name == b.name
-        assert a.value == b.value, told(snapshot, f"{a.name}: {a.value} became {b.value}", plan=other)
+        assert a.value == b.value, failure_report(
+            snapshot, f"{a.name}: {a.value} became {b.value}", plan=other
+        )
 
 
 def check_bounds_agree(snapshot, one, other, label="two runs"):
@@ -84,14 +90,16 @@ def check_bounds_agree(snapshot, one, other, label="two runs"):
     A tier's bound holds for every plan that is no worse in the tiers above, so proven values must be equal.
     """
     names = [tier.name for tier in one.tiers]
-    assert names == [tier.name for tier in other.tiers], told(snapshot, f"{label}: other tiers", plan=other)
-    for bounded, rival in ((one, other), (other, one)):
-        for tier, rival_tier in zip(bounded.tiers, rival.tiers, strict=True):
+    assert names == [tier.name for tier in other.tiers], failure_report(
+        snapshot, f"{label}: other tiers", plan=other
+    )
+    for bounded, compared in ((one, other), (other, one)):
+        for tier, compared_tier in zip(bounded.tiers, compared.tiers, strict=True):
             sign = -1 if tier.sense == "max" else 1
-            assert sign * rival_tier.value >= sign * tier.bound, told(
-                snapshot, f"{label}: {tier} excludes {rival_tier}", plan=rival
+            assert sign * compared_tier.value >= sign * tier.bound, failure_report(
+                snapshot, f"{label}: {tier} excludes {compared_tier}", plan=compared
             )
-            if sign * rival_tier.value > sign * tier.value:
+            if sign * compared_tier.value > sign * tier.value:
                 break
 
 
@@ -112,7 +120,7 @@ def most_are_proven(solved):
 
     assert solved
     unproven = [snapshot for snapshot, plan in solved if not proven(plan)]
-    for work_limit in (20, PLENTY):
+    for work_limit in (20, AMPLE_SECONDS):
         if len(unproven) > 0.1 * len(solved):
             options = replace(OPTIONS, work_limit=work_limit, tiers=1)
             unproven = [snapshot for snapshot in unproven if not proven(solve(snapshot, options))]
@@ -124,14 +132,14 @@ def costs_of(plan, values):
     return tuple(-values[t.name] if t.sense == "max" else values[t.name] for t in plan.tiers)
 
 
-def told(snapshot, fault, best=None, plan=None):
-    """Write a failure down so that it can be run again."""
+def failure_report(snapshot, fault, best=None, plan=None):
+    """Return a failure message that includes the round's manifest, so that it can be reproduced."""
     lines = [f"{snapshot.name}: {fault}"]
     if plan is not None:
         lines.append(f"plan:  {[step.model_dump() for step in plan.steps]}")
         lines += [f"       {t.name} = {t.value}, bound {t.bound}" for t in plan.tiers if t.value or t.bound]
     if best is not None:
         cluster = build_cluster(snapshot)
-        lines.append(f"exhaustive: {in_words(cluster, best.moves)}")
+        lines.append(f"exhaustive: {format_moves(cluster, best.moves)}")
         lines += [f"       {name} = {value}" for name, (_, value) in best.tiers.items() if value]
     return "\n".join([*lines, manifest(snapshot)])

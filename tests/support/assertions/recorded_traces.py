@@ -1,4 +1,4 @@
-"""Recorded traces: what is read, and what of two traces can be compared."""
+"""Read recorded traces, and normalise traces for comparison."""
 
 import gzip
 import json
@@ -18,7 +18,7 @@ GATES = {
         "TopologyAwareWorkloadScheduling=false,WorkloadAwarePreemption=false",
     )
 }
-"""The gates with which a family was recorded, where others than the defaults."""
+"""The feature gates of the families that were not recorded with the defaults."""
 
 
 def traces(version):
@@ -36,8 +36,8 @@ def recorded(path):
     return json.loads(gzip.decompress(path.read_bytes()))
 
 
-def ours(version, path):
-    """The trace that is computed for the instance beside a recorded one, else for the first sample's."""
+def computed_trace(version, path):
+    """Compute the trace of a recorded instance; fall back to an earlier sample's instance file."""
     name = path.name.replace("trace", "instance")
     places = [path.with_name(name), *(folder / path.parent.name / name for folder in SAMPLES.values())]
     gates = GATES.get(path.parent.name, FeatureGates())
@@ -45,31 +45,35 @@ def ours(version, path):
     return trace(replace(snapshot, kube_version=version, feature_gates=gates))
 
 
-def cycle(found):
-    """A pod's cycle without what no two runs agree on, or what was not recorded.
+def cycle(entry):
+    """Return a pod's cycle without the parts that vary between runs or were not recorded.
 
     That is an error's text and what a device is used for; scores of zero are as good as absent.
     """
-    kept = {name: value for name, value in found.items() if not (name == "message" and found.get("error"))}
-    kept["feasible"] = sorted(found["feasible"])
-    if "scores" in found:
-        kept["scores"] = {
+    normalised = {
+        name: value for name, value in entry.items() if not (name == "message" and entry.get("error"))
+    }
+    normalised["feasible"] = sorted(entry["feasible"])
+    if "scores" in entry:
+        normalised["scores"] = {
             node: {plugin: score for plugin, score in scores.items() if score}
-            for node, scores in found["scores"].items()
+            for node, scores in entry["scores"].items()
         }
-    if "allocations" in found:
-        kept["allocations"] = [
+    if "allocations" in entry:
+        normalised["allocations"] = [
             {
                 "claim": claim["claim"],
                 "devices": [tuple(map(device.get, DEVICE)) for device in claim["devices"]],
             }
-            for claim in found["allocations"]
+            for claim in entry["allocations"]
         ]
-    return kept
+    return normalised
 
 
-def group(found):
-    """A group's cycle without an error's text; the order of a placement's nodes says nothing."""
-    kept = {name: value for name, value in found.items() if name != "message" or found["result"] != "error"}
-    kept["placements"] = [{**place, "nodes": sorted(place["nodes"])} for place in found["placements"]]
-    return kept
+def group(entry):
+    """Return a group's cycle without error texts, and with each placement's nodes sorted."""
+    normalised = {
+        name: value for name, value in entry.items() if name != "message" or entry["result"] != "error"
+    }
+    normalised["placements"] = [{**place, "nodes": sorted(place["nodes"])} for place in entry["placements"]]
+    return normalised

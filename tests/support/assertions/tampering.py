@@ -1,4 +1,4 @@
-"""Plans that are not so: each changes one thing of an honest one."""
+"""Functions that each change one part of a valid plan."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -16,8 +16,8 @@ class Tampering:
         return self.name
 
 
-def steps(*taken):
-    return lambda plan: plan.model_copy(update={"steps": taken})
+def steps(*new_steps):
+    return lambda plan: plan.model_copy(update={"steps": new_steps})
 
 
 def lists(**fields):

@@ -1,4 +1,4 @@
-"""The comparisons of two plans fail when they should."""
+"""The assertions that compare two plans fail on differing plans."""
 
 import pytest
 

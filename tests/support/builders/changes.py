@@ -1,4 +1,4 @@
-"""Changes of a cluster in one line, for tests of hints and of the queue."""
+"""Builders of cluster changes, for tests of queueing hints and the scheduling queue."""
 
 from kubestow.framework.events.objects import ObjectStore
 from kubestow.framework.hints.verdicts import judge
@@ -12,25 +12,25 @@ from kubestow.models.kubernetes.features import FeatureGates
 
 
 def built(item):
-    """Return the object behind a builder; an object or None is taken as it is."""
+    """Build a builder; return an object or None unchanged."""
     return item.build() if hasattr(item, "build") else item
 
 
 def with_uid(pod):
-    """Give a pod an identity of its own."""
+    """Give a pod a unique UID."""
     pod = built(pod)
     return pod.model_copy(update={"metadata": pod.metadata.model_copy(update={"uid": f"uid-{pod.key}"})})
 
 
-def hint(plugin, waiting, old=None, new=None, objects=(), gates=""):
+def hint(plugin, pending_pod, old=None, new=None, objects=(), gates=""):
     """Ask whether a change wakes a pod; the answer is `Queue` or `QueueSkip`."""
-    case = HintCase("test", plugin, built(waiting), built(old), built(new), tuple(map(built, objects)))
+    case = HintCase("test", plugin, built(pending_pod), built(old), built(new), tuple(map(built, objects)))
     return judge(case, FeatureGates.parse(gates)).document()["hint"]
 
 
-def events(old=None, new=None, waiting=None):
+def events(old=None, new=None, pending_pod=None):
     """Return the events of a change."""
-    case = HintCase("test", "NodeName", built(waiting or new or old), built(old), built(new))
+    case = HintCase("test", "NodeName", built(pending_pod or new or old), built(old), built(new))
     return judge(case).document()["events"]
 
 
@@ -67,7 +67,7 @@ class Queue:
         return self
 
     def at(self, seconds):
-        """Move on; return what happened by itself on the way."""
+        """Advance the clock; return the ticks and flushes that occurred."""
         return [(time / 1e9, name) for time, name in work_until(self.queue, from_seconds(seconds))]
 
     def pop(self):
@@ -103,6 +103,6 @@ class Queue:
         return [item.pod.name for item in self.queue.unschedulable]
 
     def where(self, name):
-        """Return the place of a pod."""
+        """Return the name of the queue that holds a pod."""
         places = {"active": self.active, "backoff": self.backoff, "unschedulable": self.unschedulable}
         return next((place for place, names in places.items() if name in names), "nowhere")

@@ -1,55 +1,55 @@
-"""Rounds put side by side in one cluster: each with nodes, namespaces and a pool of its own."""
+"""Combine independent rounds in one cluster, each with its own nodes, namespaces and pool."""
 
 import yaml
 
 from support.builders.core import FIELDS, cluster, manifest
 
 POOL = "example.com/pool"
-NAMES = ("namespace", "nodeName", "nominatedNodeName", "kubernetes.io/hostname", "pool")
-"""Fields and labels whose value names what each round has for itself."""
-OWN = ("Node", "Namespace", "ResourceSlice")
-"""Kinds without a namespace of which each round has its own; objects of the others are common to all."""
+NAME_FIELDS = ("namespace", "nodeName", "nominatedNodeName", "kubernetes.io/hostname", "pool")
+"""Fields and labels whose values get a suffix for each round."""
+PER_ROUND_KINDS = ("Node", "Namespace", "ResourceSlice")
+"""Cluster-scoped kinds that are copied for each round; the others are shared."""
 KINDS = {model.model_fields["kind"].default: model for model in FIELDS}
 
 
 def side_by_side(*snapshots, name="side by side"):
-    """Make one round of several: pods that wait in one may only stand on that one's nodes."""
+    """Combine rounds so that each pending pod fits only the nodes of its own round."""
     objects, common = [], {}
     for number, snapshot in enumerate(snapshots):
-        tail = f"-{number}"
+        suffix = f"-{number}"
         for document in yaml.load_all(manifest(snapshot), Loader=yaml.CSafeLoader):
             kind = KINDS[document["kind"]]
-            renamed = _renamed(document, tail)
+            renamed = _renamed(document, suffix)
             if kind.namespaced:
-                renamed["metadata"].setdefault("namespace", "default" + tail)
-            elif document["kind"] in OWN:
-                renamed["metadata"]["name"] += tail
+                renamed["metadata"].setdefault("namespace", "default" + suffix)
+            elif document["kind"] in PER_ROUND_KINDS:
+                renamed["metadata"]["name"] += suffix
             else:
                 common[document["kind"], document["metadata"]["name"]] = kind.model_validate(document)
                 continue
             if document["kind"] == "Node":
-                renamed["metadata"].setdefault("labels", {})[POOL] = tail[1:]
+                renamed["metadata"].setdefault("labels", {})[POOL] = suffix[1:]
             if document["kind"] == "Pod":
-                renamed["spec"].setdefault("nodeSelector", {})[POOL] = tail[1:]
+                renamed["spec"].setdefault("nodeSelector", {})[POOL] = suffix[1:]
             if document["kind"] == "ResourceSlice":
-                renamed["spec"]["pool"]["name"] += tail
+                renamed["spec"]["pool"]["name"] += suffix
             objects.append(kind.model_validate(renamed))
     return cluster(*objects, *common.values(), name=name)
 
 
-def _renamed(value, tail):
+def _renamed(value, suffix):
     if isinstance(value, list):
-        return [_renamed(item, tail) for item in value]
+        return [_renamed(item, suffix) for item in value]
     if not isinstance(value, dict):
         return value
-    found = {}
+    fields = {}
     for key, item in value.items():
-        if key in NAMES and isinstance(item, str):
-            found[key] = item + tail
+        if key in NAME_FIELDS and isinstance(item, str):
+            fields[key] = item + suffix
         elif key == "namespaces" and isinstance(item, list):
-            found[key] = [space + tail for space in item]
+            fields[key] = [space + suffix for space in item]
         elif key == "values" and value.get("key") in ("kubernetes.io/hostname", "metadata.name"):
-            found[key] = [name + tail for name in item]
+            fields[key] = [name + suffix for name in item]
         else:
-            found[key] = _renamed(item, tail)
-    return found
+            fields[key] = _renamed(item, suffix)
+    return fields

@@ -1,4 +1,4 @@
-"""The builders of the Python interface, under the names that tests know them by."""
+"""The builders of the Python API, re-exported for tests."""
 
 from kubestow.api.builders.nodes import NodeBuilder, node
 from kubestow.api.builders.pods import PodBuilder, pod

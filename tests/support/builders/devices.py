@@ -21,7 +21,7 @@ from kubestow.models.kubernetes.resource_api import (
     ResourceSlice,
 )
 from support.builders.core import pod
-from support.runners.filters import Look, written
+from support.runners.filters import PodProbe, status_text
 
 DRIVER = "gpu.example.com"
 
@@ -73,8 +73,8 @@ def gpu(name, *, capacity=(), takes=(), taints=(), shared=False, extra=(), **att
     }
 
 
-def slice_(name, *devices, pool=None, generation=1, of=1, driver=DRIVER, counters=(), **where):
-    """A slice, one of so many; `where` says for which nodes (`nodeName`, `nodeSelector`, `allNodes`, ...)."""
+def slice_(name, *devices, pool=None, generation=1, of=1, driver=DRIVER, counters=(), **location):
+    """Build one of a pool's `of` slices; `location` selects the nodes (`nodeName`, `allNodes`, ...)."""
     sets = [
         {"name": key, "counters": {counter: {"value": amount} for counter, amount in amounts.items()}}
         for key, amounts in dict(counters).items()
@@ -87,7 +87,7 @@ def slice_(name, *devices, pool=None, generation=1, of=1, driver=DRIVER, counter
                 "pool": {"name": pool or name, "generation": generation, "resourceSliceCount": of},
                 "devices": list(devices),
                 "sharedCounters": sets,
-                **where,
+                **location,
             },
         }
     )
@@ -110,7 +110,7 @@ def _selectors(expressions):
 
 
 def device_class(name="gpu", *expressions, serves=None):
-    """A class; without expressions it takes what `DRIVER` has, with `serves` it has an extended resource."""
+    """Build a DeviceClass, by default for all devices of `DRIVER`; `serves` is its extended resource."""
     expressions = expressions or (f'device.driver == "{DRIVER}"',)
     return DeviceClass.model_validate(
         {
@@ -120,7 +120,7 @@ def device_class(name="gpu", *expressions, serves=None):
     )
 
 
-def _want(*expressions, of="gpu", count=None, mode=None, tolerate=(), capacity=None):
+def _request_fields(*expressions, of="gpu", count=None, mode=None, tolerate=(), capacity=None):
     return {
         "deviceClassName": of,
         "selectors": _selectors(expressions),
@@ -131,23 +131,23 @@ def _want(*expressions, of="gpu", count=None, mode=None, tolerate=(), capacity=N
     }
 
 
-def request(name, *expressions, admin=False, **want):
-    """A request for devices that every expression takes."""
-    return {"name": name, "exactly": {**_want(*expressions, **want), "adminAccess": admin}}
+def request(name, *expressions, admin=False, **fields):
+    """Build a request for devices that match every expression."""
+    return {"name": name, "exactly": {**_request_fields(*expressions, **fields), "adminAccess": admin}}
 
 
-def alternative(name, *expressions, **want):
+def alternative(name, *expressions, **fields):
     """One alternative of `first_of`."""
-    return {"name": name, **_want(*expressions, **want)}
+    return {"name": name, **_request_fields(*expressions, **fields)}
 
 
 def first_of(name, *alternatives):
-    """A request for the first alternative that can be had."""
+    """Build a request for the first available alternative."""
     return {"name": name, "firstAvailable": list(alternatives)}
 
 
 def model(*values):
-    """An expression that takes devices of some models."""
+    """Return a CEL expression that matches devices of these models."""
     listed = ", ".join(f'"{value}"' for value in values)
     return f'device.attributes["{DRIVER}"].model in [{listed}]'
 
@@ -186,8 +186,8 @@ def claim(
         status["allocation"] = {
             "devices": {
                 "results": [
-                    {"request": wanted, "driver": DRIVER, "pool": pool, "device": device} | dict(*more)
-                    for wanted, pool, device, *more in has
+                    {"request": request_name, "driver": DRIVER, "pool": pool, "device": device} | dict(*more)
+                    for request_name, pool, device, *more in has
                 ]
             },
             "nodeSelector": None if at == "everywhere" else selector,
@@ -208,9 +208,9 @@ def template(name, *requests):
     return ResourceClaimTemplate.model_validate({"metadata": {"name": name}, "spec": spec})
 
 
-def taint_rule(name, key, effect="NoSchedule", *expressions, **where):
-    """A rule that taints devices by `where` (driver, pool, device, deviceClassName) and by expressions."""
-    selector = {**where, "selectors": _selectors(expressions)}
+def taint_rule(name, key, effect="NoSchedule", *expressions, **location):
+    """Build a DeviceTaintRule for `location` (driver, pool, device, deviceClassName) and expressions."""
+    selector = {**location, "selectors": _selectors(expressions)}
     return DeviceTaintRule.model_validate(
         {
             "metadata": {"name": name},
@@ -220,7 +220,7 @@ def taint_rule(name, key, effect="NoSchedule", *expressions, **where):
 
 
 def user(name, *claims, made=()):
-    """A pod with claims by name, and some made from templates: (entry, claim), or (entry,) if none is yet."""
+    """Build a pod with named claims; `made` lists template claims as (entry, claim) or just (entry,)."""
     entries = [{"name": f"e{k}", "resourceClaimName": key} for k, key in enumerate(claims)]
     entries += [{"name": item[0], "resourceClaimTemplateName": "t"} for item in made]
     statuses = [{"name": item[0], "resourceClaimName": item[1]} for item in made if len(item) > 1]
@@ -233,7 +233,7 @@ def user(name, *claims, made=()):
 
 
 def allocated(*objects, node="a", name="p", gates="", release="1.36"):
-    """What a pod's claims get on a node.
+    """Return the devices that a pod's claims are allocated on a node.
 
     Returns
     -------
@@ -241,15 +241,15 @@ def allocated(*objects, node="a", name="p", gates="", release="1.36"):
         Claim name to devices, `request=device` each; or why there are none, in the notation of `filtering`,
         an error as `error: ...`.
     """
-    look = Look(*objects, name=name, gates=gates, release=release)
-    n = look.node(node)
-    status = look.framework.filter_node(look.state, look.pod, n)
+    probe = PodProbe(*objects, name=name, gates=gates, release=release)
+    n = probe.node(node)
+    status = probe.framework.filter_node(probe.state, probe.pod, n)
     if status.code is Code.ERROR:
         return f"error: {status.message}"
     if not status.ok:
-        return written(status)
-    brought = look.framework.reserve(look.state, look.pod, n)
-    return {key.partition("/")[2]: devices(allocation) for key, allocation in brought.items()}
+        return status_text(status)
+    allocations = probe.framework.reserve(probe.state, probe.pod, n)
+    return {key.partition("/")[2]: devices(allocation) for key, allocation in allocations.items()}
 
 
 def devices(allocation):

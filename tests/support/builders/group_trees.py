@@ -1,4 +1,4 @@
-"""Trees of groups, and what their groups wait for: the same in a round and in the queue."""
+"""Group trees with their waiting reasons, shared by the tests of rounds and of the queue."""
 
 from support.builders.core import composite, group, pod
 
@@ -65,7 +65,7 @@ TREES = {
         quorum("root"),
     ),
     "a parent that does not exist is waited for": ((group("x", parent="gone"), pods("x", 1)), quorum("gone")),
-    "so is one further up": (
+    "a missing ancestor is waited for": (
         (composite("root", parent="gone"), group("x", parent="root"), pods("x", 1)),
         quorum("gone"),
     ),
@@ -79,7 +79,7 @@ TREES = {
         invalid('the parents of composite pod group "up" form a circle'),
     ),
     "four levels are a tree": ((*CHAIN, group("x", parent="c"), pods("x", 1)), None),
-    "five are none, nor is what hangs higher": (
+    "five levels invalidate the whole tree": (
         (
             *CHAIN,
             composite("d", parent="c"),
@@ -108,7 +108,7 @@ TREES = {
         ),
         "all pods in a single pod group should match the priority of the pod group, got: 1 and 2",
     ),
-    "so are pods and the root": (
+    "pod and root priorities must match": (
         (composite("root", priority=3), group("x", parent="root"), pods("x", 1).priority(1)),
         "all pods in a single pod group should match the priority of the pod group, got: 1 and 3",
     ),

@@ -1,4 +1,4 @@
-"""Clusters in which running pods may be moved, and steps of moves in short."""
+"""Clusters with movable pods, and a short notation for move steps."""
 
 from kubestow.models.moves import MoveOptions, MoveStep
 from kubestow.planners.disruption.moves.moving import moving
@@ -6,7 +6,7 @@ from support.builders.core import cluster
 
 
 def moving_of(*objects, among=lambda pod, node: True, **options):
-    """Number a cluster of builders and the replacements of its movable pods."""
+    """Index a cluster together with the replacements of its movable pods."""
     return moving(cluster(*objects), MoveOptions(**options), among)
 
 
@@ -16,16 +16,16 @@ def steps(text):
     def key(name):
         return f"default/{name.replace(chr(39), '-moved')}"
 
-    found = []
-    for words in (part.split() for part in text.split(",")):
-        match words:
+    parsed = []
+    for tokens in (part.split() for part in text.split(",")):
+        match tokens:
             case ["bind", pod, node]:
-                found.append(MoveStep(bind=key(pod), node=node))
+                parsed.append(MoveStep(bind=key(pod), node=node))
             case ["cordon" | "uncordon" as verb, node]:
-                found.append(MoveStep(**{verb: node}))
+                parsed.append(MoveStep(**{verb: node}))
             case [verb, pod]:
-                found.append(MoveStep(**{verb: key(pod)}))
-    return found
+                parsed.append(MoveStep(**{verb: key(pod)}))
+    return parsed
 
 
 def targets(moving, **nodes):

@@ -19,7 +19,7 @@ DRIVER = "csi.test"
 
 
 def storage_class(name, *, provisioner=DRIVER, mode="WaitForFirstConsumer", zones=None, default=False):
-    """A class of volumes; `zones` are those in which volumes can be made."""
+    """Build a StorageClass; `zones` are those in which it can provision volumes."""
     terms = [{"matchLabelExpressions": [{"key": KEYS["zone"], "values": list(zones)}]}] if zones else []
     annotations = {"storageclass.kubernetes.io/is-default-class": "true"} if default else {}
     return StorageClass.model_validate(
@@ -150,17 +150,17 @@ def volume(
     )
 
 
-def bound(name, *, namespace="default", storage="make", modes=("ReadWriteOnce",), **facts):
-    """A claim with the volume that it is bound to, which bears its name."""
-    facts.setdefault("handle", name)
+def bound(name, *, namespace="default", storage="make", modes=("ReadWriteOnce",), **fields):
+    """Build a bound PersistentVolumeClaim and its volume, both with this name."""
+    fields.setdefault("handle", name)
     return (
         claim(name, storage=storage, namespace=namespace, to=name, modes=modes),
-        volume(name, storage=storage, to=f"{namespace}/{name}", modes=modes, phase="Bound", **facts),
+        volume(name, storage=storage, to=f"{namespace}/{name}", modes=modes, phase="Bound", **fields),
     )
 
 
 def csi_node(name, *, migrated=(), **limits):
-    """How many volumes a node attaches: of `csi.test` as `volumes`, of other drivers as written."""
+    """Build a CSINode with attachment limits by driver; `volumes` stands for `csi.test`."""
     counts = {DRIVER if driver == "volumes" else driver: count for driver, count in limits.items()}
     annotations = {"storage.alpha.kubernetes.io/migrated-plugins": ",".join(migrated)} if migrated else {}
     drivers = [{"name": d, "nodeID": name, "allocatable": {"count": c}} for d, c in counts.items()]
@@ -170,13 +170,13 @@ def csi_node(name, *, migrated=(), **limits):
 
 
 def csi_driver(*, capacity=False, required=False):
-    """The driver; whether it reports how much storage is free, and whether pods need it on their node."""
+    """Build the CSIDriver, optionally with capacity tracking or as required on the pod's node."""
     spec = {"storageCapacity": capacity, "preventPodSchedulingIfMissing": required}
     return CSIDriver.model_validate({"metadata": {"name": DRIVER}, "spec": spec})
 
 
 def free(size, *, storage="make", largest=None, **labels):
-    """A report of free storage for the nodes with these labels; without labels for none."""
+    """Build a CSIStorageCapacity for the nodes with these labels; without labels it covers no node."""
     return CSIStorageCapacity.model_validate(
         {
             "metadata": {

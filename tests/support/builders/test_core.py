@@ -1,4 +1,4 @@
-"""A dump in a failing test's message is the round itself: read back as a manifest it is decided the same."""
+"""The manifest in a failure message reproduces the round."""
 
 import pytest
 
@@ -10,14 +10,14 @@ from support.generators.rounds import small, tiny
 
 @pytest.mark.parametrize("make", [tiny, small])
 @pytest.mark.parametrize("seed", range(40))
-def test_a_manifest_reads_back(make, seed):
+def test_manifest_round_trip_gives_same_greedy_plan(make, seed):
     """The same nodes and budgets, and the same greedy decisions step by step."""
     snapshot = make(seed)
     text = manifest(snapshot).encode()
     read = parse_snapshot([("dump.yaml", text)], name=snapshot.name, now=NOW)
     assert read.nodes == snapshot.nodes
     assert read.pod_disruption_budgets == snapshot.pod_disruption_budgets
-    ours, theirs = solve_greedy(snapshot), solve_greedy(read)
-    assert ours.steps == theirs.steps
-    assert ours.tiers == theirs.tiers
-    assert ours.unschedulable == theirs.unschedulable
+    original, reloaded = solve_greedy(snapshot), solve_greedy(read)
+    assert original.steps == reloaded.steps
+    assert original.tiers == reloaded.tiers
+    assert original.unschedulable == reloaded.unschedulable

@@ -1,4 +1,4 @@
-"""Traces as SimKube and openb have them, tiny and made by hand."""
+"""Tiny hand-written traces in the SimKube and openb formats."""
 
 import msgpack
 
@@ -33,19 +33,19 @@ CRON_JOB = {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "n
 
 
 def event(seconds, *applied, deleted=()):
-    """Return an event, so many seconds after the beginning."""
+    """Return an event that occurs `seconds` after the start."""
     return {"ts": START + seconds, "applied_objs": list(applied), "deleted_objs": list(deleted)}
 
 
-def written(path, *events, lives=(), **more):
-    """Write a trace as SimKube does: its maps have pairs of texts as keys, in the end."""
+def write_simkube_trace(path, *events, lifecycles=(), **more):
+    """Write a SimKube trace, whose last map is keyed by pairs of strings."""
     packer = msgpack.Packer()
     head = {"version": 2, "config": {"trackedObjects": {}}, "events": list(events), "index": {}, **more}
     parts = [packer.pack_map_header(len(head) + 1)]
     parts += [packer.pack(part) for item in head.items() for part in item]
-    parts += [packer.pack("pod_lifecycles"), packer.pack_map_header(len(lives))]
-    for key, found in dict(lives).items():
-        parts += [packer.pack(key), packer.pack({2**64 - 1: found})]
+    parts += [packer.pack("pod_lifecycles"), packer.pack_map_header(len(lifecycles))]
+    for key, lifecycle in dict(lifecycles).items():
+        parts += [packer.pack(key), packer.pack({2**64 - 1: lifecycle})]
     path.write_bytes(b"".join(parts))
     return path
 

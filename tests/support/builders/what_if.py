@@ -9,8 +9,8 @@ NOW = "2026-03-01T12:00:00Z"
 
 def meta(name, owner="", namespace="shop", **more):
     """Metadata; `owner` is `Kind/name`, the controller."""
-    kind, _, whose = owner.partition("/")
-    owners = [{"kind": kind, "name": whose, "controller": True}] if owner else []
+    kind, _, owner_name = owner.partition("/")
+    owners = [{"kind": kind, "name": owner_name, "controller": True}] if owner else []
     return {"name": name, "namespace": namespace, "ownerReferences": owners, **more}
 
 
@@ -75,6 +75,6 @@ def cluster(*objects):
 
 
 def changed(snapshot, *changes, groups=()):
-    """Make changes, each as a file has it."""
+    """Apply changes, each given as in a changes file."""
     document = {"name": "test", "changes": list(changes), "nodeGroups": list(groups)}
     return apply_changes(snapshot, read_changes("changes.yaml", document))

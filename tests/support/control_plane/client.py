@@ -14,7 +14,7 @@ CLUSTER_SCOPED = {
 }
 
 
-def until(condition, seconds=90):
+def poll_until(condition, seconds=90):
     """Poll until a condition holds, and return its value. The timeout only ends a test that has failed."""
     deadline = time.monotonic() + seconds
     while not (value := condition()):

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from click.testing import CliRunner
 
 from kubestow.cli import main
-from support.control_plane.client import NAMESPACE, collection, until
+from support.control_plane.client import NAMESPACE, collection, poll_until
 from support.control_plane.objects import DRA, resource, shared_objects
 
 SETTINGS = {"APPLY": "1", "POLL_SECONDS": "0.1", "WAIT_SECONDS": "90"}
@@ -26,7 +26,7 @@ class Cluster:
         self._unserved = () if self.api.has(f"/apis/{DRA}") else (DRA,)
         shared = [item for item in shared_objects() if item["apiVersion"] not in self._unserved]
         self.add(resource("v1", "Namespace", NAMESPACE), *shared)
-        until(lambda: self.api.has(f"{collection('ServiceAccount')}/default"))
+        poll_until(lambda: self.api.has(f"{collection('ServiceAccount')}/default"))
 
     def reset(self):
         """Delete workloads in the foreground first, so that no controller recreates a pod afterwards."""
@@ -43,15 +43,17 @@ class Cluster:
 
         self.plane.kubelet.frozen.clear()
         paths = remove(WORKLOADS, "Foreground")
-        until(lambda: not any(self.api.call("GET", path)["items"] for path in paths))
-        until(lambda: not remove(OTHER_OBJECTS, "Background"))
+        poll_until(lambda: not any(self.api.call("GET", path)["items"] for path in paths))
+        poll_until(lambda: not remove(OTHER_OBJECTS, "Background"))
 
     def add(self, *objects):
         """Create objects, and wait until new nodes are schedulable and budgets are computed."""
         for item in objects:
             self.api.create(item)
-        until(lambda: "node.kubernetes.io/not-ready" not in str([n["spec"] for n in self.api.list("Node")]))
-        until(
+        poll_until(
+            lambda: "node.kubernetes.io/not-ready" not in str([n["spec"] for n in self.api.list("Node")])
+        )
+        poll_until(
             lambda: all(
                 b["status"]["currentHealthy"] >= b["status"]["expectedPods"] > 0
                 for b in self.api.list("PodDisruptionBudget", "policy/v1")
@@ -65,10 +67,10 @@ class Cluster:
             self.await_running(item["metadata"]["name"], item["spec"].get("replicas", 1))
 
     def await_running(self, app, count=1):
-        until(lambda: [pod["status"]["phase"] for pod in self.pods(app)] == ["Running"] * count)
+        poll_until(lambda: [pod["status"]["phase"] for pod in self.pods(app)] == ["Running"] * count)
 
     def await_unschedulable(self, app, count=1):
-        until(lambda: sum("Unschedulable" in str(pod["status"]) for pod in self.pods(app)) == count)
+        poll_until(lambda: sum("Unschedulable" in str(pod["status"]) for pod in self.pods(app)) == count)
 
     def pods(self, app=None):
         pods = self.api.call("GET", collection("Pod") + (f"?labelSelector=app={app}" if app else ""))["items"]
@@ -142,7 +144,7 @@ class Cluster:
         log, environment = self.folder / "running.log", self._environment(SETTINGS | variables)
 
         def await_output(text):
-            until(lambda: process.poll() is not None or text in log.read_text())
+            poll_until(lambda: process.poll() is not None or text in log.read_text())
             assert text in log.read_text()
             return log.read_text()
 
@@ -180,5 +182,5 @@ class Cluster:
             f"kubectl create clusterrolebinding {name} --clusterrole {name} --serviceaccount default:{name}"
         )
         config = str(self.plane.kubeconfig(name, self.shell(f"kubectl create token {name}").stdout.strip()))
-        until(lambda: self.shell("kubectl get nodes", None, KUBECONFIG=config).returncode == 0)
+        poll_until(lambda: self.shell("kubectl get nodes", None, KUBECONFIG=config).returncode == 0)
         return config

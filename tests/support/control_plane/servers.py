@@ -7,7 +7,7 @@ import socket
 import subprocess
 from contextlib import ExitStack, contextmanager
 
-from support.control_plane.client import Client, until
+from support.control_plane.client import Client, poll_until
 from support.control_plane.kubelet import Kubelet
 from support.paths import ROOT
 
@@ -174,7 +174,7 @@ class ControlPlane:
                 assert process.poll() is None, (self.folder / f"{program}.log").read_text()[-2000:]
             return client.has(path)
 
-        until(ready, 180)
+        poll_until(ready, 180)
 
     def _stop(self, program):
         if process := self._processes.pop(program, None):

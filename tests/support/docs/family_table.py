@@ -1,4 +1,4 @@
-"""The tables of families and knobs in docs/reference/generators.md, as the registry has them.
+"""The tables of generator families and parameters in docs/reference/generators.md.
 
 Run as a module it brings them up to date:
 
@@ -14,14 +14,14 @@ MARK = "families"
 
 
 def tables():
-    """Return a section for each family, with its knobs."""
+    """Return a section for each family, with its parameters."""
     lines = []
     for family in FAMILIES.values():
         lines += ["", f"### {family.name}", "", f"{family.title}.", ""]
         lines += ["| parameter | default | values | unit | meaning |", "|---|---|---|---|---|"]
         lines += [
-            f"| `{knob.name}` | {knob.default} | {knob.values} | {knob.unit or '–'} | {knob.description} |"
-            for knob in family.parameters
+            f"| `{item.name}` | {item.default} | {item.values} | {item.unit or '–'} | {item.description} |"
+            for item in family.parameters
         ]
     return "\n".join([*lines, "", ""])
 

@@ -1,4 +1,4 @@
-"""The imports of the package, read from its source: arrows between modules, and between rooms.
+"""The import graph of kubestow's modules and packages, read from the source.
 
 Run as a module it draws the picture of docs/architecture.md anew:
 
@@ -31,7 +31,7 @@ PACKAGES = (
     "instances",
     "models",
 )
-"""Top-level rooms, from the top of the house down."""
+"""Top-level packages, from the highest layer to the lowest."""
 
 Graph = dict[str, set[str]]
 
@@ -80,23 +80,23 @@ def graph(root: Path = ROOT) -> Graph:
     A name that a package's `__init__` hands on is an import of the package; the package of an imported
     submodule is not.
     """
-    known = modules(root)
-    found: Graph = {}
-    for module in known:
+    all_modules = modules(root)
+    imports: Graph = {}
+    for module in all_modules:
         targets = set()
-        for node in _froms(file_of(module, root), root):
+        for node in _internal_imports(file_of(module, root), root):
             base, names = node
             for name in names:
                 full = f"{base}.{name}" if base else name
-                targets.add(full if full in known else base)
-        found[module] = {name for name in targets if name in known and name != module}
-    return found
+                targets.add(full if full in all_modules else base)
+        imports[module] = {name for name in targets if name in all_modules and name != module}
+    return imports
 
 
-def _froms(file: Path, root: Path) -> list[tuple[str, list[str]]]:
-    """Return (module, names) of each import of ours in a file."""
+def _internal_imports(file: Path, root: Path) -> list[tuple[str, list[str]]]:
+    """Return (module, names) for each import from kubestow in a file."""
     package = file.relative_to(root).parent.parts
-    found = []
+    imports = []
     for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))):
         if isinstance(node, ast.ImportFrom):
             if node.level:
@@ -107,51 +107,53 @@ def _froms(file: Path, root: Path) -> list[tuple[str, list[str]]]:
                 continue
             rest = (node.module or "").split(".") if node.module else []
             parts = (*base, *(rest if node.level else rest[1:]))
-            found.append((".".join(parts), [alias.name for alias in node.names]))
+            imports.append((".".join(parts), [alias.name for alias in node.names]))
         elif isinstance(node, ast.Import):
-            ours = [a.name.removeprefix("kubestow.") for a in node.names if a.name.startswith("kubestow.")]
-            found += [(name.rpartition(".")[0], [name.rpartition(".")[2]]) for name in ours]
-    return found
+            internal = [
+                a.name.removeprefix("kubestow.") for a in node.names if a.name.startswith("kubestow.")
+            ]
+            imports += [(name.rpartition(".")[0], [name.rpartition(".")[2]]) for name in internal]
+    return imports
 
 
-def room_of(module: str) -> str:
-    """Return the room that a module stands in: its package within a top-level room, or that room itself."""
+def package_of(module: str) -> str:
+    """Return the subpackage that contains a module, or the module itself if it is in none."""
     parts = module.split(".")
     if len(parts) > 1 and (ROOT / parts[0] / parts[1]).is_dir():
         return ".".join(parts[:2])
     return module if len(parts) == 1 else f"{parts[0]}.{parts[1]}"
 
 
-def rooms(arrows: Graph) -> Graph:
-    """Return the graph between rooms."""
-    found: Graph = defaultdict(set)
-    for module, targets in arrows.items():
+def package_graph(edges: Graph) -> Graph:
+    """Return the graph between subpackages."""
+    packages: Graph = defaultdict(set)
+    for module, targets in edges.items():
         for target in targets:
-            if room_of(module) != room_of(target):
-                found[room_of(module)].add(room_of(target))
-    return dict(found)
+            if package_of(module) != package_of(target):
+                packages[package_of(module)].add(package_of(target))
+    return dict(packages)
 
 
-def reachable(arrows: Graph, start: str) -> set[str]:
+def reachable(edges: Graph, start: str) -> set[str]:
     """Return all modules that a module imports, directly or through others."""
     seen, stack = set(), [start]
     while stack:
-        for target in arrows.get(stack.pop(), ()):
+        for target in edges.get(stack.pop(), ()):
             if target not in seen:
                 seen.add(target)
                 stack.append(target)
     return seen
 
 
-def circles(arrows: Graph) -> list[set[str]]:
-    """Return the sets of modules that import each other in a circle."""
-    reach = {module: reachable(arrows, module) for module in arrows}
-    found: list[set[str]] = []
-    for module in sorted(arrows):
-        circle = {other for other in reach[module] if module in reach.get(other, ())}
-        if circle and circle not in found:
-            found.append(circle)
-    return found
+def import_cycles(edges: Graph) -> list[set[str]]:
+    """Return the sets of modules that form import cycles."""
+    descendants = {module: reachable(edges, module) for module in edges}
+    cycles: list[set[str]] = []
+    for module in sorted(edges):
+        cycle = {other for other in descendants[module] if module in descendants.get(other, ())}
+        if cycle and cycle not in cycles:
+            cycles.append(cycle)
+    return cycles
 
 
 # -- the picture --
@@ -163,11 +165,11 @@ def box_of(module: str) -> str:
     return top if top in PACKAGES else "cli"
 
 
-def drawn(arrows: Graph) -> Graph:
-    """Return the arrows of the picture: those between boxes that no longer way says already."""
-    boxes: Graph = {box_of(module): set() for module in arrows}
-    for module in arrows.keys() - {"__init__"}:
-        boxes[box_of(module)] |= {box_of(target) for target in arrows[module] - {"__init__"}} - {
+def reduced_graph(edges: Graph) -> Graph:
+    """Return the edges of the diagram: the transitive reduction of the top-level graph."""
+    boxes: Graph = {box_of(module): set() for module in edges}
+    for module in edges.keys() - {"__init__"}:
+        boxes[box_of(module)] |= {box_of(target) for target in edges[module] - {"__init__"}} - {
             box_of(module)
         }
     return {
@@ -180,17 +182,17 @@ def drawn(arrows: Graph) -> Graph:
     }
 
 
-def picture(arrows: Graph) -> str:
+def picture(edges: Graph) -> str:
     """Return the picture as Mermaid text."""
-    shown = drawn(arrows)
+    shown = reduced_graph(edges)
     lines = ["```mermaid", "flowchart TD"]
     lines += [f"  {box} --> {target}" for box in sorted(shown) for target in sorted(shown[box])]
     return "\n".join([*lines, "```", ""])
 
 
-def with_picture(page: str, arrows: Graph) -> str:
-    """Return the page with the picture of the arrows."""
-    return replaced(page, MARK, picture(arrows))
+def with_picture(page: str, edges: Graph) -> str:
+    """Return the page with its diagram up to date."""
+    return replaced(page, MARK, picture(edges))
 
 
 if __name__ == "__main__":

@@ -23,7 +23,7 @@ MARK = "plugins"
 NONE = "–"
 HEAD = "| plugin | weight | rejects with | file |\n|---|---|---|---|\n"
 
-ELSEWHERE = {
+OTHER_MODULES = {
     names.SCHEDULING_GATES: scheduling_gates,
     names.PRIORITY_SORT: queue_order,
     names.DEFAULT_PREEMPTION: preemption,
@@ -42,7 +42,7 @@ def rows():
 
 def file_of(name):
     """Return the file of a plugin, relative to the repository where it is inside."""
-    module = sys.modules[FACTORIES[name].__module__] if name in FACTORIES else ELSEWHERE[name]
+    module = sys.modules[FACTORIES[name].__module__] if name in FACTORIES else OTHER_MODULES[name]
     path = Path(module.__file__).resolve()
     return str(path.relative_to(ROOT)) if path.is_relative_to(ROOT) else str(path)
 
@@ -55,8 +55,10 @@ def reasons(page):
 
 def current(page):
     """Return the page with its table up to date; a new plugin has no reasons yet."""
-    known = reasons(page)
-    lines = [f"| {name} | {weight} | {known.get(name, NONE)} | `{file}` |\n" for name, weight, file in rows()]
+    existing = reasons(page)
+    lines = [
+        f"| {name} | {weight} | {existing.get(name, NONE)} | `{file}` |\n" for name, weight, file in rows()
+    ]
     return replaced(page, MARK, HEAD + "".join(lines))
 
 

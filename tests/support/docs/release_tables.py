@@ -33,7 +33,7 @@ RULES = {
 """The row heading of each `Release` field."""
 
 
-def written(value):
+def cell_text(value):
     """Return a rule's value as a cell."""
     if isinstance(value, bool):
         return "yes" if value else "no"
@@ -67,7 +67,7 @@ def tables():
     releases = list(RELEASES.values())
     plugins = [(name, *(weight_of(release, name) for release in releases)) for name in PLUGINS]
     rules = [
-        (text, *(written(getattr(release, field)) for release in releases)) for field, text in RULES.items()
+        (text, *(cell_text(getattr(release, field)) for release in releases)) for field, text in RULES.items()
     ]
     gates = [
         (f"`{gate}`", *(default_of(release, gate) for release in releases))

@@ -1,4 +1,4 @@
-"""The pictures of docs/report.md, taken anew by `make report-pictures` with an installed Chromium."""
+"""The screenshots in docs/report.md; `make report-pictures` retakes them with Chromium."""
 
 import shutil
 import tempfile
@@ -20,7 +20,7 @@ INSTANCE = "zone-spread-dead-end"
 SEARCHED = "packing"
 IMAGES = ROOT / "docs" / "img"
 COLOURS = 96
-"""So few keep a picture of a page below 60 kB, and nobody sees the difference."""
+"""Palette size that keeps a screenshot below 60 kB without visible loss."""
 
 
 def main():
@@ -51,8 +51,8 @@ def main():
                 page.goto(f"{Path(folder).as_uri()}/{address}")
                 page.locator(".tile").first.wait_for(state="attached")
                 page.wait_for_load_state("networkidle")
-                taken = page.screenshot() if part is None else page.locator(part).screenshot()
-                image = Image.open(BytesIO(taken)).convert("RGB").quantize(COLOURS)
+                screenshot = page.screenshot() if part is None else page.locator(part).screenshot()
+                image = Image.open(BytesIO(screenshot)).convert("RGB").quantize(COLOURS)
                 image.save(IMAGES / f"{name}.png", optimize=True)
                 context.close()
 

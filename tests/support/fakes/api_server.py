@@ -1,4 +1,4 @@
-"""A small API server on loopback: as much of it as a plan meets when it is carried out, controllers included.
+"""A small API server on loopback, with the endpoints and controllers needed to apply a plan.
 
 Objects are JSON values as in a manifest. What kubestow plans is checked where it arrives: a pod that is bound
 has to have room, volumes and devices by then, and no device belongs to two claims.
@@ -28,9 +28,9 @@ PLURALS = {
     "PersistentVolumeClaim": "persistentvolumeclaims",
     "ResourceClaim": "resourceclaims",
 }
-GLOBAL = {"Node", "PersistentVolume"}
-LINGERS = 2
-"""How many looks a terminating pod or a volume that is being bound takes."""
+CLUSTER_SCOPED = {"Node", "PersistentVolume"}
+READS_UNTIL_DONE = 2
+"""The number of reads after which a terminating pod disappears or a volume is bound."""
 
 REASONS = {
     400: "BadRequest",
@@ -42,8 +42,8 @@ REASONS = {
 }
 
 
-class Refused(Exception):
-    """An answer other than success."""
+class ApiError(Exception):
+    """An error response."""
 
     def __init__(self, code, message):
         super().__init__(message)
@@ -64,7 +64,7 @@ class ApiServer:
                 self._put(deepcopy(document))
 
     def get(self, kind, key):
-        """Return an object by `namespace/name`, or `name`; None where there is none."""
+        """Return an object by `namespace/name` or `name`, or None."""
         return self.objects.get((PLURALS[kind], key))
 
     def all(self, kind):
@@ -74,18 +74,18 @@ class ApiServer:
         """Answer a request: status code and document."""
         with self._lock:
             try:
-                found = self._discovery(path)
-                if found is not None:
-                    return 200, found
+                discovery = self._discovery(path)
+                if discovery is not None:
+                    return 200, discovery
                 plural, key, subresource = self._parse(path)
                 answer = self._answer(method, plural, key, subresource, content_type, body)
                 if method != "GET":
                     self.log.append((method, plural, key, subresource))
                 return answer
-            except (Refused, TestFailed) as refused:
-                code = getattr(refused, "code", 422)
+            except (ApiError, TestFailed) as error:
+                code = getattr(error, "code", 422)
                 status = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure"}
-                return code, {**status, "message": str(refused), "reason": REASONS[code], "code": code}
+                return code, {**status, "message": str(error), "reason": REASONS[code], "code": code}
 
     def _answer(self, method, plural, key, subresource, content_type, body):
         done = {"kind": "Status", "apiVersion": "v1", "status": "Success", "code": 201}
@@ -115,7 +115,7 @@ class ApiServer:
         if rest[0] == "namespaces" and len(rest) > 2:
             namespace, rest = f"{rest[1]}/", rest[2:]
         if rest[0] not in PLURALS.values():
-            raise Refused(404, f"the server has no {rest[0]}")
+            raise ApiError(404, f"the server has no {rest[0]}")
         name = rest[1] if len(rest) > 1 else ""
         return rest[0], f"{namespace}{name}", rest[2] if len(rest) > 2 else ""
 
@@ -140,7 +140,7 @@ class ApiServer:
         resources = []
         for kind, plural in PLURALS.items():
             if self.versions.get(kind, "v1") == version:
-                entry = {"kind": kind, "namespaced": kind not in GLOBAL, "singularName": kind.lower()}
+                entry = {"kind": kind, "namespaced": kind not in CLUSTER_SCOPED, "singularName": kind.lower()}
                 verbs = ["get", "list", "patch", "delete", "create"]
                 resources.append({**entry, "name": plural, "verbs": verbs})
                 resources.append({**entry, "name": f"{plural}/status", "verbs": ["get", "patch"]})
@@ -151,21 +151,21 @@ class ApiServer:
     def _put(self, item):
         meta = item["metadata"]
         self.versions[item["kind"]] = item["apiVersion"]
-        if item["kind"] not in GLOBAL:
+        if item["kind"] not in CLUSTER_SCOPED:
             meta.setdefault("namespace", "default")
-        prefix = "" if item["kind"] in GLOBAL else f"{meta['namespace']}/"
+        prefix = "" if item["kind"] in CLUSTER_SCOPED else f"{meta['namespace']}/"
         self.objects[PLURALS[item["kind"]], prefix + meta["name"]] = item
 
     def _find(self, plural, key):
-        found = self.objects.get((plural, key))
-        if found is None:
-            raise Refused(404, f'{plural} "{key}" not found')
-        return found
+        item = self.objects.get((plural, key))
+        if item is None:
+            raise ApiError(404, f'{plural} "{key}" not found')
+        return item
 
     def _create(self, plural, body):
         meta = body["metadata"]
         if (plural, f"{meta['namespace']}/{meta['name']}") in self.objects:
-            raise Refused(409, f"{plural} {meta['name']} already exists")
+            raise ApiError(409, f"{plural} {meta['name']} already exists")
         item = deepcopy(body)
         item["metadata"]["uid"] = f"made-{len(self.objects)}"
         self._put(item)
@@ -174,11 +174,11 @@ class ApiServer:
     def _patch(self, plural, key, item, subresource, content_type, body):
         changed = json_patch(item, body) if content_type == JSON_PATCH else strategic_merge(item, body)
         if changed["metadata"].get("uid") != item["metadata"].get("uid"):
-            raise Refused(409, "Precondition failed: UID")
-        kept = set(item) | set(changed)
-        touched = {name for name in kept if item.get(name) != changed.get(name)}
+            raise ApiError(409, "Precondition failed: UID")
+        fields = set(item) | set(changed)
+        touched = {name for name in fields if item.get(name) != changed.get(name)}
         if not touched <= ({"status"} if subresource == "status" else {"metadata", "spec"}):
-            raise Refused(422, f"{sorted(touched)} cannot be changed here")
+            raise ApiError(422, f"{sorted(touched)} cannot be changed here")
         if plural == "resourceclaims":
             self._check_devices(key, item, changed)
         self.objects[plural, key] = changed
@@ -187,77 +187,77 @@ class ApiServer:
     def _check_devices(self, key, item, changed):
         old, new = (part.get("status", {}).get("allocation") for part in (item, changed))
         if old and new and old != new:
-            raise Refused(422, "status.allocation: field is immutable")
+            raise ApiError(422, "status.allocation: field is immutable")
         if (
             new
             and not old
             and "resource.kubernetes.io/delete-protection" not in changed["metadata"].get("finalizers", ())
         ):
-            raise Refused(422, "an allocated claim is not protected")
-        taken = _devices(new)
+            raise ApiError(422, "an allocated claim is not protected")
+        devices = _devices(new)
         for other in self.all("ResourceClaim"):
             meta = other["metadata"]
             if f"{meta['namespace']}/{meta['name']}" != key:
-                twice = taken & _devices(other.get("status", {}).get("allocation"))
-                if twice:
-                    raise Refused(500, f"{key} gets {twice}, which {meta['name']} has")
+                conflicts = devices & _devices(other.get("status", {}).get("allocation"))
+                if conflicts:
+                    raise ApiError(500, f"{key} gets {conflicts}, which {meta['name']} has")
 
     def _terminate(self, item, uid):
         if uid is not None and uid != item["metadata"]["uid"]:
-            raise Refused(409, "Precondition failed: UID in precondition")
+            raise ApiError(409, "Precondition failed: UID in precondition")
         item["metadata"].setdefault("deletionTimestamp", "2026-03-01T12:00:00Z")
 
     def _evict(self, key, body):
         item = self._find("pods", key)
         uid = body.get("deleteOptions", {}).get("preconditions", {}).get("uid")
         if uid is not None and uid != item["metadata"]["uid"]:
-            raise Refused(409, "Precondition failed: UID in precondition")
+            raise ApiError(409, "Precondition failed: UID in precondition")
         pod = Pod.model_validate(item)
-        mine = [b for b in self.all("PodDisruptionBudget") if _covers(b, pod)]
-        if len(mine) > 1:
-            raise Refused(500, "This pod has more than one PodDisruptionBudget")
-        for budget in mine:
+        pdbs = [b for b in self.all("PodDisruptionBudget") if _covers(b, pod)]
+        if len(pdbs) > 1:
+            raise ApiError(500, "This pod has more than one PodDisruptionBudget")
+        for budget in pdbs:
             status = budget["status"]
             if pod.name in status.get("disruptedPods", {}):
                 continue
             if status["disruptionsAllowed"] <= 0:
-                raise Refused(429, "Cannot evict pod as it would violate the pod's disruption budget.")
+                raise ApiError(429, "Cannot evict pod as it would violate the pod's disruption budget.")
             status["disruptionsAllowed"] -= 1
         self._terminate(item, uid)
 
     def _bind(self, key, body):
         item, node = self._find("pods", key), self._find("nodes", body["target"]["name"])
         if body["metadata"].get("uid") != item["metadata"]["uid"]:
-            raise Refused(409, "Precondition failed: UID")
+            raise ApiError(409, "Precondition failed: UID")
         if item["spec"].get("nodeName") or item["metadata"].get("deletionTimestamp"):
-            raise Refused(409, f"pod {key} is already assigned to a node, or being deleted")
+            raise ApiError(409, f"pod {key} is already assigned to a node, or being deleted")
         item = deepcopy(item)
         item["spec"]["nodeName"] = node["metadata"]["name"]
         self._check_room(node, item)
         self._check_claims(item)
         self.objects["pods", key] = item
 
-    def _check_room(self, node, newcomer):
+    def _check_room(self, node, new_pod):
         name = node["metadata"]["name"]
-        here = [pod for pod in self.all("Pod") if pod["spec"].get("nodeName") == name]
-        running = [p for p in here if p.get("status", {}).get("phase") not in ("Succeeded", "Failed")]
+        on_node = [pod for pod in self.all("Pod") if pod["spec"].get("nodeName") == name]
+        running = [p for p in on_node if p.get("status", {}).get("phase") not in ("Succeeded", "Failed")]
         total = Counter({"pods": len(running) + 1})
-        for pod in (*running, newcomer):
+        for pod in (*running, new_pod):
             total.update(pod_requests(Pod.model_validate(pod)))
-        asked = {"pods": 1, **pod_requests(Pod.model_validate(newcomer))}
+        requests = {"pods": 1, **pod_requests(Pod.model_validate(new_pod))}
         for resource, amount in node["status"].get("allocatable", {}).items():
-            if not asked.get(resource):
+            if not requests.get(resource):
                 continue
-            have = parse_quantity(amount) * (1000 if resource == "cpu" else 1)
-            if total[resource] > have:
-                raise Refused(500, f"node {name} has {have} {resource}, not {total[resource]}")
+            allocatable = parse_quantity(amount) * (1000 if resource == "cpu" else 1)
+            if total[resource] > allocatable:
+                raise ApiError(500, f"node {name} has {allocatable} {resource}, not {total[resource]}")
 
     def _check_claims(self, item):
         namespace, uid = item["metadata"]["namespace"], item["metadata"]["uid"]
         for volume in item["spec"].get("volumes", ()):
             name = volume.get("persistentVolumeClaim", {}).get("claimName")
             if name and not _is_bound(self._find("persistentvolumeclaims", f"{namespace}/{name}")):
-                raise Refused(500, f"volume claim {name} is not bound")
+                raise ApiError(500, f"volume claim {name} is not bound")
         status = item.get("status", {})
         names = [
             e["resourceClaimName"] for e in item["spec"].get("resourceClaims", ()) if "resourceClaimName" in e
@@ -269,7 +269,7 @@ class ApiServer:
             users = {user["uid"] for user in claim.get("reservedFor", ()) if user["resource"] == "pods"}
             grouped = any(user["resource"] == "podgroups" for user in claim.get("reservedFor", ()))
             if not claim.get("allocation") or not (uid in users or grouped):
-                raise Refused(500, f"resource claim {name} has no devices for the pod")
+                raise ApiError(500, f"resource claim {name} has no devices for the pod")
 
     # -- controllers: things happen while somebody looks --
 
@@ -282,7 +282,7 @@ class ApiServer:
 
     def _ripe(self, plural, key):
         self._looks[plural, key] += 1
-        return self._looks[plural, key] >= LINGERS
+        return self._looks[plural, key] >= READS_UNTIL_DONE
 
     def _free_claims(self, uid):
         for claim in self.all("ResourceClaim"):
@@ -363,7 +363,7 @@ def serving(server):
 
         do_GET = do_POST = do_PATCH = do_DELETE = answer
 
-        def log_message(self, *words):
+        def log_message(self, *args):
             pass
 
     http = ThreadingHTTPServer(("127.0.0.1", 0), Handler)

@@ -1,4 +1,4 @@
-"""An API server on loopback, as far as discovery and lists go: pages, roles, tokens, and what goes wrong.
+"""An API server on loopback for discovery and lists, with paging, RBAC, tokens and faults.
 
 It speaks HTTP itself; the tests reach it directly, or through the real `kubectl proxy`.
 """
@@ -19,11 +19,11 @@ from kubestow.instances.parsing.files import read_files
 from kubestow.models.kubernetes.kinds import KINDS
 
 PLURALS = {"CSIStorageCapacity": "csistoragecapacities"}
-ELSEWHERE = (("v1", "Secret", True), ("v1", "ConfigMap", True), ("batch/v1", "CronJob", True))
+UNREAD_KINDS = (("v1", "Secret", True), ("v1", "ConfigMap", True), ("batch/v1", "CronJob", True))
 """Kinds that a cluster serves and kubestow does not read."""
 
 Fault = Callable[["Handler"], bool]
-"""What goes wrong with a request: writes an answer of its own and returns True, or returns False."""
+"""Injects a fault: writes its own response and returns True, or returns False."""
 
 
 def plural(kind: str) -> str:
@@ -33,7 +33,7 @@ def plural(kind: str) -> str:
 def raw_objects(path: Any) -> list[dict[str, Any]]:
     """Return the objects of a file as an API server would have stored them, noise included."""
     documents = [item for file in read_files([path]) for item in read_documents(*file) if item]
-    found = []
+    objects = []
     for number, item in enumerate(documents):
         model = KINDS.get(item["kind"])
         if model is None or not hasattr(model, "namespaced"):
@@ -44,8 +44,8 @@ def raw_objects(path: Any) -> list[dict[str, Any]]:
         meta["managedFields"] = [{"manager": "noise-of-managers", "fieldsV1": {"f:spec": {}}}]
         noise = {"kubectl.kubernetes.io/last-applied-configuration": '{"noise": "of-appliers"}'}
         meta["annotations"] = {**meta.get("annotations", {}), **noise}
-        found.append({**item, "metadata": meta})
-    return found
+        objects.append({**item, "metadata": meta})
+    return objects
 
 
 class FakeCluster:
@@ -99,7 +99,7 @@ class FakeCluster:
 
     def served(self) -> Iterator[tuple[str, str, bool]]:
         """Yield apiVersion, kind and whether it is in namespaces."""
-        yield from ELSEWHERE
+        yield from UNREAD_KINDS
         for kind, model in KINDS.items():
             if kind not in self.unserved and hasattr(model, "namespaced") and kind != "SnapshotInfo":
                 default = model.model_fields["api_version"].default
@@ -166,19 +166,19 @@ class Handler(BaseHTTPRequestHandler):
         return {
             "kind": "APIGroupList",
             "groups": [
-                {"name": name, "versions": [{"groupVersion": each} for each in found]}
-                for name, found in versions.items()
+                {"name": name, "versions": [{"groupVersion": each} for each in group_versions]}
+                for name, group_versions in versions.items()
             ],
         }
 
     def _resources(self, version: str) -> dict[str, Any]:
-        found = [
+        resources = [
             {"name": plural(kind), "kind": kind, "namespaced": namespaced, "verbs": ["get", "list"]}
             for served, kind, namespaced in self.cluster.served()
             if served == version
         ]
         parts = [{"name": "pods/status", "kind": "Pod", "namespaced": True, "verbs": ["get"]}]
-        return {"kind": "APIResourceList", "groupVersion": version, "resources": [*found, *parts]}
+        return {"kind": "APIResourceList", "groupVersion": version, "resources": [*resources, *parts]}
 
     def _list(self, parts: list[str], query: dict[str, str]) -> None:
         cluster = self.cluster
@@ -192,8 +192,8 @@ class Handler(BaseHTTPRequestHandler):
         group = version.rpartition("/")[0]
         if not cluster.allows(group, resource):
             name = f"{resource}.{group}" if group else resource
-            words = f'{name} is forbidden: User "u" cannot list resource "{resource}" at the cluster scope'
-            self.refuse(403, "Forbidden", words)
+            message = f'{name} is forbidden: User "u" cannot list resource "{resource}" at the cluster scope'
+            self.refuse(403, "Forbidden", message)
             return
         kind = next(k for v, k, _ in cluster.served() if v == version and plural(k) == resource)
         items = cluster.of(kind, namespace)
@@ -217,19 +217,25 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    def refuse(self, status: int, reason: str, words: str, token: str = "", **headers: str) -> None:
+    def refuse(self, status: int, reason: str, message: str, token: str = "", **headers: str) -> None:
         meta = {"continue": token} if token else {}
-        document = {"kind": "Status", "status": "Failure", "code": status, "reason": reason, "message": words}
+        document = {
+            "kind": "Status",
+            "status": "Failure",
+            "code": status,
+            "reason": reason,
+            "message": message,
+        }
         self.answer({**document, "metadata": meta}, status, **headers)
 
 
-def fine(handler: Handler) -> bool:
-    """Nothing goes wrong with this request."""
+def no_fault(handler: Handler) -> bool:
+    """Let the request succeed."""
     return False
 
 
-def busy(after: str = "") -> Fault:
-    """The server is busy, and says for how long."""
+def too_many_requests(after: str = "") -> Fault:
+    """Respond with 429, optionally with a Retry-After header."""
 
     def fault(handler: Handler) -> bool:
         headers = {"Retry_After": after} if after else {}
@@ -239,8 +245,8 @@ def busy(after: str = "") -> Fault:
     return fault
 
 
-def forgotten(token: str = "") -> Fault:
-    """The list is forgotten; with a token it goes on at another moment."""
+def expired(token: str = "") -> Fault:
+    """Respond with 410 Expired, optionally with a token that continues at a later revision."""
 
     def fault(handler: Handler) -> bool:
         handler.refuse(410, "Expired", "the provided continue parameter is too old", token)
@@ -249,13 +255,13 @@ def forgotten(token: str = "") -> Fault:
     return fault
 
 
-def moved(handler: Handler) -> bool:
-    """The list is forgotten, and goes on from the same place at another moment."""
+def expired_with_token(handler: Handler) -> bool:
+    """Respond with 410 Expired and a token that continues at the same position."""
     query = parse_qs(urlsplit(handler.path).query)
-    return forgotten(query["continue"][0])(handler) if "continue" in query else False
+    return expired(query["continue"][0])(handler) if "continue" in query else False
 
 
-def cut(handler: Handler) -> bool:
+def cut_connection(handler: Handler) -> bool:
     """The connection ends in the middle of a page."""
     handler.send_response(200)
     handler.send_header("Content-Length", "1000")
@@ -267,8 +273,8 @@ def cut(handler: Handler) -> bool:
     return True
 
 
-def broken(handler: Handler) -> bool:
-    """An answer that is no JSON."""
+def invalid_json(handler: Handler) -> bool:
+    """Respond with a body that is not JSON."""
     handler.send_response(200)
     handler.send_header("Content-Length", "5")
     handler.end_headers()

@@ -4,11 +4,11 @@ from copy import deepcopy
 
 JSON_PATCH = "application/json-patch+json"
 KEYS = {"reservedFor": "uid", "conditions": "type"}
-"""List to the field by which its entries are merged; lists of texts are united."""
+"""The merge key of each list; lists of strings are merged as sets."""
 
 
 class TestFailed(Exception):
-    """A test of a patch does not hold."""
+    """A JSON Patch operation failed."""
 
     __test__ = False
 
@@ -20,20 +20,20 @@ def json_patch(document, operations):
         *names, last = (
             name.replace("~1", "/").replace("~0", "~") for name in operation["path"].split("/")[1:]
         )
-        at = document
+        parent = document
         for name in names:
-            if name not in at:
+            if name not in parent:
                 raise TestFailed(f"{operation['path']}: no such field")
-            at = at[name]
+            parent = parent[name]
         if operation["op"] == "test":
-            if at.get(last) != operation["value"]:
-                raise TestFailed(f"{operation['path']} is {at.get(last)}, not {operation['value']}")
+            if parent.get(last) != operation["value"]:
+                raise TestFailed(f"{operation['path']} is {parent.get(last)}, not {operation['value']}")
         elif operation["op"] == "add":
-            at[last] = deepcopy(operation["value"])
+            parent[last] = deepcopy(operation["value"])
         elif operation["op"] == "remove":
-            if last not in at:
+            if last not in parent:
                 raise TestFailed(f"{operation['path']}: no such field")
-            del at[last]
+            del parent[last]
         else:
             raise TestFailed(f"unknown operation {operation['op']}")
     return document

@@ -1,4 +1,4 @@
-"""Runs of a study that are written down as they begin and solve nothing."""
+"""Fake study runs that log their start and solve nothing."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -8,13 +8,13 @@ from kubestow.studies.rows import Solved, about_run
 
 
 @dataclass(frozen=True)
-class Noting:
-    """Work for an engine: adds a run's id to a log, so that whatever the kill, what was begun is known."""
+class LoggingRunner:
+    """Appends each run's id to a log, which shows the started runs even after a kill."""
 
     log: Path
 
     def __call__(self, shared, run, report):
-        """Write the id down, and return a row that says nothing."""
+        """Log the id, and return a placeholder row."""
         with self.log.open("a") as file:
             file.write(f"{run.id}\n")
         return Solved((StudyRow(**about_run(run, ""), status="OPTIMAL"),))

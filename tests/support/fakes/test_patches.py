@@ -1,4 +1,4 @@
-"""The patches of the tests' API server are those of Kubernetes: kubectl applies the same ones by itself."""
+"""The fake API server applies patches as `kubectl patch --local` does."""
 
 import json
 import os
@@ -33,14 +33,14 @@ def volume(**spec):
 
 
 FREE = {"capacity": {"storage": "1Gi"}}
-TAKEN = {"namespace": "d", "name": "c"}
+CLAIM_REF = {"namespace": "d", "name": "c"}
 POD = {
     **{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p", "namespace": "d"}},
     **{"spec": {}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}},
 }
 
 
-def holds(path, value):
+def expect(path, value):
     return {"op": "test", "path": path, "value": value}
 
 
@@ -49,23 +49,23 @@ CASES = [
     pytest.param(
         volume(**FREE),
         [
-            holds("/metadata/uid", "u"),
-            holds("/spec/claimRef", None),
-            {"op": "add", "path": "/spec/claimRef", "value": TAKEN},
+            expect("/metadata/uid", "u"),
+            expect("/spec/claimRef", None),
+            {"op": "add", "path": "/spec/claimRef", "value": CLAIM_REF},
         ],
         id="a missing field is null",
     ),
     pytest.param(
-        volume(**FREE, claimRef=TAKEN), [holds("/spec/claimRef", None)], id="one that is there is not"
+        volume(**FREE, claimRef=CLAIM_REF), [expect("/spec/claimRef", None)], id="one that is there is not"
     ),
     pytest.param(
-        volume(**FREE, claimRef=TAKEN), [holds("/spec/claimRef/name", "c")], id="a field of a field"
+        volume(**FREE, claimRef=CLAIM_REF), [expect("/spec/claimRef/name", "c")], id="a field of a field"
     ),
     pytest.param(
-        claim(P), [holds("/status/reservedFor", [P]), REMOVE], id="a list is compared entry by entry"
+        claim(P), [expect("/status/reservedFor", [P]), REMOVE], id="a list is compared entry by entry"
     ),
-    pytest.param(claim(P, Q), [holds("/status/reservedFor", [P]), REMOVE], id="and as a whole"),
-    pytest.param(claim(), [holds("/status/reservedFor", None)], id="a missing list is null, too"),
+    pytest.param(claim(P, Q), [expect("/status/reservedFor", [P]), REMOVE], id="and as a whole"),
+    pytest.param(claim(), [expect("/status/reservedFor", None)], id="a missing list is null, too"),
     pytest.param(claim(), [REMOVE], id="what is not there cannot be removed"),
     pytest.param(
         claim(P),
@@ -85,26 +85,26 @@ CASES = [
 ]
 
 
-def settled(value):
+def sorted_lists(value):
     """Sort lists, whose order a merge does not settle."""
     if isinstance(value, dict):
-        return {name: settled(item) for name, item in value.items() if item != {}}
-    return sorted(map(settled, value), key=json.dumps) if isinstance(value, list) else value
+        return {name: sorted_lists(item) for name, item in value.items() if item != {}}
+    return sorted(map(sorted_lists, value), key=json.dumps) if isinstance(value, list) else value
 
 
 @pytest.mark.skipif(KUBECTL is None, reason="kubectl is not installed")
 @pytest.mark.parametrize("document, patch", CASES)
-def test_a_patch_does_what_it_does_in_kubernetes(document, patch, tmp_path):
+def test_patch_result_matches_kubectl(document, patch, tmp_path):
     file = tmp_path / "object.json"
     file.write_text(json.dumps(document))
     kind = "json" if isinstance(patch, list) else "strategic"
-    words = [KUBECTL, "patch", "--local", "-f", file, "--type", kind, "-p", json.dumps(patch), "-o", "json"]
+    command = [KUBECTL, "patch", "--local", "-f", file, "--type", kind, "-p", json.dumps(patch), "-o", "json"]
     settings = {"HOME": str(tmp_path), "KUBECONFIG": "/dev/null", "PATH": os.environ["PATH"]}
-    run = subprocess.run(words, capture_output=True, text=True, env=settings, timeout=60, check=False)
+    run = subprocess.run(command, capture_output=True, text=True, env=settings, timeout=60, check=False)
     try:
-        ours = json_patch(document, patch) if kind == "json" else strategic_merge(document, patch)
+        patched = json_patch(document, patch) if kind == "json" else strategic_merge(document, patch)
     except TestFailed:
         assert run.returncode != 0
         return
     assert run.returncode == 0, run.stderr
-    assert settled(json.loads(run.stdout)) == settled(ours)
+    assert sorted_lists(json.loads(run.stdout)) == sorted_lists(patched)

@@ -1,4 +1,4 @@
-"""The choices that random rounds of all families make alike."""
+"""Random choices shared by the generators of all families."""
 
 
 class Choices:

@@ -1,4 +1,4 @@
-"""Tiny clusters with prices, what can be bought for them, and every purchase and move tried one by one.
+"""Tiny clusters with prices and offers, and an exhaustive search over purchases and moves.
 
 Nodes have the label of a group, or none; groups have one or two zones, limits and stock; pods are those of
 `move_rounds`: owned or not, with budgets, spread and affinity.
@@ -18,8 +18,8 @@ from kubestow.solver.options import SolveOptions
 from support.generators.moves import moves_round
 from support.oracle.exhaustive_moves import best_moves
 
-MOST = 2
-"""Nodes that are bought of an offer, at most."""
+MAX_NEW_NODES = 2
+"""The maximum number of new nodes per offer."""
 
 
 def tiny_consolidation(seed):
@@ -41,17 +41,17 @@ def _sized(item, size):
 
 def _group(rng, name, sizes, prices):
     allocatable = {"cpu": rng.choice(sizes), "memory": "8Gi"}
-    one = {
+    node_group = {
         "name": name,
         "price": rng.choice(prices),
         "template": {"labels": {"size": name}, "allocatable": allocatable},
     }
-    one["stock"] = rng.choice([0, 1, 1, 2] if name == "s" else [0, 1])
+    node_group["stock"] = rng.choice([0, 1, 1, 2] if name == "s" else [0, 1])
     if rng.random() < 0.3:
-        one["max"] = rng.choice([1, 2, 3])
+        node_group["max"] = rng.choice([1, 2, 3])
     if rng.random() < 0.5:
-        one["template"]["zone"] = rng.choice("xy")
-    return one
+        node_group["template"]["zone"] = rng.choice("xy")
+    return node_group
 
 
 def best_costs(snapshot, catalogue):
@@ -61,38 +61,44 @@ def best_costs(snapshot, catalogue):
     offers = {offer.group: offer for offer in catalogue.offers}
     owned = {n: size for n, size in sizes.items() if size and offers[size].zone in ("", zones[n])}
     limits = {item.name: item.maximum for item in catalogue.limits}
-    market = build_request(snapshot, catalogue, apply_changes, MoveOptions(), "", SolveOptions()).provisioning
+    provisioning = build_request(
+        snapshot, catalogue, apply_changes, MoveOptions(), "", SolveOptions()
+    ).provisioning
     best = None
-    for counts in product(range(MOST + 1), repeat=len(catalogue.offers)):
-        if any(n > _room(offer, limits, owned) for n, offer in zip(counts, catalogue.offers, strict=True)):
+    for counts in product(range(MAX_NEW_NODES + 1), repeat=len(catalogue.offers)):
+        if any(
+            n > _max_new_nodes(offer, limits, owned)
+            for n, offer in zip(counts, catalogue.offers, strict=True)
+        ):
             continue
-        found = moving(market.stripped(counts).snapshot, MoveOptions())
-        cluster, paid = found.cluster, catalogue.price(counts)
+        move_problem = moving(provisioning.stripped(counts).snapshot, MoveOptions())
+        cluster, new_price = move_problem.cluster, catalogue.price(counts)
         levels = sorted(
-            {cluster.pods[i].priority for i in cluster.pending if i not in found.original}, reverse=True
+            {cluster.pods[i].priority for i in cluster.pending if i not in move_problem.original},
+            reverse=True,
         )
 
-        def worth(state, came, cluster=cluster, paid=paid, levels=levels):
+        def worth(state, admitted, cluster=cluster, new_price=new_price, levels=levels):
             busy = {cluster.node_names[n] for n in state.node_of.tolist() if n >= 0}
             price = sum(offers[size].price for n, size in owned.items() if n in busy)
-            placed = [cluster.pods[i].priority for i in came]
-            return (*(-placed.count(level) for level in levels), paid + price)
+            placed = [cluster.pods[i].priority for i in admitted]
+            return (*(-placed.count(level) for level in levels), new_price + price)
 
-        costs = best_moves(cluster, found.replacement, worth).costs
+        costs = best_moves(cluster, move_problem.replacement, worth).costs
         costs = (*costs, sum(counts))
         best = costs if best is None else min(best, costs)
     return best
 
 
-def _room(offer, limits, owned):
-    """Return how many nodes of an offer can be bought beside those that stand."""
-    most = limits[offer.group]
-    standing = list(owned.values()).count(offer.group)
-    return min(offer.stock, MOST if most is None else max(most - standing, 0))
+def _max_new_nodes(offer, limits, owned):
+    """Return how many nodes of an offer can be added to the existing ones."""
+    maximum = limits[offer.group]
+    existing = list(owned.values()).count(offer.group)
+    return min(offer.stock, MAX_NEW_NODES if maximum is None else max(maximum - existing, 0))
 
 
 def costs_of(plan):
-    """Return the same of an answer."""
+    """Return a plan's costs in the form of `best_costs`."""
     units = {"price": MILLION}
     return tuple(
         round(units.get(tier.name, 1) * (-tier.value if tier.sense == "max" else tier.value))

@@ -1,4 +1,4 @@
-"""Rounds in which pods share devices by capacity, made here: tiny ones to try all plans, and larger ones."""
+"""Rounds in which pods share devices by capacity: tiny ones for the exhaustive search, and larger ones."""
 
 import random
 
@@ -14,15 +14,15 @@ def shared(name, milli="1000"):
     return gpu(name, capacity={"milli": milli}, shared=True)
 
 
-def sharing(name, milli, cpu="1", priority=0, count=None):
-    """A pod that wants so many thousandths of each of some devices, and its claim."""
+def pod_with_share(name, milli, cpu="1", priority=0, count=None):
+    """Return a pod that requests `milli` thousandths of each of `count` devices, and its claim."""
     capacity = {"milli": milli}
-    made = claim(f"of-{name}", request("r", count=count, capacity=capacity), owner=name)
-    return [user(name, f"of-{name}").req(cpu=cpu).priority(priority), made]
+    resource_claim = claim(f"of-{name}", request("r", count=count, capacity=capacity), owner=name)
+    return [user(name, f"of-{name}").req(cpu=cpu).priority(priority), resource_claim]
 
 
-def shelf(name, *millis, cpu="4", zone=None):
-    """A node with devices of so many thousandths each."""
+def gpu_node(name, *millis, cpu="4", zone=None):
+    """Return a node and its shared devices, with these capacities in thousandths."""
     return [
         node(name, cpu=cpu, zone=zone),
         slice_on(name, *(shared(f"g{k}", milli) for k, milli in enumerate(millis))),
@@ -34,54 +34,61 @@ def round_of(*parts):
     return cluster(device_class("gpu"), *(thing for part in parts for thing in part))
 
 
-def drawn(seed, nodes, pods, devices, priorities=(0,), cpu=("2", "3", "4")):
-    """A round of so many nodes and pods, and up to so many devices on a node."""
+def random_shares(seed, nodes, pods, devices, priorities=(0,), cpu=("2", "3", "4")):
+    """Return a random round with at most `devices` devices per node."""
     rng = random.Random(seed)
-    shelves = [shelf(f"n{k}", *["1000"] * rng.randint(1, devices), cpu=rng.choice(cpu)) for k in range(nodes)]
-    wanting = [
-        sharing(f"p{k:03}", rng.choice(SIZES), rng.choice(CORES), rng.choice(priorities)) for k in range(pods)
+    gpu_nodes = [
+        gpu_node(f"n{k}", *["1000"] * rng.randint(1, devices), cpu=rng.choice(cpu)) for k in range(nodes)
     ]
-    return round_of(*shelves, *wanting)
+    pending = [
+        pod_with_share(f"p{k:03}", rng.choice(SIZES), rng.choice(CORES), rng.choice(priorities))
+        for k in range(pods)
+    ]
+    return round_of(*gpu_nodes, *pending)
 
 
 def tiny_shares(seed):
     """Two nodes and four or five pods: few enough to try all plans."""
     rng = random.Random(f"tiny {seed}")
     priorities = rng.choice(((0,), (0, 10)))
-    return drawn(seed, rng.randint(1, 2), rng.randint(4, 5), 2, priorities, cpu=("2", "3"))
+    return random_shares(seed, rng.randint(1, 2), rng.randint(4, 5), 2, priorities, cpu=("2", "3"))
 
 
-def on_shelf(name, at, device, milli, priority=0, cpu="1"):
-    """A pod that runs with so many thousandths of a device, and its claim."""
+def running_share(name, node_name, device, milli, priority=0, cpu="1"):
+    """Return a running pod that holds `milli` thousandths of a device, and its claim."""
     share = {"shareID": f"share-of-{name}", "consumedCapacity": {"milli": milli}}
-    made = claim(
+    resource_claim = claim(
         f"of-{name}",
         request("r", capacity={"milli": milli}),
-        has=[("r", at, device, share)],
-        at=at,
+        has=[("r", node_name, device, share)],
+        at=node_name,
         users=[name],
         owner=name,
     )
-    return [user(name, f"of-{name}").req(cpu=cpu).priority(priority).on(at), made]
+    return [user(name, f"of-{name}").req(cpu=cpu).priority(priority).on(node_name), resource_claim]
 
 
-def tiny_tied(seed):
+def tiny_coupled_shares(seed):
     """Two or three nodes in two zones and pods that spread, keep apart or may evict those that run there."""
     rng = random.Random(f"tied {seed}")
     zones = ("z1", "z2", rng.choice(("z1", "z2")))[: rng.randint(2, 3)]
-    shelves = [shelf(f"n{k}", "1000", cpu=rng.choice(("2", "3")), zone=zone) for k, zone in enumerate(zones)]
-    waiting = []
+    gpu_nodes = [
+        gpu_node(f"n{k}", "1000", cpu=rng.choice(("2", "3")), zone=zone) for k, zone in enumerate(zones)
+    ]
+    pending = []
     for k in range(rng.randint(3, 4)):
-        made, wants = sharing(f"p{k}", rng.choice(("300", "600")), priority=rng.choice((10, 20)))
-        made = made.label(app=rng.choice("ab"))
-        tie = rng.choice(("zone", "hostname", "apart", "none"))
-        if tie == "apart":
-            made = made.anti("hostname")
-        elif tie != "none":
-            made = made.spread(tie, max_skew=1)
-        waiting.append([made, wants])
+        builder, resource_claim = pod_with_share(
+            f"p{k}", rng.choice(("300", "600")), priority=rng.choice((10, 20))
+        )
+        builder = builder.label(app=rng.choice("ab"))
+        constraint = rng.choice(("zone", "hostname", "apart", "none"))
+        if constraint == "apart":
+            builder = builder.anti("hostname")
+        elif constraint != "none":
+            builder = builder.spread(constraint, max_skew=1)
+        pending.append([builder, resource_claim])
     running = [
-        on_shelf(f"r{k}", f"n{k}", "g0", rng.choice(("500", "700")), priority=rng.choice((0, 15)))
+        running_share(f"r{k}", f"n{k}", "g0", rng.choice(("500", "700")), priority=rng.choice((0, 15)))
         for k in range(rng.randint(0, len(zones)))
     ]
-    return round_of(*shelves, *waiting, *running)
+    return round_of(*gpu_nodes, *pending, *running)

@@ -28,14 +28,14 @@ from support.builders.devices import (
     zone,
 )
 from support.generators.choices import Choices
-from support.generators.groups import Gatherer
+from support.generators.groups import GroupGenerator
 from support.generators.rounds import GPU, SMALL, Size, generate
 
 WITH_GROUPS = Size(nodes=(2, 2, 3, 4), running=(0, 1, 2), pending=(2, 3, 4, 5), apps=2, cores=5)
 TINY = Size(nodes=(1, 2, 2, 3, 4), running=(0, 1, 2, 3), pending=(1, 2, 3, 3, 4, 5), apps=2, cores=5)
 
-MOST = 6
-"""Devices of a tiny round."""
+MAX_DEVICES = 6
+"""The maximum number of devices in a tiny round."""
 
 KINDS = {
     "network": 0.35,
@@ -60,17 +60,17 @@ KINDS = {
     "outdated": 0.08,
     "careless": 0.05,
 }
-"""Kind of device or claim to the share of rounds that use it."""
+"""The share of rounds that use each kind of device or claim."""
 
 
 def tiny_devices(seed):
     """Return the tiny round of a seed."""
-    return equipped(Random(seed), TINY, f"tiny-devices-{seed}")
+    return device_round(Random(seed), TINY, f"tiny-devices-{seed}")
 
 
 def small_devices(seed):
     """Return the small round of a seed."""
-    return equipped(Random(seed), SMALL, f"small-devices-{seed}", most=16)
+    return device_round(Random(seed), SMALL, f"small-devices-{seed}", max_devices=16)
 
 
 def tiny_mixed(seed):
@@ -80,27 +80,31 @@ def tiny_mixed(seed):
 
 def small_mixed(seed):
     """Return the small round of a seed, with groups and devices."""
-    return mixed(Random(seed), SMALL, f"small-mixed-{seed}", most=16)
+    return mixed(Random(seed), SMALL, f"small-mixed-{seed}", max_devices=16)
 
 
-tiny_device_rounds = st.randoms(use_true_random=False).map(lambda rng: equipped(rng, TINY, "tiny-devices"))
+tiny_device_rounds = st.randoms(use_true_random=False).map(
+    lambda rng: device_round(rng, TINY, "tiny-devices")
+)
 
 
-def equipped(rng, size, name, *, most=MOST):
+def device_round(rng, size, name, *, max_devices=MAX_DEVICES):
     """Make a round and give its nodes devices, its pods claims."""
-    return _Equipper(rng, generate(rng, size, name, often=0.35), most).snapshot()
+    return _DeviceGenerator(rng, generate(rng, size, name, frequency=0.35), max_devices).snapshot()
 
 
-def mixed(rng, size, name, *, most=MOST):
+def mixed(rng, size, name, *, max_devices=MAX_DEVICES):
     """Make a round with pod groups and devices."""
-    return _Equipper(rng, Gatherer(rng, generate(rng, size, name, often=0.25)).snapshot(), most).snapshot()
+    return _DeviceGenerator(
+        rng, GroupGenerator(rng, generate(rng, size, name, frequency=0.25)).snapshot(), max_devices
+    ).snapshot()
 
 
-class _Equipper(Choices):
-    def __init__(self, rng, bare, most):
+class _DeviceGenerator(Choices):
+    def __init__(self, rng, bare, max_devices):
         super().__init__(rng, KINDS)
         self.bare = bare
-        self.left = most
+        self.left = max_devices
         self.objects = []
         self.stock = {}
         self.free = {}
@@ -121,12 +125,12 @@ class _Equipper(Choices):
         self.groups = {group.key: group for group in self.bare.pod_groups}
         self.pool = self._common() if self.uses("common") or self.uses("idle") else []
         pods = tuple(self._pod(pod) for pod in self.bare.pods)
-        found = {"pod_groups": tuple(self.groups.values())}
+        fields = {"pod_groups": tuple(self.groups.values())}
         parts = {field: [] for field in FIELDS.values()}
         for item in self.objects:
             parts[FIELDS[type(item)]].append(item)
-        found |= {field: tuple(items) for field, items in parts.items() if items}
-        return replace(self.bare, pods=pods, **found)
+        fields |= {field: tuple(items) for field, items in parts.items() if items}
+        return replace(self.bare, pods=pods, **fields)
 
     # -- devices --
 
@@ -174,13 +178,13 @@ class _Equipper(Choices):
         self.objects.append(slice_("net", *devices, **where))
 
     def _device(self, name, **more):
-        facts = {}
+        fields = {}
         if self.uses("models") and self.chance(0.9):
-            facts["model"] = self.pick("a", "a", "a", "b")
+            fields["model"] = self.pick("a", "a", "a", "b")
         if self.uses("links") and self.chance(0.9):
-            facts["link"] = self.pick(0, 0, 1)
+            fields["link"] = self.pick(0, 0, 1)
         if self.uses("taints") and self.chance(0.4):
-            facts["taints"] = [(self.pick("worn", "slow"), self.pick("NoSchedule", "NoExecute", "None"))]
+            fields["taints"] = [(self.pick("worn", "slow"), self.pick("NoSchedule", "NoExecute", "None"))]
         if self.uses("shares") and self.chance(0.5):
             policy = self.pick(
                 None,
@@ -188,32 +192,32 @@ class _Equipper(Choices):
                 {"default": "2", "validRange": {"min": "2", "step": "2", "max": "4"}},
                 {"default": "2", "validValues": ["2", "4"]},
             )
-            facts |= {"shared": True, "capacity": {"memory": ("4", policy) if policy else "4"}}
-        return gpu(name, **facts, **more)
+            fields |= {"shared": True, "capacity": {"memory": ("4", policy) if policy else "4"}}
+        return gpu(name, **fields, **more)
 
     def _model(self, *values):
-        """An expression that takes devices of some models; one that minds the missing attribute, mostly."""
+        """Return an expression for these models; in most rounds it guards against a missing attribute."""
         listed = ", ".join(f'"{value}"' for value in values)
-        asked = f'device.attributes["{DRIVER}"].model in [{listed}]'
+        expression = f'device.attributes["{DRIVER}"].model in [{listed}]'
         if self.uses("careless"):
-            return asked
-        known = f'"{DRIVER}" in device.attributes && "model" in device.attributes["{DRIVER}"]'
-        return f"{known} && {asked}"
+            return expression
+        guard = f'"{DRIVER}" in device.attributes && "model" in device.attributes["{DRIVER}"]'
+        return f"{guard} && {expression}"
 
     # -- what is asked for --
 
     def _wanted(self, admin=True):
         """Choose what a claim asks for: requests and constraints."""
         requests = [self._request(f"r{k}", admin) for k in range(self.pick(1, 1, 1, 1, 2))]
-        facts = {}
+        fields = {}
         names = [item["name"] for item in requests]
         if self.uses("match") and self.chance(0.5):
-            facts["match"] = self.pick("model", "link")
+            fields["match"] = self.pick("model", "link")
         if self.uses("distinct") and self.chance(0.5):
-            facts["distinct"] = self.pick("model", "link")
-        if facts and self.chance(0.3):
-            facts["over"] = [self.pick(*names)]
-        return requests, facts
+            fields["distinct"] = self.pick("model", "link")
+        if fields and self.chance(0.3):
+            fields["over"] = [self.pick(*names)]
+        return requests, fields
 
     def _request(self, name, admin):
         if self.uses("first") and self.chance(0.6):
@@ -223,28 +227,32 @@ class _Equipper(Choices):
                 alternatives[-1] = ((), {"of": "gpu", "tolerate": ("worn", "slow")})
                 alternatives[0][1].update(count=2, mode=None)
             return first_of(
-                name, *(alternative(f"a{k}", *e, **want) for k, (e, want) in enumerate(alternatives))
+                name,
+                *(
+                    alternative(f"a{k}", *e, **request_fields)
+                    for k, (e, request_fields) in enumerate(alternatives)
+                ),
             )
-        expressions, want = self._want()
+        expressions, request_fields = self._want()
         if admin and self.uses("admin") and self.chance(0.4):
-            want["admin"] = True
-        return request(name, *expressions, **want)
+            request_fields["admin"] = True
+        return request(name, *expressions, **request_fields)
 
     def _want(self):
         fine = "fine" if self.uses("models") else "gpu"
-        want = {"of": self.pick("gpu", "gpu", "gpu", fine)}
+        request_fields = {"of": self.pick("gpu", "gpu", "gpu", fine)}
         expressions = (
             (self._model(self.pick("a", "a", "b")),) if self.uses("models") and self.chance(0.3) else ()
         )
         if self.uses("all") and self.chance(0.4):
-            want["mode"] = "All"
+            request_fields["mode"] = "All"
         else:
-            want["count"] = self.pick(1, 1, 1, 1, 2)
+            request_fields["count"] = self.pick(1, 1, 1, 1, 2)
         if self.uses("taints") or self.uses("rules"):
-            want["tolerate"] = self.pick((), ("worn",), ("worn", "slow"))
+            request_fields["tolerate"] = self.pick((), ("worn",), ("worn", "slow"))
         if self.uses("shares") and self.chance(0.6):
-            want["capacity"] = {"memory": self.pick("1", "2", "3")}
-        return expressions, want
+            request_fields["capacity"] = {"memory": self.pick("1", "2", "3")}
+        return expressions, request_fields
 
     # -- claims that several pods may use --
 
@@ -255,25 +263,25 @@ class _Equipper(Choices):
             if self.uses("idle") and self.chance(0.6) and self._idle(name):
                 names.append(name)
             elif self.uses("common"):
-                requests, facts = self._wanted()
-                self.objects.append(claim(name, *requests, **facts))
+                requests, fields = self._wanted()
+                self.objects.append(claim(name, *requests, **fields))
                 names.append(name)
         return names
 
     def _idle(self, name):
         """Add a claim that has its devices already, reserved for no pod, a waiting one or a running one."""
         node = self.pick(*(node.name for node in self.bare.nodes))
-        took = self._take(node)
-        if took is None:
+        allocation = self._take(node)
+        if allocation is None:
             return False
-        waiting = [
+        pending = [
             pod.name for pod in self.bare.pods if not pod.spec.node_name and pod.namespace == "default"
         ]
-        there = [
+        running = [
             pod.name for pod in self.bare.pods if pod.spec.node_name == node and pod.namespace == "default"
         ]
-        users = self.pick([], [], self.rng.sample(waiting, 1) if waiting else [], there[:1])
-        self.objects.append(claim(name, request("r"), has=[took], at=node, users=users))
+        users = self.pick([], [], self.rng.sample(pending, 1) if pending else [], running[:1])
+        self.objects.append(claim(name, request("r"), has=[allocation], at=node, users=users))
         return True
 
     def _take(self, node):
@@ -310,11 +318,13 @@ class _Equipper(Choices):
         return self._with(pod, entries, statuses)
 
     def _running(self, pod):
-        took = self._take(pod.spec.node_name) if self.uses("held") and self.chance(0.6) else None
-        if took is None:
+        allocation = self._take(pod.spec.node_name) if self.uses("held") and self.chance(0.6) else None
+        if allocation is None:
             return pod
         name = f"of-{pod.name}"
-        self.objects.append(claim(name, request("r"), has=[took], at=pod.spec.node_name, users=[pod.name]))
+        self.objects.append(
+            claim(name, request("r"), has=[allocation], at=pod.spec.node_name, users=[pod.name])
+        )
         return self._with(pod, [PodResourceClaim(name="e0", resource_claim_name=name)], [])
 
     def _with(self, pod, entries, statuses):
@@ -329,10 +339,10 @@ class _Equipper(Choices):
         """Choose the claims of a pod, and of every pod like it."""
         sources = ["own"] * 3 + ["common"] * 2 * bool(self.pool) + ["made"] * self.uses("made")
         sources += ["group"] * 2 if self.groups else []
-        found = []
+        entries = []
         for source in (self.pick(*sources) for _ in range(self.pick(1, 1, 1, 1, 2))):
-            found.append((source, self.pick(*self.pool) if source == "common" else self._wanted()))
-        return found
+            entries.append((source, self.pick(*self.pool) if source == "common" else self._wanted()))
+        return entries
 
     def _entry(self, pod, entry, source, content):
         """Write an entry of a pod, with the claim where it is the pod's own."""
@@ -342,15 +352,15 @@ class _Equipper(Choices):
         group = self.groups.get(f"{pod.namespace}/{reference.pod_group_name}") if reference else None
         if source == "group" and group is not None:
             return self._of_group(group, entry, content)
-        requests, facts = content
+        requests, fields = content
         self.count += 1
         name = f"own-{self.count}"
         if not (self.uses("missing") and self.chance(0.3)):
             owner = pod.name if source == "made" else None
-            self.objects.append(claim(name, *requests, owner=owner, **facts))
+            self.objects.append(claim(name, *requests, owner=owner, **fields))
         if source == "made":
-            made = PodResourceClaim(name=entry, resource_claim_template_name="t")
-            return made, [PodResourceClaimStatus(name=entry, resource_claim_name=name)]
+            template_entry = PodResourceClaim(name=entry, resource_claim_template_name="t")
+            return template_entry, [PodResourceClaimStatus(name=entry, resource_claim_name=name)]
         return PodResourceClaim(name=entry, resource_claim_name=name), []
 
     def _of_group(self, group, entry, content):
@@ -358,8 +368,8 @@ class _Equipper(Choices):
         name = f"of-{group.name}-{entry}"
         item = PodResourceClaim(name=entry, resource_claim_name=name)
         if item not in group.spec.resource_claims:
-            requests, facts = content
-            self.objects.append(claim(name, *requests, **facts))
+            requests, fields = content
+            self.objects.append(claim(name, *requests, **fields))
             spec = group.spec.model_copy(update={"resource_claims": (*group.spec.resource_claims, item)})
             self.groups[group.key] = group.model_copy(update={"spec": spec})
         return item, []

@@ -1,4 +1,4 @@
-"""Tiny clusters with nodes to drain, made at random: most have an order, many have just one, some none."""
+"""Tiny random drains: most have a valid order, many exactly one, and some none."""
 
 import random
 
@@ -26,19 +26,23 @@ def drain_round(seed):
     return cluster(*nodes, *pods, *budgets), drained, rolling
 
 
-def _pod(rng, k, where, app):
-    built = (
-        pod(f"p{k}").label(app=app).owned(f"ReplicaSet/{app}").req(cpu=str(rng.choice([1, 1, 2]))).on(where)
+def _pod(rng, k, node_name, app):
+    builder = (
+        pod(f"p{k}")
+        .label(app=app)
+        .owned(f"ReplicaSet/{app}")
+        .req(cpu=str(rng.choice([1, 1, 2])))
+        .on(node_name)
     )
     match rng.choice(["plain", "plain", "apart", "zones", "spread", "beside", "home"]):
         case "apart":
-            return built.anti("hostname")
+            return builder.anti("hostname")
         case "zones":
-            return built.anti("zone", {"app": rng.choice(["web", "db"])})
+            return builder.anti("zone", {"app": rng.choice(["web", "db"])})
         case "spread":
-            return built.spread(rng.choice(["zone", "hostname"]), max_skew=rng.choice([1, 2]))
+            return builder.spread(rng.choice(["zone", "hostname"]), max_skew=rng.choice([1, 2]))
         case "beside":
-            return built.affinity("zone", {"app": rng.choice(["web", "db"])})
+            return builder.affinity("zone", {"app": rng.choice(["web", "db"])})
         case "home":
-            return built.select(zone=rng.choice(ZONES))
-    return built
+            return builder.select(zone=rng.choice(ZONES))
+    return builder

@@ -1,4 +1,4 @@
-"""Random rounds with limits on evictions: those of other families, with limits that bite.
+"""Random rounds of the other families, with binding limits on evictions.
 
 In the mix by construction: no evictions at all, one, two; no violation, one; pods that stay by a label, by
 their namespace, or both; beside budgets and guards, groups that are evicted whole, and every other family.
@@ -10,9 +10,9 @@ from random import Random
 from hypothesis import strategies as st
 
 from kubestow.models.eviction_limits import EvictionLimits, PodSelector
-from support.generators.guards import contested
+from support.generators.guards import guard_round
 from support.generators.rounds import TINY, generate
-from support.generators.whole_groups import crowded
+from support.generators.whole_groups import whole_group_round
 
 NUMBERS = (None, None, 0, 1, 1, 2)
 NAMED = ("app=x", "app=y", "app in (x, y)", "tier=front", "!app", "default:app=x", "other:", "default:tier")
@@ -28,6 +28,8 @@ tiny_limit_rounds = st.randoms(use_true_random=False).map(lambda rng: limited(rn
 
 def limited(rng, name):
     """Make a round and limit what it evicts."""
-    make = rng.choice((contested, contested, crowded, lambda rng, name: generate(rng, TINY, name)))
+    make = rng.choice(
+        (guard_round, guard_round, whole_group_round, lambda rng, name: generate(rng, TINY, name))
+    )
     never = tuple(PodSelector.parse(text) for text in rng.sample(NAMED, rng.choice((0, 0, 1, 1, 2))))
     return replace(make(rng, name), limits=EvictionLimits(rng.choice(NUMBERS), rng.choice(NUMBERS), never))

@@ -4,7 +4,7 @@ import pytest
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.supported import unsupported
-from support.generators.device_shares import tiny_shares, tiny_tied
+from support.generators.device_shares import tiny_coupled_shares, tiny_shares
 from support.generators.devices import tiny_devices, tiny_mixed
 from support.generators.eviction_limits import tiny_limits
 from support.generators.group_trees import tiny_trees
@@ -30,7 +30,7 @@ TINY = (
     tiny_profiled,
     tiny_packing,
     tiny_shares,
-    tiny_tied,
+    tiny_coupled_shares,
     tiny_quotas,
     tiny_equivalent_gangs,
 )

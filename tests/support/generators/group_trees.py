@@ -30,28 +30,28 @@ KINDS = {
     "empty child": 0.15,
     "at odds": 0.1,
 }
-"""Kind of tree to the share of rounds that use it."""
+"""The share of rounds that use each kind of tree."""
 
 
 def tiny_trees(seed):
     """Return the tiny round of a seed."""
-    return planted(Random(seed), TINY, f"tiny-trees-{seed}")
+    return tree_round(Random(seed), TINY, f"tiny-trees-{seed}")
 
 
 def small_trees(seed):
     """Return the small round of a seed."""
-    return planted(Random(seed), SMALL, f"small-trees-{seed}")
+    return tree_round(Random(seed), SMALL, f"small-trees-{seed}")
 
 
-tiny_tree_rounds = st.randoms(use_true_random=False).map(lambda rng: planted(rng, TINY, "tiny-trees"))
+tiny_tree_rounds = st.randoms(use_true_random=False).map(lambda rng: tree_round(rng, TINY, "tiny-trees"))
 
 
-def planted(rng, size, name):
+def tree_round(rng, size, name):
     """Make a round and put its pods in trees."""
-    return Planter(rng, generate(rng, size, name, often=0.15)).snapshot()
+    return TreeGenerator(rng, generate(rng, size, name, frequency=0.15)).snapshot()
 
 
-class Planter(Choices):
+class TreeGenerator(Choices):
     """Puts pods of a round in trees of groups, and nodes in racks in blocks."""
 
     def __init__(self, rng, bare):
@@ -59,7 +59,7 @@ class Planter(Choices):
         self.bare = bare
 
     def snapshot(self):
-        """Plant the trees."""
+        """Return the round with its trees."""
         self.leaves = ["w", "x", "y", "z"][: self.pick(2, 2, 3, 4)]
         self.count = dict.fromkeys(self.leaves, 0)
         self.level = self.pick(0, 1, 5)
@@ -96,9 +96,9 @@ class Planter(Choices):
             change["priority"] = self.level
         return pod.model_copy(update={"spec": pod.spec.model_copy(update=change)})
 
-    def _policy(self, most):
+    def _policy(self, maximum):
         if self.uses("gang") and self.chance(0.8):
-            return max(1, most - self.pick(0, 0, 0, 1, 1, 2, -1))
+            return max(1, maximum - self.pick(0, 0, 0, 1, 1, 2, -1))
         return None
 
     def _keys(self, *choices):
@@ -117,11 +117,11 @@ class Planter(Choices):
                 parent = None
             else:
                 self.children[parent] += 1
-            least = self._policy(self.count.get(name, 1))
-            yield group(name, *self._keys(RACK, RACK, BLOCK, ROW), gang=least, parent=parent)
+            min_count = self._policy(self.count.get(name, 1))
+            yield group(name, *self._keys(RACK, RACK, BLOCK, ROW), gang=min_count, parent=parent)
 
     def _composites(self):
         for name in (*self.parents, *self.middles):
             keys = self._keys(BLOCK, BLOCK, RACK, ROW)
-            least = self._policy(self.children[name])
-            yield composite(name, *keys, gang=least, parent=self.middles.get(name))
+            min_count = self._policy(self.children[name])
+            yield composite(name, *keys, gang=min_count, parent=self.middles.get(name))

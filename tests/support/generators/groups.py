@@ -34,28 +34,28 @@ KINDS = {
     "unlabelled": 0.2,
     "one priority": 0.6,
 }
-"""Kind of group to the share of rounds that use it."""
+"""The share of rounds that use each kind of group."""
 
 
 def tiny_groups(seed):
     """Return the tiny round of a seed."""
-    return gathered(Random(seed), TINY, f"tiny-groups-{seed}")
+    return group_round(Random(seed), TINY, f"tiny-groups-{seed}")
 
 
 def small_groups(seed):
     """Return the small round of a seed."""
-    return gathered(Random(seed), SMALL, f"small-groups-{seed}")
+    return group_round(Random(seed), SMALL, f"small-groups-{seed}")
 
 
-tiny_group_rounds = st.randoms(use_true_random=False).map(lambda rng: gathered(rng, TINY, "tiny-groups"))
+tiny_group_rounds = st.randoms(use_true_random=False).map(lambda rng: group_round(rng, TINY, "tiny-groups"))
 
 
-def gathered(rng, size, name):
+def group_round(rng, size, name):
     """Make a round and gather its pods in groups."""
-    return Gatherer(rng, generate(rng, size, name, often=0.45)).snapshot()
+    return GroupGenerator(rng, generate(rng, size, name, frequency=0.45)).snapshot()
 
 
-class Gatherer(Choices):
+class GroupGenerator(Choices):
     """Puts pods of a round in groups, and nodes in racks."""
 
     def __init__(self, rng, bare):
@@ -63,22 +63,22 @@ class Gatherer(Choices):
         self.bare = bare
 
     def snapshot(self):
-        """Gather the pods."""
+        """Return the round with its groups."""
         self.names = ["g", "h"][: self.pick(1, 2, 2)]
         self.replicas = self.uses("replicas")
         self.levels = {}
         self.chosen = {}
         self.count = dict.fromkeys(self.names, 0)
         pods = tuple(self._pod(pod) for pod in self.bare.pods)
-        made = {
+        specs = {
             name: self._rules(name) for name in self.names if not (self.uses("waiting") and self.chance(0.3))
         }
         nodes = tuple(self._node(k, node) for k, node in enumerate(self.bare.nodes))
         if self.replicas:
-            templates = [{"name": name, **spec} for name, spec in made.items()]
+            templates = [{"name": name, **spec} for name, spec in specs.items()]
             return replace(self.bare, nodes=nodes, pods=pods, workloads=(workload("w", *templates),))
         version = "v1beta1" if self.chance(0.1) else "v1alpha2"
-        groups = tuple(self._group(name, spec, version) for name, spec in made.items())
+        groups = tuple(self._group(name, spec, version) for name, spec in specs.items())
         return replace(self.bare, nodes=nodes, pods=pods, pod_groups=groups)
 
     def _node(self, k, node):
@@ -128,8 +128,8 @@ class Gatherer(Choices):
         """Write a group's policy and constraints."""
         spec = {}
         if self.uses("gang") and self.chance(0.8):
-            least = self.count[name] - self.pick(0, 0, 0, 1, 1, 2, 3, -1)
-            spec["schedulingPolicy"] = {"gang": {"minCount": max(1, least)}}
+            min_count = self.count[name] - self.pick(0, 0, 0, 1, 1, 2, 3, -1)
+            spec["schedulingPolicy"] = {"gang": {"minCount": max(1, min_count)}}
         else:
             desired = self.pick(1, 2, 3, 4, 6) if self.uses("desired") else None
             spec["schedulingPolicy"] = {"basic": {"desiredCount": desired}}

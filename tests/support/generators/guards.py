@@ -18,13 +18,13 @@ SHAPES = ("plain", "plain", "gang", "spread")
 
 def tiny_guards(seed):
     """Return the tiny round of a seed."""
-    return contested(Random(seed), f"tiny-guards-{seed}")
+    return guard_round(Random(seed), f"tiny-guards-{seed}")
 
 
-tiny_guard_rounds = st.randoms(use_true_random=False).map(lambda rng: contested(rng, "tiny-guards"))
+tiny_guard_rounds = st.randoms(use_true_random=False).map(lambda rng: guard_round(rng, "tiny-guards"))
 
 
-def contested(rng, name):
+def guard_round(rng, name):
     """Make a round."""
     shape = rng.choice(SHAPES)
     names = "abc"[: rng.choice((1, 2, 2, 3))]
@@ -35,7 +35,7 @@ def contested(rng, name):
     levels = rng.sample(LEVELS, rng.choice((2, 2, 3)))
     pending, groups = _pending(rng, levels, names, shape)
     budgets = [
-        _paid(rng, budget(f"b{k}", labels, allowed=rng.choice((0, 0, 0, 1, 1, 2))), running)
+        _maybe_disrupted(rng, budget(f"b{k}", labels, allowed=rng.choice((0, 0, 0, 1, 1, 2))), running)
         for k, labels in enumerate(
             rng.sample(({"app": "x"}, {"app": "y"}, {"tier": "front"}), rng.randint(1, 3))
         )
@@ -44,19 +44,19 @@ def contested(rng, name):
 
 
 def _running(rng, cores):
-    found = []
+    pods = []
     for n, free in cores.items():
-        kept = rng.choice((0, 0, 0, 1))
-        for _ in range(rng.randint(0, free) if kept else free):
-            item = pod(f"v{len(found)}").label(app=rng.choice("xy"), tier=rng.choice(("front", "back")))
+        partly_full = rng.choice((0, 0, 0, 1))
+        for _ in range(rng.randint(0, free) if partly_full else free):
+            item = pod(f"v{len(pods)}").label(app=rng.choice("xy"), tier=rng.choice(("front", "back")))
             item = item.req(cpu="1").on(n).started(rng.randint(1, 9)).priority(rng.choice((0, 0, 5, 10)))
             guard = rng.choice(GUARDS)
-            found.append(item if guard is None else item.guard(guard))
-    return rng.sample(found, min(len(found), 5))
+            pods.append(item if guard is None else item.guard(guard))
+    return rng.sample(pods, min(len(pods), 5))
 
 
 def _pending(rng, levels, names, shape):
-    found = []
+    pods = []
     for k in range(rng.choice((2, 3, 3, 4))):
         item = pod(f"p{k}").label(app=rng.choice("xyz")).req(cpu=rng.choice(("1", "1", "1", "2")))
         item = item.priority(levels[k % len(levels)]).created(rng.randint(1, 9))
@@ -66,16 +66,16 @@ def _pending(rng, levels, names, shape):
             item = item.nodes("hostname", "In", rng.choice(names))
         if shape == "spread" and rng.random() < 0.6:
             item = item.spread("hostname", select={"app": rng.choice("xyz")}, max_skew=rng.choice((1, 1, 2)))
-        found.append(item)
+        pods.append(item)
     if shape != "gang":
-        return found, []
+        return pods, []
     members = [
         pod(f"m{k}").label(app="m").req(cpu="1").priority(rng.choice(levels)).member("g") for k in range(2)
     ]
-    return [*found[:3], *members], [group("g", *rng.choice(((), ("rack",))), gang=2)]
+    return [*pods[:3], *members], [group("g", *rng.choice(((), ("rack",))), gang=2)]
 
 
-def _paid(rng, item, running):
+def _maybe_disrupted(rng, item, running):
     if running and rng.random() < 0.1:
         return item.disrupted(rng.choice(running).doc["metadata"]["name"])
     return item

@@ -1,7 +1,7 @@
-"""Changes of a round's manifests that must not matter, or only in a way that is known beforehand.
+"""Transformations of a round's manifests that change the optimum predictably or not at all.
 
-Each takes the documents of a round and a `random.Random` and returns others; `written` and `read` lead from a
-snapshot to its documents and back.
+Each takes the documents of a round and a `random.Random`, and returns new documents. `to_documents` and
+`from_documents` convert between a snapshot and its documents.
 """
 
 from copy import deepcopy
@@ -15,23 +15,23 @@ from support.builders.core import NOW, manifest
 
 SCALED = ("cpu", "memory", "ephemeral-storage")
 FACTOR = 1_000_003
-"""How many times more there is of everything: a prime, so that nothing but itself divides it out again."""
+"""The scale factor of all amounts; a prime, so that no other factor divides it out."""
 
-SEVERAL = "__"
-"""What stands between the zones of a volume in its label."""
+ZONE_SEPARATOR = "__"
+"""Separates the zones in a volume's label."""
 
 NOT_WHEN_BOUND = ("resourceClaims", "schedulingGates")
 
-NOBODY = 2_000_000_000
+TOP_PRIORITY = 2_000_000_000
 """A priority above every other one: such a pod is no victim, and makes no tier."""
 
 
-def written(snapshot):
+def to_documents(snapshot):
     """Return the documents of a snapshot."""
     return list(yaml.load_all(manifest(snapshot), Loader=yaml.CSafeLoader))
 
 
-def read(documents, snapshot):
+def from_documents(documents, snapshot):
     """Read documents as a round with the name and the gates of a snapshot."""
     return snapshot_of(deepcopy(documents), name=snapshot.name, now=NOW, feature_gates=snapshot.feature_gates)
 
@@ -45,22 +45,22 @@ def shuffled(documents, rng):
 
 
 def renamed(documents, rng):
-    """Nodes, pods, and what labels are called and worth by the user's choice, under other names.
+    """Rename nodes, pods, and user-defined label keys and values.
 
     Names of Kubernetes itself stay; so does what CEL expressions speak of.
     """
-    tokens = sorted(set(_chosen(documents)))
+    tokens = sorted(set(_user_names(documents)))
     numbers = rng.sample(range(1000), len(tokens))
     names = {token: f"x{number:03}" for token, number in zip(tokens, numbers, strict=True)}
     for document in documents:
         # the claim of an ephemeral volume has the name of the pod in its own
         for volume in document["spec"].get("volumes", ()) if document["kind"] == "Pod" else ():
-            pod, own = document["metadata"]["name"], volume["name"]
-            names[f"{pod}-{own}"] = f"{names[pod]}-{own}"
+            pod, volume_name = document["metadata"]["name"], volume["name"]
+            names[f"{pod}-{volume_name}"] = f"{names[pod]}-{volume_name}"
     return _replaced(documents, names)
 
 
-def _chosen(documents):
+def _user_names(documents):
     for document in documents:
         labels = document["metadata"].get("labels", {})
         if document["kind"] in ("Node", "Pod"):
@@ -68,7 +68,7 @@ def _chosen(documents):
         for key, value in labels.items():
             if "/" not in key:
                 yield key
-            yield from value.split(SEVERAL)
+            yield from value.split(ZONE_SEPARATOR)
 
 
 def _replaced(value, names):
@@ -77,7 +77,7 @@ def _replaced(value, names):
     if isinstance(value, dict):
         return {names.get(key, key): _replaced(item, names) for key, item in value.items()}
     if isinstance(value, str):
-        return SEVERAL.join(names.get(part, part) for part in value.split(SEVERAL))
+        return ZONE_SEPARATOR.join(names.get(part, part) for part in value.split(ZONE_SEPARATOR))
     return value
 
 
@@ -85,9 +85,9 @@ def _replaced(value, names):
 
 
 def scaled(documents, rng):
-    """So many times more cpu, memory and disk, wanted and offered, and on nodes a rest that is of no use."""
-    found = deepcopy(documents)
-    for document in found:
+    """Scale cpu, memory and storage by `FACTOR`, and add an unusable remainder to each node."""
+    copies = deepcopy(documents)
+    for document in copies:
         if document["kind"] == "Node":
             for amounts in (document["status"].get(name, {}) for name in ("allocatable", "capacity")):
                 _scale(amounts, lambda: rng.randrange(FACTOR))
@@ -98,7 +98,7 @@ def scaled(documents, rng):
                     if isinstance(amounts, dict):
                         _scale(amounts, lambda: 0)
             _scale(spec.get("overhead", {}), lambda: 0)
-    return found
+    return copies
 
 
 def _scale(amounts, more):
@@ -131,7 +131,7 @@ def padded(documents, rng):
             "metadata": {"name": "g"},
             "spec": {"nodeName": "n1"},
         },
-        _stands("elsewhere", {"metadata": {"name": "agent"}}),
+        _running_pod("elsewhere", {"metadata": {"name": "agent"}}),
     ]
     for k, item in enumerate(rng.sample(pods, min(3, len(pods)))):
         meta = {**item["metadata"], "name": f"finished-{k}"}
@@ -142,12 +142,16 @@ def padded(documents, rng):
     return shuffled([*documents, *useless], rng)
 
 
-def _stands(namespace, pod):
+def _running_pod(namespace, pod):
     """A running pod of another namespace, on the node that takes no pod."""
     return {
         "apiVersion": "v1",
         "kind": "Pod",
         "metadata": {**pod["metadata"], "namespace": namespace},
-        "spec": {"nodeName": "useless", "priority": NOBODY, "containers": [{"name": "c", "image": "i"}]},
+        "spec": {
+            "nodeName": "useless",
+            "priority": TOP_PRIORITY,
+            "containers": [{"name": "c", "image": "i"}],
+        },
         "status": {"phase": "Running"},
     }

@@ -1,4 +1,4 @@
-"""Tiny rounds with moves, drawn at random: room, budgets, spread and affinity of a few pods mixed."""
+"""Tiny random rounds with moves, mixing capacity, PDBs, spread and affinity."""
 
 import random
 
@@ -14,16 +14,16 @@ def moves_round(seed, *, waiting):
     running = []
     for k in range(rng.randint(2, 4)):
         cpu = rng.choice([1, 1, 2])
-        able = [name for name in free if free[name] >= cpu]
-        if not able:
+        fitting = [name for name in free if free[name] >= cpu]
+        if not fitting:
             continue
-        home = rng.choice(able)
-        free[home] -= cpu
-        built = _dress(rng, pod(f"r{k}").req(cpu=str(cpu), memory=f"{rng.randint(1, 2)}Gi"))
-        built = built.on(home)
-        running.append(built.owned() if rng.random() < 0.9 else built)
+        initial_node = rng.choice(fitting)
+        free[initial_node] -= cpu
+        builder = _with_constraints(rng, pod(f"r{k}").req(cpu=str(cpu), memory=f"{rng.randint(1, 2)}Gi"))
+        builder = builder.on(initial_node)
+        running.append(builder.owned() if rng.random() < 0.9 else builder)
     pods = [
-        _dress(rng, pod(f"w{k}").req(cpu=str(rng.choice([1, 2, 3]))).priority(rng.choice([0, 5])))
+        _with_constraints(rng, pod(f"w{k}").req(cpu=str(rng.choice([1, 2, 3]))).priority(rng.choice([0, 5])))
         for k in range(rng.randint(1, 2) if waiting else 0)
     ]
     budgets = [
@@ -32,7 +32,7 @@ def moves_round(seed, *, waiting):
     return cluster(*nodes, *running, *pods, *budgets, name=f"moves-{seed}")
 
 
-def _dress(rng, builder):
+def _with_constraints(rng, builder):
     app = rng.choice("pq")
     builder = builder.label(app=app)
     kind = rng.random()
@@ -56,9 +56,13 @@ def moves_round_with_devices(seed):
             slice_on(name, *(gpu(d, model=m) for d, m in models.items())),
         ]
         devices += [(name, device) for device in models]
-    for k, (home, device) in enumerate(rng.sample(devices, rng.randint(1, 2))):
-        objects.append(claim(f"held{k}", has=[("r", home, device)], at=home, users=[f"r{k}"], owner=f"r{k}"))
-        objects.append(user(f"r{k}", made=[("e", f"held{k}")]).req(cpu="1").owned().on(home))
+    for k, (initial_node, device) in enumerate(rng.sample(devices, rng.randint(1, 2))):
+        objects.append(
+            claim(
+                f"held{k}", has=[("r", initial_node, device)], at=initial_node, users=[f"r{k}"], owner=f"r{k}"
+            )
+        )
+        objects.append(user(f"r{k}", made=[("e", f"held{k}")]).req(cpu="1").owned().on(initial_node))
     gang = rng.random() < 0.5
     objects += [group("g", *rng.choice([(), ("zone",)]), gang=2)] if gang else []
     for k in range(2):

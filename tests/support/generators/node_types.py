@@ -14,7 +14,7 @@ def nodes_of(kinds, zones=1):
 
 
 def pods_of(rng, number, priorities=(0,)):
-    """So many pods, each with an amount of cpu and memory."""
+    """Return pods with random cpu and memory requests."""
     return [
         pod(f"p{k:03}").req(cpu=rng.choice(CPU), memory=rng.choice(MEMORY)).priority(rng.choice(priorities))
         for k in range(number)
@@ -28,21 +28,21 @@ def tiny_types(seed):
     return cluster(*nodes_of(kinds), *pods_of(rng, rng.randint(4, 5), rng.choice(((0,), (0, 10)))))
 
 
-def tiny_tied_types(seed):
+def tiny_coupled_types(seed):
     """The same in two zones, and pods that spread or keep apart."""
     rng = random.Random(f"tied types {seed}")
     kinds = [SMALL, LARGE, rng.choice((SMALL, LARGE))][: rng.randint(2, 3)]
     pods = [item.label(app=rng.choice("ab")) for item in pods_of(rng, rng.randint(3, 4), (0, 10))]
     for k, item in enumerate(pods):
-        tie = rng.choice(("zone", "hostname", "apart", "none"))
-        if tie == "apart":
+        constraint = rng.choice(("zone", "hostname", "apart", "none"))
+        if constraint == "apart":
             pods[k] = item.anti("hostname")
-        elif tie != "none":
-            pods[k] = item.spread(tie, max_skew=1)
+        elif constraint != "none":
+            pods[k] = item.spread(constraint, max_skew=1)
     return cluster(*nodes_of(kinds, zones=2), *pods)
 
 
-def drawn_types(seed, nodes, pods):
-    """So many nodes of two types and pods that come to more than they have, or to less."""
+def random_types(seed, nodes, pods):
+    """Return a round with nodes of two types; total requests may exceed total capacity."""
     rng = random.Random(f"drawn {seed}")
     return cluster(*nodes_of([(SMALL, LARGE)[k % 2] for k in range(nodes)]), *pods_of(rng, pods))

@@ -12,9 +12,9 @@ def tiny_packing(seed):
     rng = Random(f"tiny packing {seed}")
     cores, memory = rng.randint(3, 6), rng.choice(("3Gi", "5Gi", "64Gi"))
     names = "abcd"[: rng.choice((1, 2, 2, 2, 3, 3, 4))]
-    odd = rng.random() < 0.2
+    uneven = rng.random() < 0.2
     nodes = [
-        node(name, zone=rng.choice(ZONES), cpu=str(cores + (odd and name == "a")), memory=memory, pods="9")
+        node(name, zone=rng.choice(ZONES), cpu=str(cores + (uneven and name == "a")), memory=memory, pods="9")
         for name in names
     ]
     return cluster(*nodes, *_running(rng, names), *_pending(rng), name=f"tiny-packing-{seed}")
@@ -34,11 +34,11 @@ def _running(rng, names):
 
 
 def _pending(rng):
-    left = rng.randint(2, 5)
-    while left:
-        copies = rng.randint(1, min(3, left))
-        left -= copies
-        name = f"new{left}"
+    remaining = rng.randint(2, 5)
+    while remaining:
+        copies = rng.randint(1, min(3, remaining))
+        remaining -= copies
+        name = f"new{remaining}"
         item = pod(name).label(name=name).priority(rng.choice((100, 100, 200)))
         item = item.req(cpu=f"{rng.randint(2, 7) * 500}m", memory=f"{rng.randint(0, 3)}Gi").times(copies)
         if rng.random() < 0.4:

@@ -19,7 +19,7 @@ from support.generators.volumes import tiny_volumes
 
 PLUGINS = [name for name in ENTRIES if name not in ("PrioritySort", "DefaultBinder")]
 FILTERS = [name for name in PLUGINS if "filter" in ENTRIES[name].points]
-SPELLED = {
+CONFIG_KEYS = {
     "pre_enqueue": "preEnqueue",
     "pre_filter": "preFilter",
     "filter": "filter",
@@ -31,19 +31,19 @@ SPELLED = {
 }
 BOUND = {"DynamicResources": ("reserve", "preBind")}
 
-MAKERS = (tiny, tiny_groups, tiny_devices, tiny_mixed, tiny_volumes)
+GENERATORS = (tiny, tiny_groups, tiny_devices, tiny_mixed, tiny_volumes)
 
 
 def tiny_profiled(seed):
     """Return the tiny round of a seed, of any family, with random profiles."""
     rng = Random(f"profiles {seed}")
-    return profiled(rng, rng.choice(MAKERS)(seed))
+    return profiled(rng, rng.choice(GENERATORS)(seed))
 
 
 def tiny_gated(seed):
     """Return the tiny round of a seed, of any family, with random gates off; now and then with profiles."""
     rng = Random(f"gates {seed}")
-    snapshot = rng.choice(MAKERS)(seed)
+    snapshot = rng.choice(GENERATORS)(seed)
     if rng.random() < 0.3:
         snapshot = profiled(rng, snapshot)
     off = rng.sample(sorted(KNOWN_GATES), rng.choice((1, 1, 2, 3, 6, 12)))
@@ -98,23 +98,29 @@ def _switch(rng, plugins):
     if kind < 4:
         off("multiPoint", plugin)
     elif kind < 7:
-        points = [point for point in ENTRIES[plugin].points if point in SPELLED]
+        points = [point for point in ENTRIES[plugin].points if point in CONFIG_KEYS]
         weight = [5 if point == "filter" else 1 for point in sorted(points)]
         [point] = rng.choices(sorted(points), weight)
-        for spelled in {SPELLED[point], *BOUND.get(plugin, ())} if point == "filter" else {SPELLED[point]}:
-            off(spelled, plugin)
+        for config_key in (
+            {CONFIG_KEYS[point], *BOUND.get(plugin, ())} if point == "filter" else {CONFIG_KEYS[point]}
+        ):
+            off(config_key, plugin)
     elif kind == 7:
         point = rng.choice(("filter", "postFilter", "score", "preBind", "reserve"))
         off(point, "*")
         if point == "score":
             off("preScore", "*")
         if point == "filter":
-            for kept in rng.sample(FILTERS, rng.randint(0, 6)):
-                on("filter", kept)
+            for enabled_plugin in rng.sample(FILTERS, rng.randint(0, 6)):
+                on("filter", enabled_plugin)
     elif kind == 8:
         off("multiPoint", "*")
-        for kept in ("PrioritySort", "DefaultBinder", *rng.sample(PLUGINS, rng.randint(4, len(PLUGINS)))):
-            on("multiPoint", kept)
+        for enabled_plugin in (
+            "PrioritySort",
+            "DefaultBinder",
+            *rng.sample(PLUGINS, rng.randint(4, len(PLUGINS))),
+        ):
+            on("multiPoint", enabled_plugin)
     else:
         on("filter", plugin if plugin in FILTERS else "NodeName")
 

@@ -1,4 +1,4 @@
-"""Tiny rounds with nodes to buy, and every purchase of them tried one by one.
+"""Tiny provisioning rounds, and an exhaustive search over their purchases.
 
 In the mix by construction: one group in two zones, or two groups; limits, stock and least numbers; spread
 over nodes and zones with and without minDomains, affinity and anti-affinity of pods among themselves and
@@ -34,8 +34,8 @@ SHARES = {
     "money": 0.25,
     "least": 0.15,
 }
-MOST = 4
-"""Nodes of all purchases that are tried, at most 3 of an offer."""
+COUNT_LIMIT = 4
+"""Exclusive upper limit on the number of nodes per offer in the exhaustive search."""
 
 
 @dataclass(frozen=True)
@@ -50,27 +50,27 @@ class PurchaseRound:
 def tiny_purchase(seed):
     """Return the round of a seed."""
     draw = Choices(Random(seed), SHARES)
-    here = [
+    existing = [
         node(f"here-{k}", cpu=draw.pick("1", "2"), zone=draw.pick("a", "b"))
         for k in range(draw.pick(0, 1, 2))
     ]
-    runs = [
+    running = [
         pod(f"runs-{k}").label(app=draw.pick("x", "y")).req(cpu="1").on(f"here-{k}")
-        for k in range(len(here))
+        for k in range(len(existing))
         if draw.chance(0.4)
     ]
-    waiting = [_waiting(draw, k) for k in range(draw.pick(1, 2, 3, 3, 4))]
+    pending = [_pending_pod(draw, k) for k in range(draw.pick(1, 2, 3, 3, 4))]
     more = []
     if draw.uses("gang"):
         keys = draw.pick((), ("zone",))
         more.append(group("g", *keys, gang=draw.pick(2, 2, 3)))
-        waiting = [item.member("g") if draw.chance(0.7) else item for item in waiting]
+        pending = [item.member("g") if draw.chance(0.7) else item for item in pending]
     if draw.uses("devices"):
-        users = [k for k in range(len(waiting)) if draw.chance(0.6)]
+        users = [k for k in range(len(pending)) if draw.chance(0.6)]
         more += [device_class("gpu"), *(claim(f"c{k}", request("r")) for k in users)]
-        waiting = [_using(item, f"c{k}") if k in users else item for k, item in enumerate(waiting)]
-        waiting = [item.claim_from("one") if False else item for item in waiting]
-    snapshot = cluster(*here, *runs, *waiting, *more, name=f"purchase-{seed}")
+        pending = [_using(item, f"c{k}") if k in users else item for k, item in enumerate(pending)]
+        pending = [item.claim_from("one") if False else item for item in pending]
+    snapshot = cluster(*existing, *running, *pending, *more, name=f"purchase-{seed}")
     if draw.uses("daemons"):
         snapshot = replace(snapshot, daemon_sets=(_daemons(draw),))
     return PurchaseRound(
@@ -80,7 +80,7 @@ def tiny_purchase(seed):
     )
 
 
-def _waiting(draw, k):
+def _pending_pod(draw, k):
     item = pod(f"p{k}").label(app=draw.pick("x", "x", "y")).req(cpu=draw.pick("1", "1", "2", "500m"))
     if draw.uses("levels"):
         item = item.priority(draw.pick(0, 10))
@@ -93,8 +93,8 @@ def _waiting(draw, k):
         )
     if draw.uses("affinity") and draw.chance(0.6):
         key = draw.pick("zone", "hostname")
-        wanted = {"app": draw.pick("x", "y")}
-        item = item.affinity(key, wanted) if draw.chance(0.5) else item.anti(key, wanted)
+        selector = {"app": draw.pick("x", "y")}
+        item = item.affinity(key, selector) if draw.chance(0.5) else item.anti(key, selector)
     if draw.chance(0.15):
         item = item.host_port(80)
     return item
@@ -122,23 +122,23 @@ def _daemons(draw):
 def _groups(draw):
     """Yield groups as a file has them."""
     for k in range(draw.pick(1, 2)):
-        one = {
+        node_group = {
             "name": f"g{k}",
             "price": draw.pick(1, 1.5, 2, 2.25),
             "max": draw.pick(1, 2, 3),
             "template": {"allocatable": {"cpu": draw.pick("1", "2", "3")}},
         }
         if draw.uses("least") and draw.chance(0.5):
-            one["min"] = 1
+            node_group["min"] = 1
         if k == 0 and draw.chance(0.5):
-            one["zones"] = ["a", "b"]
+            node_group["zones"] = ["a", "b"]
             if draw.chance(0.3):
-                one["stock"] = {"a": draw.pick(1, 2)}
+                node_group["stock"] = {"a": draw.pick(1, 2)}
         else:
-            one["template"]["zone"] = draw.pick("a", "b")
+            node_group["template"]["zone"] = draw.pick("a", "b")
         if draw.uses("devices") and draw.chance(0.7):
-            one["devices"] = [_slice(draw.pick(1, 2))]
-        yield one
+            node_group["devices"] = [_slice(draw.pick(1, 2))]
+        yield node_group
 
 
 def _slice(devices):
@@ -153,24 +153,24 @@ def _slice(devices):
 def purchases(round_, usable=None):
     """Return every purchase that limits and money allow, the cheapest first."""
     catalogue = usable or round_.catalogue
-    found = [
+    allowed = [
         counts
-        for counts in product(range(MOST), repeat=len(catalogue.offers))
+        for counts in product(range(COUNT_LIMIT), repeat=len(catalogue.offers))
         if catalogue.allows(counts) and (round_.budget is None or catalogue.price(counts) <= round_.budget)
     ]
-    return sorted(found, key=lambda counts: (catalogue.price(counts), sum(counts), counts))
+    return sorted(allowed, key=lambda counts: (catalogue.price(counts), sum(counts), counts))
 
 
-def best_worth(round_):
-    """Return the worth of the best purchase, by trying every plan of every one; None where there is none."""
-    market = ProvisioningProblem(round_.snapshot, round_.catalogue, SolveOptions(), apply_changes)
+def best_objective(round_):
+    """Return the objective value of the best purchase by exhaustive search, or None if there is none."""
+    provisioning = ProvisioningProblem(round_.snapshot, round_.catalogue, SolveOptions(), apply_changes)
     best = None
-    for counts in purchases(round_, market.catalogue):
+    for counts in purchases(round_, provisioning.catalogue):
         price, nodes = round_.catalogue.price(counts), sum(counts)
-        if best is not None and best <= objective(market.max_placed, price, nodes):
+        if best is not None and best <= objective(provisioning.max_placed, price, nodes):
             break
-        snapshot = replace(market.stripped(counts).snapshot, limits=market.snapshot.limits)
+        snapshot = replace(provisioning.stripped(counts).snapshot, limits=provisioning.snapshot.limits)
         tiers = best_plan(build_cluster(snapshot)).tiers
-        placed = tuple(tiers[f"scheduled[priority={level}]"][1] for level in market.levels)
+        placed = tuple(tiers[f"scheduled[priority={level}]"][1] for level in provisioning.levels)
         best = min(filter(None, (best, objective(placed, price, nodes))))
     return best

@@ -40,16 +40,16 @@ def tiny_refills(seed):
 
 
 def _running(rng, names, size):
-    found = []
+    pods = []
     for n in names:
         cpu = memory = size
-        while len(found) < 6:
-            takes = rng.choice(((1, 1), (1, 2), (2, 1)))
-            cpu, memory = cpu - takes[0], memory - takes[1]
+        while len(pods) < 6:
+            request = rng.choice(((1, 1), (1, 2), (2, 1)))
+            cpu, memory = cpu - request[0], memory - request[1]
             if min(cpu, memory) < 0 or rng.random() < 0.1:
                 break
-            item = pod(f"v{len(found)}").label(app=rng.choice("xy"), tier=rng.choice(("front", "back")))
-            item = item.req(cpu=str(takes[0]), memory=f"{takes[1]}Gi").on(n)
+            item = pod(f"v{len(pods)}").label(app=rng.choice("xy"), tier=rng.choice(("front", "back")))
+            item = item.req(cpu=str(request[0]), memory=f"{request[1]}Gi").on(n)
             item = item.priority(rng.choice((0, 0, 5, 10)))
-            found.append(item.guard(rng.choice((15, 20, 30))) if rng.random() < 0.15 else item)
-    return found
+            pods.append(item.guard(rng.choice((15, 20, 30))) if rng.random() < 0.15 else item)
+    return pods

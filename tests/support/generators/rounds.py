@@ -23,7 +23,7 @@ GPU = "example.com/gpu"
 
 @dataclass(frozen=True)
 class Size:
-    """How big a round may be: the numbers to choose from."""
+    """The size of a round: the values from which each count is drawn."""
 
     nodes: tuple[int, ...]
     running: tuple[int, ...]
@@ -57,7 +57,7 @@ FAMILIES = {
     "lopsided": 0.2,
     "wishes": 0.15,
 }
-"""Family to the share of rounds that use it."""
+"""The share of rounds that use each family."""
 
 
 def tiny(seed):
@@ -78,19 +78,19 @@ tiny_rounds = _steered(TINY, "tiny")
 small_rounds = _steered(SMALL, "small")
 
 
-def generate(rng, size, name, *, often=1.0):
+def generate(rng, size, name, *, frequency=1.0):
     """Make a round of a size: nodes, running pods, pending pods, budgets.
 
-    `often` scales how often each family is used, for rounds whose point is another one.
+    `frequency` scales how often each family is used, for rounds whose point is another one.
     """
-    return _Generator(rng, size, often).round(name)
+    return _Generator(rng, size, frequency).round(name)
 
 
 class _Generator:
-    def __init__(self, rng, size, often):
+    def __init__(self, rng, size, frequency):
         self.rng = rng
         self.size = size
-        self.families = {family for family, share in FAMILIES.items() if self.chance(share * often)}
+        self.families = {family for family, share in FAMILIES.items() if self.chance(share * frequency)}
         self.levels = sorted(rng.sample((-5, 0, 10, 100), rng.randint(1, 3)))
         self.low = (-10, -10, *self.levels) if self.chance(0.7) else self.levels
         self.cores = self.pick(2, size.cores)
@@ -117,7 +117,7 @@ class _Generator:
     def _nodes(self):
         count = self.pick(*self.size.nodes)
         zones = ZONES[: self.rng.randint(1, 3)]
-        built, self.rooms = [], {}
+        builders, self.rooms = [], {}
         for k in range(count):
             name = f"n{k + 1}"
             cores = self.rng.randint(1, self.cores)
@@ -139,13 +139,13 @@ class _Generator:
             if self.uses("extended") and self.chance(0.7):
                 item = item.offer({GPU: str(self.rng.randint(1, 2))})
             self.rooms[name] = [cores * 1000, slots]
-            built.append(item)
-        return built
+            builders.append(item)
+        return builders
 
     # -- pods that run --
 
     def _running(self):
-        built = []
+        builders = []
         for k in range(self.pick(*self.size.running)):
             milli = self.pick(0, 500, 1000, 1000, 2000)
             fitting = [n for n, (cpu, slots) in self.rooms.items() if cpu >= milli and slots]
@@ -153,9 +153,9 @@ class _Generator:
             if not fitting or self.chance(0.03):
                 fitting = list(self.rooms)
             name = self.pick(*fitting)
-            room = self.rooms[name]
-            room[0] -= milli
-            room[1] -= 1
+            free_capacity = self.rooms[name]
+            free_capacity[0] -= milli
+            free_capacity[1] -= 1
             item = self._labelled(f"v{k}").on(name).started(self.rng.randint(1, 9))
             item = item.priority(self.pick(*self.low))
             if milli:
@@ -169,26 +169,26 @@ class _Generator:
                 item = self._port(item)
             if self.uses("affinity") and self.chance(0.3):
                 item = item.anti(self.pick("zone", "hostname"), {"app": self.pick(*self.apps)})
-            built.append(item)
-        self.running = built
-        return built
+            builders.append(item)
+        self.running = builders
+        return builders
 
     # -- pods that wait --
 
     def _pending(self):
-        left = self.pick(*self.size.pending)
-        built, bases = [], []
-        while left:
-            copies = min(left, self.pick(1, 1, 2, 3))
-            left -= copies
+        remaining = self.pick(*self.size.pending)
+        builders, bases = [], []
+        while remaining:
+            copies = min(remaining, self.pick(1, 1, 2, 3))
+            remaining -= copies
             base = self._variant(self.rng.choice(bases)) if bases and self.chance(0.4) else self._template()
             bases.append(base)
             item = base.named(f"p{len(bases)}").created(self.rng.randint(1, 9))
-            built.append(item.times(copies) if copies > 1 else item)
+            builders.append(item.times(copies) if copies > 1 else item)
         if self.uses("waiting"):
-            built.append(self._labelled("gated").req(cpu="1").priority(100).gated())
-            built.append(self._labelled("foreign").req(cpu="1").scheduler("other-scheduler"))
-        return built
+            builders.append(self._labelled("gated").req(cpu="1").priority(100).gated())
+            builders.append(self._labelled("foreign").req(cpu="1").scheduler("other-scheduler"))
+        return builders
 
     def _template(self):
         item = self._labelled("p").priority(self.pick(*self.levels, self.levels[-1]))
@@ -265,7 +265,7 @@ class _Generator:
                 ("PreemptionFailed", "NodeProvisioningFailed"),
             )
         soft = not criteria and self.chance(0.1)
-        facts = {
+        fields = {
             "max_skew": self.pick(1, 1, 2),
             "when": "ScheduleAnyway" if soft else "DoNotSchedule",
             "min_domains": None if soft else self.pick(None, None, None, 2, 3),
@@ -275,17 +275,17 @@ class _Generator:
         }
         chosen = {"app": labels, "tier": {"tier": "front"}, "nothing": None, "anything": {}}
         if select != "own":
-            facts["select"] = chosen[select]
+            fields["select"] = chosen[select]
         elif self.chance(0.1):
-            facts |= {"select": labels, "match_label_keys": ("tier",)}
-        return item.spread(name, **facts)
+            fields |= {"select": labels, "match_label_keys": ("tier",)}
+        return item.spread(name, **fields)
 
     def _affinity(self, item):
         name = self.pick("zone", "zone", "hostname")
         other = {"app": self.pick(*self.apps)}
-        where = {}
+        scope = {}
         if self.uses("namespaces"):
-            where = self.pick(
+            scope = self.pick(
                 {},
                 {"namespaces": ["other"]},
                 {"namespace_selector": {}},
@@ -295,13 +295,13 @@ class _Generator:
         if kind == 0:
             return item.affinity(name)
         if kind == 1:
-            return item.affinity(name, other, **where)
+            return item.affinity(name, other, **scope)
         if kind == 2:
-            return item.affinity("zone", other, **where).affinity("hostname", {"tier": "front"})
+            return item.affinity("zone", other, **scope).affinity("hostname", {"tier": "front"})
         if kind == 3:
             return item.anti(name)
         if kind == 4:
-            return item.anti(name, other, **where)
+            return item.anti(name, other, **scope)
         return item.affinity("zone", other).anti("hostname")
 
     def _wishing(self, item):
@@ -323,14 +323,14 @@ class _Generator:
         if not self.uses("budgets"):
             return []
         names = [item.doc["metadata"]["name"] for item in self.running]
-        built = []
+        builders = []
         for k in range(self.rng.randint(1, 3)):
             labels = self.pick(*({"app": app} for app in self.apps), {"tier": "front"}, {"tier": "back"})
             item = budget(f"b{k}", labels, allowed=self.pick(0, 0, 1, 1, 2))
             if names and self.chance(0.15):
                 item = item.disrupted(self.pick(*names))
-            built.append(item)
-        return built
+            builders.append(item)
+        return builders
 
 
 def _other_skew(doc):

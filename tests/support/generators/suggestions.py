@@ -1,4 +1,4 @@
-"""Tiny rounds in which the cheapest steps are held against every set of steps, and each against all plans."""
+"""Tiny rounds for checking suggestions against every set of steps, each solved exhaustively."""
 
 import random
 from dataclasses import replace
@@ -25,7 +25,7 @@ FAMILIES = (tiny, tiny_guards, tiny_groups, tiny_mixed, tiny_volumes)
 OPTIONS = SolveOptions(workers=1, time_limit=60)
 
 
-def troubled(seed):
+def disturbed_round(seed):
     """A round of some family in which a node may be cordoned, and one of which a pod is being deleted."""
     rng = random.Random(seed)
     snapshot = FAMILIES[seed % len(FAMILIES)](seed)
@@ -42,23 +42,23 @@ def troubled(seed):
     return replace(snapshot, nodes=tuple(nodes), pods=tuple(pods))
 
 
-def asked(seed, most_series=4):
+def suggestion_question(seed, max_series=4):
     """A question about a pod or group that the best plan leaves out, its menu cut to a few series."""
     rng = random.Random(seed)
-    snapshot = troubled(seed)
+    snapshot = disturbed_round(seed)
     before = solve_round(snapshot, OPTIONS)
     subjects = list(subjects_of(before, None))
     if not subjects or not before.plan.stats.admissible:
         return None
-    subject, alike = rng.choice(subjects)
-    wanted = SuggestOptions(others_may_wait=rng.random() < 0.4, costs=StepCosts(max_skew=2, budget=1))
+    subject, equivalent = rng.choice(subjects)
+    options = SuggestOptions(others_may_wait=rng.random() < 0.4, costs=StepCosts(max_skew=2, budget=1))
 
     def few(menu):
         names = sorted(menu.series)
-        chosen = set(rng.sample(names, min(most_series, len(names))))
+        chosen = set(rng.sample(names, min(max_series, len(names))))
         return Menu(tuple(step for step in menu.steps if step.series in chosen))
 
-    return question_of(snapshot, before, subject, alike, wanted, OPTIONS, apply_changes, 60.0, few)
+    return question_of(snapshot, before, subject, equivalent, options, OPTIONS, apply_changes, 60.0, few)
 
 
 def sets_of(menu):
@@ -69,23 +69,23 @@ def sets_of(menu):
 
 
 def helps(question, steps):
-    """Whether the steps help, by all plans of the changed round."""
+    """Whether the steps help, by exhaustive search of the changed round."""
     trials = question.trials
     try:
         changed = apply_changes(question.snapshot, trials.change_set(steps))
     except KubestowError:
         return False  # the API server refuses it
     after, _ = settled(question.snapshot, changed)
-    kept = tuple(sorted(trials.protected | {step.moves for step in steps if step.moves}))
+    protected = tuple(sorted(trials.protected | {step.moves for step in steps if step.moves}))
     return best_plan_helps(
-        build_cluster(replace(after, asked=tuple(sorted(question.subject.keys)), kept=kept))
+        build_cluster(replace(after, asked=tuple(sorted(question.subject.keys)), kept=protected))
     )
 
 
 def faults(question):
-    """What all sets of steps say against the answer; and what sort of answer it was."""
+    """Return the errors that an exhaustive search finds in the answer, and the answer's kind."""
     question.run(lambda *_: None)
-    answer, wrong = question.answer(), []
+    answer, errors = question.answer(), []
     cheapest = None
     for steps in sets_of(question.menu):
         cost = sum(step.cost for step in steps)
@@ -93,16 +93,16 @@ def faults(question):
             break
         if helps(question, steps):
             cheapest = cost
-    ours = 0 if answer.answer == "placed" else None
+    suggested_cost = 0 if answer.answer == "placed" else None
     if answer.suggestions:
-        ours = answer.suggestions[0].cost
+        suggested_cost = answer.suggestions[0].cost
         if not (answer.suggestions[0].cheapest and answer.suggestions[0].proven):
-            wrong.append("the first suggestion is not proven")
+            errors.append("the first suggestion is not proven")
     elif answer.answer == "open":
-        wrong.append("the answer is open")
-    if ours != cheapest:
-        wrong.append(f"{answer.answer} costs {ours}, the cheapest of all sets {cheapest}")
+        errors.append("the answer is open")
+    if suggested_cost != cheapest:
+        errors.append(f"{answer.answer} costs {suggested_cost}, the cheapest of all sets {cheapest}")
     for trial in question.results.trials:
         if not helps(question, trial.steps):
-            wrong.append(f"does not help: {[step.text for step in trial.steps]}")
-    return wrong, answer.answer
+            errors.append(f"does not help: {[step.text for step in trial.steps]}")
+    return errors, answer.answer

@@ -40,28 +40,30 @@ KINDS = {
     "reserved": 0.2,
     "capacity": 0.4,
 }
-"""Kind of volume to the share of rounds that use it."""
+"""The share of rounds that use each kind of volume."""
 
 
 def tiny_volumes(seed):
     """Return the tiny round of a seed."""
-    return furnished(Random(seed), TINY, f"tiny-volumes-{seed}")
+    return volume_round(Random(seed), TINY, f"tiny-volumes-{seed}")
 
 
 def small_volumes(seed):
     """Return the small round of a seed."""
-    return furnished(Random(seed), SMALL, f"small-volumes-{seed}")
+    return volume_round(Random(seed), SMALL, f"small-volumes-{seed}")
 
 
-tiny_volume_rounds = st.randoms(use_true_random=False).map(lambda rng: furnished(rng, TINY, "tiny-volumes"))
+tiny_volume_rounds = st.randoms(use_true_random=False).map(
+    lambda rng: volume_round(rng, TINY, "tiny-volumes")
+)
 
 
-def furnished(rng, size, name):
+def volume_round(rng, size, name):
     """Make a round and give its pods volumes."""
-    return _Furnisher(rng, generate(rng, size, name)).snapshot()
+    return _VolumeGenerator(rng, generate(rng, size, name)).snapshot()
 
 
-class _Furnisher(Choices):
+class _VolumeGenerator(Choices):
     def __init__(self, rng, bare):
         super().__init__(rng, KINDS)
         self.bare = bare
@@ -71,7 +73,7 @@ class _Furnisher(Choices):
         self.count = 0
 
     def snapshot(self):
-        """Furnish every pod, then add what the nodes and the drivers say."""
+        """Give every pod its volumes, then add the CSINodes and storage capacities."""
         self.pool = [f"shared-{k}" for k in range(self.rng.randint(1, 2))]
         for space in ("default", "other"):
             for name in self.pool:
@@ -82,8 +84,8 @@ class _Furnisher(Choices):
         parts = {field: [] for field in FIELDS.values()}
         for item in self.storage:
             parts[FIELDS[type(item)]].append(item)
-        found = {field: tuple(items) for field, items in parts.items() if items}
-        return replace(self.bare, pods=pods, **found)
+        fields = {field: tuple(items) for field, items in parts.items() if items}
+        return replace(self.bare, pods=pods, **fields)
 
     # -- claims that several pods may use --
 
@@ -143,28 +145,28 @@ class _Furnisher(Choices):
         kinds += [("disk", self.pick("d1", "d2"), self.chance(0.5))] * self.uses("disks")
         return [self.rng.choice(kinds) for _ in range(self.pick(1, 1, 2))] if kinds else []
 
-    def _source(self, pod, kind, *facts):
+    def _source(self, pod, kind, *details):
         if kind == "shared":
-            return {"persistentVolumeClaim": {"claimName": facts[0]}}
+            return {"persistentVolumeClaim": {"claimName": details[0]}}
         if kind == "disk":
-            return {"gcePersistentDisk": {"pdName": facts[0], "readOnly": facts[1]}}
+            return {"gcePersistentDisk": {"pdName": details[0], "readOnly": details[1]}}
         self.count += 1
         name = f"own-{self.count}"
         if kind == "bound":
             self._bound(name, pod.namespace)
         else:
-            self._wanted(name, pod.namespace, kind, facts[0])
+            self._wanted(name, pod.namespace, kind, details[0])
         return {"persistentVolumeClaim": {"claimName": name}}
 
     def _wanted(self, name, space, kind, size):
-        facts = {}
+        details = {}
         if self.chance(0.15):
-            facts["select"] = {"media": "ssd"}
+            details["select"] = {"media": "ssd"}
         if kind != "wait" and self.chance(0.1):
-            facts["selected"] = self.pick(*self.nodes)
+            details["selected"] = self.pick(*self.nodes)
         if self.chance(0.03):
             kind = "now"
-        self.storage.append(claim(name, size, kind, namespace=space, **facts))
+        self.storage.append(claim(name, size, kind, namespace=space, **details))
         if self.uses("reserved") and self.chance(0.4):
             place = [self.pick(*self.nodes)]
             self.storage.append(volume(f"for-{name}", size, kind, on=place, to=f"{space}/{name}"))

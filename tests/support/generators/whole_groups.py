@@ -18,8 +18,8 @@ from support.builders.core import budget, cluster, composite, group, node, pod, 
 
 LEVELS = (10, 20, 30)
 GUARDS = (None, None, None, None, 15, 20, 30, 35)
-MOST = 7
-"""Pods of a round: the exhaustive search tries them all."""
+MAX_PODS = 7
+"""The maximum number of pods, small enough for the exhaustive search."""
 
 SHAPES = ("plain", "plain", "pinned", "pinned", "spread", "anti")
 SPELLINGS = (("v1alpha2", "PodGroup"), ("v1alpha3", "all"), ("v1beta1", {"all": {}}))
@@ -27,10 +27,10 @@ SPELLINGS = (("v1alpha2", "PodGroup"), ("v1alpha3", "all"), ("v1beta1", {"all": 
 
 def tiny_wholes(seed):
     """Return the tiny round of a seed."""
-    return crowded(Random(seed), f"tiny-wholes-{seed}")
+    return whole_group_round(Random(seed), f"tiny-wholes-{seed}")
 
 
-tiny_whole_rounds = st.randoms(use_true_random=False).map(lambda rng: crowded(rng, "tiny-wholes"))
+tiny_whole_rounds = st.randoms(use_true_random=False).map(lambda rng: whole_group_round(rng, "tiny-wholes"))
 
 
 def all_whole(snapshot):
@@ -83,12 +83,12 @@ def tiny_whole_trees(seed):
     return replace(bare, name=f"{bare.name}-whole", pod_groups=parts, composite_pod_groups=(top, inner))
 
 
-def crowded(rng, name):
+def whole_group_round(rng, name):
     """Make a round."""
-    return _Crowd(rng).snapshot(name)
+    return _WholeGroupGenerator(rng).snapshot(name)
 
 
-class _Crowd:
+class _WholeGroupGenerator:
     """The choices that hold for a whole round, and the objects that follow from them."""
 
     def __init__(self, rng):
@@ -99,7 +99,7 @@ class _Crowd:
         self.replicas = self.chance(0.1)
 
     def chance(self, share):
-        """Whether something that so large a share of rounds or pods has is here."""
+        """Return True with probability `share`."""
         return self.rng.random() < share
 
     def snapshot(self, name):
@@ -112,7 +112,7 @@ class _Crowd:
         labels = rng.sample(({"app": "x"}, {"app": "y"}, {"tier": "front"}), rng.choice((0, 1, 1, 2)))
         budgets = [budget(f"b{k}", by, allowed=rng.choice((0, 0, 1, 1, 2))) for k, by in enumerate(labels)]
         running = self._running()
-        pending = self._pending()[: MOST - len(running)]
+        pending = self._pending()[: MAX_PODS - len(running)]
         return cluster(nodes, running, pending, budgets, self._groups(), name=name)
 
     def _groups(self):
@@ -123,9 +123,9 @@ class _Crowd:
         if self.replicas:
             policy = {"gang": {"minCount": 1}}
             return [workload("w", {"name": "w", "policy": policy, "disruptionMode": mode}), gang]
-        least = rng.choice((1, 1, 2, 3, None if version == "v1alpha2" else 1))
+        min_count = rng.choice((1, 1, 2, 3, None if version == "v1alpha2" else 1))
         return [
-            group("w", *keys, gang=least, version=version, disruptionMode=mode),
+            group("w", *keys, gang=min_count, version=version, disruptionMode=mode),
             group("u", gang=1, disruptionMode=rng.choice(("Pod", "PodGroup"))),
             gang,
         ]
@@ -134,36 +134,36 @@ class _Crowd:
         return item.replica("w", "w", name) if self.replicas else item.member(name)
 
     def _running(self):
-        rng, found = self.rng, []
-        own = rng.choice((0, 0, 5))
+        rng, pods = self.rng, []
+        group_priority = rng.choice((0, 0, 5))
         for n, cores in self.cores.items():
             for _ in range(rng.choice((cores, cores, cores, max(0, cores - 1)))):
-                item = pod(f"v{len(found)}").label(app=rng.choice("xy"), tier=rng.choice(("front", "back")))
+                item = pod(f"v{len(pods)}").label(app=rng.choice("xy"), tier=rng.choice(("front", "back")))
                 item = item.req(cpu="1").on(n).started(rng.randint(1, 9)).priority(rng.choice((0, 0, 5, 10)))
                 if self.chance(0.7):
                     item = self._member(item, rng.choice("wwwu"))
-                    item = item.priority(own) if self.chance(0.75) else item
+                    item = item.priority(group_priority) if self.chance(0.75) else item
                 guard = rng.choice(GUARDS)
                 item = item if guard is None else item.guard(guard)
-                found.append(item.terminating() if self.chance(0.08) else item)
-        return rng.sample(found, min(len(found), 4))
+                pods.append(item.terminating() if self.chance(0.08) else item)
+        return rng.sample(pods, min(len(pods), 4))
 
     def _pending(self):
         rng = self.rng
         levels = rng.sample(LEVELS, rng.choice((1, 2, 2, 3)))
         gang = rng.choice((0, 0, 2, 2, 3))
-        found = [
+        pods = [
             self._incoming(f"p{k}").priority(levels[k % len(levels)]) for k in range(rng.choice((1, 1, 2, 3)))
         ]
         level = rng.choice(levels)
-        found += [
+        pods += [
             self._incoming(f"m{k}").priority(level if self.chance(0.8) else rng.choice(levels)).member("g")
             for k in range(gang)
         ]
         if self.chance(0.3):
             more = self._member(self._incoming("more"), "w").priority(rng.choice((0, *levels)))
-            found.insert(rng.randint(0, len(found)), more)
-        return found
+            pods.insert(rng.randint(0, len(pods)), more)
+        return pods
 
     def _incoming(self, name):
         rng = self.rng

@@ -1,4 +1,4 @@
-"""Tiny rounds in which a core of reasons is held against all plans, one by one."""
+"""Tiny rounds for checking the infeasibility cores of `why` by exhaustive search."""
 
 import random
 from dataclasses import replace
@@ -24,62 +24,66 @@ FAMILIES = (tiny, tiny_guards, tiny_groups, tiny_mixed, tiny_volumes)
 OPTIONS = SolveOptions(workers=1, time_limit=600)
 
 
-def asked_round(seed):
+def round_with_queried_pod(seed):
     """A round of some family, and a waiting pod of it; None where none waits."""
     rng = random.Random(seed)
     snapshot = FAMILIES[seed % len(FAMILIES)](seed)
     cluster = build_cluster(snapshot)
-    waiting = (*cluster.pending, *cluster.gated)
-    if not waiting:
+    pending = (*cluster.pending, *cluster.gated)
+    if not pending:
         return None
-    key = cluster.pods[rng.choice(waiting)].key
+    key = cluster.pods[rng.choice(pending)].key
     return replace(snapshot, asked=(key,))
 
 
-def asked_group(seed):
+def round_with_queried_group(seed):
     """A round with groups, and one of which members wait, by its name; None where there is none."""
     snapshot = (tiny_groups, tiny_mixed, tiny_trees)[seed % 3](seed)
     cluster = build_cluster(snapshot)
-    waiting = [group for group in groups(cluster) if group.pending or group.gated]
-    if not waiting:
+    pending = [group for group in groups(cluster) if group.pending or group.gated]
+    if not pending:
         return None
-    name = random.Random(seed).choice(waiting).key
+    name = random.Random(seed).choice(pending).key
     keys = tuple(sorted(find_subject(cluster, name).keys))
     return replace(snapshot, asked=keys), name
 
 
 def faults(snapshot, name=None):
-    """What all plans say against the answer about a pod of a round; and what sort of answer it was.
+    """Return the errors that an exhaustive search finds in the answer, and the answer's kind.
 
     `name` is that of a group, where not the first pod that is asked about is meant.
     """
     answer = placeable(snapshot, OPTIONS).verdict
-    found = places_any(build_cluster(snapshot))
-    wrong = [] if (answer is Verdict.YES) == found else [f"placeable is {answer.value}, some plan: {found}"]
+    is_placeable = places_any(build_cluster(snapshot))
+    errors = (
+        []
+        if (answer is Verdict.YES) == is_placeable
+        else [f"placeable is {answer.value}, some plan: {is_placeable}"]
+    )
     cluster = build_cluster(snapshot)
     subject = find_subject(cluster, name or snapshot.asked[0])
     reasons = reasons_of(subject)
     counted = covering(subject, reasons)
-    if counted is not None and found:
-        wrong.append(f"counting rules out what a plan does: {[reason.text for reason in counted]}")
+    if counted is not None and is_placeable:
+        errors.append(f"counting rules out what a plan does: {[reason.text for reason in counted]}")
     rows = domain_counts(subject, reasons)
-    for key in {row["key"] for row in rows} if found else ():
+    for key in {row["key"] for row in rows} if is_placeable else ():
         if all(row["short"] for row in rows if row["key"] == key):
-            wrong.append(f"no domain of {key!r} has room by counting, and some plan has one")
-    if found or wrong:
-        return wrong, "placed"
+            errors.append(f"no domain of {key!r} has room by counting, and some plan has one")
+    if is_placeable or errors:
+        return errors, "placed"
     core = find_core(snapshot, reasons, OPTIONS, counted)
     if not core.proven:
-        wrong.append("the core is not proven")
+        errors.append("the core is not proven")
 
-    def plan_while(standing):
-        gone = [reason for reason in reasons if reason not in standing]
-        return places_any(build_cluster(lifted(snapshot, gone)))
+    def plan_while(active):
+        relaxed = [reason for reason in reasons if reason not in active]
+        return places_any(build_cluster(lifted(snapshot, relaxed)))
 
     if plan_while(core.reasons):
-        wrong.append(f"no core: {[reason.text for reason in core.reasons]}")
+        errors.append(f"no core: {[reason.text for reason in core.reasons]}")
     for reason in core.reasons:
         if not plan_while([item for item in core.reasons if item is not reason]):
-            wrong.append(f"needless: {reason.text}")
+            errors.append(f"needless: {reason.text}")
     by_counting = counting_proof(subject, core.reasons) or counting_proof_of_group(subject, core.reasons)
-    return wrong, "counted" if by_counting else "searched"
+    return errors, "counted" if by_counting else "searched"

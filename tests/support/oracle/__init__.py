@@ -1,1 +1,1 @@
-"""Second opinions: exhaustive searches, and values of plans from their definitions alone."""
+"""Independent references: exhaustive searches, and plan values computed from their definitions."""

@@ -17,7 +17,7 @@ from kubestow.framework.dra.index import device_index
 from kubestow.models.kubernetes.quantity import format_quantity
 
 
-class Allotments:
+class AllocationEnumerator:
     """The allocations of a cluster's claims."""
 
     def __init__(self, cluster):
@@ -42,7 +42,7 @@ class Allotments:
         """
         if self.index is None or state.claims is None or not self.index.needs_devices(pod):
             return [{}]
-        wanted = {
+        unallocated = {
             c.key: self.index.claims[c.key].spec.devices
             for c in self.index.claims_of(pod)
             if c.key not in state.claims.allocations
@@ -54,22 +54,22 @@ class Allotments:
         }
         if resources:
             info = self.cluster.pods[pod]
-            wanted[f"{info.key}-extended-resources"] = claim_for(info.pod, resources)
-        options = [self._of_claim(state, key, claim, node) for key, claim in wanted.items()]
-        found = (dict(zip(wanted, chosen, strict=True)) for chosen in product(*options))
-        return [brought for brought in found if self._holds(state, brought)]
+            unallocated[f"{info.key}-extended-resources"] = claim_for(info.pod, resources)
+        options = [self._of_claim(state, key, claim, node) for key, claim in unallocated.items()]
+        candidates = (dict(zip(unallocated, chosen, strict=True)) for chosen in product(*options))
+        return [new_allocations for new_allocations in candidates if self._holds(state, new_allocations)]
 
     # -- one claim --
 
     def _of_claim(self, state, key, claim, node):
-        """Return what one claim could have by itself, of devices that no other claim has."""
-        found = []
+        """Return the allocations of one claim on its own, from devices that no other claim holds."""
+        allocations = []
         for results in self._static(state, claim, node):
             documents = [self._document(k, *result) for k, result in enumerate(results)]
             allocation = reread(documents, self._device.__getitem__, self.cluster.node_names[node])
             if not self._taken_by_others(state, allocation):
-                found.append(allocation)
-        return [self._renamed(key, allocation) for allocation in found]
+                allocations.append(allocation)
+        return [self._renamed(key, allocation) for allocation in allocations]
 
     def _static(self, state, claim, node):
         """Return what selectors, taints and constraints allow: lists of (request, want, device id)."""
@@ -81,27 +81,30 @@ class Allotments:
         return self._known[key]
 
     def _of_request(self, state, request, node):
-        wants = [(request.name, request.exactly)] if request.exactly is not None else []
-        wants += [(f"{request.name}/{item.name}", item) for item in request.first_available]
-        for name, want in wants:
-            may = [
+        alternatives = [(request.name, request.exactly)] if request.exactly is not None else []
+        alternatives += [(f"{request.name}/{item.name}", item) for item in request.first_available]
+        for name, device_request in alternatives:
+            eligible = [
                 id_
                 for id_, served in self._served.reached(self._node(node)).items()
-                if self._served.matches(want, served) and checker_sums.can_give(want, served)
+                if self._served.matches(device_request, served)
+                and checker_sums.can_give(device_request, served)
             ]
-            if want.allocation_mode == "All":
-                may = [id_ for id_ in may if not self._shared(id_) or self._room(state, want, id_)]
-                yield tuple((name, want, id_) for id_ in may)
+            if device_request.allocation_mode == "All":
+                eligible = [
+                    id_ for id_ in eligible if not self._shared(id_) or self._room(state, device_request, id_)
+                ]
+                yield tuple((name, device_request, id_) for id_ in eligible)
             else:
-                for chosen in combinations_with_replacement(may, want.count):
+                for chosen in combinations_with_replacement(eligible, device_request.count):
                     if all(chosen.count(id_) == 1 or self._shared(id_) for id_ in chosen):
-                        yield tuple((name, want, id_) for id_ in chosen)
+                        yield tuple((name, device_request, id_) for id_ in chosen)
 
     def _sound(self, claim, results, node):
         """Whether the checker finds no fault, with nothing else allocated; and devices come in order."""
         if not results:
             return False
-        if any(self._amounts(want, id_) is None for _, want, id_ in results):
+        if any(self._amounts(device_request, id_) is None for _, device_request, id_ in results):
             return False
         documents = [self._document(k, *result) for k, result in enumerate(results)]
         name = self.cluster.node_names[node]
@@ -109,15 +112,15 @@ class Allotments:
         new = NewAllocation("x/y", claim, allocation, name)
         return not any(True for _ in self._checker.faults([new]))
 
-    def _document(self, k, request, want, id_):
-        written = {"request": request, "driver": id_[0], "pool": id_[1], "device": id_[2]}
-        if getattr(want, "admin_access", False):
-            written["adminAccess"] = True
+    def _document(self, k, request, device_request, id_):
+        document = {"request": request, "driver": id_[0], "pool": id_[1], "device": id_[2]}
+        if getattr(device_request, "admin_access", False):
+            document["adminAccess"] = True
         if self._shared(id_):
-            written["shareID"] = str(k)
-            amounts = self._amounts(want, id_)
-            written["consumedCapacity"] = {n: format_quantity(amount) for n, amount in amounts.items()}
-        return written
+            document["shareID"] = str(k)
+            amounts = self._amounts(device_request, id_)
+            document["consumedCapacity"] = {n: format_quantity(amount) for n, amount in amounts.items()}
+        return document
 
     def _renamed(self, key, allocation):
         """Name shares by ids of the claim."""
@@ -127,11 +130,11 @@ class Allotments:
         )
         return type(allocation)(results, allocation.selector)
 
-    def _amounts(self, want, id_):
-        asked = want.capacity.requests if want.capacity is not None else {}
-        key = id_, tuple(asked.items())
+    def _amounts(self, device_request, id_):
+        requested = device_request.capacity.requests if device_request.capacity is not None else {}
+        key = id_, tuple(requested.items())
         if key not in self._taken:
-            self._taken[key] = consumption(self._device[id_].spec, id_[0], asked)
+            self._taken[key] = consumption(self._device[id_].spec, id_[0], requested)
         return self._taken[key]
 
     # -- what others have --
@@ -139,19 +142,24 @@ class Allotments:
     def _shared(self, id_):
         return self._served.shared(self._device[id_].spec)
 
-    def _room(self, state, want, id_):
+    def _room(self, state, device_request, id_):
         """Whether a shared device has enough left."""
-        amounts = self._amounts(want, id_)
+        amounts = self._amounts(device_request, id_)
         if amounts is None:
             return False
         used = state.claims.consumed(self._device[id_].identity)
-        have = capacities(self._device[id_].spec, id_[0])
-        return all(used.get(name, 0) + amount <= have[name].value for name, amount in amounts.items())
+        capacity = capacities(self._device[id_].spec, id_[0])
+        return all(used.get(name, 0) + amount <= capacity[name].value for name, amount in amounts.items())
 
     def _shares_now(self, state, claim):
-        """Tell states apart in which requests for all devices would count different shared ones."""
-        wants = [want for r in claim.requests for want in (r.exactly, *r.first_available) if want]
-        if not any(want.allocation_mode == "All" for want in wants):
+        """Return a cache key for the shared devices that a request for all devices would count."""
+        alternatives = [
+            device_request
+            for r in claim.requests
+            for device_request in (r.exactly, *r.first_available)
+            if device_request
+        ]
+        if not any(device_request.allocation_mode == "All" for device_request in alternatives):
             return ()
         shared = [device.identity for id_, device in self._device.items() if self._shared(id_)]
         return tuple(tuple(state.claims.consumed(identity).items()) for identity in shared)
@@ -162,23 +170,26 @@ class Allotments:
             for result in allocation.results
         )
 
-    def _holds(self, state, brought):
+    def _holds(self, state, new_allocations):
         """Whether all claims together can have their devices now, and like devices come in order."""
-        if not brought:
+        if not new_allocations:
             return True
-        held = state.claims.allocations
-        if any(True for _ in checker_sums.faults(self._served, {**held, **brought}, list(brought))):
+        in_use = state.claims.allocations
+        if any(
+            True
+            for _ in checker_sums.faults(self._served, {**in_use, **new_allocations}, list(new_allocations))
+        ):
             return False
-        return self._in_one_step(state, brought) and self._in_order(state, brought)
+        return self._in_one_step(state, new_allocations) and self._in_order(state, new_allocations)
 
-    def _in_one_step(self, state, brought):
+    def _in_one_step(self, state, new_allocations):
         """Whether a pod's claims are compatible with each other, with `adminAccess` counted as any other.
 
         What `adminAccess` gets is not taken from other claims, but it has to be there; and what it was given
         is not given to a later claim of the pod.
         """
         seen, shares, partitions = set(), {}, []
-        for allocation in brought.values():
+        for allocation in new_allocations.values():
             for result in allocation.results:
                 device = self._device[result.id]
                 if not self._shared(result.id):
@@ -195,22 +206,22 @@ class Allotments:
             if used + sum(amounts) > capacities(self._device[id_].spec, id_[0])[name].value:
                 return False
         counters = self.index.inventory.counters
-        for value, takers in zip(counters.values, counters.consumers, strict=True):
-            held = {i for i in takers if state.claims.held(i)}
+        for value, consumers in zip(counters.values, counters.consumers, strict=True):
+            in_use = {i for i in consumers if state.claims.held(i)}
             # a device that is held and given to `adminAccess` as well counts twice, unless it is shared
             shared = {d.identity for id_, d in self._device.items() if self._shared(id_)}
-            now = [takers[i] for i in partitions if i in takers and not (i in held and i in shared)]
-            if now and sum(takers[i] for i in held) + sum(now) > value:
+            added = [consumers[i] for i in partitions if i in consumers and not (i in in_use and i in shared)]
+            if added and sum(consumers[i] for i in in_use) + sum(added) > value:
                 return False
         return True
 
-    def _in_order(self, state, brought):
-        """Whether of like devices the first free ones are taken, each in its turn."""
+    def _in_order(self, state, new_allocations):
+        """Whether equivalent devices are used in order, starting with the first free one."""
         free = {}
-        for id_, like in self._like.items():
+        for id_, signature in self._like.items():
             if not self._shared(id_) and not state.claims.in_use(self._device[id_].identity):
-                free.setdefault(like, []).append(id_)
-        for allocation in brought.values():
+                free.setdefault(signature, []).append(id_)
+        for allocation in new_allocations.values():
             for result in allocation.results:
                 if result.admin or self._shared(result.id):
                     continue
@@ -219,7 +230,7 @@ class Allotments:
         return True
 
     def _look(self, device):
-        """Return what could tell a device from others of its slice."""
+        """Return the properties that distinguish a device from others in its slice."""
         spec = device.spec.model_copy(update={"name": ""})
         taints = tuple((t.key, t.value, t.effect) for t in device.taints)
         return device.slice.number, spec.model_dump_json(), taints

@@ -13,16 +13,16 @@ from kubestow.models.lifecycle.replacements import with_replacements
 from kubestow.models.moves import MoveOptions
 
 
-class Oracle:
+class DrainOracle:
     """All orders of one drain."""
 
     def __init__(self, snapshot, nodes, rolling):
         before = build_cluster(snapshot)
         self.rolling, self.nodes = rolling, frozenset(before.node_index[name] for name in nodes)
-        found = movable(before, MoveOptions())
-        self.blocked = any(before.pods[i].initial_node in self.nodes for i in found.blocking())
-        there = [i for i in found.pods if before.pods[i].initial_node in self.nodes]
-        added = with_replacements(snapshot, [before.pods[i].key for i in there])
+        movability = movable(before, MoveOptions())
+        self.blocked = any(before.pods[i].initial_node in self.nodes for i in movability.blocking())
+        to_move = [i for i in movability.pods if before.pods[i].initial_node in self.nodes]
+        added = with_replacements(snapshot, [before.pods[i].key for i in to_move])
         self.cluster = build_cluster(added.snapshot)
         index = self.cluster.pod_index
         self.new_of = {index[old]: index[new] for old, new in added.replacement.items()}
@@ -33,43 +33,43 @@ class Oracle:
         if self.blocked:
             return False
         start = tuple((self.cluster.pods[old].initial_node, False, False) for old in self.olds)
-        closed = frozenset() if self.rolling else self.nodes
-        todo, seen = [(start, closed, frozenset())], set()
+        cordoned = frozenset() if self.rolling else self.nodes
+        todo, seen = [(start, cordoned, frozenset())], set()
         while todo:
-            moment = todo.pop()
-            if moment in seen:
+            drain_state = todo.pop()
+            if drain_state in seen:
                 continue
-            seen.add(moment)
-            if self._over(*moment):
+            seen.add(drain_state)
+            if self._over(*drain_state):
                 return True
-            todo.extend(self._next(*moment))
+            todo.extend(self._next(*drain_state))
         return False
 
-    def _over(self, places, closed, done):
-        if any(gone for _, gone, _ in places):
+    def _over(self, places, cordoned, done):
+        if any(evicted for _, evicted, _ in places):
             return False
         if self.rolling:
             return done == self.nodes
         return not any(node in self.nodes for node, _, _ in places)
 
-    def _next(self, places, closed, done):
+    def _next(self, places, cordoned, done):
         state = self._state(places)
         for k, old in enumerate(self.olds):
-            node, gone, moved = places[k]
-            if gone:
+            node, evicted, moved = places[k]
+            if evicted:
                 new = self.new_of[old]
                 for n in range(self.cluster.n_nodes):
-                    if n not in closed and self._takes(state, new, n):
-                        yield self._with(places, k, (n, False, True)), closed, done
-            elif node in closed and self._budgets_hold(self._with(places, k, (node, True, moved))):
-                yield self._with(places, k, (node, True, moved)), closed, done
+                    if n not in cordoned and self._takes(state, new, n):
+                        yield self._with(places, k, (n, False, True)), cordoned, done
+            elif node in cordoned and self._budgets_hold(self._with(places, k, (node, True, moved))):
+                yield self._with(places, k, (node, True, moved)), cordoned, done
         if self.rolling:
-            for n in closed:
-                if not any(node == n and not gone for node, gone, _ in places):
-                    yield places, closed - {n}, done | {n}
-            if len(closed) < self.rolling:
-                for n in self.nodes - closed - done:
-                    yield places, closed | {n}, done
+            for n in cordoned:
+                if not any(node == n and not evicted for node, evicted, _ in places):
+                    yield places, cordoned - {n}, done | {n}
+            if len(cordoned) < self.rolling:
+                for n in self.nodes - cordoned - done:
+                    yield places, cordoned | {n}, done
 
     @staticmethod
     def _with(places, k, place):
@@ -82,8 +82,8 @@ class Oracle:
         for i in cluster.bound:
             if i not in self.new_of and not cluster.pods[i].terminating:
                 state.place(i, cluster.pods[i].initial_node)
-        for old, (node, gone, moved) in zip(self.olds, places, strict=True):
-            if not gone:
+        for old, (node, evicted, moved) in zip(self.olds, places, strict=True):
+            if not evicted:
                 state.place(self.new_of[old] if moved else old, node)
         return state
 
@@ -92,13 +92,13 @@ class Oracle:
         return passes and nodes_for_member(self.cluster, state, new)[node]
 
     def _budgets_hold(self, places):
-        gone = [self.cluster.pods[old] for old, place in zip(self.olds, places, strict=True) if place[1]]
+        evicted = [self.cluster.pods[old] for old, place in zip(self.olds, places, strict=True) if place[1]]
         for budget in self.cluster.snapshot.pod_disruption_budgets:
-            hit = [
+            covered = [
                 info
-                for info in gone
+                for info in evicted
                 if info.namespace == budget.namespace and budget.spec.selector.matches(info.labels)
             ]
-            if len(hit) > budget.status.disruptions_allowed:
+            if len(covered) > budget.status.disruptions_allowed:
                 return False
         return True

@@ -1,4 +1,4 @@
-"""Every admissible plan of a tiny round, tried one by one: what optimal means, without a solver.
+"""Exhaustive search over the admissible plans of a tiny round: the reference for optimality.
 
 Depth first over the steps of a plan, with memory of the situations that were seen:
 
@@ -35,19 +35,19 @@ from kubestow.framework.rules.groups import group_of
 from kubestow.framework.rules.spread import constraints_of, spread_matches
 from kubestow.framework.state.moves import Bind, Deallocate, Leave, Mark
 from kubestow.framework.state.state import State
-from support.oracle.allotments import Allotments
+from support.oracle.allotments import AllocationEnumerator
 from support.oracle.exhaustive_devices import Devices
 from support.oracle.group_valuation import nodes_of_preemptors
 from support.oracle.tree_valuation import Trees
 from support.oracle.valuation import level_of, tiers_of, weight_of
 
 PRESENT, MARKED, OWED, PAID = range(4)
-"""What has become of a possible victim; owed means gone without a preemptor so far."""
+"""The status of a possible victim; OWED means that it has left but has no preemptor yet."""
 
 
 @dataclass(frozen=True)
-class Best:
-    """The best plan: tiers (name -> (sense, value)), steps, devices by claim; how much was looked at."""
+class BestPlan:
+    """The best plan: tiers (name -> (sense, value)), steps, devices by claim, and states visited."""
 
     tiers: dict
     moves: tuple
@@ -65,9 +65,9 @@ def best_plan(cluster, prefer="none", *, by_class=True):
 
     `prefer` adds a last tier; without classes every pod is tried by itself.
     """
-    search = _Search(cluster, prefer, by_class)
+    search = _PlanSearch(cluster, prefer, by_class)
     search.visit()
-    return Best(search.best, search.best_moves, search.best_allocations, len(search.seen))
+    return BestPlan(search.best, search.best_moves, search.best_allocations, len(search.seen))
 
 
 def all_tiers(cluster):
@@ -90,13 +90,13 @@ def _leaves_by_itself(cluster, victim):
     return ready == "True" and not down and seconds_late <= 300
 
 
-class _Search:
+class _PlanSearch:
     def __init__(self, cluster, prefer, by_class):
         self.cluster = cluster
         self.prefer = prefer
         self.state = State.initial(cluster)
         self.devices = Devices(cluster, self.state)
-        self.allotments = Allotments(cluster)
+        self.allotments = AllocationEnumerator(cluster)
         self.leaving = {v for v in cluster.bound if _leaves_by_itself(cluster, v)}
         self.moves = []
         self.seen = set()
@@ -129,14 +129,14 @@ class _Search:
     # -- facts about the round --
 
     def _likeness(self, i):
-        """A key that is equal for pods of which it does not matter which one is placed."""
+        """Return a key that is equal for interchangeable pods."""
         return self.devices.likeness(i), self.cluster.pods[i].pod.metadata.annotations.get("worth")
 
     def _reach(self):
-        """Where a pod of each class can stand once all pods below some preemptor are gone."""
+        """Return the nodes that each class can fit once all possible victims are gone."""
         cluster = self.cluster
         masks = [framework_for(cluster, pods[0]).static_mask(pods[0]) for pods in self.classes]
-        room = cluster.allocatable - self.state.requested
+        free_capacity = cluster.allocatable - self.state.requested
         for v in cluster.bound:
             info = cluster.pods[v]
             if any(
@@ -144,19 +144,19 @@ class _Search:
                 for pods, mask in zip(self.classes, masks, strict=True)
                 for n in self.serving[v]
             ):
-                room[:, info.initial_node] += cluster.usage[v]
-        reach = []
+                free_capacity[:, info.initial_node] += cluster.usage[v]
+        reachable = []
         for pods, mask in zip(self.classes, masks, strict=True):
             request = np.array(self._checked(pods[0])).reshape(-1, 1)
-            fits = (request <= room) | (request == 0)
+            fits = (request <= free_capacity) | (request == 0)
             for name in requested(cluster, pods[0]):
                 # devices may serve it where the node does not
                 fits[cluster.resource_index[name]] |= ~offered(cluster, name)
-            reach.append(mask & fits.all(axis=0))
-        return reach
+            reachable.append(mask & fits.all(axis=0))
+        return reachable
 
     def _checked(self, pod):
-        """What the filter of a pod's profile looks at of its request; nothing where it has none."""
+        """Return the part of a pod's request that its profile's resource filter checks."""
         cluster, profile = self.cluster, self.cluster.profile(pod)
         if "NodeResourcesFit" not in profile.points["filter"]:
             return [0] * len(cluster.resources)
@@ -175,7 +175,7 @@ class _Search:
         return group is not None and group.waits is not None
 
     def _gang(self, pod):
-        """Name what starts as one with a pod: its gang, or the topmost gang of the tree."""
+        """Return a pod's all-or-nothing unit: its gang, or the topmost gang of its tree."""
         group = group_of(self.cluster, pod)
         if group is None:
             return None
@@ -188,12 +188,12 @@ class _Search:
         return preemptor.preempts and (outranks or victim in self.leaving) and self._queues_allow(pod, victim)
 
     def _queues_allow(self, pod, victim):
-        rights, target = self.cluster.pods[pod].pod.spec.queueing, self.cluster.pods[victim]
+        queueing, target = self.cluster.pods[pod].pod.spec.queueing, self.cluster.pods[victim]
         if target.terminating:
             return True
         if target.pod.spec.queueing and target.pod.spec.queueing.victim_class:
-            return rights is not None and target.pod.spec.queueing.victim_class in rights.preempts
-        return rights is None or target.priority < rights.evicts_below
+            return queueing is not None and target.pod.spec.queueing.victim_class in queueing.preempts
+        return queueing is None or target.priority < queueing.evicts_below
 
     def _has_preemptor(self, victim, waiting, begun=frozenset()):
         """Whether a waiting pod could be a victim's preemptor; gangs in `begun` serve no further victims."""
@@ -213,20 +213,20 @@ class _Search:
 
     def _too_many(self):
         """Whether more pods are on their way out, or gone, than may be evicted."""
-        most = self.cluster.snapshot.limits.evictions
+        limit = self.cluster.snapshot.limits.evictions
         pods = self.cluster.pods
-        gone = sum(
+        evicted = sum(
             fate != PRESENT and not pods[v].terminating
             for v, fate in zip(self.victims, self.fate, strict=True)
         )
-        return most is not None and gone > most
+        return limit is not None and evicted > limit
 
     def _begun(self):
         """Return the gangs with a bound member."""
         bound = (
             g
-            for g, pods, left in zip(self.gangs, self.classes, self.waiting, strict=True)
-            if left < len(pods)
+            for g, pods, remaining in zip(self.gangs, self.classes, self.waiting, strict=True)
+            if remaining < len(pods)
         )
         return frozenset(g for g in bound if g is not None)
 
@@ -240,11 +240,11 @@ class _Search:
     # -- the search --
 
     def visit(self):
-        """Visit this situation and all that follow from it."""
-        situation = (tuple(map(tuple, self.counts)), tuple(self.fate), tuple(self.begun), self._bindings())
-        if situation in self.seen:
+        """Visit this state and all its successors."""
+        state_key = (tuple(map(tuple, self.counts)), tuple(self.fate), tuple(self.begun), self._bindings())
+        if state_key in self.seen:
             return
-        self.seen.add(situation)
+        self.seen.add(state_key)
         if self._too_many() or not self._promising():
             return
         if MARKED not in self.fate and OWED not in self.fate:
@@ -253,8 +253,8 @@ class _Search:
             if self.waiting[c]:
                 pod = pods[-self.waiting[c]]
                 for n in self._feasible(c, pod):
-                    for brought in self._ways(c, pod, n):
-                        self._bind(c, pod, n, brought)
+                    for new_allocations in self._ways(c, pod, n):
+                        self._bind(c, pod, n, new_allocations)
         begun = self._begun()
         for k, v in enumerate(self.victims):
             if self.fate[k] in (PRESENT, MARKED) and self._has_preemptor(v, self.waiting, begun):
@@ -282,13 +282,13 @@ class _Search:
             self.ways[key] = self.allotments.of(self.state, pod, n)
         return self.ways[key]
 
-    def _bind(self, c, pod, n, brought):
+    def _bind(self, c, pod, n, new_allocations):
         fate = list(self.fate)
-        self.state.place(pod, n, brought)
+        self.state.place(pod, n, new_allocations)
         self.waiting[c] -= 1
         self.counts[c][n] += 1
         self.placed[pod] = n
-        self.allocations |= brought
+        self.allocations |= new_allocations
         self.moves.append(Bind(pod, n))
         for k, v in enumerate(self.victims):
             if (
@@ -302,7 +302,7 @@ class _Search:
         self.fate = fate
         self.moves.pop()
         del self.placed[pod]
-        for key in brought:
+        for key in new_allocations:
             del self.allocations[key]
         self.counts[c][n] -= 1
         self.waiting[c] += 1
@@ -345,27 +345,31 @@ class _Search:
             if self.fate[k] in (MARKED, OWED) and not self._has_preemptor(v, self.waiting, begun):
                 return False
         pods = self.cluster.pods
-        most = Counter(pods[i].priority for i in self.placed)
+        max_placed = Counter(pods[i].priority for i in self.placed)
         for c, members in enumerate(self.classes):
             if self.reach[c].any():
-                most[pods[members[0]].priority] += self.waiting[c]
-        fewest = Counter(
+                max_placed[pods[members[0]].priority] += self.waiting[c]
+        min_evicted = Counter(
             (self.levels[k], pods[v].priority)
             for k, v in enumerate(self.victims)
             if self.fate[k] != PRESENT and not pods[v].terminating
         )
-        hoped = {f"scheduled[priority={level}]": -count for level, count in most.items()}
-        hoped |= {f"evicted[priority={level},victim={q}]": count for (level, q), count in fewest.items()}
+        optimistic = {f"scheduled[priority={level}]": -count for level, count in max_placed.items()}
+        optimistic |= {
+            f"evicted[priority={level},victim={q}]": count for (level, q), count in min_evicted.items()
+        }
         if self.cluster.snapshot.weight_by:
-            able = [i for c, members in enumerate(self.classes) if self.reach[c].any() for i in members]
-            hoped |= {f"weight[priority={p}]": -weight_of(self.cluster, able, p) for p in self.cluster.levels}
+            placeable = [i for c, members in enumerate(self.classes) if self.reach[c].any() for i in members]
+            optimistic |= {
+                f"weight[priority={p}]": -weight_of(self.cluster, placeable, p) for p in self.cluster.levels
+            }
         # nothing is known of the points to come
-        hoped["scores"] = -(10**9)
-        return tuple(hoped.get(name, 0) for name in self.names) < self.best_costs
+        optimistic["scores"] = -(10**9)
+        return tuple(optimistic.get(name, 0) for name in self.names) < self.best_costs
 
     def _tiers(self):
-        left = {v for k, v in enumerate(self.victims) if self.fate[k] == PAID}
-        return tiers_of(self.cluster, self.placed, left, self.prefer, self.allocations)
+        evicted = {v for k, v in enumerate(self.victims) if self.fate[k] == PAID}
+        return tiers_of(self.cluster, self.placed, evicted, self.prefer, self.allocations)
 
     def _consider(self):
         tiers = self._tiers()
@@ -374,7 +378,7 @@ class _Search:
             self.best_moves, self.best_allocations = tuple(self.moves), dict(self.allocations)
 
 
-class _Enumeration(_Search):
+class _Enumeration(_PlanSearch):
     """Keeps every plan, and prunes none for its costs."""
 
     def __init__(self, cluster):

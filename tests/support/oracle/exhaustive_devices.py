@@ -26,22 +26,22 @@ class Devices:
         for info in self.cluster.pods:
             for entry in info.pod.spec.resource_claims:
                 users.setdefault(f"{info.namespace}/{entry.resource_claim_name}", []).append(info.index)
-        own = {}
+        private_claims = {}
         for i in self.cluster.pending:
             try:
                 keys = [(claim.key, claim.group) for claim in self.index.claims_of(i)]
             except ClaimProblem:
                 continue
-            alone = all(
+            is_private = all(
                 users.get(key) == [i]
                 and not group
                 and key not in state.claims.allocations
                 and not state.claims.reserved.get(key)
                 for key, group in keys
             )
-            if keys and alone and len(keys) == len(self.cluster.pods[i].pod.spec.resource_claims):
-                own[i] = [key for key, _ in keys]
-        return own
+            if keys and is_private and len(keys) == len(self.cluster.pods[i].pod.spec.resource_claims):
+                private_claims[i] = [key for key, _ in keys]
+        return private_claims
 
     def likeness(self, i):
         """Return a number that is equal for pods of the queue which nothing can tell apart."""
@@ -51,14 +51,14 @@ class Devices:
         info = self.cluster.pods[i]
         if i not in self.own:
             return info.cls
-        asked = tuple(self.index.claims[key].spec.model_dump_json() for key in self.own[i])
-        return info.unit, signature(info, VolumeSignatures(self.cluster).of(i), asked)
+        specs = tuple(self.index.claims[key].spec.model_dump_json() for key in self.own[i])
+        return info.unit, signature(info, VolumeSignatures(self.cluster).of(i), specs)
 
     def idle(self, state):
         """Return the allocated claims that are not reserved, or only for one pod that waits."""
         if self.index is None:
             return []
-        found = []
+        idle_keys = []
         for key in state.claims.allocations:
             consumers = state.claims.reserved.get(key, frozenset())
             if not self._freed(key):
@@ -66,14 +66,16 @@ class Devices:
             if len(consumers) <= 1 and all(
                 c in self.cluster.pending and state.node_of[c] < 0 for c in consumers
             ):
-                found.append(key)
-        return found
+                idle_keys.append(key)
+        return idle_keys
 
     def _freed(self, key):
         """Whether PostFilter runs for a pod that names the claim; for any pod where none does."""
         cluster = self.cluster
         frees = {
-            name: all("DynamicResources" in p.points[at] for at in ("pre_filter", "filter", "post_filter"))
+            name: all(
+                "DynamicResources" in p.points[point] for point in ("pre_filter", "filter", "post_filter")
+            )
             for name, p in cluster.profiles.items()
         }
         naming = [i for i in cluster.pending if key in self._named(i)]
@@ -91,24 +93,30 @@ class Devices:
             return ()
         return tuple(sorted((k, _anonymous(a)) for k, a in state.claims.allocations.items()))
 
-    def key(self, state, placed, brought):
+    def key(self, state, placed, new_allocations):
         """Return what is bound, the same for situations that differ only in claims that are alike."""
         volumes = () if state.volumes is None else state.volumes.bindings()
         if self.index is None:
             return volumes
-        mine = {key for keys in self.own.values() for key in keys}
-        mine |= {f"{self.cluster.pods[i].key}-extended-resources" for i in placed}
-        rest = tuple(sorted((k, _anonymous(a)) for k, a in state.claims.allocations.items() if k not in mine))
-        reserved = tuple(
-            sorted((k, tuple(sorted(map(str, c)))) for k, c in state.claims.reserved.items() if k not in mine)
+        private_keys = {key for keys in self.own.values() for key in keys}
+        private_keys |= {f"{self.cluster.pods[i].key}-extended-resources" for i in placed}
+        rest = tuple(
+            sorted((k, _anonymous(a)) for k, a in state.claims.allocations.items() if k not in private_keys)
         )
-        alike = []
+        reserved = tuple(
+            sorted(
+                (k, tuple(sorted(map(str, c))))
+                for k, c in state.claims.reserved.items()
+                if k not in private_keys
+            )
+        )
+        equivalent = []
         for i, n in placed.items():
             keys = [*self.own.get(i, ()), f"{self.cluster.pods[i].key}-extended-resources"]
-            had = tuple(_anonymous(brought[key]) for key in keys if key in brought)
-            if had:
-                alike.append((self._kind[i], n, had))
-        return volumes, rest, reserved, tuple(sorted(alike))
+            devices = tuple(_anonymous(new_allocations[key]) for key in keys if key in new_allocations)
+            if devices:
+                equivalent.append((self._kind[i], n, devices))
+        return volumes, rest, reserved, tuple(sorted(equivalent))
 
 
 def _anonymous(allocation):

@@ -1,4 +1,4 @@
-"""Every plan of moves of a tiny round, tried one by one: what the best moves are, without a solver.
+"""Exhaustive search over the move plans of a tiny round: the reference for optimal moves.
 
 Depth first over the steps, with memory of the situations that were seen:
 
@@ -25,7 +25,7 @@ STAYS, MARKED, AWAY = "stays", "marked", "away"
 
 @dataclass(frozen=True)
 class BestMoves:
-    """The vector of the best plan to compare by, smaller is better; how many situations were looked at."""
+    """The best plan's cost vector (smaller is better), and the number of states visited."""
 
     costs: tuple
     situations: int
@@ -43,16 +43,16 @@ def best_moves(cluster, successors, goal, *, most=None, memory=False):
     goal : str or callable
         The goal of docs/rebalance.md, or what returns the costs of a plan: of the end, and of what came.
     """
-    search = _Search(cluster, dict(successors), goal, most, memory)
+    search = _MoveSearch(cluster, dict(successors), goal, most, memory)
     search.visit()
     return BestMoves(search.best, len(search.seen))
 
 
-class _Search:
+class _MoveSearch:
     def __init__(self, cluster, successors, goal, most, memory):
         self.cluster, self.successors, self.goal, self.memory = cluster, successors, goal, memory
         self.most = len(successors) if most is None else most
-        self.origin = {made: v for v, made in successors.items()}
+        self.origin = {replacement: v for v, replacement in successors.items()}
         self.waiting = [i for i in cluster.pending if i not in self.origin]
         self.home = {v: cluster.pods[v].initial_node for v in successors}
         self.state = State.initial(cluster)
@@ -135,22 +135,22 @@ class _Search:
         node_of = self.state.node_of
         if callable(self.goal):
             return self.goal(self.state, [i for i in self.waiting if i in self.at])
-        standing = [i for i in range(len(cluster.pods)) if node_of[i] >= 0]
-        loads = [sum(node_of[i] == n for i in standing) for n in range(cluster.n_nodes)]
+        running = [i for i in range(len(cluster.pods)) if node_of[i] >= 0]
+        loads = [sum(node_of[i] == n for i in running) for n in range(cluster.n_nodes)]
         if self.goal == "admit":
             levels = sorted({cluster.pods[i].priority for i in self.waiting}, reverse=True)
-            came = [cluster.pods[i].priority for i in self.waiting if i in self.at]
-            return (*(-came.count(level) for level in levels), 0, 0, 0)
+            admitted = [cluster.pods[i].priority for i in self.waiting if i in self.at]
+            return (*(-admitted.count(level) for level in levels), 0, 0, 0)
         if self.goal == "skew":
-            return (self._skew(standing),)
+            return (self._skew(running),)
         if self.goal == "pack":
             return (sum(load > 0 for load in loads),)
         if self.goal == "spread":
             return (sum(load**2 for load in loads),)
-        busy = {int(node_of[i]) for i in standing if not self._goes_with_its_node(i)}
+        busy = {int(node_of[i]) for i in running if not self._goes_with_its_node(i)}
         return (len(busy) - cluster.n_nodes,)
 
-    def _skew(self, standing):
+    def _skew(self, running):
         """Only for constraints with `matchLabels`, on nodes that all count."""
         nodes, pods = self.cluster.snapshot.nodes, [info.pod for info in self.cluster.pods]
         rules = {
@@ -162,7 +162,7 @@ class _Search:
         for key, max_skew, min_domains, labels in rules:
             domain = {node.name: node.metadata.labels[key] for node in nodes}
             counts = dict.fromkeys(domain.values(), 0)
-            for i in standing:
+            for i in running:
                 matches = dict(labels).items() <= pods[i].metadata.labels.items()
                 counts[domain[self.cluster.node_names[self.state.node_of[i]]]] += matches
             lowest = min(counts.values()) if len(counts) >= min_domains else 0

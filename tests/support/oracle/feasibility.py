@@ -1,4 +1,4 @@
-"""Two engines for one question: on which nodes may these pods stand together, without evictions?
+"""Two ways to compute on which nodes given pods can be placed together without evictions.
 
 `by_filter` asks the framework and tries every order of binding; `by_encoder` fixes the pods in the model of
 the round and asks CP-SAT. The model is a necessary condition, so in general it admits more; the rows of the
@@ -38,7 +38,7 @@ class Case:
 
 
 def by_filter(case):
-    """Where some order of binding passes every filter at every step."""
+    """Return the placements for which some binding order passes every filter."""
     cluster = build_cluster(case.snapshot)
     pods = [cluster.pod_index[f"default/{name}"] for name in case.pods]
 
@@ -59,7 +59,7 @@ def by_filter(case):
 
 
 def by_encoder(case):
-    """Where the model is feasible with exactly these pods placed and none evicted."""
+    """Return the placements for which the model is feasible with only these pods and no eviction."""
     cluster = build_cluster(case.snapshot)
     pods = [cluster.pod_index[f"default/{name}"] for name in case.pods]
     return {
@@ -86,17 +86,17 @@ def admits(cluster, placed, left=(), goals=None):
     ctx = encode(problem)
     counts = {}
     for pod, n in placed.items():
-        found = next((c.index for c in problem.classes if pod in c.pods), None)
-        if (found, n) not in ctx.counts:
+        class_index = next((c.index for c in problem.classes if pod in c.pods), None)
+        if (class_index, n) not in ctx.counts:
             return False
-        counts[found, n] = counts.get((found, n), 0) + 1
+        counts[class_index, n] = counts.get((class_index, n), 0) + 1
     for key, variable in ctx.counts.items():
         ctx.model.add(variable == counts.get(key, 0))
-    known = {v: victim.index for victim in problem.victims for v in victim.pods}
-    if not known.keys() >= set(left):
+    victim_class = {v: victim.index for victim in problem.victims for v in victim.pods}
+    if not victim_class.keys() >= set(left):
         return False
     for index, variable in ctx.evictions.items():
-        ctx.model.add(variable == sum(known[v] == index for v in left))
+        ctx.model.add(variable == sum(victim_class[v] == index for v in left))
     for goal in ctx.goals:
         if goals and goal.name in goals:
             ctx.model.add(goal.terms.expression() == goals[goal.name])

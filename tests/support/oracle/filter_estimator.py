@@ -17,33 +17,35 @@ class Filters:
         The limits on an order.
     """
 
-    def __init__(self, market, limits):
-        self._market, self._limits = market, limits
+    def __init__(self, provisioning, limits):
+        self._market, self._limits = provisioning, limits
 
     def place_on_nodes(self, counts, placed):
         """Place the pods that fit; return all placed pods and the remaining ones."""
         cluster, state = self._cluster(counts, placed)
-        waiting = [i for i in cluster.pending if cluster.pods[i].key not in placed]
-        left = first_fit(cluster, state, _decreasing(cluster, waiting), range(cluster.n_nodes))
-        return _placed(cluster, state), [cluster.pods[i].key for i in left]
+        pending = [i for i in cluster.pending if cluster.pods[i].key not in placed]
+        remaining = first_fit(cluster, state, _decreasing(cluster, pending), range(cluster.n_nodes))
+        return _placed(cluster, state), [cluster.pods[i].key for i in remaining]
 
     def expansion_option(self, offer, counts, placed):
         """Fill new nodes of an offer as long as each takes a pod."""
-        now, taken, found = counts, dict[str, str](), None
-        while (more := self._limits.with_one_node([offer], now)) != now:
-            names = self._market.names(more)[offer][counts[offer] :]
-            cluster, state = self._cluster(more, {**placed, **taken})
+        current, new_placements, option = counts, dict[str, str](), None
+        while (extended := self._limits.with_one_node([offer], current)) != current:
+            names = self._market.names(extended)[offer][counts[offer] :]
+            cluster, state = self._cluster(extended, {**placed, **new_placements})
             rest = _decreasing(cluster, [i for i in cluster.pending if state.node_of[i] < 0])
-            if (left := first_fit(cluster, state, rest, [cluster.node_index[names[-1]]])) == rest:
+            if (remaining := first_fit(cluster, state, rest, [cluster.node_index[names[-1]]])) == rest:
                 break
-            taken = {pod: node for pod, node in _placed(cluster, state).items() if pod not in placed}
-            now, found = (
-                more,
-                ExpansionOption(offer, more, len(names), taken, waste(cluster, state, set(names))),
+            new_placements = {pod: node for pod, node in _placed(cluster, state).items() if pod not in placed}
+            current, option = (
+                extended,
+                ExpansionOption(
+                    offer, extended, len(names), new_placements, waste(cluster, state, set(names))
+                ),
             )
-            if not left:
+            if not remaining:
                 break
-        return found
+        return option
 
     def node_names(self, counts, placed):
         return placed
@@ -61,10 +63,10 @@ class Filters:
 
 
 def _decreasing(cluster, pods):
-    whole = np.asarray(cluster.allocatable, dtype=float).sum(axis=1)
-    usage = np.array([cluster.usage[i] for i in pods], dtype=float).reshape(len(pods), len(whole))
+    total = np.asarray(cluster.allocatable, dtype=float).sum(axis=1)
+    usage = np.array([cluster.usage[i] for i in pods], dtype=float).reshape(len(pods), len(total))
     priorities = np.array([cluster.pods[i].priority for i in pods], dtype=np.int64)
-    return decreasing(np.array(pods, dtype=np.int64), priorities, usage, whole).tolist()
+    return decreasing(np.array(pods, dtype=np.int64), priorities, usage, total).tolist()
 
 
 def _placed(cluster, state):

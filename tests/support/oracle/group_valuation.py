@@ -1,4 +1,4 @@
-"""What pod groups ask for and wish for, from the definitions alone: their part of `valuation`."""
+"""The rules and soft constraints of pod groups, computed from their definitions for `valuation`."""
 
 import math
 
@@ -7,7 +7,7 @@ from kubestow.framework.rules.groups import group_of, groups
 from support.oracle.tree_valuation import Trees
 
 
-def is_broken(cluster, placed, left):
+def is_broken(cluster, placed, evicted):
     """Whether a group breaks a rule in the end.
 
     Where it gained a member: a gang stands with at least minCount, all members are in one domain of each
@@ -15,20 +15,20 @@ def is_broken(cluster, placed, left):
     group that is evicted whole leaves with all members. The groups of groups above a group that gained a
     member keep their rules.
     """
-    if any(not evicted_with(cluster, v) <= set(left) for v in left):
+    if any(not evicted_with(cluster, v) <= set(evicted) for v in evicted):
         return True
     gaining = [group for group, _ in _gaining(cluster, placed)]
     if any(
-        _breaks(cluster, group, standing(group, cluster, placed, left))
-        or not _leaving_with(cluster, group).isdisjoint(left)
+        _breaks(cluster, group, final_members(group, cluster, placed, evicted))
+        or not _leaving_with(cluster, group).isdisjoint(evicted)
         for group in gaining
     ):
         return True
     trees = Trees(cluster.snapshot)
     if not trees.inner or not gaining:
         return False
-    where = {g.key: list(standing(g, cluster, placed, left).values()) for g in groups(cluster)}
-    return trees.is_broken(where, {g.key for g in gaining}, lambda n, key: _label(cluster, n, key))
+    node_of = {g.key: list(final_members(g, cluster, placed, evicted).values()) for g in groups(cluster)}
+    return trees.is_broken(node_of, {g.key for g in gaining}, lambda n, key: _label(cluster, n, key))
 
 
 def evicted_with(cluster, v):
@@ -70,20 +70,20 @@ def _is_evicted_whole(cluster, group):
     return spec is not None and spec.disruption_mode == "all"
 
 
-def _breaks(cluster, group, stands):
-    if group.waits is not None or (group.min_count is not None and len(stands) < group.min_count):
+def _breaks(cluster, group, final):
+    if group.waits is not None or (group.min_count is not None and len(final) < group.min_count):
         return True
     for key in group.topology_keys:
-        domains = {_label(cluster, n, key) for n in stands.values()}
+        domains = {_label(cluster, n, key) for n in final.values()}
         if len(domains) > 1 or None in domains:
             return True
     return False
 
 
-def standing(group, cluster, placed, left):
-    """Member -> node of a group's members in the end, without those that left and gated ones."""
+def final_members(group, cluster, placed, evicted):
+    """Return the final node of each member, omitting evicted and gated ones."""
     stays = {i: cluster.pods[i].initial_node for i in group.members if cluster.pods[i].initial_node >= 0}
-    return {i: n for i, n in stays.items() if i not in left} | {
+    return {i: n for i, n in stays.items() if i not in evicted} | {
         i: placed[i] for i in group.members if i in placed
     }
 
@@ -93,47 +93,47 @@ def has_preferences(cluster):
     return any(group.pending and group.preferred_keys for group in groups(cluster))
 
 
-def preferred_excess(cluster, placed, left):
+def preferred_excess(cluster, placed, evicted):
     """Count the domains of preferred keys that groups stand in beyond the first."""
     return sum(
-        len({_label(cluster, n, key) for n in standing(group, cluster, placed, left).values()}) - 1
+        len({_label(cluster, n, key) for n in final_members(group, cluster, placed, evicted).values()}) - 1
         for group, _ in _gaining(cluster, placed)
         for key in group.preferred_keys
     )
 
 
-def desired_shortfall(cluster, placed, left):
+def desired_shortfall(cluster, placed, evicted):
     """Count the expected members for which the group's domains have no room left by resources and slots."""
     total = 0
     for group, new in _gaining(cluster, placed):
         if group.desired_count is None or not group.topology_keys:
             continue
-        stands = standing(group, cluster, placed, left)
-        here = [
+        final = final_members(group, cluster, placed, evicted)
+        domain_nodes = [
             n
             for n in range(cluster.n_nodes)
             if all(
                 _label(cluster, n, key) == _label(cluster, placed[new[0]], key) for key in group.topology_keys
             )
         ]
-        room = sum(_room(cluster, placed, left, group.pending[0], n) for n in here)
-        total += max(0, group.desired_count - len(stands) - room)
+        spare = sum(_spare_slots(cluster, placed, evicted, group.pending[0], n) for n in domain_nodes)
+        total += max(0, group.desired_count - len(final) - spare)
     return total
 
 
-def _room(cluster, placed, left, like, n):
-    """How many more pods like one fit on a node, one after another."""
-    if not framework_for(cluster, like).static_mask(like)[n]:
+def _spare_slots(cluster, placed, evicted, template_pod, n):
+    """Return how many more copies of a pod fit on a node."""
+    if not framework_for(cluster, template_pod).static_mask(template_pod)[n]:
         return 0
-    where = {v: cluster.pods[v].initial_node for v in cluster.bound if v not in left} | placed
-    there = [i for i, node in where.items() if node == n]
+    node_of = {v: cluster.pods[v].initial_node for v in cluster.bound if v not in evicted} | placed
+    on_node = [i for i, node in node_of.items() if node == n]
     free = [
-        int(cluster.allocatable[r][n]) - sum(int(cluster.usage[i][r]) for i in there)
+        int(cluster.allocatable[r][n]) - sum(int(cluster.usage[i][r]) for i in on_node)
         for r in range(len(cluster.resources))
     ]
-    slots = int(cluster.allowed_pods[n]) - len(there)
-    asked = [int(amount) for amount in cluster.pods[like].request]
-    profile = cluster.profile(like)
+    slots = int(cluster.allowed_pods[n]) - len(on_node)
+    request = [int(amount) for amount in cluster.pods[template_pod].request]
+    profile = cluster.profile(template_pod)
     if "NodeResourcesFit" not in profile.points["filter"]:
         return math.inf
     args = profile.args("NodeResourcesFit")
@@ -141,11 +141,11 @@ def _room(cluster, placed, left, like, n):
         if name in args.ignored_resources or (
             "/" in name and name.split("/")[0] in args.ignored_resource_groups
         ):
-            asked[r] = 0
-    room = 0
-    while slots > room and all((room + 1) * a <= f for a, f in zip(asked, free, strict=True) if a):
-        room += 1
-    return room
+            request[r] = 0
+    spare = 0
+    while slots > spare and all((spare + 1) * a <= f for a, f in zip(request, free, strict=True) if a):
+        spare += 1
+    return spare
 
 
 def _gaining(cluster, placed):

@@ -1,4 +1,4 @@
-"""What a model admits and what is best in it, by CP-SAT alone."""
+"""Check a model's rows and find its optimum, using only CP-SAT."""
 
 import numpy as np
 from ortools.sat.python import cp_model
@@ -6,11 +6,11 @@ from ortools.sat.python import cp_model
 
 def holds(rows, values):
     """Whether values satisfy every row that is in force."""
-    sums = rows.terms.times(values)
+    activities = rows.terms.times(values)
     literals = rows.literals.row, rows.literals.column, rows.literals.value
-    force = np.ones(len(rows.floor), dtype=bool)
-    force[literals[0][values[literals[1]] != literals[2]]] = False
-    return bool((~force | ((sums >= rows.floor) & (sums <= rows.ceiling))).all())
+    enforced = np.ones(len(rows.floor), dtype=bool)
+    enforced[literals[0][values[literals[1]] != literals[2]]] = False
+    return bool((~enforced | ((activities >= rows.floor) & (activities <= rows.ceiling))).all())
 
 
 def best(model, cost):

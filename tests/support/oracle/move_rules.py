@@ -25,22 +25,22 @@ def rules_round(seed):
         node(name, zone, rng.choice("234"))
         for name, zone in zip("abc", rng.choice(["xxy", "xyy"]), strict=True)
     ]
-    homes, template = rng.choice(["aa", "ab", "aab"]), {}
+    initial_nodes, template = rng.choice(["aa", "ab", "aab"]), {}
     if rng.random() < 0.4:
         template |= MEMBER
-        objects.append(gang(rng.randint(2, len(homes))))
-    if homes == "aa" and rng.random() < 0.7:
+        objects.append(gang(rng.randint(2, len(initial_nodes))))
+    if initial_nodes == "aa" and rng.random() < 0.7:
         template |= USES_DISK
         objects += disk()
     if rng.random() < 0.2:
         template |= spread(HOST, nodeTaintsPolicy="Honor")
     job = {"kind": "Job", "backoffLimit": rng.randint(1, 2)} if rng.random() < 0.3 else {}
-    objects += replicas(homes, template=template, **job)
+    objects += replicas(initial_nodes, template=template, **job)
     objects.append(
         pod("other", rng.choice("abc"), "ReplicaSet/other", phase=rng.choice(["Running", "Pending"]))
     )
     if rng.random() < 0.6:
-        objects.append(budget(minAvailable=rng.randint(1, len(homes))))
+        objects.append(budget(minAvailable=rng.randint(1, len(initial_nodes))))
     if rng.random() < 0.3:
         objects.append(
             pod("vip", cpu="2", priority=9, labels={"app": "vip"}) | {"status": {"nominatedNodeName": "c"}}
@@ -64,36 +64,41 @@ class EndStates:
         """Yield the nodes in use and the moved pods of each end state."""
         todo, seen = [((STAYS,) * len(self.pods), False)], set()
         while todo:
-            if (at := todo.pop()) in seen:
+            if (visit_key := todo.pop()) in seen:
                 continue
-            seen.add(at)
-            moment, forming = at
-            if AWAY not in moment and not forming:
-                yield set(self.nodes(moment)), [p for p, n in zip(self.pods, moment, strict=True) if n >= 0]
-            for k, place in enumerate(moment):
-                if place == STAYS and not forming and self.may_evict(moment, k):
-                    todo.append(((*moment[:k], AWAY, *moment[k + 1 :]), False))
-                for n in self.targets(moment, k) if place == AWAY else ():
-                    after = (*moment[:k], n, *moment[k + 1 :])
+            seen.add(visit_key)
+            positions, forming = visit_key
+            if AWAY not in positions and not forming:
+                yield (
+                    set(self.nodes(positions)),
+                    [p for p, n in zip(self.pods, positions, strict=True) if n >= 0],
+                )
+            for k, place in enumerate(positions):
+                if place == STAYS and not forming and self.may_evict(positions, k):
+                    todo.append(((*positions[:k], AWAY, *positions[k + 1 :]), False))
+                for n in self.targets(positions, k) if place == AWAY else ():
+                    after = (*positions[:k], n, *positions[k + 1 :])
                     todo.append(
                         (after, self.below_quorum(after) if self.pods[k].spec.scheduling_group else forming)
                     )
 
-    def nodes(self, moment, field="containers"):
+    def nodes(self, positions, field="containers"):
         """The node of each placed pod that has a field in its spec."""
-        rows = zip(self.pods, self.homes, moment, strict=True)
+        rows = zip(self.pods, self.homes, positions, strict=True)
         return [
-            home if n == STAYS else n for item, home, n in rows if n != AWAY and getattr(item.spec, field)
+            initial_node if n == STAYS else n
+            for item, initial_node, n in rows
+            if n != AWAY and getattr(item.spec, field)
         ]
 
-    def below_quorum(self, moment):
+    def below_quorum(self, positions):
         return (
-            len(self.nodes(moment, "scheduling_group"))
+            len(self.nodes(positions, "scheduling_group"))
             < self.snapshot.pod_groups[0].spec.scheduling_policy.gang.min_count
         )
 
-    def may_evict(self, moment, k):
-        rows, item = list(zip(self.pods, moment, strict=True)), self.pods[k]
+    def may_evict(self, positions, k):
+        rows, item = list(zip(self.pods, positions, strict=True)), self.pods[k]
         failed = sum(n != STAYS for p, n in rows if p.metadata.controller.kind == "Job")
         if item.metadata.controller.kind == "Job" and failed >= self.snapshot.jobs[0].spec.backoff_limit:
             return False
@@ -102,9 +107,9 @@ class EndStates:
             healthy > b.spec.min_available for b in self.snapshot.pod_disruption_budgets
         )
 
-    def targets(self, moment, k):
+    def targets(self, positions, k):
         state, spec = State.initial(self.cluster, nominations=True), self.pods[k].spec
-        for j, n in enumerate(moment):
+        for j, n in enumerate(positions):
             if n != STAYS:
                 state.remove(j)
             if n >= 0:
@@ -113,9 +118,9 @@ class EndStates:
         for n in (
             framework_for(self.cluster, self.new[k]).bindable(state, self.new[k], nominated=True).tolist()
         ):
-            detached = spec.volumes and set(self.nodes(moment, "volumes")) - {n}
-            split = spec.scheduling_group and {zones[m] for m in self.nodes(moment, "scheduling_group")} - {
-                zones[n]
-            }
+            detached = spec.volumes and set(self.nodes(positions, "volumes")) - {n}
+            split = spec.scheduling_group and {
+                zones[m] for m in self.nodes(positions, "scheduling_group")
+            } - {zones[n]}
             if n != self.homes[k] and not detached and not split:
                 yield n

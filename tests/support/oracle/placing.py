@@ -1,14 +1,14 @@
 """Whether any admissible plan of a tiny round places one of some pods, found by trying all plans."""
 
-from support.oracle.exhaustive import MARKED, OWED, PAID, _Search, costs
+from support.oracle.exhaustive import MARKED, OWED, PAID, _PlanSearch, costs
 from support.oracle.valuation import tiers_of
 
 
-class _Found(Exception):
+class _PlanFound(Exception):
     """A plan that places one of the pods."""
 
 
-class _Placing(_Search):
+class _PlacementSearch(_PlanSearch):
     def __init__(self, cluster):
         self._asked = cluster.asked
         super().__init__(cluster, "none", by_class=True)
@@ -26,21 +26,21 @@ class _Placing(_Search):
     def _consider(self):
         if self._asked.isdisjoint(self.placed):
             return
-        left = {v for k, v in enumerate(self.victims) if self.fate[k] == PAID}
-        if tiers_of(self.cluster, self.placed, left, "none", self.allocations) is not None:
-            raise _Found
+        evicted = {v for k, v in enumerate(self.victims) if self.fate[k] == PAID}
+        if tiers_of(self.cluster, self.placed, evicted, "none", self.allocations) is not None:
+            raise _PlanFound
 
 
 def places_any(cluster):
     """Whether some plan places a pod that `Snapshot.asked` names."""
     try:
-        _Placing(cluster).visit()
-    except _Found:
+        _PlacementSearch(cluster).visit()
+    except _PlanFound:
         return True
     return False
 
 
-class _Asking(_Placing):
+class _QuerySearch(_PlacementSearch):
     """All plans, of which the best is one that places the pods, if there is one."""
 
     def __init__(self, cluster):
@@ -48,8 +48,8 @@ class _Asking(_Placing):
         self.best_costs = (0, *self.best_costs)
 
     def _consider(self):
-        left = {v for k, v in enumerate(self.victims) if self.fate[k] == PAID}
-        tiers = tiers_of(self.cluster, self.placed, left, "none", self.allocations)
+        evicted = {v for k, v in enumerate(self.victims) if self.fate[k] == PAID}
+        tiers = tiers_of(self.cluster, self.placed, evicted, "none", self.allocations)
         if tiers is None:
             return
         placed = int(not self._asked.isdisjoint(self.placed))
@@ -60,12 +60,12 @@ class _Asking(_Placing):
 
 def best_tiers(cluster):
     """The values of the best plan of a round that asks about some pods, that tier first; 0 is left out."""
-    search = _Asking(cluster)
+    search = _QuerySearch(cluster)
     search.visit()
     return {name: value for name, (_, value) in search.best.items() if value}
 
 
-class _Helping(_Placing):
+class _SuggestionSearch(_PlacementSearch):
     """All plans: the best, and the best of those that place the pods and take nothing from the kept."""
 
     def __init__(self, cluster):
@@ -77,16 +77,16 @@ class _Helping(_Placing):
         return i in self._kept, super()._likeness(i)
 
     def _consider(self):
-        left = {v for k, v in enumerate(self.victims) if self.fate[k] == PAID}
-        tiers = tiers_of(self.cluster, self.placed, left, "none", self.allocations)
+        evicted = {v for k, v in enumerate(self.victims) if self.fate[k] == PAID}
+        tiers = tiers_of(self.cluster, self.placed, evicted, "none", self.allocations)
         if tiers is None:
             return
         vector = costs(tiers)
         if vector < self.best_costs:
             self.best_costs = vector
-        waiting = {i for i in self._kept if self.cluster.pods[i].initial_node < 0}
-        good = not self._asked.isdisjoint(self.placed) and waiting <= self.placed.keys()
-        if good and self._kept.isdisjoint(left):
+        pending = {i for i in self._kept if self.cluster.pods[i].initial_node < 0}
+        good = not self._asked.isdisjoint(self.placed) and pending <= self.placed.keys()
+        if good and self._kept.isdisjoint(evicted):
             self.best_good = vector if self.best_good is None else min(vector, self.best_good)
 
 
@@ -95,6 +95,6 @@ def best_plan_helps(cluster):
 
     `kept` is a wish here: the best plan is that of the round without it.
     """
-    search = _Helping(cluster)
+    search = _SuggestionSearch(cluster)
     search.visit()
     return search.best_good is not None and search.best_good <= search.best_costs

@@ -1,4 +1,4 @@
-"""The tools of the promises are held to account themselves."""
+"""Tests of the exhaustive search, the reference valuation and the generator of rounds."""
 
 import ast
 from dataclasses import replace
@@ -20,7 +20,7 @@ from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.plans.objective import evaluate_outcome
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.plans.replay import inadmissible
-from support.assertions.plans import told
+from support.assertions.plans import failure_report
 from support.builders.core import manifest
 from support.generators.devices import tiny_devices, tiny_mixed
 from support.generators.group_trees import tiny_trees
@@ -39,7 +39,7 @@ MODULES = ["exhaustive", "exhaustive_devices", "allotments", "valuation", "group
 
 
 @pytest.mark.parametrize("module", MODULES)
-def test_the_search_knows_no_solver(module):
+def test_oracle_imports_no_solver_code(module):
     """What judges the solver shares no code with it."""
     tree = ast.parse((HERE / f"{module}.py").read_text())
     imported = [alias.name for item in ast.walk(tree) if isinstance(item, ast.Import) for alias in item.names]
@@ -55,12 +55,12 @@ ROUNDS = [
 
 @pytest.mark.parametrize("make, seed", ROUNDS)
 @pytest.mark.slow
-def test_the_best_plan_is_a_plan(make, seed):
+def test_best_plan_is_admissible(make, seed):
     """Its steps pass the filters one by one, and no rule of a plan is broken."""
     cluster = build_cluster(make(seed))
     best = best_plan(cluster)
     state = State.initial(cluster)
-    homes = {}
+    claim_nodes = {}
     for move in best.moves:
         match move:
             case Bind(pod, n):
@@ -71,26 +71,26 @@ def test_the_best_plan_is_a_plan(make, seed):
         before = set(state.claims.allocations) if state.claims is not None else set()
         apply_moves(cluster, state, [move], best.allocations)
         if isinstance(move, Bind) and state.claims is not None:
-            homes |= dict.fromkeys(state.claims.allocations.keys() - before, move.node)
+            claim_nodes |= dict.fromkeys(state.claims.allocations.keys() - before, move.node)
     assert list(inadmissible(cluster, best.moves)) == []
-    assert list(device_errors(cluster, state, best.allocations, homes)) == []
+    assert list(device_errors(cluster, state, best.allocations, claim_nodes)) == []
 
 
-def by_definition(cluster, placed, left, allocations=()):
-    tiers = tiers_of(cluster, placed, left, allocations=allocations)
+def by_definition(cluster, placed, evicted, allocations=()):
+    tiers = tiers_of(cluster, placed, evicted, allocations=allocations)
     return None if tiers is None else {name: value for name, (_, value) in tiers.items() if value}
 
 
-def by_vector(cluster, placed, left, moves=None, allocations=()):
+def by_vector(cluster, placed, evicted, moves=None, allocations=()):
     if moves is None:
-        marked = [v for v in left if not cluster.pods[v].terminating]
+        marked = [v for v in evicted if not cluster.pods[v].terminating]
         moves = [
             *(Mark(v) for v in marked),
-            *(Leave(v) for v in left),
+            *(Leave(v) for v in evicted),
             *(Bind(i, n) for i, n in placed.items()),
         ]
     outcome = Outcome(
-        moves=tuple(moves), placed=placed, victims=dict.fromkeys(left), allocations=dict(allocations)
+        moves=tuple(moves), placed=placed, victims=dict.fromkeys(evicted), allocations=dict(allocations)
     )
     value = evaluate_outcome(cluster, outcome)
     return {tier.name: tier.value for tier in value.tiers if tier.value} if value.within_limits else None
@@ -101,25 +101,25 @@ def by_vector(cluster, placed, left, moves=None, allocations=()):
 def test_both_valuations_agree_on_the_best_plan(make, seed):
     cluster = build_cluster(make(seed))
     best = best_plan(cluster)
-    placed, left = bound_nodes(best.moves), pods_leaving(best.moves)
-    found = by_vector(cluster, placed, left, best.moves, best.allocations)
-    assert found == by_definition(cluster, placed, left, best.allocations)
+    placed, evicted = bound_nodes(best.moves), pods_leaving(best.moves)
+    values = by_vector(cluster, placed, evicted, best.moves, best.allocations)
+    assert values == by_definition(cluster, placed, evicted, best.allocations)
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(25, 150)))
 def test_both_valuations_agree_on_any_end_state(seed):
-    """Also where no order leads there: every pod on the first node that its place in the queue points to."""
+    """The end states need not be reachable: nodes are chosen from the position in the queue."""
     cluster = build_cluster(small(seed))
     placed = {
         pod: (3 * k + seed) % cluster.n_nodes for k, pod in enumerate(cluster.pending) if (k + seed) % 3
     }
-    left = {v for k, v in enumerate(cluster.bound) if (k + seed) % 2}
+    evicted = {v for k, v in enumerate(cluster.bound) if (k + seed) % 2}
     highest = max(cluster.pods[i].priority for i in cluster.pending)
-    left = {v for v in left if cluster.pods[v].priority < highest}
-    assert by_vector(cluster, placed, left) == by_definition(cluster, placed, left)
+    evicted = {v for v in evicted if cluster.pods[v].priority < highest}
+    assert by_vector(cluster, placed, evicted) == by_definition(cluster, placed, evicted)
 
 
-def test_a_search_that_finds_nothing_better_keeps_the_empty_plan():
+def test_best_plan_is_no_worse_than_empty_plan():
     cluster = build_cluster(tiny(0))
     assert costs(best_plan(cluster).tiers) <= costs(tiers_of(cluster, {}, ()))
 
@@ -128,7 +128,7 @@ def used(snapshot):
     """Which families a round uses, as its manifest shows."""
     text = manifest(snapshot)
     cluster = build_cluster(snapshot)
-    words = {
+    markers = {
         "spread": "DoNotSchedule",
         "affinity": "podAffinity",
         "anti-affinity": "podAntiAffinity",
@@ -150,15 +150,15 @@ def used(snapshot):
         "namespaces": "namespace: other",
         "soft": "ScheduleAnyway",
     }
-    found = {name for name, word in words.items() if word in text}
+    families = {name for name, word in markers.items() if word in text}
     if any(len(cluster.domains(key).values) and not cluster.domains(key).present.all() for key in KEYS):
-        found.add("unlabelled")
+        families.add("unlabelled")
     if any(info.terms.required_anti_affinity for info in cluster.pods if info.initial_node >= 0):
-        found.add("running anti-affinity")
+        families.add("running anti-affinity")
     lowest = min((cluster.pods[v].priority for v in cluster.bound), default=0)
     if cluster.bound and any(cluster.pods[i].priority > lowest for i in cluster.pending):
-        found.add("victims")
-    return found | set(_pairs(cluster))
+        families.add("victims")
+    return families | set(_pairs(cluster))
 
 
 def _pairs(cluster):
@@ -191,7 +191,7 @@ KEYS = ("topology.kubernetes.io/zone", "kubernetes.io/hostname")
 
 @pytest.mark.parametrize("make", [tiny, small])
 @pytest.mark.slow
-def test_the_mix_has_every_family_often_enough(make):
+def test_generator_covers_every_family(make):
     """Of 300 rounds at least ten use each family; a family that fades from the generator is noticed here."""
     counts = {}
     for seed in range(300):
@@ -202,21 +202,21 @@ def test_the_mix_has_every_family_often_enough(make):
 
 
 @pytest.mark.slow
-def test_some_tiny_rounds_need_what_makes_them_hard():
+def test_tiny_rounds_cover_hard_cases():
     """There are evictions, violations, fallbacks that cost, and greedy outcomes that are no plan."""
-    seen = {"evicted": 0, "violations": 0, "fallback": 0, "left out": 0, "greedy inadmissible": 0}
+    counts = {"evicted": 0, "violations": 0, "fallback": 0, "left out": 0, "greedy inadmissible": 0}
     for seed in range(300):
         cluster = build_cluster(tiny(seed))
         tiers = best_plan(cluster).tiers
-        for word in seen:
-            seen[word] += any(name.startswith(word) and value for name, (_, value) in tiers.items())
+        for word in counts:
+            counts[word] += any(name.startswith(word) and value for name, (_, value) in tiers.items())
         placed = sum(value for name, (_, value) in tiers.items() if name.startswith("scheduled"))
-        seen["left out"] += placed < len(cluster.pending)
-        seen["greedy inadmissible"] += not greedy_outcome(cluster)[0].admissible
-    assert {word: count for word, count in seen.items() if not count} == {}
+        counts["left out"] += placed < len(cluster.pending)
+        counts["greedy inadmissible"] += not greedy_outcome(cluster)[0].admissible
+    assert {word: count for word, count in counts.items() if not count} == {}
 
 
-def test_families_are_shares():
+def test_family_shares_are_probabilities():
     assert all(0 < share < 1 for share in FAMILIES.values())
 
 
@@ -233,4 +233,4 @@ CLASS_SWEEPS = [
 def test_search_by_class_equals_search_by_pod(generator, seed):
     snapshot = generator(seed)
     by_class, by_pod = (best_plan(build_cluster(snapshot), by_class=choice) for choice in (True, False))
-    assert by_class.tiers == by_pod.tiers, told(snapshot, "pods of one class differ")
+    assert by_class.tiers == by_pod.tiers, failure_report(snapshot, "pods of one class differ")

@@ -1,4 +1,4 @@
-"""What trees of groups ask for, read from the objects alone: their part of `group_valuation`.
+"""The rules of group trees, read directly from the objects for `group_valuation`.
 
 Nothing here knows the framework's trees: a node is a CompositePodGroup or a PodGroup, its parent is the one
 that it names.
@@ -30,12 +30,12 @@ class Trees:
 
     def path(self, leaf):
         """The nodes above a PodGroup, the root last."""
-        found = []
+        ancestors = []
         key = self._parent(self.leaves[leaf]) if leaf in self.leaves else ""
-        while key in self.inner and key not in found:
-            found.append(key)
+        while key in self.inner and key not in ancestors:
+            ancestors.append(key)
             key = self._parent(self.inner[key])
-        return found
+        return ancestors
 
     def is_broken(self, where, gaining, label):
         """Whether a node that gains a member is short of children, or in two domains.
@@ -64,8 +64,8 @@ class Trees:
             gang = self.leaves[key].spec.scheduling_policy.gang
             return len(where.get(key, ())) >= (gang.min_count if gang else 1)
         gang = self.inner[key].spec.scheduling_policy.gang
-        standing = sum(self._stands(*child, where) for child in self.below[key])
-        return standing >= (gang.min_group_count if gang else 1)
+        started = sum(self._stands(*child, where) for child in self.below[key])
+        return started >= (gang.min_group_count if gang else 1)
 
     def _leaves_below(self, key):
         for kind, child in self.below[key]:

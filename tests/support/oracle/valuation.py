@@ -37,7 +37,7 @@ def level_of(cluster, victim, *, violates=False):
     )
 
 
-def tiers_of(cluster, placed, left, prefer="none", allocations=()):
+def tiers_of(cluster, placed, removed, prefer="none", allocations=()):
     """Value every tier of an end state.
 
     Parameters
@@ -54,60 +54,65 @@ def tiers_of(cluster, placed, left, prefer="none", allocations=()):
     dict of name to (sense, value), most important first; None where the guards of KEP-4664 admit no plan, or
     a pod group's rules do not.
     """
-    if is_broken(cluster, placed, left):
+    if is_broken(cluster, placed, removed):
         return None
     pods = cluster.pods
-    gone = [v for v in left if not pods[v].terminating]
-    tiers = best_of_levels(cluster, placed, gone)
+    evicted = [v for v in removed if not pods[v].terminating]
+    tiers = best_of_levels(cluster, placed, evicted)
     if tiers is None:
         return None
-    tiers["fallback"] = "min", fallback_excess(cluster, placed, left)
-    tiers["firstAvailable"] = "min", ranks_taken(cluster, dict(allocations))
-    tiers["desiredCount"] = "min", desired_shortfall(cluster, placed, left)
+    tiers["fallback"] = "min", fallback_excess(cluster, placed, removed)
+    tiers["firstAvailable"] = "min", alternative_ranks(cluster, dict(allocations))
+    tiers["desiredCount"] = "min", desired_shortfall(cluster, placed, removed)
     if has_preferences(cluster):
-        tiers["preferredTopology"] = "min", preferred_excess(cluster, placed, left)
+        tiers["preferredTopology"] = "min", preferred_excess(cluster, placed, removed)
     if prefer != "none":
         sense, value = PREFERENCES[prefer]
-        tiers[prefer] = sense, value(cluster, placed, left)
+        tiers[prefer] = sense, value(cluster, placed, removed)
     return tiers
 
 
-def best_of_levels(cluster, placed, gone):
+def best_of_levels(cluster, placed, evicted):
     """The tiers of all levels with the violating set that makes them best; None where the guards admit none.
 
     A set is any of the victims whose guards are reached, such that the others fit every budget; it has no
     more members than the limit on violations.
     """
-    drawn = {v: [b for b in budgets(cluster) if b.charges(cluster, v)] for v in gone}
-    payers = [v for v in gone if drawn[v]]
-    free = [v for v in payers if _may_violate(cluster, placed, v)]
-    most = cluster.snapshot.limits.violations
-    found = [
-        of_levels(cluster, placed, gone, frozenset(chosen))
-        for size in range(min(len(free), len(free) if most is None else most) + 1)
+    charged = {v: [b for b in budgets(cluster) if b.charges(cluster, v)] for v in evicted}
+    covered = [v for v in evicted if charged[v]]
+    free = [v for v in covered if _may_violate(cluster, placed, v)]
+    max_violations = cluster.snapshot.limits.violations
+    candidates = [
+        of_levels(cluster, placed, evicted, frozenset(chosen))
+        for size in range(min(len(free), len(free) if max_violations is None else max_violations) + 1)
         for chosen in combinations(free, size)
-        if all(sum(b in drawn[v] for v in payers if v not in chosen) <= b.allowed for b in budgets(cluster))
+        if all(
+            sum(b in charged[v] for v in covered if v not in chosen) <= b.allowed for b in budgets(cluster)
+        )
     ]
-    return min(found, key=_in_order, default=None)
+    return min(candidates, key=_cost_vector, default=None)
 
 
-def of_levels(cluster, placed, gone, violating):
+def of_levels(cluster, placed, evicted, violating):
     """The tiers of all levels with one violating set."""
     pods = cluster.pods
     tiers = {}
     for level in levels_of(cluster):
-        mine = [v for v in gone if level_of(cluster, v, violates=v in violating) == level]
+        level_victims = [v for v in evicted if level_of(cluster, v, violates=v in violating) == level]
         if cluster.snapshot.weight_by:
             tiers[f"weight[priority={level}]"] = "max", weight_of(cluster, placed, level)
         tiers[f"scheduled[priority={level}]"] = "max", sum(pods[i].priority == level for i in placed)
-        tiers[f"violations[priority={level}]"] = "min", sum(v in violating for v in mine)
+        tiers[f"violations[priority={level}]"] = "min", sum(v in violating for v in level_victims)
         below = {pods[v].priority for v in cluster.bound if level in _levels(cluster, v)}
         for q in sorted(below, reverse=True):
-            tiers[f"evicted[priority={level},victim={q}]"] = "min", sum(pods[v].priority == q for v in mine)
+            tiers[f"evicted[priority={level},victim={q}]"] = (
+                "min",
+                sum(pods[v].priority == q for v in level_victims),
+            )
     return tiers
 
 
-def _in_order(tiers):
+def _cost_vector(tiers):
     return [-value if sense == "max" else value for sense, value in tiers.values()]
 
 
@@ -121,21 +126,21 @@ def _may_violate(cluster, placed, victim):
     info = cluster.pods[victim]
     if info.guard is None:
         return True
-    least = max(info.guard, info.priority + 1)
+    min_priority = max(info.guard, info.priority + 1)
     return any(
         n in nodes_of_preemptors(cluster, victim)
         and cluster.pods[i].preempts
-        and cluster.pods[i].priority >= least
+        and cluster.pods[i].priority >= min_priority
         for i, n in placed.items()
     )
 
 
-def fallback_excess(cluster, placed, left):
+def fallback_excess(cluster, placed, removed):
     """How far the domains that received fallen-back pods exceed maxSkew in the end; nodes without the key."""
-    return excess_of(cluster, placed, left, fallen_back_constraints)
+    return excess_of(cluster, placed, removed, fallen_back_constraints)
 
 
-def excess_of(cluster, placed, left, constraints_of):
+def excess_of(cluster, placed, removed, constraints_of):
     """How far the domains that received carriers of some constraints exceed maxSkew in the end."""
     groups = {}
     for i in placed:
@@ -150,36 +155,36 @@ def excess_of(cluster, placed, left, constraints_of):
                 mask.tobytes(),
             )
             groups.setdefault(same, (constraint, mask, []))[2].append(i)
-    return sum(_excess(cluster, placed, left, *group) for group in groups.values())
+    return sum(_excess(cluster, placed, removed, *group) for group in groups.values())
 
 
-def _excess(cluster, placed, left, constraint, mask, carriers):
+def _excess(cluster, placed, removed, constraint, mask, carriers):
     def domain(n):
         return cluster.nodes[n].metadata.labels.get(constraint.topology_key)
 
     def counts(i):
-        info, asked = cluster.pods[i], constraint.selector
+        info, selector = cluster.pods[i], constraint.selector
         # a selector that asks for nothing counts no pod
-        wanted = asked is not None and asked.requirements and asked.matches(info.labels)
-        return wanted and info.namespace == constraint.namespace
+        matches = selector is not None and selector.requirements and selector.matches(info.labels)
+        return matches and info.namespace == constraint.namespace
 
     eligible = [n for n in range(cluster.n_nodes) if mask[n] and domain(n) is not None]
-    runs = {v: cluster.pods[v].initial_node for v in cluster.bound if not cluster.pods[v].terminating}
-    there = {i: n for i, n in runs.items() if i not in left} | placed
+    running = {v: cluster.pods[v].initial_node for v in cluster.bound if not cluster.pods[v].terminating}
+    node_of = {i: n for i, n in running.items() if i not in removed} | placed
     totals = {domain(n): 0 for n in eligible}
-    for i, n in there.items():
+    for i, n in node_of.items():
         if n in eligible and counts(i):
             totals[domain(n)] += 1
     minimum = min(totals.values()) if len(totals) >= constraint.min_domains and totals else 0
     received = {domain(placed[i]) for i in carriers}
     over = sum(max(0, totals[d] - minimum - constraint.max_skew) for d in received & totals.keys())
     # without the key: one more than a domain with every matching pod in it
-    worst = max(0, sum(1 for i in (*runs, *cluster.pending) if counts(i)) - constraint.max_skew)
-    lost = [i for i in carriers if domain(placed[i]) is None and requires_all_keys(cluster, i)]
-    return over + len(lost) * (worst + 1)
+    worst = max(0, sum(1 for i in (*running, *cluster.pending) if counts(i)) - constraint.max_skew)
+    unlabelled = [i for i in carriers if domain(placed[i]) is None and requires_all_keys(cluster, i)]
+    return over + len(unlabelled) * (worst + 1)
 
 
-def ranks_taken(cluster, allocations):
+def alternative_ranks(cluster, allocations):
     """How far down their lists of alternatives requests had to go."""
     total = 0
     for claim in cluster.snapshot.resource_claims:
@@ -195,35 +200,35 @@ def ranks_taken(cluster, allocations):
 # -- preferences --
 
 
-def standing(cluster, placed, left):
-    """Pod -> node of everyone in the end."""
-    stays = {v: cluster.pods[v].initial_node for v in cluster.bound if v not in left}
+def final_placement(cluster, placed, removed):
+    """Return the final node of every pod."""
+    stays = {v: cluster.pods[v].initial_node for v in cluster.bound if v not in removed}
     return stays | placed
 
 
-def nodes_in_use(cluster, placed, left):
-    return len(set(standing(cluster, placed, left).values()))
+def nodes_in_use(cluster, placed, removed):
+    return len(set(final_placement(cluster, placed, removed).values()))
 
 
-def squared_load(cluster, placed, left):
-    where = list(standing(cluster, placed, left).values())
-    return sum(where.count(n) ** 2 for n in range(cluster.n_nodes))
+def squared_load(cluster, placed, removed):
+    nodes = list(final_placement(cluster, placed, removed).values())
+    return sum(nodes.count(n) ** 2 for n in range(cluster.n_nodes))
 
 
-def soft_points(cluster, placed, left):
-    """What the newcomers' soft criteria are worth, with the default weights of kube-scheduler's plugins."""
-    everyone = standing(cluster, placed, left)
+def soft_points(cluster, placed, removed):
+    """Return the soft-constraint score of newly scheduled pods, with kube-scheduler's default weights."""
+    node_of = final_placement(cluster, placed, removed)
     points = sum(
         2 * _node_points(cluster, i, n)
-        - 3 * 100 * _unwelcome(cluster, i, n)
-        + 2 * _company(cluster, i, everyone)
+        - 3 * 100 * _untolerated_soft_taints(cluster, i, n)
+        + 2 * _affinity_points(cluster, i, node_of)
         for i, n in placed.items()
     )
 
     def written_soft(cluster, i):
         return [c for c in soft_constraints(cluster, i) if c.when == "ScheduleAnyway"]
 
-    return points - 2 * 100 * excess_of(cluster, placed, left, written_soft)
+    return points - 2 * 100 * excess_of(cluster, placed, removed, written_soft)
 
 
 def _node_points(cluster, i, n):
@@ -233,7 +238,7 @@ def _node_points(cluster, i, n):
     return sum(p.weight for p in preferred if p.preference.matches(node.metadata.labels, node.name))
 
 
-def _unwelcome(cluster, i, n):
+def _untolerated_soft_taints(cluster, i, n):
     """How many PreferNoSchedule taints of the node the pod does not tolerate."""
 
     def tolerated(taint):
@@ -247,13 +252,13 @@ def _unwelcome(cluster, i, n):
     return sum(t.effect == "PreferNoSchedule" and not tolerated(t) for t in cluster.nodes[n].spec.taints)
 
 
-def _company(cluster, i, everyone):
+def _affinity_points(cluster, i, node_of):
     """Weights of the preferred terms that another pod in the domain meets; of anti-affinity negative."""
     terms = cluster.pods[i].terms
     signed = [(t, 1) for t in terms.preferred_affinity] + [(t, -1) for t in terms.preferred_anti_affinity]
 
     def domain(pod, term):
-        return cluster.nodes[everyone[pod]].metadata.labels.get(term.topology_key)
+        return cluster.nodes[node_of[pod]].metadata.labels.get(term.topology_key)
 
     return sum(
         sign * term.weight
@@ -261,7 +266,7 @@ def _company(cluster, i, everyone):
         if domain(i, term) is not None
         and any(
             matches_incoming(cluster, term, j) and domain(j, term) == domain(i, term)
-            for j in everyone.keys() - {i}
+            for j in node_of.keys() - {i}
         )
     )
 
@@ -275,14 +280,14 @@ PREFERENCES = {
 
 def weight_of(cluster, placed, level):
     by, pods = cluster.snapshot.weight_by, cluster.pods
-    mine = [pods[i] for i in placed if pods[i].priority == level]
+    level_pods = [pods[i] for i in placed if pods[i].priority == level]
     if by == "cpu":
-        return sum(info.request[0] for info in mine)
+        return sum(info.request[0] for info in level_pods)
     if by == "annotation:worth":
-        return sum(int(info.pod.metadata.annotations.get("worth", 1)) for info in mine)
+        return sum(int(info.pod.metadata.annotations.get("worth", 1)) for info in level_pods)
     gangs = [g for g in groups(cluster) if g.min_count]
     started = [
         g for g in gangs if len(g.running) < g.min_count <= len(g.running) + len({*g.members} & {*placed})
     ]
-    alone = sum(all(info.index not in g.members for g in gangs) for info in mine)
+    alone = sum(all(info.index not in g.members for g in gangs) for info in level_pods)
     return alone + sum(max(pods[i].priority for i in g.pending) == level for g in started)

@@ -1,4 +1,4 @@
-"""Carry a plan out on the API server of `support.fakes.api_server`, and compare what has come of it."""
+"""Apply a plan to the fake API server, and compare the resulting cluster with the plan."""
 
 import json
 import os
@@ -12,12 +12,12 @@ from kubestow.instances.manifests import load_snapshot
 from kubestow.instances.parsing.documents import read_documents
 
 METHODS = {"get": "GET", "create": "POST", "delete": "DELETE", "patch": "PATCH"}
-LOOKS = 20
-"""How often a wait is asked for; nothing in the server takes as many looks."""
+MAX_POLLS = 20
+"""The maximum number of polls per wait; the fake server needs fewer."""
 
 
 def with_uids(documents):
-    """Give every object a uid, as an API server does, and whoever holds a claim that of its pod."""
+    """Give every object a UID, as an API server does, and fill in the references to it."""
     documents = list(documents)
     for item in documents:
         meta = item.setdefault("metadata", {})
@@ -56,7 +56,7 @@ def cluster_of(text, folder, **options):
     return documents, snapshot
 
 
-class Unexpected(Exception):
+class UnexpectedResponse(Exception):
     """An answer that the plan does not expect."""
 
 
@@ -92,17 +92,17 @@ class Client:
             if code == item.get("mayAnswer"):
                 self.refused.append(item["path"])
             elif code >= 300 or not _has(answer, item.get("expect") or {}):
-                raise Unexpected(f"{item['about']}: {code} {answer.get('message')}")
+                raise UnexpectedResponse(f"{item['about']}: {code} {answer.get('message')}")
 
     def _wait(self, item):
-        for _ in range(LOOKS):
+        for _ in range(MAX_POLLS):
             code, answer = self.ask("get", item["path"])
-            if _is_so(item["wait"], code, answer):
+            if _wait_is_over(item["wait"], code, answer):
                 return
-        raise Unexpected(f"{item['about']}: it does not happen")
+        raise UnexpectedResponse(f"{item['about']}: it does not happen")
 
 
-def _is_so(wait, code, answer):
+def _wait_is_over(wait, code, answer):
     if wait["until"] == "gone":
         return code == 404 or answer["metadata"]["uid"] != wait["uid"]
     if wait["until"] == "deallocated":
@@ -143,28 +143,30 @@ def run_script(text, address, folder, kubectl, *, apply):
 
 
 def faults(server, plan, before):
-    """Yield where the cluster is not as the plan leaves it."""
-    placed, out = plan.placed(), {step.leave for step in plan.steps if step.leave}
+    """Yield each difference between the cluster and the plan's end state."""
+    placed, removed = plan.placed(), {step.leave for step in plan.steps if step.leave}
     for item in before:
         if item["kind"] != "Pod":
             continue
         key = f"{item['metadata'].get('namespace', 'default')}/{item['metadata']['name']}"
-        now = server.get("Pod", key)
-        if (now is None) != (key in out):
-            yield f"{key} is {'gone' if now is None else 'still there'}"
-        elif now is not None and now["spec"].get("nodeName") != placed.get(key, item["spec"].get("nodeName")):
-            yield f"{key} is on {now['spec'].get('nodeName')}"
+        current = server.get("Pod", key)
+        if (current is None) != (key in removed):
+            yield f"{key} is {'gone' if current is None else 'still there'}"
+        elif current is not None and current["spec"].get("nodeName") != placed.get(
+            key, item["spec"].get("nodeName")
+        ):
+            yield f"{key} is on {current['spec'].get('nodeName')}"
     for nomination in plan.nominations:
         if server.get("Pod", nomination.pod)["status"].get("nominatedNodeName") != nomination.node:
             yield f"{nomination.pod} is not nominated to {nomination.node}"
-    held = {}
+    devices_by_claim = {}
     for claim in server.all("ResourceClaim"):
         results = claim.get("status", {}).get("allocation", {}).get("devices", {}).get("results", ())
-        held[_owned_name(claim)] = [(r["driver"], r["pool"], r["device"]) for r in results]
+        devices_by_claim[_owned_name(claim)] = [(r["driver"], r["pool"], r["device"]) for r in results]
     for allocation in plan.allocations:
         devices = [(d["driver"], d["pool"], d["device"]) for d in allocation["devices"]]
-        if held.get(allocation["claim"]) != devices:
-            yield f"{allocation['claim']} has {held.get(allocation['claim'])}, not {devices}"
+        if devices_by_claim.get(allocation["claim"]) != devices:
+            yield f"{allocation['claim']} has {devices_by_claim.get(allocation['claim'])}, not {devices}"
     for claim in plan.objects.volume_claims:
         volume = server.get("PersistentVolumeClaim", claim.claim)["spec"].get("volumeName")
         if claim.volume is not None and volume != claim.volume:

@@ -1,4 +1,4 @@
-"""Rounds searched as a whole and by their parts."""
+"""Solve rounds with and without decomposition into independent components."""
 
 from contextlib import nullcontext
 from dataclasses import replace
@@ -15,15 +15,15 @@ from kubestow.solver.plans.replay import replay
 from kubestow.solver.work import metering
 from support.assertions.plans import OPTIONS
 
-WHOLE = 10**9
-"""Least weight of a part with which no round falls apart."""
+NEVER_SPLIT = 10**9
+"""A minimum component weight at which no round is decomposed."""
 
-APART = 1
-"""Least weight of a part with which every round does that can."""
+ALWAYS_SPLIT = 1
+"""A minimum component weight at which every decomposable round is decomposed."""
 
 
 def solved(snapshot, least, options=OPTIONS):
-    """Search a round with parts of at least this weight, and replay the plan that was found."""
+    """Solve a round with components of at least this weight, and replay the plan."""
     cluster = build_cluster(snapshot)
     greedy, _ = greedy_outcome(cluster, options.prefer)
     with metering() if options.work_limit else nullcontext():
@@ -34,12 +34,12 @@ def solved(snapshot, least, options=OPTIONS):
     return plan
 
 
-def plan_of(cluster, found):
-    """Write what was found as a plan."""
-    stats = Stats(interrupted=found.interrupted)
-    return build_plan(cluster, found.best, found.valuation, found.bounds, "optimal", stats)
+def plan_of(cluster, result):
+    """Build the plan of a search result."""
+    stats = Stats(interrupted=result.interrupted)
+    return build_plan(cluster, result.best, result.valuation, result.bounds, "optimal", stats)
 
 
-def parts_of(snapshot, prefer="none"):
-    """Return the parts of a round, however small they are."""
+def components_of(snapshot, prefer="none"):
+    """Return the independent components of a round, however small."""
     return find_parts(build_problem(build_cluster(snapshot)), prefer)

@@ -1,4 +1,4 @@
-"""What the framework says about one pod, in a notation short enough for a table.
+"""Filter and score results for one pod, in a notation short enough for a table.
 
 A rejection is written `U Plugin: reason; reason` or, where preemption cannot help, `UAU Plugin: reason`.
 """
@@ -19,15 +19,15 @@ from support.builders import core as builders
 _SHORT = {Code.UNSCHEDULABLE: "U", Code.UNRESOLVABLE: "UAU"}
 
 
-def written(status):
+def status_text(status):
     """Write a status in the short notation; empty where it passes."""
     if status.ok:
         return ""
     return f"{_SHORT[status.code]} {status.plugin}: {'; '.join(status.reasons)}"
 
 
-class Look:
-    """One pod (named `p` unless told otherwise) before a cluster, with the state of the input."""
+class PodProbe:
+    """Runs filters and scores for one pod (`p` by default) on the initial state of a cluster."""
 
     def __init__(self, *objects, name="p", gates="", configuration=None, release="1.36", **more):
         snapshot = builders.cluster(*objects, gates=gates, configuration=configuration, release=release)
@@ -43,18 +43,18 @@ class Look:
 
     @property
     def rejected(self):
-        """Node to rejection, for every node that does not take the pod; both ways of filtering agree."""
+        """The rejection of each infeasible node; asserts that batch and per-node filtering agree."""
         result = self.framework.filter_all(self.state, self.pod)
-        together = {name: written(result.status(n)) for n, name in enumerate(self.cluster.node_names)}
-        apart = {
-            name: written(self.framework.filter_node(self.state, self.pod, n))
+        batch = {name: status_text(result.status(n)) for n, name in enumerate(self.cluster.node_names)}
+        per_node = {
+            name: status_text(self.framework.filter_node(self.state, self.pod, n))
             for n, name in enumerate(self.cluster.node_names)
         }
-        assert together == apart
-        return {name: text for name, text in together.items() if text}
+        assert batch == per_node
+        return {name: text for name, text in batch.items() if text}
 
     def scores(self, plugin):
-        """Node to weighted score of one plugin over all nodes, feasible or not; None where it skips."""
+        """Return one plugin's weighted score of every node, feasible or not; None if it skips the pod."""
         nodes = np.arange(self.cluster.n_nodes, dtype=np.int64)
         scores = self.framework.score(self.state, self.pod, nodes)
         if plugin not in scores:
@@ -68,13 +68,13 @@ class Look:
         return cycle.message(self.cluster.n_nodes)
 
 
-def pass_over(*objects, **more):
-    """Pod name to its cycle's document, for one pass."""
+def run_pass(*objects, **more):
+    """Run one scheduling pass, and return each pod's cycle by name."""
     document = trace_cluster(build_cluster(builders.cluster(*objects, **more)))
     return {cycle["pod"].partition("/")[2]: cycle for cycle in document["cycles"]}
 
 
 def profile(*, args=None, **plugins):
     """Write a configuration with one profile: plugin arguments by plugin, plugins by extension point."""
-    configured = [{"name": name, "args": given} for name, given in (args or {}).items()]
+    configured = [{"name": name, "args": plugin_args} for name, plugin_args in (args or {}).items()]
     return {"profiles": [{"plugins": plugins, "pluginConfig": configured}]}

@@ -1,4 +1,4 @@
-"""Rounds with pod groups, seen in names."""
+"""Run greedy on rounds with pod groups, and report the results by name."""
 
 import numpy as np
 
@@ -13,7 +13,7 @@ from kubestow.framework.workload.placement import Placement, info_of
 from kubestow.framework.workload.units import initial_state
 from kubestow.framework.workload.variant_selection import variant_for
 from support.builders.core import cluster, node
-from support.runners.moves import in_words
+from support.runners.moves import format_moves
 
 
 def profile(**args):
@@ -22,7 +22,7 @@ def profile(**args):
 
 
 CURRENT = profile(workloadCycle="Current")
-"""In a round of 1.34 the rules of 1.37."""
+"""Selects the rules of 1.37 in a round of 1.34."""
 
 
 def rack(name, *nodes, **offer):
@@ -30,8 +30,8 @@ def rack(name, *nodes, **offer):
     return [node(n, cpu=str(cpu)).label(rack=name).offer(**offer) for n, cpu in nodes]
 
 
-class Grouped:
-    """A round, its groups and what greedy makes of it; in 1.34 by the rules of the proposal."""
+class GroupRound:
+    """A round with its groups and greedy's outcome; 1.34 uses the rules of the proposal."""
 
     def __init__(self, *objects, gates="", configuration=None, release="1.34"):
         self.cluster = build_cluster(
@@ -63,13 +63,15 @@ class Grouped:
 
     def placements(self):
         """The placements of the only group by name, with their nodes; the text where there is none."""
-        found = [self.everywhere()]
+        candidates = [self.everywhere()]
         for generator in self.variant.generators:
-            found = generator.generate_placements(self.state, self.info, found)
-            if hasattr(found, "message"):
-                return found.message
+            candidates = generator.generate_placements(self.state, self.info, candidates)
+            if hasattr(candidates, "message"):
+                return candidates.message
         names = self.cluster.node_names
-        return {p.name: [name for name, inside in zip(names, p.nodes, strict=True) if inside] for p in found}
+        return {
+            p.name: [name for name, inside in zip(names, p.nodes, strict=True) if inside] for p in candidates
+        }
 
     def everywhere(self):
         return Placement("", np.ones(self.cluster.n_nodes, dtype=bool))
@@ -84,7 +86,7 @@ class Grouped:
 
     @property
     def steps(self):
-        return in_words(self.cluster, self.outcome.steps)
+        return format_moves(self.cluster, self.outcome.steps)
 
     @property
     def placed(self):
@@ -92,7 +94,7 @@ class Grouped:
 
     @property
     def left_out(self):
-        """The text of each pod left out, judged on the end."""
+        """The message of each unscheduled pod, computed on the final state."""
         return {
             self.name(i): diagnose(self.cluster, self.outcome.state, i).message
             for i in (*self.cluster.pending, *self.cluster.gated)

@@ -1,10 +1,10 @@
-"""Moves in words, for tests to compare and for failures to show."""
+"""Moves as short strings, for assertions and failure messages."""
 
 from kubestow.framework.dra.index import claim_keys
 from kubestow.framework.state.moves import Bind, Deallocate, Leave, Mark
 
 
-def in_words(cluster, moves):
+def format_moves(cluster, moves):
     """Moves as `bind p n`, `mark v`, `leave v`, `deallocate default/c`."""
 
     def words(move):

@@ -1,4 +1,4 @@
-"""Runs of scenarios, for tests: the log as a list, and what to look for in it."""
+"""Run simulation scenarios and query their logs."""
 
 from collections import Counter
 from dataclasses import replace
@@ -21,12 +21,12 @@ class Run:
         self.simulation.record.sink = self.log.append
         self.record = self.simulation.run()
 
-    def of(self, event, **what):
-        """Return the entries of an event that say something."""
-        return [e for e in self.log if e["event"] == event and all(e.get(k) == v for k, v in what.items())]
+    def of(self, event, **fields):
+        """Return the log entries of an event type whose fields have these values."""
+        return [e for e in self.log if e["event"] == event and all(e.get(k) == v for k, v in fields.items())]
 
-    def times(self, event, **what):
-        return [e["t"] for e in self.of(event, **what)]
+    def times(self, event, **fields):
+        return [e["t"] for e in self.of(event, **fields)]
 
     def bound(self, pod):
         """Return the one time at which a pod was bound, and where."""
@@ -34,27 +34,27 @@ class Run:
         return entry["t"], entry["node"]
 
 
-def overfull(done, room):
-    """Return when pods on a node asked for more than `room` cpus, by the log; nothing for never."""
-    put = (e.action.objects for e in done.simulation.scenario.events if isinstance(e.action, Put))
-    every = [*done.simulation.scenario.snapshot.pods, *(item for items in put for item in items)]
-    asks = {
+def overfull(run, capacity):
+    """Return the log entries after which a node's requests exceed `capacity` CPUs."""
+    put = (e.action.objects for e in run.simulation.scenario.events if isinstance(e.action, Put))
+    every = [*run.simulation.scenario.snapshot.pods, *(item for items in put for item in items)]
+    requests = {
         item.key: sum(c.resources.requests["cpu"] for c in item.spec.containers)
         for item in every
         if isinstance(item, Pod)
     }
-    taken = Counter()
+    used = Counter()
     for pod in every:
         if isinstance(pod, Pod) and pod.spec.node_name:
-            taken[pod.spec.node_name] += asks[pod.key]
-    found = []
-    for entry in done.log:
+            used[pod.spec.node_name] += requests[pod.key]
+    entries = []
+    for entry in run.log:
         if entry["event"] in ("PodBound", "PodGone", "PodFinished") and entry["node"]:
-            by = asks[entry["pod"]]
-            taken[entry["node"]] += by if entry["event"] == "PodBound" else -by
-            if taken[entry["node"]] > room:
-                found.append(entry)
-    return found
+            cpu = requests[entry["pod"]]
+            used[entry["node"]] += cpu if entry["event"] == "PodBound" else -cpu
+            if used[entry["node"]] > capacity:
+                entries.append(entry)
+    return entries
 
 
 def bundled(name, gates=""):

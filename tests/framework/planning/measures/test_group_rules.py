@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import composite, group, node, pod
-from support.runners.groups import Grouped
+from support.runners.groups import GroupRound
 
 from kubestow.framework.planning.measures.group_rules import faults_of_groups, placements_of
 
@@ -24,7 +24,7 @@ def members(*, running=(), pending=3):
 
 
 def judge(objects, placed, victims=(), release="1.34"):
-    round_ = Grouped(NODES, *objects, release=release)
+    round_ = GroupRound(NODES, *objects, release=release)
     index = round_.cluster.pod_index
     end = {index[f"default/{p}"]: round_.cluster.node_index[n] for p, n in placed.items()}
     evicted = [index[f"default/{p}"] for p in victims]

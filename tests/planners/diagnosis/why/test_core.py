@@ -7,7 +7,7 @@ from support.builders.core import budget, cluster, composite, group, node, pod
 from support.builders.devices import claim, device_class, gpu, model, request, slice_on, user
 from support.builders.storage import WAIT, bound
 from support.builders.storage import claim as volume_claim
-from support.generators.why import OPTIONS, asked_group, asked_round, faults
+from support.generators.why import OPTIONS, faults, round_with_queried_group, round_with_queried_pod
 from support.paths import EXTERNAL_DATA
 from support.sweeps import few_or_all
 
@@ -327,27 +327,33 @@ def test_who_cannot_be_asked_about(name, message):
 
 @pytest.mark.parametrize("seed", [3, 6, 8, 9, 12, 13, 16, 17, 19, 30162, 30213])
 def test_a_core_is_what_all_plans_say(seed):
-    snapshot = asked_round(seed)
+    snapshot = round_with_queried_pod(seed)
     assert snapshot is None or faults(snapshot)[0] == []
 
 
 @pytest.mark.parametrize("seed", [301, 302, 320, 328, 331])
 def test_a_core_of_a_group_is_what_all_plans_say(seed):
-    asked = asked_group(seed)
+    asked = round_with_queried_group(seed)
     assert asked is None or faults(*asked)[0] == []
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("start", range(300, few_or_all(320, 340), 20))
 def test_many_cores_of_groups_are_what_all_plans_say(start):
-    found = {seed: faults(*asked) for seed in range(start, start + 20) if (asked := asked_group(seed))}
+    found = {
+        seed: faults(*asked) for seed in range(start, start + 20) if (asked := round_with_queried_group(seed))
+    }
     assert {seed: wrong for seed, (wrong, _) in found.items() if wrong} == {}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("start", range(100, few_or_all(140, 300), 20))
 def test_many_cores_are_what_all_plans_say(start):
-    answers = {seed: faults(snapshot) for seed in range(start, start + 20) if (snapshot := asked_round(seed))}
+    answers = {
+        seed: faults(snapshot)
+        for seed in range(start, start + 20)
+        if (snapshot := round_with_queried_pod(seed))
+    }
     assert {seed: wrong for seed, (wrong, _) in answers.items() if wrong} == {}
     assert {kind for _, kind in answers.values()} > {"placed"}
 

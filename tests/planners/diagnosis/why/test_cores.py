@@ -4,7 +4,7 @@ from itertools import combinations
 
 import pytest
 from support.builders.core import cluster, node, pod
-from support.generators.why import OPTIONS, asked_round
+from support.generators.why import OPTIONS, round_with_queried_pod
 from support.oracle.placing import places_any
 
 from kubestow.framework.build import build_cluster
@@ -72,7 +72,7 @@ def minimal_sets(snapshot, reasons):
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [1003, 1043, 1074])
 def test_the_cores_are_those_of_all_subsets(seed):
-    snapshot = asked_round(seed)
+    snapshot = round_with_queried_pod(seed)
     subject = find_subject(build_cluster(snapshot), snapshot.asked[0])
     reasons = reasons_of(subject)
     document = why(snapshot, snapshot.asked[0], OPTIONS, cores=MANY)

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 from support.builders.core import cluster, group, node, pod
-from support.generators.why import OPTIONS, asked_round
+from support.generators.why import OPTIONS, round_with_queried_pod
 from support.oracle.placing import best_tiers
 from support.sweeps import few_or_all
 
@@ -16,7 +16,7 @@ P = pod("p").req(cpu="2")
 
 def fault(seed):
     """How the best plan that places the pod differs from the best of all plans; nothing where it does not."""
-    snapshot = asked_round(seed)
+    snapshot = round_with_queried_pod(seed)
     if snapshot is None:
         return None
     plan = solve(snapshot, OPTIONS)

@@ -3,7 +3,7 @@
 import pytest
 from support.builders.core import budget, node, pod
 from support.builders.movable_pods import moving_of, targets
-from support.runners.moves import in_words
+from support.runners.moves import format_moves
 
 from kubestow.framework.state.state import State
 from kubestow.planners.disruption.moves.replay import follow
@@ -27,7 +27,7 @@ def ordered(moving, effort=2_000, **where):
 
 
 def words(moving, found):
-    return None if found.changes is None else ", ".join(in_words(moving.cluster, found.changes))
+    return None if found.changes is None else ", ".join(format_moves(moving.cluster, found.changes))
 
 
 @pytest.mark.parametrize(
