@@ -52,8 +52,8 @@ def moves_in(
     try:
         answer = move_answer(document)
     except ValidationError as error:
-        fault = error.errors()[0]
-        raise InputError(file, "", ".".join(map(str, fault["loc"])), fault["msg"]) from None
+        first_error = error.errors()[0]
+        raise InputError(file, "", ".".join(map(str, first_error["loc"])), first_error["msg"]) from None
     return None if answer is None else moves_of(file, answer, steering, names)
 
 

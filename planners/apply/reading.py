@@ -61,9 +61,9 @@ def plan_in(file: str, document: dict[str, Any], scheduler: str | None) -> Plan:
     try:
         plan = Plan.model_validate(document)
     except ValidationError as error:
-        fault = error.errors()[0]
-        where = ".".join(map(str, (*filter(None, [field]), *fault["loc"])))
-        raise InputError(file, "", where, f"is not {_EXPECTED}: {fault['msg']}") from None
+        first_error = error.errors()[0]
+        where = ".".join(map(str, (*filter(None, [field]), *first_error["loc"])))
+        raise InputError(file, "", where, f"is not {_EXPECTED}: {first_error['msg']}") from None
     if scheduler not in (None, plan.scheduler):
         raise InputError(file, "", "scheduler", f"is {plan.scheduler}, not {scheduler}")
     refuse(file, plan)

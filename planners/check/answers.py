@@ -25,8 +25,8 @@ from ..diagnosis.why.reasons import lifted, reasons_of
 from ..diagnosis.why.spread_counts import counts_of
 from ..diagnosis.why.subjects import find_subject
 from .exhaustive import MAX_NODES, places_any
-from .prices import fault_of_place, fault_of_price
-from .recount import faults_of_counting
+from .prices import cost_mismatch, placement_error
+from .recount import counting_errors
 from .shapes import require_answer
 from .wording import current_wording
 
@@ -180,19 +180,19 @@ def _placement(query: Snapshot, subject: Subject, document: Mapping[str, Any]) -
         return
     cluster = build_cluster(query)
     forced = _outcome(cluster, document["evidence"])
-    fault = fault_of_place(cluster, forced, document)
-    yield Finding("its placement and victims", not fault, fault or "derived from the steps")
+    error = placement_error(cluster, forced, document)
+    yield Finding("its placement and victims", not error, error or "derived from the steps")
     if document["answer"] != "atACost":
         return
     if "bestEvidence" not in document:
         yield Finding("its cost to other pods", None, "the best plan is not given")
         return
     unforced = build_cluster(replace(query, asked=()))
-    cost_fault = _fault_of_steps(unforced, document["bestEvidence"])
-    cost_fault = cost_fault or fault_of_price(
+    cost_error = _step_error(unforced, document["bestEvidence"])
+    cost_error = cost_error or cost_mismatch(
         query, _outcome(unforced, document["bestEvidence"]), forced, document
     )
-    yield Finding("its cost relative to the stated best plan", not cost_fault, cost_fault or "both replayed")
+    yield Finding("its cost relative to the stated best plan", not cost_error, cost_error or "both replayed")
     yield Finding("that plan is the best one without it", None, "relies on the solver")
 
 
@@ -205,10 +205,10 @@ def _replayed(claim: str, query: Snapshot, evidence: Mapping[str, Any], *, open_
         return Finding(claim, None if open_ else False, "no steps are given for it")
     cluster = build_cluster(query)
     try:
-        fault = _fault_of_steps(cluster, evidence)
+        message = _step_error(cluster, evidence)
     except ReplayFailure as error:
-        fault = str(error)
-    return Finding(claim, not fault, fault or f"{len(evidence['steps'])} steps replayed")
+        message = str(error)
+    return Finding(claim, not message, message or f"{len(evidence['steps'])} steps replayed")
 
 
 def _plan(cluster: Cluster, evidence: Mapping[str, Any]) -> Plan:
@@ -228,7 +228,7 @@ def _outcome(cluster: Cluster, evidence: Mapping[str, Any]) -> Outcome:
     return outcome_of(plan, moves_of(cluster, plan), chosen_devices(cluster, plan))
 
 
-def _fault_of_steps(cluster: Cluster, evidence: Mapping[str, Any]) -> str:
+def _step_error(cluster: Cluster, evidence: Mapping[str, Any]) -> str:
     """Return the fault in the steps, which must place one of the pods in question, if there are any."""
     outcome = _outcome(cluster, evidence)
     if sorted(evidence["allocations"], key=lambda item: item["claim"]) != list(
@@ -236,15 +236,15 @@ def _fault_of_steps(cluster: Cluster, evidence: Mapping[str, Any]) -> str:
     ):
         return "allocations do not match the input's devices or the steps"
     run = follow(cluster, outcome.moves, outcome.allocations)
-    fault = run.error or next(inadmissible(cluster, outcome.moves), "")
-    if not fault and cluster.asked and cluster.asked.isdisjoint(outcome.placed):
+    error = run.error or next(inadmissible(cluster, outcome.moves), "")
+    if not error and cluster.asked and cluster.asked.isdisjoint(outcome.placed):
         return "the steps do not place it"
-    if not fault and not evaluate_outcome(cluster, outcome).within_limits:
+    if not error and not evaluate_outcome(cluster, outcome).within_limits:
         return "a guarded victim violates its PDB"
-    return fault or (_fault_of_summary(cluster, outcome, evidence) if cluster.asked else "")
+    return error or (_summary_error(cluster, outcome, evidence) if cluster.asked else "")
 
 
-def _fault_of_summary(cluster: Cluster, outcome: Outcome, evidence: Mapping[str, Any]) -> str:
+def _summary_error(cluster: Cluster, outcome: Outcome, evidence: Mapping[str, Any]) -> str:
     """Compare the reported placements and evictions, if present, with the steps."""
     pods = cluster.pods
     placed = {pods[i].key: cluster.node_names[n] for i, n in outcome.placed.items() if i in cluster.asked}
@@ -268,9 +268,9 @@ def _impossible(
     proof = document["proof"]
     if proof["kind"] == "counting":
         [key] = document["pods"]
-        faults = list(faults_of_counting(snapshot, key, document["core"], proof))
+        errors = list(counting_errors(snapshot, key, document["core"], proof))
         detail = f"{len(proof['nodes'])} nodes recounted"
-        yield Finding(claim, not faults, faults[0] if faults else detail)
+        yield Finding(claim, not errors, errors[0] if errors else detail)
     elif proof["kind"] == "countingByDomain":
         recounted = counting_proof_of_group(subject, core)
         same = recounted is not None and recounted["domains"] == proof["domains"]

@@ -68,9 +68,9 @@ def check_document(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Find
         plan = Plan.model_validate(document)
         return check_plan(_limited(snapshot, plan), plan)
     except ValidationError as error:
-        fault = error.errors()[0]
-        field = ".".join(map(str, fault["loc"]))
-        raise KubestowError(f"not valid output of {_SUPPORTED}: {field}: {fault['msg']}") from None
+        first_error = error.errors()[0]
+        field = ".".join(map(str, first_error["loc"]))
+        raise KubestowError(f"not valid output of {_SUPPORTED}: {field}: {first_error['msg']}") from None
 
 
 def _limited_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> Snapshot:

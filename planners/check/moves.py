@@ -44,8 +44,8 @@ def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -
         return [Finding("the pods match the answer", False, stale)]
     if isinstance(answer, Drain):
         return check_drain(snapshot, answer)
-    if fault := _not_emptied(snapshot, emptied_nodes(answer), answer.optimal.steps):
-        return [Finding(_EMPTY, False, fault)]
+    if problem := _not_emptied(snapshot, emptied_nodes(answer), answer.optimal.steps):
+        return [Finding(_EMPTY, False, problem)]
     if isinstance(answer, Rebalance):
         return check_rebalance(snapshot, answer)
     steps = answer.optimal.steps
@@ -105,10 +105,10 @@ def _drain(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
         )
         yield Finding(f"fields other than the steps: {other_fields}", None, "not examined")
         return
-    if fault := _not_emptied(
+    if problem := _not_emptied(
         snapshot, document.nodes, document.steps, (each.pod for each in document.staying)
     ):
-        yield Finding(_EMPTY, False, fault)
+        yield Finding(_EMPTY, False, problem)
         return
     reasons = {each.reason for each in document.staying}
     if _NEVER in reasons:

@@ -59,15 +59,15 @@ def _admissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
         return
     moves = moves_of(cluster, plan)
     outcome = outcome_of(plan, moves, chosen_devices(cluster, plan))
-    fault = next(inadmissible(cluster, moves), "")
-    if not fault and not evaluate_outcome(cluster, outcome).within_limits:
-        fault = "a guarded victim violates its PDB"
-    if not fault:
+    broken_rule = next(inadmissible(cluster, moves), "")
+    if not broken_rule and not evaluate_outcome(cluster, outcome).within_limits:
+        broken_rule = "a guarded victim violates its PDB"
+    if not broken_rule:
         yield Finding("the plan is not admissible", False, "no rule of a plan is broken")
     elif plan.scheduler == "optimal" and greedy_outcome(cluster)[0].moves != tuple(moves):
-        yield Finding("the plan is admissible, or greedy's outcome", False, fault)
+        yield Finding("the plan is admissible, or greedy's outcome", False, broken_rule)
     else:
-        yield Finding("the plan is not admissible", True, fault)
+        yield Finding("the plan is not admissible", True, broken_rule)
 
 
 def _objects(plan: Plan) -> Iterator[Finding]:

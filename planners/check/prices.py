@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ...solver.plans.outcome import Outcome
 
 
-def fault_of_place(cluster: Cluster, outcome: Outcome, document: Mapping[str, Any]) -> str:
+def placement_error(cluster: Cluster, outcome: Outcome, document: Mapping[str, Any]) -> str:
     """Compare `placed`, and `victims` or `evicted` of a plan that places the pods, with its steps."""
     keys = [info.key for info in cluster.pods]
     placed = {keys[i]: cluster.node_names[n] for i, n in outcome.placed.items() if i in cluster.asked}
@@ -44,7 +44,7 @@ def fault_of_place(cluster: Cluster, outcome: Outcome, document: Mapping[str, An
     return ""
 
 
-def fault_of_price(snapshot: Snapshot, best: Outcome, forced: Outcome, document: Mapping[str, Any]) -> str:
+def cost_mismatch(snapshot: Snapshot, best: Outcome, forced: Outcome, document: Mapping[str, Any]) -> str:
     """Compare the affected pods, and the first tier that differs, with the steps of both plans."""
     cluster = build_cluster(replace(snapshot, asked=()))
     keys = [info.key for info in cluster.pods]

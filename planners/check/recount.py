@@ -29,7 +29,7 @@ _NODE_DOWN_TAINTS = ("node.kubernetes.io/unreachable", "node.kubernetes.io/not-r
 _STUCK_AFTER = timedelta(minutes=5)
 
 
-def faults_of_counting(
+def counting_errors(
     snapshot: Snapshot, key: str, core: Sequence[Mapping[str, Any]], proof: Mapping[str, Any]
 ) -> Iterator[str]:
     """Yield the faults in the proof that one pod is excluded from every node.
@@ -44,7 +44,7 @@ def faults_of_counting(
         `staying` and `nodes`.
     """
     proof_input = ProofInput(snapshot, key, core, proof)
-    yield from _faults_of_staying(proof_input)
+    yield from _fixed_pod_errors(proof_input)
     rows = proof["nodes"]
     if sorted(row["node"] for row in rows) != sorted(proof_input.nodes):
         yield "the proof must list each node of the input exactly once"
@@ -57,14 +57,14 @@ def faults_of_counting(
         check = _CHECKS.get(reason["kind"])
         if check is None:
             yield f"{row['node']}: a {reason['kind']} cannot be recounted"
-        elif fault := check(proof_input, proof_input.nodes[row["node"]], reason, row):
-            yield f"{row['node']}: {fault}"
+        elif error := check(proof_input, proof_input.nodes[row["node"]], reason, row):
+            yield f"{row['node']}: {error}"
 
 
 # -- pods that stay --
 
 
-def _faults_of_staying(proof_input: ProofInput) -> Iterator[str]:
+def _fixed_pod_errors(proof_input: ProofInput) -> Iterator[str]:
     for key in sorted(proof_input.unknown):
         yield f"{key} is listed as staying but is not in the input"
     max_priority = proof_input.max_preemptor_priority
@@ -190,15 +190,15 @@ def _of_request(
     used = sum(
         held_requests(pod, proof_input.gates).get(resource, 0) for pod in _staying_on(proof_input, node)
     )
-    return _fault_of_amounts(row, resource, requested, offered, used)
+    return _amount_error(row, resource, requested, offered, used)
 
 
 def _of_slot(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
     offered = in_units(node.status.allocatable).get("pods", 0)
-    return _fault_of_amounts(row, "pods", 1, offered, len(_staying_on(proof_input, node)))
+    return _amount_error(row, "pods", 1, offered, len(_staying_on(proof_input, node)))
 
 
-def _fault_of_amounts(row: Mapping[str, Any], resource: str, requested: int, offered: int, used: int) -> str:
+def _amount_error(row: Mapping[str, Any], resource: str, requested: int, offered: int, used: int) -> str:
     """Compare the numbers of a row with those that were added up here."""
     if row.get("resource") != resource:
         return f"the sums are of {resource}, not of {row.get('resource')}"

@@ -97,8 +97,8 @@ def require_answer(document: Mapping[str, Any]) -> None:
     try:
         _ANSWER.validate_python(document)
     except ValidationError as error:
-        fault = error.errors()[0]
-        field = ".".join(map(str, fault["loc"]))
+        first_error = error.errors()[0]
+        field = ".".join(map(str, first_error["loc"]))
         raise KubestowError(
-            f"not valid output of `kubestow explain --why -o json`: {field or 'answer'}: {fault['msg']}"
+            f"not valid output of `kubestow explain --why -o json`: {field or 'answer'}: {first_error['msg']}"
         ) from None

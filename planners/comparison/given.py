@@ -63,13 +63,15 @@ def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOpti
         if broken_groups(cluster, outcome.placed, evicted):
             raise ReplayFailure(f"{source}: {broken}")
     value = evaluate_outcome(cluster, outcome, options.prefer, end=run.end)
-    fault = next(
+    broken_rule = next(
         inadmissible(cluster, moves), "" if value.within_limits else "a guarded victim violates its PDB"
     )
-    if fault:
-        notes.append(f"{source}: not admissible, so the bounds do not apply to it: {fault}")
-    outcome = replace(outcome, admissible=not fault)
-    plan = build_plan(cluster, outcome, value, None, "given", Stats(verified=True, admissible=not fault))
+    if broken_rule:
+        notes.append(f"{source}: not admissible, so the bounds do not apply to it: {broken_rule}")
+    outcome = replace(outcome, admissible=not broken_rule)
+    plan = build_plan(
+        cluster, outcome, value, None, "given", Stats(verified=True, admissible=not broken_rule)
+    )
     plan = plan.model_copy(update={"notes": (*plan.notes, *notes)})
     return SolvedRound(plan, outcome, cluster, replay(cluster, plan, options.prefer))
 

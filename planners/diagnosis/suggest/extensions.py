@@ -58,10 +58,10 @@ class Extensions:
         """Return the node of each pod in a plan that also places the subject and the moved pods."""
         plan = start_from(self._before, cluster) or Decisions()
         moves, allocations = plan.moves, dict(plan.allocations)
-        placed, (state, fault) = self._before.plan.placed(), follow(cluster, moves, allocations)
+        placed, (state, error) = self._before.plan.placed(), follow(cluster, moves, allocations)
         for keys in (self._keys, *({key} for key in moved)):
             targets = {cluster.pod_index.get(key, -1) for key in keys}.intersection(cluster.pending)
-            if fault or not targets:
+            if error or not targets:
                 return None
             unit = [i for i in co_scheduled(cluster, frozenset(targets)) if state.node_of[i] < 0]
             for extension in direct_plans(cluster, sorted(unit, key=lambda i: i not in targets), after=state):
@@ -75,5 +75,5 @@ class Extensions:
             placed = placed | {
                 cluster.pods[i].key: cluster.node_names[n] for i, n in extension.placed.items()
             }
-            state, fault = follow(cluster, moves, allocations)
-        return None if fault else placed
+            state, error = follow(cluster, moves, allocations)
+        return None if error else placed

@@ -214,10 +214,12 @@ def _affinity(subject: Subject, reason: Reason, stays: FixedPods) -> Bools | Non
     if "key" not in reason.facts:
         return _by_labels(subject.cluster, required.matches)
     facts = reason.facts
-    wanted = requirement(facts["key"], facts["operator"], tuple(facts["values"]))
+    label_requirement = requirement(facts["key"], facts["operator"], tuple(facts["values"]))
     if facts["ofFields"]:
-        return _by_labels(subject.cluster, lambda _, name: wanted.matches({wanted.key: name}))
-    return _by_labels(subject.cluster, lambda labels, _: wanted.matches(labels))
+        return _by_labels(
+            subject.cluster, lambda _, name: label_requirement.matches({label_requirement.key: name})
+        )
+    return _by_labels(subject.cluster, lambda labels, _: label_requirement.matches(labels))
 
 
 def _request(subject: Subject, reason: Reason, stays: FixedPods) -> Bools | None:

@@ -23,7 +23,7 @@ from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from . import in_name_order
 from .assumptions import of_drain
-from .drain_steps import check_drained, faults_of_drain, stages_of
+from .drain_steps import check_drained, drain_errors, stages_of
 from .emptying import NodeEmptier
 from .proofs import certain_obstacles, search_all_orders, searched_obstacles
 from .replay import follow
@@ -268,8 +268,8 @@ class _DrainSearch:
     def _is_valid(self, changes: Sequence[Change]) -> bool:
         """Whether some steps are a drain in the sense of docs/model.md."""
         task = self.task
-        fault = follow(task.moving, (*task.first_steps, *changes), task.cordoned).fault
-        return not fault and not any(faults_of_drain(task, changes))
+        error = follow(task.moving, (*task.first_steps, *changes), task.cordoned).fault
+        return not error and not any(drain_errors(task, changes))
 
     def _remaining_options(self) -> SolveOptions | None:
         """Return the options with the remaining time; None if no time is left."""

@@ -32,12 +32,12 @@ def check_drained(task: DrainTask, changes: Sequence[Change], watch: ProgressLis
         Naming the first invalid step or node.
     """
     run = follow(task.moving, changes, task.cordoned, watch)
-    fault = run.fault or next(faults_of_drain(task, changes), "")
-    if fault:
-        raise ReplayFailure(f"the drain fails its replay: {fault}")
+    error = run.fault or next(drain_errors(task, changes), "")
+    if error:
+        raise ReplayFailure(f"the drain fails its replay: {error}")
 
 
-def faults_of_drain(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
+def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
     """Yield the reasons why individually valid steps do not drain the task's nodes."""
     moving = task.moving
     node_of = {i: moving.cluster.pods[i].initial_node for i in moving.replacement}

@@ -121,9 +121,9 @@ def follow(
     run = _ReplayState(moving, State.initial(moving.cluster), set(closed), waiting)
     for number, change in enumerate(changes):
         watch("replaying: steps", number, len(changes))
-        fault = run.step(change)
-        if fault:
-            return MoveReplay(run.state, f"step {number} {fault}")
+        error = run.step(change)
+        if error:
+            return MoveReplay(run.state, f"step {number} {error}")
     return MoveReplay(run.state, run.fault_of_end())
 
 
@@ -155,27 +155,27 @@ class _ReplayState:
             return f"comes before the mark of {key}, whose group restarts"
         match change:
             case Mark(pod):
-                fault = self._mark(pod)
+                error = self._mark(pod)
             case Leave(pod):
-                fault = self._leave(pod)
+                error = self._leave(pod)
             case Bind(pod, node):
-                fault = self._bind(pod, node)
+                error = self._bind(pod, node)
             case Deallocate(claim):
-                fault = self._deallocate(claim_keys(self._cluster)[claim])
+                error = self._deallocate(claim_keys(self._cluster)[claim])
             case Cordon(node):
-                fault = ""
+                error = ""
                 self._closed.add(node)
             case Uncordon(node):
                 name = self._cluster.node_names[node]
-                fault = "" if node in self._closed else f"uncordons {name}, which is not cordoned"
+                error = "" if node in self._closed else f"uncordons {name}, which is not cordoned"
                 if not self._rules.migrating.isdisjoint(self._in_transit):
-                    fault = f"uncordons {name} during a migration"
+                    error = f"uncordons {name} during a migration"
                 self._closed.discard(node)
                 self._in_transit = {
                     i: (old, source if source != node else -1)
                     for i, (old, source) in self._in_transit.items()
                 }
-        return fault
+        return error
 
     def _deallocate(self, claim: str) -> str:
         """Deallocate a claim that is unreserved, or reserved only for a pending pod."""

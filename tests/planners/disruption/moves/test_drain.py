@@ -16,7 +16,7 @@ from kubestow.models.moves import MoveOptions
 from kubestow.models.progress import ignore_progress
 from kubestow.models.results.drain import Shortage
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain
-from kubestow.planners.disruption.moves.drain_steps import check_drained, faults_of_drain
+from kubestow.planners.disruption.moves.drain_steps import check_drained, drain_errors
 from kubestow.planners.disruption.moves.every_order import EveryOrder
 from kubestow.planners.disruption.moves.task import task_of
 from kubestow.solver.options import SolveOptions
@@ -317,7 +317,7 @@ def test_the_check_of_a_drain(rolling, steps, fault):
     if fault is None:
         check_drained(task, changes, ignore_progress)
         return
-    assert any(fault in told for told in faults_of_drain(task, changes))
+    assert any(fault in told for told in drain_errors(task, changes))
     with pytest.raises(ReplayFailure):
         check_drained(task, changes, ignore_progress)
 
