@@ -47,6 +47,8 @@ if TYPE_CHECKING:
 
 _FIRST_ROUND_SHARE: Final = 0.4
 """The share of the time for the best plan of the unchanged round."""
+_SCREENING_SHARE: Final = 0.5
+"""The largest share of the remaining time for counting proofs, before any trial in a large round."""
 _CORE_SHARE: Final = 0.15
 _SMALL_NODES: Final = 30
 _MIN_ROUNDS: Final = 20
@@ -95,15 +97,27 @@ def suggest(
     answers = [_unexamined(subject, alike, placed) for subject, alike in subjects]
     largest_first = sorted(range(len(answers)), key=lambda k: -len(answers[k].pods) - len(answers[k].alike))
     interrupted = before.plan.stats.interrupted
-    for examined, k in enumerate(largest_first):
-        if interrupted or cutoff.expired:
-            break
-        seconds = cutoff.remaining / (len(subjects) - examined)
+
+    def examine(k: int, seconds: float) -> bool:
         question = question_of(
             snapshot, before, *subjects[k], options, search, apply_changes, seconds, cutoff=cutoff
         )
-        interrupted = question.run(watch)
+        was_interrupted = question.run(watch)
         answers[k] = question.answer()
+        return was_interrupted
+
+    if len(subjects) > 1 and before.cluster.n_nodes > _SMALL_NODES:
+        # Counting settles many subjects at a fraction of the cost of one trial, so it goes first.
+        screening = cutoff.fraction(_SCREENING_SHARE)
+        for k in largest_first:
+            if interrupted or screening.expired:
+                break
+            interrupted = examine(k, 0.0)
+    undecided = [k for k in largest_first if not answers[k].complete]
+    for examined, k in enumerate(undecided):
+        if interrupted or cutoff.expired:
+            break
+        interrupted = examine(k, cutoff.remaining / (len(undecided) - examined))
     return SuggestDocument(
         instance=snapshot.name,
         status=before.plan.status,

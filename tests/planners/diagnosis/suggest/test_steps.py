@@ -305,6 +305,22 @@ def test_no_expensive_step_starts_after_the_time_limit(monkeypatch, limit):
     assert any("raise --time-limit" in str(line) for line in suggest_report(document).renderables[1].summary)
 
 
+def test_counting_answers_small_classes_before_a_trial_uses_up_the_time():
+    trials = []
+
+    def slow_changes(snapshot, changes):
+        trials.append(changes)
+        return apply_changes(snapshot, changes)
+
+    nodes = [node(f"n{k}", cpu="8").taint("dedicated") for k in range(31)]
+    replicas = [pod(f"replica-{k}").req(cpu="2") for k in range(2)]
+    snapshot = cluster(*nodes, *replicas, P.select(disk="ssd"))
+    with use_clock(lambda: 100.0 * len(trials)):
+        document = suggest(snapshot, None, SuggestOptions(costs=only("toleration")), OPTIONS, slow_changes)
+    answers = {answer.subject: answer.answer for answer in document.answers}
+    assert (answers["Pod default/p"], len(trials)) == ("nothing", 1)
+
+
 def test_core_search_starts_no_query_after_the_cutoff():
     snapshot = replace(cluster(BIG.taint("dedicated"), P), asked=("default/p",))
     with use_clock(lambda: 1.0), pytest.raises(OutOfTime):
