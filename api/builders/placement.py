@@ -131,20 +131,25 @@ class PlacedDraft:
 
     # -- soft constraints --
 
-    def wish_nodes(self, weight: int, name: str, operator: str, *values: str) -> Self:
+    def prefer_nodes(self, weight: int, name: str, operator: str, *values: str) -> Self:
         """Add a preferred node affinity term."""
         term = {"matchExpressions": [{"key": key(name), "operator": operator, "values": list(values)}]}
         return self._prefer("nodeAffinity", {"weight": weight, "preference": term})
 
-    def wish_beside(self, weight: int, name: str, labels: Mapping[str, Any]) -> Self:
+    def prefer_affinity(self, weight: int, name: str, labels: Mapping[str, Any]) -> Self:
         """Add a preferred pod affinity term."""
         term = {"topologyKey": key(name), "labelSelector": selector(labels)}
         return self._prefer("podAffinity", {"weight": weight, "podAffinityTerm": term})
 
-    def wish_apart(self, weight: int, name: str, labels: Mapping[str, Any]) -> Self:
+    def prefer_anti(self, weight: int, name: str, labels: Mapping[str, Any]) -> Self:
         """Add a preferred pod anti-affinity term."""
         term = {"topologyKey": key(name), "labelSelector": selector(labels)}
         return self._prefer("podAntiAffinity", {"weight": weight, "podAffinityTerm": term})
+
+    # The names in earlier releases.
+    wish_nodes = prefer_nodes
+    wish_beside = prefer_affinity
+    wish_apart = prefer_anti
 
     def _prefer(self, kind: str, entry: Document) -> Self:
         return self.changed(lambda d: at(d, "spec", "affinity", kind).setdefault(PREFERRED, []).append(entry))

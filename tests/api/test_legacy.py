@@ -4,6 +4,7 @@ import math
 from dataclasses import replace
 
 import pytest
+from support.builders.core import pod
 from support.builders.ecosystem import nodes, obj, pods
 
 from kubestow.api import legacy
@@ -81,3 +82,15 @@ def test_volume_relations():
     problem = build_problem(build_cluster(snapshot_of(objects)))
     a, b = problem.classes
     assert list(volume_relations(problem)) == [(a, [a, b], []), (b, [a, b], [])]
+
+
+@pytest.mark.parametrize(
+    "old, new, args",
+    [
+        ("wish_nodes", "prefer_nodes", (5, "zone", "In", "z1")),
+        ("wish_beside", "prefer_affinity", (5, "zone", {"app": "web"})),
+        ("wish_apart", "prefer_anti", (5, "zone", {"app": "web"})),
+    ],
+)
+def test_earlier_builder_method_builds_same_pod(old, new, args):
+    assert getattr(pod("p"), old)(*args).build() == getattr(pod("p"), new)(*args).build()

@@ -1,7 +1,7 @@
 """Soft constraints of pod groups: the tiers `desiredCount` and `preferredTopology`.
 
-Three give the same number for every way to place the waiting pods: the framework on the end state, the
-definition, and the least that the model admits.
+For every placement of the pending pods, three values must agree: the framework's on the end state, the
+oracle's, and the minimum that the model admits.
 """
 
 from itertools import count, product
@@ -136,7 +136,7 @@ def test_sample_rounds_have_varying_costs():
         assert len({value(cluster, end, placed) for placed, end in end_states(cluster)}) > 1
 
 
-# name -> (round, pods and their nodes, who leaves, shortfall)
+# name -> (nodes, placements, shortfall)
 SHORTFALLS = {
     "nobody comes": (RACKS, {}, 0),
     "r1 has room for four": (RACKS, {"m-0": "a"}, 1),

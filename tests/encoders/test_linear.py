@@ -50,10 +50,10 @@ class _Collector(cp_model.CpSolverSolutionCallback):
     def __init__(self, variables):
         super().__init__()
         self._variables = variables
-        self.found = set()
+        self.solutions = set()
 
     def on_solution_callback(self):
-        self.found.add(tuple(self.value(v) for v in self._variables))
+        self.solutions.add(tuple(self.value(v) for v in self._variables))
 
 
 def all_solutions(model, variables):
@@ -62,7 +62,7 @@ def all_solutions(model, variables):
     solver.parameters.num_workers = 1
     collector = _Collector(variables)
     assert solver.solve(model, collector) in (cp_model.OPTIMAL, cp_model.INFEASIBLE)
-    return collector.found
+    return collector.solutions
 
 
 edges = [

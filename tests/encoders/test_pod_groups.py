@@ -74,7 +74,7 @@ def combinations_of(pattern, nodes="abx-"):
     return {"".join(word) for word in product(*(nodes if letters == "*" else letters for letters in pattern))}
 
 
-# enough room to evict somebody for whoever is placed
+# Low-priority members, one on each rack.
 VICTIMS = [pod(f"v{n}").priority(0).member("g").on(n) for n in "ab"]
 WHOLE = group("g", disruptionMode="PodGroup")
 

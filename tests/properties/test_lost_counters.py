@@ -26,10 +26,13 @@ def test_leaked_counters_do_not_change_optimum(seed):
 def test_generated_rounds_leak_counters():
     lost = 0
     for seed in range(120):
-        look = PodProbe(*partitioned_objects(seed), name="p0")
-        result = look.framework.filter_all(look.state, look.pod)
-        for n in range(look.cluster.n_nodes):
-            allocated, permitted = result.status(n).ok, look.framework.filter_node(look.state, look.pod, n).ok
+        probe = PodProbe(*partitioned_objects(seed), name="p0")
+        result = probe.framework.filter_all(probe.state, probe.pod)
+        for n in range(probe.cluster.n_nodes):
+            allocated, permitted = (
+                result.status(n).ok,
+                probe.framework.filter_node(probe.state, probe.pod, n).ok,
+            )
             assert permitted or not allocated
             lost += permitted and not allocated
     assert lost > 5

@@ -1,7 +1,7 @@
 """Irrelevant changes to a round or to the search options give consistent bounds.
 
-No value of one run beats a bound of another, as far as the bound speaks about it; proven tiers agree.
-Compared are admissible plans, whatever each run had time for, so that no test hangs on how fast a machine is.
+No value of one run beats an applicable bound of another, so proven tiers agree. The comparison holds for any
+admissible plan, proven or not, and therefore does not depend on the machine's speed.
 """
 
 from dataclasses import replace

@@ -188,7 +188,7 @@ def test_tampered_plan_is_rejected(plan, row):
     """The failure has exit code 1 and the row's message."""
     with pytest.raises(ReplayFailure) as failure:
         replay(build_cluster(ROUND), row.change(plan))
-    assert row.words in str(failure.value)
+    assert row.message in str(failure.value)
     assert failure.value.exit_code == 1
 
 

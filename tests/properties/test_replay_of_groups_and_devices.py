@@ -185,7 +185,7 @@ def test_tampered_plan_is_rejected(plan, row):
     """The failure has the row's message."""
     with pytest.raises(ReplayFailure) as failure:
         replay(build_cluster(ROUND), row.change(plan))
-    assert row.words in str(failure.value)
+    assert row.message in str(failure.value)
 
 
 def test_replay_rejects_gang_bound_before_its_last_victim_leaves():

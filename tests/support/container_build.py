@@ -1,8 +1,8 @@
 """Run the steps of the Containerfile without a container: `make container-test`.
 
-No image is built and no base image is needed: each stage is an environment of its own below one folder, what
-is copied is copied there, and what is run is run by a shell that finds the environment's Python first. Paths
-of the image are written as paths below the folder, and `useradd` is a program that does nothing.
+No base image is needed. Each stage gets its own folder and virtual environment: COPY copies into that folder,
+and RUN uses a shell with the environment's Python first on its PATH. Paths in the image are mapped into the
+folder, and `useradd` is replaced by a no-op.
 """
 
 import re

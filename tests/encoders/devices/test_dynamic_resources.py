@@ -42,7 +42,7 @@ def capacity_claim(amount, name="x"):
 
 
 CASES = [
-    # -- what serves a request --
+    # -- matching requests --
     Case("a device of the node", cluster(A, B, GPU, slice_on("b", gpu("g0")), X, p), {"b"}),
     Case(
         "as many as the request counts",
@@ -843,7 +843,7 @@ def allocated_claim(*users):
     return claim("held", has=[("r", "a", "g0")], at="a", users=users)
 
 
-# name -> (objects, who leaves, whether p may have the device then)
+# name -> (objects, victims, whether p may have the device then)
 LEAVING = {
     "the one user leaves": ([allocated_claim("v"), user("v", "held").priority(0).on("a")], ["v"], True),
     "the one user stays": ([allocated_claim("v"), user("v", "held").priority(0).on("a")], [], False),

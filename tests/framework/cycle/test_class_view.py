@@ -192,25 +192,25 @@ class TestLoads:
 
     def setup_method(self):
         nodes = [node("a", cpu="4"), node("b", cpu="4"), node("c", cpu="8")]
-        self.members = build_cluster(cluster(nodes, pod("p").req(cpu="1").times(4)))
-        self.state = State.initial(self.members)
+        self.cluster_index = build_cluster(cluster(nodes, pod("p").req(cpu="1").times(4)))
+        self.state = State.initial(self.cluster_index)
         self.loads = LoadCache()
-        self.asked = []
+        self.queries = []
 
     def ask(self, nodes):
         """Compute results from the nodes' requested resources, and record the query."""
-        self.asked.append(nodes.tolist())
+        self.queries.append(nodes.tolist())
         requested = self.state.requested[0, nodes]
-        return requested < 2000, self.members.allocatable[0, nodes] - requested
+        return requested < 2000, self.cluster_index.allocatable[0, nodes] - requested
 
     def answers(self, *nodes, cls=0):
         cached_points = self.loads.points(cls, self.state, nodes, self.ask)
         passes, points = self.ask(np.array(nodes))
-        self.asked.pop()
+        self.queries.pop()
         assert cached_points == [
             sum_ if passed else None for passed, sum_ in zip(passes.tolist(), points.tolist(), strict=True)
         ]
-        queries, self.asked = self.asked, []
+        queries, self.queries = self.queries, []
         return queries
 
     def test_known_load_is_served_from_cache(self):

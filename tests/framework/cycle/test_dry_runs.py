@@ -32,7 +32,7 @@ class Attempt:
     """One preemptor in one state."""
 
     def __init__(self, cluster_index, state, i, pdb_tracker):
-        self.members, self.state, self.i, self.pdb_tracker = cluster_index, state, i, pdb_tracker
+        self.cluster_index, self.state, self.i, self.pdb_tracker = cluster_index, state, i, pdb_tracker
         self.framework = framework_for(cluster_index, i)
         self.result = self.framework.filter_all(state, i, nominated=True)
         self.potential = np.flatnonzero(self.result.codes == Code.UNSCHEDULABLE).astype(np.int64)
@@ -45,13 +45,13 @@ class Attempt:
         dry_runs = {n: self.each(n) for n in self.potential.tolist()}
         candidates = [one for one in dry_runs.values() if isinstance(one, Candidate)]
         if candidates:
-            return min(candidates, key=lambda one: cost_of(self.members, one)), ""
-        size = self.members.n_nodes
+            return min(candidates, key=lambda one: cost_of(self.cluster_index, one)), ""
+        size = self.cluster_index.n_nodes
         return None, f"preemption: {fit_error(size, (dry_runs.get(n, NOT_HELPFUL) for n in range(size)))}"
 
     def at_once(self):
         preemption = preempt(self.framework, self.state, self.i, self.result, self.pdb_tracker)
-        return preemption.best, preemption.message(self.members.n_nodes)
+        return preemption.best, preemption.message(self.cluster_index.n_nodes)
 
     def together(self):
         return DryRuns(self.framework, self.state, self.i, self.result, self.pdb_tracker, self.potential)
@@ -67,9 +67,9 @@ class Attempt:
                 single_result = self.each(n)
                 assert runs.helps[place] == isinstance(single_result, Candidate)
                 if runs.helps[place]:
-                    assert runs.cheapest([place]) == (cost_of(self.members, single_result), place)
+                    assert runs.cheapest([place]) == (cost_of(self.cluster_index, single_result), place)
                     assert runs.violations[place] == single_result.violations
-        if self.members.pods[self.i].preempts and self.i not in self.state.nominated:
+        if self.cluster_index.pods[self.i].preempts and self.i not in self.state.nominated:
             assert self.at_once() == self.one_by_one()
         return runs.helps.sum()
 
@@ -178,7 +178,7 @@ def test_a_change_on_another_node_changes_which_victim_is_forced():
     ]
     spread = pod("p").req(cpu="1").priority(10).label(app="x").spread("zone").host_port(80)
     first = attempt_for(*nodes, *running, pod("r").label(app="x").priority(20), spread)
-    cluster_index, state = first.members, first.state
+    cluster_index, state = first.cluster_index, first.state
 
     def highest():
         attempt = Attempt(cluster_index, state, first.i, first.pdb_tracker)

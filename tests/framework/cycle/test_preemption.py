@@ -215,16 +215,16 @@ def test_preemption_minimises_pdb_violations(pdbs, expected):
 
 def test_pod_without_labels_matches_no_pdb():
     selector = {"matchExpressions": [{"key": "app", "operator": "DoesNotExist"}]}
-    look = PodProbe(
+    probe = PodProbe(
         two_cpu_node(),
         pod("v").on("n"),
         pod("w").label(x="y").on("n"),
         pod("p"),
         budget("k", selector, allowed=0),
     )
-    v, w, _ = (info.index for info in look.cluster.pods)
-    assert budgets_of(look.cluster, v) == ()
-    assert [b.key for b in budgets_of(look.cluster, w)] == ["default/k"]
+    v, w, _ = (info.index for info in probe.cluster.pods)
+    assert budgets_of(probe.cluster, v) == ()
+    assert [b.key for b in budgets_of(probe.cluster, w)] == ["default/k"]
 
 
 # -- KEP-4664, the worked examples of the proposal: class `guarded_pod` has priority 100 and the guard 1000 --
@@ -381,11 +381,11 @@ def test_guarded_victims_consume_pdb_immediately():
 
 
 def test_pdb_tracker_charges_victim_once_and_stops_at_zero():
-    look = PodProbe(
+    probe = PodProbe(
         two_cpu_node(), guarded_pod("v"), guarded_pod("w"), BIG, budget("k", allowed=1, app="low")
     )
-    pdb_tracker = PdbTracker(look.cluster)
-    v, w = (look.cluster.pod_index[f"default/{name}"] for name in "vw")
+    pdb_tracker = PdbTracker(probe.cluster)
+    v, w = (probe.cluster.pod_index[f"default/{name}"] for name in "vw")
     pdb_tracker.pay([v, v])
     assert (pdb_tracker.allowed, pdb_tracker.charges(v), pdb_tracker.charges(w)) == ([0], [], [0])
     pdb_tracker.pay([w])

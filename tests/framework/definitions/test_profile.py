@@ -166,8 +166,8 @@ def test_profile_determines_plugin_order(plugins, point, expected):
 )
 def test_profile_determines_score_weight(plugins, weight):
     assert expanded(**plugins).weights["TaintToleration"] == weight
-    look = PodProbe(node("a"), pod("p"), configuration=profile(**plugins))
-    assert look.scores("TaintToleration") == {"a": 100 * weight}
+    probe = PodProbe(node("a"), pod("p"), configuration=profile(**plugins))
+    assert probe.scores("TaintToleration") == {"a": 100 * weight}
 
 
 @pytest.mark.parametrize(

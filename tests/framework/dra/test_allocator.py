@@ -112,7 +112,7 @@ ROWS = [
         {"d": ["r=g0"], "c": ["r=g1"]},
         id="claims come in the order of the pod",
     ),
-    # who has a device
+    # device ownership
     pytest.param([on_a(A), HELD, *pod_with(claim("c"))], NONE, id="a device belongs to one claim"),
     pytest.param(
         [on_a(A, B), *pod_with(claim("c"), claim("d", request("r", count=2)))],

@@ -27,7 +27,7 @@ class Round:
         self.state.place(i, n, framework_for(self.cluster, i).reserve(self.state, i, n))
 
     @property
-    def taken(self):
+    def allocated(self):
         """The device names of each allocated claim."""
         return {
             key.partition("/")[2]: [result.id.device for result in allocation.results]
@@ -56,7 +56,7 @@ def test_first_pod_allocates_claim_and_all_pods_reserve_it():
     r = Round(*SHARED)
     r.place("p")
     r.place("q")
-    assert r.taken == {"c": ["g0"]}
+    assert r.allocated == {"c": ["g0"]}
     assert r.reserved == {"c": {"p", "q"}}
 
 
@@ -65,10 +65,10 @@ def test_the_last_pod_to_leave_frees_the_devices():
     r.place("p")
     r.place("q")
     r.state.remove(r.pod("p"))
-    assert r.taken == {"c": ["g0"]}
+    assert r.allocated == {"c": ["g0"]}
     assert r.holds("g0")
     r.state.remove(r.pod("q"))
-    assert r.taken == r.reserved == {}
+    assert r.allocated == r.reserved == {}
     assert not r.holds("g0")
 
 
@@ -76,18 +76,18 @@ def test_input_reservation_keeps_claim_allocated():
     r = Round(user("p", "c"), claim("c", has=[("r", "a", "g1")], at="a", users=["gone"]))
     r.place("p")
     r.state.remove(r.pod("p"))
-    assert r.taken == {"c": ["g1"]}
+    assert r.allocated == {"c": ["g1"]}
     assert r.reserved == {"c": {"pods default/gone"}}
 
 
 def test_running_pod_keeps_input_allocation():
     allocated_claim = claim("c", has=[("r", "a", "g1")], at="a", users=["p"])
     r = Round(user("p", "c").on("a"), user("q", "d").on("a"), allocated_claim, claim("d"))
-    assert r.taken == {"c": ["g1"]}
+    assert r.allocated == {"c": ["g1"]}
     assert r.reserved == {"c": {"p"}}
     r.state.remove(r.pod("q"))
     r.state.remove(r.pod("p"))
-    assert r.taken == r.reserved == {}
+    assert r.allocated == r.reserved == {}
 
 
 def test_taking_back_undoes_placing():
@@ -109,7 +109,7 @@ def test_take_back_keeps_existing_allocation():
     r = Round(user("p", "c"), claim("c", has=[("r", "a", "g1")], at="a"))
     r.place("p")
     r.state.take_back(r.pod("p"))
-    assert r.taken == {"c": ["g1"]}
+    assert r.allocated == {"c": ["g1"]}
     assert r.reserved == {}
 
 
@@ -117,10 +117,10 @@ def test_deallocating_frees_devices_and_reservations():
     r = Round(user("p", "c"), claim("c", has=[("r", "a", "g1")], at="a", users=["p"]))
     version = r.state.version
     r.state.deallocate("default/c")
-    assert r.taken == r.reserved == {}
+    assert r.allocated == r.reserved == {}
     assert r.state.version != version
     r.place("p")
-    assert r.taken == {"c": ["g0"]}
+    assert r.allocated == {"c": ["g0"]}
 
 
 def test_claim_state_copy_is_independent():
@@ -254,7 +254,7 @@ PENDING_MEMBER = user("p", "c").member("g")
 def test_group_claim_is_idle_without_running_members(objects, gates, idle):
     r = Round(GROUP, PENDING_MEMBER, *objects, gates=gates)
     assert r.state.claims.idle("default/c") == idle
-    assert r.taken == {"c": ["g1"]}
+    assert r.allocated == {"c": ["g1"]}
 
 
 def test_a_placed_member_reserves_the_claim_for_its_group():

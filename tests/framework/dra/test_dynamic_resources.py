@@ -65,8 +65,8 @@ def test_shared_claim_is_allocated_once_and_restricts_nodes():
 
 def test_allocation_failure_is_reported_before_inaccessible_claim():
     elsewhere = claim("c", has=[("r", "b", "g1")], at="b")
-    look = PodProbe(*CLUSTER, slice_on("b", gpu("g1")), user("p", "c", "d"), elsewhere, claim("d"))
-    assert set(look.rejected.values()) == {"UAU DynamicResources: cannot allocate all claims"}
+    probe = PodProbe(*CLUSTER, slice_on("b", gpu("g1")), user("p", "c", "d"), elsewhere, claim("d"))
+    assert set(probe.rejected.values()) == {"UAU DynamicResources: cannot allocate all claims"}
 
 
 ELSEWHERE = claim("c", has=[("r", "b", "g1")], at="b")

@@ -72,7 +72,7 @@ def test_extended_resource_request_allocates_devices(objects, expected):
 
 
 def test_a_node_that_offers_the_resource_is_left_to_node_resources_fit():
-    look = PodProbe(
+    probe = PodProbe(
         node("a"),
         node("b").offer({GPU: "1"}),
         node("c").offer({GPU: "4"}),
@@ -81,11 +81,11 @@ def test_a_node_that_offers_the_resource_is_left_to_node_resources_fit():
         TWO,
         pod_requesting({GPU: "2"}),
     )
-    assert look.rejected == {
+    assert probe.rejected == {
         "b": "UAU NodeResourcesFit: Insufficient example.com/gpu",
         "d": "UAU DynamicResources: cannot allocate all claims",
     }
-    assert look.framework.reserve(look.state, look.pod, look.node("c")) == {}
+    assert probe.framework.reserve(probe.state, probe.pod, probe.node("c")) == {}
 
 
 @pytest.mark.parametrize(
@@ -96,7 +96,7 @@ def test_a_node_that_offers_the_resource_is_left_to_node_resources_fit():
     ],
 )
 def test_zero_capacity_falls_back_to_devices_since_1_36(release, rejected):
-    look = PodProbe(
+    probe = PodProbe(
         node("a").offer({GPU: "0"}),
         node("b"),
         node("c").offer({GPU: "0"}),
@@ -110,8 +110,8 @@ def test_zero_capacity_falls_back_to_devices_since_1_36(release, rejected):
         "1.34": "UAU NodeResourcesFit: Insufficient example.com/gpu",
         "1.36": "UAU DynamicResources: cannot allocate all claims",
     }[release]
-    assert look.rejected == dict.fromkeys(rejected, text)
-    assert list(look.framework.reserve(look.state, look.pod, look.node("b"))) == [
+    assert probe.rejected == dict.fromkeys(rejected, text)
+    assert list(probe.framework.reserve(probe.state, probe.pod, probe.node("b"))) == [
         "default/p-extended-resources"
     ]
 
@@ -186,11 +186,11 @@ def test_pods_allocate_and_release_extended_resource_devices():
     assert "cannot allocate all claims" in cycles["q"]["message"]
     index = build_cluster(snapshot)
     state = State.initial(index)
-    look = PodProbe(node("a"), SERVED, TWO, pod_requesting({GPU: "1"}))
-    look.state.place(look.pod, 0, look.framework.reserve(look.state, look.pod, 0))
-    assert list(look.state.claims.allocations) == ["default/p-extended-resources"]
-    look.state.remove(look.pod)
-    assert look.state.claims.allocations == state.claims.allocations == {}
+    probe = PodProbe(node("a"), SERVED, TWO, pod_requesting({GPU: "1"}))
+    probe.state.place(probe.pod, 0, probe.framework.reserve(probe.state, probe.pod, 0))
+    assert list(probe.state.claims.allocations) == ["default/p-extended-resources"]
+    probe.state.remove(probe.pod)
+    assert probe.state.claims.allocations == state.claims.allocations == {}
 
 
 def stale_claim(**more):
@@ -206,9 +206,9 @@ def test_the_claim_of_an_earlier_attempt_is_deleted_first():
         "completed, "
     )
     assert cycle["deallocated"] == ["default/p-extended-resources-x"]
-    look = PodProbe(node("a"), SERVED, TWO, pod_requesting({GPU: "2"}), stale)
-    look.state.deallocate("default/p-extended-resources-x")
-    assert look.rejected == {}
+    probe = PodProbe(node("a"), SERVED, TWO, pod_requesting({GPU: "2"}), stale)
+    probe.state.deallocate("default/p-extended-resources-x")
+    assert probe.rejected == {}
 
 
 def test_newest_device_class_provides_shared_resource_name():

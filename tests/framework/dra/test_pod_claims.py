@@ -11,8 +11,8 @@ from kubestow.framework.dra.index import device_index
 
 def pre_filter_message(*objects):
     """Return the message with which PreFilter rejects the pod."""
-    look = PodProbe(node("a"), device_class(), slice_on("a", gpu("g0")), *objects)
-    rejection = look.framework.filter_all(look.state, look.pod).pre_filter
+    probe = PodProbe(node("a"), device_class(), slice_on("a", gpu("g0")), *objects)
+    rejection = probe.framework.filter_all(probe.state, probe.pod).pre_filter
     text = "" if rejection is None else status_text(rejection)
     return text.removeprefix("UAU DynamicResources: ")
 

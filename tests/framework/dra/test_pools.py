@@ -185,10 +185,10 @@ def test_1_36_search_leaks_counters_of_tainted_device(release, count, expected):
         slice_("n", pool="a", of=2, counters=CARD),
     ]
     resource_claim = claim("c", request("r", count=count))
-    look = PodProbe(node("a"), device_class(), *slices, user("p", "c"), resource_claim, release=release)
-    result = look.framework.filter_all(look.state, look.pod)
+    probe = PodProbe(node("a"), device_class(), *slices, user("p", "c"), resource_claim, release=release)
+    result = probe.framework.filter_all(probe.state, probe.pod)
     assert status_text(result.status(0)) == expected
-    assert look.framework.filter_node(look.state, look.pod, 0).ok, "the rules permit it"
+    assert probe.framework.filter_node(probe.state, probe.pod, 0).ok, "the rules permit it"
 
 
 def test_optimal_plan_is_not_limited_by_leaked_counters():
@@ -211,6 +211,6 @@ def test_search_leaks_counters_of_device_failing_constraint():
     devices = [gpu("g0", numa=0, takes={"card": {"memory": "2"}}), part("g1", numa=1), part("g2", numa=0)]
     slices = [slice_on("a", *devices, of=2), slice_("n", pool="a", of=2, counters=CARD)]
     resource_claim = claim("c", request("r", count=2), match="numa")
-    look = PodProbe(node("a"), device_class(), *slices, user("p", "c"), resource_claim)
-    assert status_text(look.framework.filter_all(look.state, look.pod).status(0)) == NONE
-    assert look.framework.filter_node(look.state, look.pod, 0).ok
+    probe = PodProbe(node("a"), device_class(), *slices, user("p", "c"), resource_claim)
+    assert status_text(probe.framework.filter_all(probe.state, probe.pod).status(0)) == NONE
+    assert probe.framework.filter_node(probe.state, probe.pod, 0).ok

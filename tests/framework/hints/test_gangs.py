@@ -54,7 +54,7 @@ OWN_GROUP, SIBLING = group("g", gang=2, parent="inner"), group("beside", gang=3,
 ALONE, ELSEWHERE = group("alone", gang=2), group("else", gang=2, parent="other")
 TREE = (ROOT, INNER, OWN_GROUP, SIBLING, ALONE, ELSEWHERE, composite("other"))
 
-# what changes (old, new), and whether a member of `g` is tried again where trees are known, and where not
+# name -> (old, new, whether a member of `g` is requeued with tree support, and without it)
 CHANGES = {
     "a pod of the group comes": (None, member("b").build(), True, True),
     "a pod of another group of the tree comes": (None, member("b", "beside").build(), True, False),

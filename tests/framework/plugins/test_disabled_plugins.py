@@ -88,8 +88,8 @@ REJECTED = [
 ]
 
 
-def rejectors(look):
-    result = look.framework.filter_all(look.state, look.pod)
+def rejectors(probe):
+    result = probe.framework.filter_all(probe.state, probe.pod)
     return result.plugins, result.feasible.tolist()
 
 
@@ -101,9 +101,9 @@ def test_disabled_filter_rejects_no_node(plugin, objects):
     assert 0 not in feasible
     more = ("VolumeZone",) if plugin == "VolumeZone" else ()
     for configuration in (disable(plugin), disable(filter=(plugin, *more))):
-        look = PodProbe(*objects, configuration=configuration)
-        assert 0 in rejectors(look)[1]
-        assert look.framework.static_mask(look.pod)[0]
+        probe = PodProbe(*objects, configuration=configuration)
+        assert 0 in rejectors(probe)[1]
+        assert probe.framework.static_mask(probe.pod)[0]
 
 
 NEEDS_PRE_FILTER = [
@@ -126,14 +126,14 @@ def test_filter_without_pre_filter_is_an_error(plugin):
     if plugin in ("VolumeBinding", "DynamicResources"):
         state = "not found"
     assert cycles["p"]["message"] == f'running "{plugin}" filter plugin: {state}'
-    look = PodProbe(node("a"), pod("p"), configuration=disable(preFilter=(plugin,)))
-    assert not look.framework.static_mask(look.pod).any()
+    probe = PodProbe(node("a"), pod("p"), configuration=disable(preFilter=(plugin,)))
+    assert not probe.framework.static_mask(probe.pod).any()
 
 
 def test_an_earlier_filter_may_still_reject_all_nodes():
     objects = [node("a").cordoned(), pod("p")]
-    look = PodProbe(*objects, configuration=disable(preFilter=("NodeResourcesFit",)))
-    assert look.rejected == {"a": "UAU NodeUnschedulable: node(s) were unschedulable"}
+    probe = PodProbe(*objects, configuration=disable(preFilter=("NodeResourcesFit",)))
+    assert probe.rejected == {"a": "UAU NodeUnschedulable: node(s) were unschedulable"}
 
 
 _TERM = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["a"]}]}
@@ -212,9 +212,9 @@ def test_pre_filter_rejects_although_filter_is_disabled(plugin, objects, reason)
         filter={"disabled": [{"name": plugin}]},
         multiPoint={"disabled": [{"name": name} for name in more]},
     )
-    look = PodProbe(node("a"), *objects, configuration=configuration)
-    assert look.rejected == {"a": f"UAU {plugin}: {reason}"}
-    assert not look.framework.static_mask(look.pod).any()
+    probe = PodProbe(node("a"), *objects, configuration=configuration)
+    assert probe.rejected == {"a": f"UAU {plugin}: {reason}"}
+    assert not probe.framework.static_mask(probe.pod).any()
 
 
 @pytest.mark.parametrize(
@@ -315,11 +315,11 @@ STORED = [node("a"), node("b"), WAIT, volume_claim("x"), volume("v")]
     ],
 )
 def test_binding_fails_if_earlier_extension_point_is_disabled(configuration, objects, error):
-    look = PodProbe(node("a"), node("b"), *objects, configuration=configuration)
-    assert rejectors(look)[1] == [0, 1], "the filters let the pod pass"
-    assert look.message == error
-    assert look.framework.filter_node(look.state, look.pod, 0).ok == (not error)
-    assert look.framework.static_mask(look.pod).all() == (not error)
+    probe = PodProbe(node("a"), node("b"), *objects, configuration=configuration)
+    assert rejectors(probe)[1] == [0, 1], "the filters let the pod pass"
+    assert probe.message == error
+    assert probe.framework.filter_node(probe.state, probe.pod, 0).ok == (not error)
+    assert probe.framework.static_mask(probe.pod).all() == (not error)
 
 
 @pytest.mark.parametrize(
@@ -337,9 +337,9 @@ def test_binding_fails_if_earlier_extension_point_is_disabled(configuration, obj
     ],
 )
 def test_volume_is_assumed_only_with_filter_and_reserve(configuration, assumed):
-    look = PodProbe(*STORED, pod("p").claim("x"), configuration=configuration)
-    look.state.place(look.pod, 0)
-    assert bool(look.state.volumes.assumed.claim_of) == assumed
+    probe = PodProbe(*STORED, pod("p").claim("x"), configuration=configuration)
+    probe.state.place(probe.pod, 0)
+    assert bool(probe.state.volumes.assumed.claim_of) == assumed
 
 
 DEVICES = [node("a"), device_class(), slice_on("a", gpu("d0")), claim("c", request("r"))]
@@ -360,10 +360,10 @@ DEVICES = [node("a"), device_class(), slice_on("a", gpu("d0")), claim("c", reque
     ],
 )
 def test_claim_is_allocated_only_with_filter_and_reserve(configuration, allocates):
-    look = PodProbe(*DEVICES, user("p", "c"), configuration=configuration)
-    look.state.place(look.pod, 0, look.framework.reserve(look.state, look.pod, 0))
-    assert ("default/c" in look.state.claims.allocations) == allocates
-    assert ("default/c" in look.state.claims.reserved) == allocates
+    probe = PodProbe(*DEVICES, user("p", "c"), configuration=configuration)
+    probe.state.place(probe.pod, 0, probe.framework.reserve(probe.state, probe.pod, 0))
+    assert ("default/c" in probe.state.claims.allocations) == allocates
+    assert ("default/c" in probe.state.claims.reserved) == allocates
 
 
 @pytest.mark.parametrize(
@@ -425,12 +425,12 @@ def test_each_pod_is_filtered_by_its_own_profile():
         ]
     }
     big = pod("p").req(cpu="9")
-    look = PodProbe(node("a"), big, big.named("q").scheduler("careless"), configuration=configuration)
-    state = State.initial(look.cluster)
-    assert isinstance(look.cluster, Cluster)
+    probe = PodProbe(node("a"), big, big.named("q").scheduler("careless"), configuration=configuration)
+    state = State.initial(probe.cluster)
+    assert isinstance(probe.cluster, Cluster)
     fits = {
-        info.pod.name: framework_for(look.cluster, info.index).filter_node(state, info.index, 0).ok
-        for info in look.cluster.pods
+        info.pod.name: framework_for(probe.cluster, info.index).filter_node(state, info.index, 0).ok
+        for info in probe.cluster.pods
     }
     assert fits == {"p": False, "q": True}
 

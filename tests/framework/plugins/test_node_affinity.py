@@ -117,9 +117,9 @@ def test_filter_enforces_selector_and_required_terms(p, fits):
     ],
 )
 def test_pre_filter_restricts_to_named_nodes(p, rejected):
-    look = PodProbe(*NODES, p)
-    assert look.rejected == rejected
-    assert look.framework.static_mask(look.pod).tolist() == [name not in rejected for name in "abc"]
+    probe = PodProbe(*NODES, p)
+    assert probe.rejected == rejected
+    assert probe.framework.static_mask(probe.pod).tolist() == [name not in rejected for name in "abc"]
 
 
 def test_conflicting_names_end_before_preemption():

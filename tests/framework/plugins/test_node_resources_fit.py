@@ -147,8 +147,8 @@ def test_filter_reports_insufficient_resources(target, running, p, rejected):
     ],
 )
 def test_request_includes_init_containers_and_overhead(p, milli):
-    look = PodProbe(node("a"), p)
-    assert look.cluster.pods[look.pod].request[0] == milli
+    probe = PodProbe(node("a"), p)
+    assert probe.cluster.pods[probe.pod].request[0] == milli
 
 
 @pytest.mark.parametrize(
@@ -169,8 +169,8 @@ def test_request_includes_init_containers_and_overhead(p, milli):
     ],
 )
 def test_request_ignores_feature_when_gate_is_off(gate, p, milli):
-    look = PodProbe(node("a"), p, gates=f"{gate}=false")
-    assert look.cluster.pods[look.pod].request[0] == milli
+    probe = PodProbe(node("a"), p, gates=f"{gate}=false")
+    assert probe.cluster.pods[probe.pod].request[0] == milli
 
 
 def test_container_status_is_ignored_without_in_place_resize():
@@ -269,8 +269,8 @@ UP = ((0, 0), (100, 10))
 )
 def test_score_follows_scoring_strategy(configuration, running, p, score):
     target = node("a", cpu="4", memory="8Gi").offer({GPU: "2"})
-    look = PodProbe(target, *(v.on("a") for v in running), p, configuration=configuration)
-    assert look.scores("NodeResourcesFit") == {"a": score}
+    probe = PodProbe(target, *(v.on("a") for v in running), p, configuration=configuration)
+    assert probe.scores("NodeResourcesFit") == {"a": score}
 
 
 def test_a_node_without_any_of_the_resources_scores_zero():
@@ -304,21 +304,21 @@ EIB = 2**60
 
 
 def test_exbibytes_are_counted_to_the_byte():
-    look = PodProbe(
+    probe = PodProbe(
         node("a", memory=str(7 * EIB)),
         node("b", memory=str(7 * EIB - 1)),
         *(pod(f"v{k}").req(memory=str(3 * EIB)).on(name) for k, name in enumerate("aabb")),
         pod("p").req(memory=str(EIB)),
     )
-    assert look.rejected == {"b": "U NodeResourcesFit: Insufficient memory"}
+    assert probe.rejected == {"b": "U NodeResourcesFit: Insufficient memory"}
 
 
 def test_scores_of_exbibytes_are_exact():
-    look = PodProbe(node("a", cpu="4", memory=str(8 * EIB - 1)), pod("p").req(cpu="1", memory=str(2 * EIB)))
-    assert look.scores("NodeResourcesFit") == {
+    probe = PodProbe(node("a", cpu="4", memory=str(8 * EIB - 1)), pod("p").req(cpu="1", memory=str(2 * EIB)))
+    assert probe.scores("NodeResourcesFit") == {
         "a": 74
     }  # (75 + 74) // 2: memory lacks one byte of three quarters
-    assert look.scores("NodeResourcesBalancedAllocation") == {"a": 75}
+    assert probe.scores("NodeResourcesBalancedAllocation") == {"a": 75}
 
 
 def test_too_small_node_is_no_preemption_candidate():

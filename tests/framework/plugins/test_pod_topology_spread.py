@@ -318,9 +318,9 @@ TIMEOUT = profile(args={"PodTopologySpread": {"nodeProvisioningTimeout": "300s",
     ],
 )
 def test_constraint_falls_back_when_all_criteria_hold(p, configuration, soft):
-    look = PodProbe(*zones("z1", "z2"), running("a"), p, configuration=configuration)
-    assert look.rejected == ({} if soft else {"a": SKEWED})
-    assert [c.fallen_back for c in soft_constraints(look.cluster, look.pod)] == [True] * soft
+    probe = PodProbe(*zones("z1", "z2"), running("a"), p, configuration=configuration)
+    assert probe.rejected == ({} if soft else {"a": SKEWED})
+    assert [c.fallen_back for c in soft_constraints(probe.cluster, probe.pod)] == [True] * soft
     # Without the gate the criteria are ignored and the constraint stays hard.
     off = PodProbe(
         *zones("z1", "z2"),
@@ -333,12 +333,12 @@ def test_constraint_falls_back_when_all_criteria_hold(p, configuration, soft):
 
 
 def test_fallen_back_constraint_scores_without_requiring_label():
-    look = PodProbe(*zones("z1", "z2", None), running("a"), TRIED.spread("hostname"))
-    assert look.rejected == {
+    probe = PodProbe(*zones("z1", "z2", None), running("a"), TRIED.spread("hostname"))
+    assert probe.rejected == {
         "a": SKEWED
     }  # by the hostname constraint, for which node c, without a zone, counts
-    assert [c.topology_key for c in hard_constraints(look.cluster, look.pod)] == [key("hostname")]
-    scores = look.scores("PodTopologySpread")
+    assert [c.topology_key for c in hard_constraints(probe.cluster, probe.pod)] == [key("hostname")]
+    scores = probe.scores("PodTopologySpread")
     assert scores["a"] < scores["b"]
     assert scores["c"] == 0
 
@@ -474,9 +474,9 @@ NO_DEFAULT = profile(args={"PodTopologySpread": {"defaultingType": "List", "defa
     ],
 )
 def test_default_constraints_apply_via_service_or_owner(p, extra, configuration, rejected, scored):
-    look = look_with(*zones("z1", "z2"), running("a"), p, extra=extra, configuration=configuration)
-    assert look.rejected == rejected
-    assert (look.scores("PodTopologySpread") is not None) == scored
+    probe = look_with(*zones("z1", "z2"), running("a"), p, extra=extra, configuration=configuration)
+    assert probe.rejected == rejected
+    assert (probe.scores("PodTopologySpread") is not None) == scored
 
 
 def look_with(*objects, extra, configuration=None):
@@ -487,8 +487,8 @@ def look_with(*objects, extra, configuration=None):
 
 
 def test_system_defaults_score_node_without_zone():
-    look = look_with(*zones("z1", None), running("a"), P, extra=[service(app="web")])
-    scores = look.scores("PodTopologySpread")
+    probe = look_with(*zones("z1", None), running("a"), P, extra=[service(app="web")])
+    scores = probe.scores("PodTopologySpread")
     assert scores["b"] == 200 > scores["a"]
 
 
@@ -514,11 +514,11 @@ def test_scalar_and_array_filters_agree(threshold, monkeypatch):
         places = rng.choices("abcdef", k=rng.randrange(9))
         p = P.spread("zone", max_skew=rng.choice((1, 2)), min_domains=rng.choice((1, 4)))
         p = p.spread("hostname", max_skew=3)
-        look = PodProbe(*zones("z1", "z2", "z1", None, "z3", "z2"), running(places), p)
-        state, i = look.state, look.pod
+        probe = PodProbe(*zones("z1", "z2", "z1", None, "z3", "z2"), running(places), p)
+        state, i = probe.state, probe.pod
         [(plugin, data)] = [
             entry
-            for entry in look.framework.pre_filter(state, i).entries
+            for entry in probe.framework.pre_filter(state, i).entries
             if entry[0].name == "PodTopologySpread"
         ]
         per_node = [plugin.check(plugin.fork(data, state, i, n)) == 0 for n in range(6)]

@@ -107,8 +107,8 @@ def test_1_34_names_the_taint(taints, text):
     tainted = node("a")
     for key, value in taints:
         tainted = tainted.taint(key, value, effect="PreferNoSchedule" if key == "soft" else "NoSchedule")
-    look = PodProbe(tainted, pod("p").tolerate("kept"), release="1.34")
-    assert look.rejected == {"a": f"UAU TaintToleration: node(s) had untolerated taint {{{text}}}"}
+    probe = PodProbe(tainted, pod("p").tolerate("kept"), release="1.34")
+    assert probe.rejected == {"a": f"UAU TaintToleration: node(s) had untolerated taint {{{text}}}"}
 
 
 SOFT = {"effect": "PreferNoSchedule"}

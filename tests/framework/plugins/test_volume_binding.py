@@ -195,8 +195,8 @@ def test_missing_volume_is_reported_by_volume_zone_first():
     missing = 'UAU VolumeZone: persistentvolume "gone" not found'
     assert rejected(claim("x", to="gone"), pod("p").claim("x")) == everywhere(missing)
     configuration = {"profiles": [{"plugins": {"multiPoint": {"disabled": [{"name": "VolumeZone"}]}}}]}
-    look = PodProbe(NODES, claim("x", to="gone"), pod("p").claim("x"), configuration=configuration)
-    assert look.rejected == everywhere(MISSING_VOLUME)
+    probe = PodProbe(NODES, claim("x", to="gone"), pod("p").claim("x"), configuration=configuration)
+    assert probe.rejected == everywhere(MISSING_VOLUME)
 
 
 @pytest.mark.parametrize(

@@ -74,8 +74,8 @@ def rbd(*monitors, image="i", pool="", read_only=False):
     ],
 )
 def test_filter_rejects_conflicting_disk(pending_pod, running_pod, conflicts):
-    look = PodProbe(node("a"), node("b"), running_pod.on("a"), pending_pod)
-    assert look.rejected == ({"a": DISK} if conflicts else {})
+    probe = PodProbe(node("a"), node("b"), running_pod.on("a"), pending_pod)
+    assert probe.rejected == ({"a": DISK} if conflicts else {})
 
 
 @pytest.mark.parametrize(

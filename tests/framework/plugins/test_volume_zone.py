@@ -30,8 +30,8 @@ def test_filter_matches_volume_zone_labels(labels, allowed):
         node("c").label({OLD_ZONE: "z3"}),
         node("d"),
     ]
-    look = PodProbe(nodes, bound("x", labels=labels), pod("p").claim("x"))
-    assert look.rejected == {n: ELSEWHERE for n in "abcd" if n not in allowed}
+    probe = PodProbe(nodes, bound("x", labels=labels), pod("p").claim("x"))
+    assert probe.rejected == {n: ELSEWHERE for n in "abcd" if n not in allowed}
 
 
 ONLY_ZONES = {
@@ -69,5 +69,5 @@ ONLY_ZONES = {
     ],
 )
 def test_pre_filter_rejects_unresolvable_claim(claimed, reason):
-    look = PodProbe(node("a"), WAIT, MAKE, NOW, claimed, pod("p").claim("x"), configuration=ONLY_ZONES)
-    assert look.rejected == ({"a": f"UAU VolumeZone: {reason}"} if reason else {})
+    probe = PodProbe(node("a"), WAIT, MAKE, NOW, claimed, pod("p").claim("x"), configuration=ONLY_ZONES)
+    assert probe.rejected == ({"a": f"UAU VolumeZone: {reason}"} if reason else {})

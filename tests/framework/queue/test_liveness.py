@@ -1,10 +1,10 @@
-"""No pod waits while it fits: whatever ends a rejection is an event, and the hints see that it helps.
+"""Liveness of the queue: no pod stays unschedulable while it fits a node.
 
-A small cluster changes at random while the queue and the real filters schedule it. Whenever nothing happens
-any more and all backoffs are over, no waiting pod may fit anywhere; and no five-minute flush may have helped.
+A small cluster changes at random while the queue and the real filters schedule it. Once changes stop and all
+backoffs expire, no unschedulable pod may fit anywhere, and the five-minute flush must not have been needed.
 
-Known gaps of the real hints are left out of the game: anti-affinity of existing pods towards pods without
-such terms, several terms at once, affinity to oneself, and spreading over nodes that a selector chooses.
+Known gaps in upstream's hints are excluded: anti-affinity of existing pods towards pods without such terms,
+several terms at once, self-affinity, and spreading over nodes that a selector chooses.
 """
 
 from random import Random
@@ -39,18 +39,18 @@ class RandomCluster:
         self.random = Random(f"{seed} {constraint}")
         self.queue = Queue()
         self.objects = self.queue.queue.objects
-        self.wishes = [constraint, constraint, "nothing"]
-        self.made = 0
+        self.constraints = [constraint, constraint, "nothing"]
+        self.n_created = 0
         for _ in range(2):
             self.node_comes()
         for _ in range(3):
             self.pod_comes()
 
-    # -- what may happen --
+    # -- cluster changes --
 
     def name(self, letter):
-        self.made += 1
-        return f"{letter}{self.made}"
+        self.n_created += 1
+        return f"{letter}{self.n_created}"
 
     def any_node(self, name):
         item = node(name, cpu=self.random.choice("1234"), zone=self.random.choice([None, "z1", "z2", "z2"]))
@@ -80,7 +80,7 @@ class RandomCluster:
             self.queue.remove(*self.objects.pods_on(removed_node.name).values(), removed_node)
 
     def pod_comes(self):
-        constraint = CONSTRAINTS[self.random.choice(self.wishes)]
+        constraint = CONSTRAINTS[self.random.choice(self.constraints)]
         self.queue.add(constraint(pod(self.name("p")).req(cpu=self.random.choice("012"))))
 
     def pod_goes(self):

@@ -31,8 +31,8 @@ NODES = [
 
 
 def eligible(p, index):
-    look = PodProbe(*NODES, p)
-    return eligible_nodes(look.cluster, look.pod, constraints_of(look.cluster, look.pod)[index]).tolist()
+    probe = PodProbe(*NODES, p)
+    return eligible_nodes(probe.cluster, probe.pod, constraints_of(probe.cluster, probe.pod)[index]).tolist()
 
 
 @pytest.mark.parametrize(
@@ -93,15 +93,15 @@ def test_eligible_nodes_follow_keys_and_policies(p, index, expected):
     ],
 )
 def test_only_equivalent_constraints_share_group_key(one, other, same):
-    look = PodProbe(*NODES, one, other)
+    probe = PodProbe(*NODES, one, other)
     first, second = (
-        group_key(look.cluster, i, hard_constraints(look.cluster, i)[0]) for i in look.cluster.pending
+        group_key(probe.cluster, i, hard_constraints(probe.cluster, i)[0]) for i in probe.cluster.pending
     )
     assert (first == second) == same
 
 
 def test_spread_matches_counts_pods_of_the_namespace_that_the_selector_names():
-    look = PodProbe(
+    probe = PodProbe(
         node("a", zone="z1"),
         P.spread("zone").spread("zone", select={}).spread("zone", select=None),
         pod("w").label(WEB).on("a"),
@@ -110,43 +110,43 @@ def test_spread_matches_counts_pods_of_the_namespace_that_the_selector_names():
     )
     matched = [
         [
-            look.cluster.pods[j].pod.name
-            for j in look.cluster.bound
-            if spread_matches(look.cluster, c, look.pod, j)
+            probe.cluster.pods[j].pod.name
+            for j in probe.cluster.bound
+            if spread_matches(probe.cluster, c, probe.pod, j)
         ]
-        for c in hard_constraints(look.cluster, look.pod)
+        for c in hard_constraints(probe.cluster, probe.pod)
     ]
     assert matched == [["w"], [], []]
 
 
 def test_a_profile_without_the_plugin_has_no_constraints():
     off = profile(multiPoint={"disabled": [{"name": "PodTopologySpread"}]})
-    look = PodProbe(node("a"), P.spread("zone"), configuration=off)
-    assert constraints_of(look.cluster, look.pod) == ()
+    probe = PodProbe(node("a"), P.spread("zone"), configuration=off)
+    assert constraints_of(probe.cluster, probe.pod) == ()
     only_scores = profile(filter={"disabled": [{"name": "PodTopologySpread"}]})
-    look = PodProbe(node("a"), P.spread("zone"), configuration=only_scores)
-    assert hard_constraints(look.cluster, look.pod) == ()
-    assert fallen_back_constraints(look.cluster, look.pod) == ()
+    probe = PodProbe(node("a"), P.spread("zone"), configuration=only_scores)
+    assert hard_constraints(probe.cluster, probe.pod) == ()
+    assert fallen_back_constraints(probe.cluster, probe.pod) == ()
 
 
 def test_namespace_selector_differs_for_incoming_and_existing_pod():
     unlabelled = {"matchExpressions": [{"key": "team", "operator": "DoesNotExist"}]}
-    look = PodProbe(
+    probe = PodProbe(
         namespace("default", team="t"),
         node("a"),
         P.anti("hostname", namespace_selector=unlabelled).affinity("zone"),
         pod("w").label(WEB).on("a"),
     )
-    (anti_term,) = required_anti_affinity(look.cluster, look.pod)
-    (affinity_term,) = required_affinity(look.cluster, look.pod)
-    w = look.cluster.pod_index["default/w"]
-    assert matches_incoming(look.cluster, anti_term, w)
-    assert not matches_existing(look.cluster, anti_term, w)
-    assert matches_incoming(look.cluster, affinity_term, w)
-    assert matches_existing(look.cluster, affinity_term, w)
+    (anti_term,) = required_anti_affinity(probe.cluster, probe.pod)
+    (affinity_term,) = required_affinity(probe.cluster, probe.pod)
+    w = probe.cluster.pod_index["default/w"]
+    assert matches_incoming(probe.cluster, anti_term, w)
+    assert not matches_existing(probe.cluster, anti_term, w)
+    assert matches_incoming(probe.cluster, affinity_term, w)
+    assert matches_existing(probe.cluster, affinity_term, w)
     assert (anti_term.topology_key, affinity_term.topology_key) == (key("hostname"), key("zone"))
 
 
 def test_budgets_without_a_selector_are_left_out():
-    look = PodProbe(node("a"), pod("p"), budget("all", {}, allowed=1), budget("web", WEB, allowed=-1))
-    assert [(b.key, b.allowed) for b in budgets(look.cluster)] == [("default/web", 0)]
+    probe = PodProbe(node("a"), pod("p"), budget("all", {}, allowed=1), budget("web", WEB, allowed=-1))
+    assert [(b.key, b.allowed) for b in budgets(probe.cluster)] == [("default/web", 0)]

@@ -9,11 +9,11 @@ from kubestow.framework.state.state import State
 
 
 def diagnosis(*objects, end=None):
-    look = PodProbe(*objects)
-    state = State.initial(look.cluster)
+    probe = PodProbe(*objects)
+    state = State.initial(probe.cluster)
     if end:
-        end(look, state)
-    return diagnose(look.cluster, state, look.pod)
+        end(probe, state)
+    return diagnose(probe.cluster, state, probe.pod)
 
 
 @pytest.mark.parametrize(
@@ -62,12 +62,12 @@ def test_diagnosis_names_unknown_scheduler():
 
 def test_diagnosis_counts_nominated_pods():
     objects = (node("a", cpu="2"), pod("q").req(cpu="2").priority(9).nominated("a"), pod("p").req(cpu="2"))
-    look = PodProbe(*objects)
-    assert look.state.nominated
-    result = diagnose(look.cluster, look.state, look.pod)
+    probe = PodProbe(*objects)
+    assert probe.state.nominated
+    result = diagnose(probe.cluster, probe.state, probe.pod)
     assert result.message.startswith("0/1 nodes are available: 1 Insufficient cpu.")
-    free = State.initial(look.cluster)
-    assert diagnose(look.cluster, free, look.pod).message == "1/1 nodes are available:"
+    free = State.initial(probe.cluster)
+    assert diagnose(probe.cluster, free, probe.pod).message == "1/1 nodes are available:"
 
 
 def test_diagnosis_depends_on_own_nomination_within_class():
@@ -91,7 +91,7 @@ def test_diagnosis_depends_on_own_nomination_within_class():
 
 def test_an_error_on_one_node_ends_the_attempt():
     """Another node would take the pod: kube-scheduler does not get that far."""
-    look = PodProbe(
+    probe = PodProbe(
         [node("a"), node("b")],
         device_class("gpu", 'device.attributes["gpu.example.com"].healthy'),
         slice_on("a", gpu("a0")),
@@ -99,15 +99,15 @@ def test_an_error_on_one_node_ends_the_attempt():
         claim("c", request("r")),
         user("p", "c"),
     )
-    result = diagnose(look.cluster, look.state, look.pod)
+    result = diagnose(probe.cluster, probe.state, probe.pod)
     assert result.message.startswith('running "DynamicResources" filter plugin: class gpu: ')
     assert "CEL runtime error: no such key: healthy" in result.message
     assert result.blocked_by == ("DynamicResources",)
 
 
 def test_evicted_pod_consumes_pdb():
-    def leave(look, state):
-        victim = look.cluster.pod_index["default/gone"]
+    def leave(probe, state):
+        victim = probe.cluster.pod_index["default/gone"]
         state.mark(victim)
         state.remove(victim)
 

@@ -39,7 +39,7 @@ def row(*objects, node="n", name="p", **more):
     return next(row for row in explain(cluster(*objects), name, **more)["nodes"] if row["node"] == node)
 
 
-# -- what upstream says is said --
+# -- upstream's messages --
 
 
 @pytest.mark.slow
@@ -72,7 +72,7 @@ def test_explanation_matches_scheduler_trace(path):
         assert victims == recorded["victims"]
 
 
-# -- what is missing --
+# -- shortfalls --
 
 TWO_ZONES = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
 
@@ -336,7 +336,7 @@ def test_nodes_are_ordered_closest_to_fitting_first(objects, order):
     assert list(shortfalls(*objects)) == order.split()
 
 
-# -- what evictions would do --
+# -- preemption --
 
 
 def running_pod(*, priority=0, name="v", on="n"):
@@ -376,7 +376,7 @@ def test_non_preempting_pod_is_reported_once():
     assert [row["preemption"] for row in document["nodes"]] == [None]
 
 
-# -- where it goes --
+# -- schedulable pods --
 
 
 def test_schedulable_pod_shows_node_and_scores():
@@ -400,7 +400,7 @@ def test_the_nominated_node_is_taken_without_scores():
     ]
 
 
-# -- its turn --
+# -- queue position --
 
 
 def test_pods_before_it_in_the_queue_are_placed_first():

@@ -139,7 +139,7 @@ def test_every_change_gives_new_version():
 
 
 def test_a_copy_is_filtered_on_its_own_counts():
-    # What a plugin learnt may be the live counts of a state: no answer about one is given for another.
+    # PreFilter data may refer to a state's live counts, so it must not be reused for another state.
     cluster_index = build_cluster(cluster(node("a"), pod("v").host_port(80), pod("p").host_port(80)))
     v, p = cluster_index.pending
     state = State.initial(cluster_index)

@@ -33,7 +33,7 @@ class TreeRound:
         return {name: sorted(nodes) for name, nodes in nodes_by_group.items()}
 
     @property
-    def left_out(self):
+    def unscheduled(self):
         """Group -> text and plugins of its first member that is left out."""
         reasons = {}
         for i in self.cluster.pending:
@@ -204,7 +204,7 @@ FIT = ("0/1 nodes are available: 1 Insufficient cpu.", ("NodeResourcesFit",))
 GROUP = ("GangScheduling",)
 NO_PLACEMENT = "0/1 placements are available, first placement status: minCount (2) cannot be satisfied: "
 
-# name -> (objects, what the first member of each group is told)
+# name -> (objects, the diagnosis of each group's first member)
 DIAGNOSES = {
     "who fits nowhere is told so, the others whose quorum is out of reach": (
         (racks(a1=4), composite("root", gang=2), leaf("p", 4, min_count=2), leaf("q", 2)),
@@ -223,7 +223,7 @@ DIAGNOSES = {
 @pytest.mark.parametrize("name", DIAGNOSES)
 def test_unscheduled_tree_members_get_diagnosis(name):
     objects, expected = DIAGNOSES[name]
-    reasons = TreeRound(*objects).left_out
+    reasons = TreeRound(*objects).unscheduled
     assert reasons.keys() == expected.keys()
     for group_name, (text, plugins) in expected.items():
         assert reasons[group_name][0].startswith(text), reasons

@@ -44,7 +44,7 @@ def assignment(cluster_index, placed):
 
 ALL = {"x-0": "a1", "y-0": "a1", "y-1": "a2"}
 
-# name -> (objects, new pods with their nodes, who has left, faults)
+# name -> (objects, new pods with their nodes, victims, faults)
 ENDS = {
     "a tree that gains nobody breaks no rule": ([*PAIR, *members(x="a1")], {}, (), []),
     "enough children in one block": ([*PAIR, *members()], ALL, (), []),

@@ -306,7 +306,7 @@ def test_the_placement_of_a_nominated_member_wins_a_tie(configuration):
     assert round_.placed == {"p": "b", "q": "b"}
 
 
-# -- words --
+# -- messages --
 
 SHORT = "0/1 nodes are available: 1 Insufficient cpu."
 NONE_OF_2 = "0/2 placements are available, first placement status: "
@@ -319,7 +319,7 @@ def test_constrained_group_reports_first_placement_failure(configuration):
     round_ = GroupRound(racks, group("g", "rack", gang=3), workers(3), configuration=configuration)
     generator = names.TOPOLOGY_PLACEMENT if configuration is None else names.TOPOLOGY_PLACEMENT_GENERATOR
     message = FIRST if configuration is None else f"{FIRST}, {NO_VICTIMS}"
-    assert round_.left_out == {"p-0": message, "p-1": message, "p-2": SHORT}
+    assert round_.unscheduled == {"p-0": message, "p-1": message, "p-2": SHORT}
     assert round_.blocked_by == {
         "p-0": (names.GANG_SCHEDULING, generator),
         "p-1": (names.GANG_SCHEDULING, generator),
@@ -333,7 +333,7 @@ NO_VICTIMS = "pod group preemption: No preemption victims found for incoming pod
 def test_remaining_members_are_skipped_once_min_count_is_unreachable():
     round_ = GroupRound(node("a", cpu="1"), group("g", gang=3), workers(4))
     message = "minCount (3) cannot be satisfied: 0 scheduled, 2 remaining"
-    assert round_.left_out == {"p-0": SHORT, "p-1": SHORT, "p-2": message, "p-3": message}
+    assert round_.unscheduled == {"p-0": SHORT, "p-1": SHORT, "p-2": message, "p-3": message}
 
 
 @pytest.mark.parametrize(
@@ -356,7 +356,7 @@ def test_remaining_members_are_skipped_once_min_count_is_unreachable():
 )
 def test_untried_members_report_reason(objects, text):
     round_ = GroupRound(node("a"), *objects)
-    assert round_.left_out.pop("p-0") == text
+    assert round_.unscheduled.pop("p-0") == text
     assert round_.blocked_by["p-0"] == (names.GANG_SCHEDULING,)
 
 
@@ -364,12 +364,12 @@ def test_gated_member_reports_its_gates():
     round_ = GroupRound(
         node("a"), group("g", gang=2), workers(1), pod("held").member("g").gated("example.com/quota")
     )
-    assert round_.left_out["held"] == "waiting for scheduling gates: [example.com/quota]"
+    assert round_.unscheduled["held"] == "waiting for scheduling gates: [example.com/quota]"
 
 
 def test_surplus_member_reports_own_reason():
     round_ = GroupRound(A4_B3, group("g", gang=3), workers(4))
-    assert round_.left_out == {"p-3": "0/2 nodes are available: 2 Insufficient cpu."}
+    assert round_.unscheduled == {"p-3": "0/2 nodes are available: 2 Insufficient cpu."}
 
 
 @FORMS
@@ -381,7 +381,7 @@ def test_running_gang_reports_no_schedulable_pods(configuration):
         workers(1),
         configuration=configuration,
     )
-    assert round_.left_out == {"p-0": SHORT}
+    assert round_.unscheduled == {"p-0": SHORT}
     assert "no pods were schedulable" in round_.cycle().rejection_reason
 
 

@@ -33,7 +33,7 @@ def member(name="p", *, cpu="2", of="g"):
     return pod(name).member(of).req(cpu=cpu)
 
 
-# -- whose text --
+# -- variants --
 
 
 @pytest.mark.parametrize(
@@ -65,7 +65,7 @@ def test_1_36_uses_upstream_placement_plugins():
     ]
 
 
-# -- who counts, and who is kept out --
+# -- minCount and gating --
 
 FINISHED = member("q", cpu="1").on("a").changed(lambda doc: doc["status"].update(phase="Succeeded"))
 KNOWN = [node("a", cpu="8"), group("g", gang=2), member("p", cpu="1")]
@@ -399,7 +399,7 @@ def test_idle_group_claim_is_deallocated_once():
 
 def test_an_error_of_one_member_ends_the_groups_cycle():
     """One member has an invalid preferred term; the others report its error with a prefix."""
-    members = [member("o").created(3), member("p").created(2).wish_nodes(5, "x", "Gt", "many")]
+    members = [member("o").created(3), member("p").created(2).prefer_nodes(5, "x", "Gt", "many")]
     round_ = Round(node("a", cpu="9"), node("b", cpu="9"), group("g"), members, member("q").created(1))
     member_message = round_.trace["p"]["message"]
     assert member_message.startswith('running PreScore plugin "NodeAffinity"')

@@ -55,7 +55,7 @@ BOTH = (running_pod("v", "a"), running_pod("w", "b"))
 WHOLE = group("h", disruptionMode="PodGroup")
 
 
-# -- who leaves --
+# -- victims --
 
 
 @pytest.mark.parametrize(

@@ -96,7 +96,7 @@ ROWS = [
         id="a priority of victims",
     ),
     pytest.param(
-        [waiting("a").wish_nodes(7, "rack", "In", "ar1")], "scores", 28, "scores", id="a soft criterion"
+        [waiting("a").prefer_nodes(7, "rack", "In", "ar1")], "scores", 28, "scores", id="a soft criterion"
     ),
     pytest.param([waiting("a")], "pack", 2, "pack", id="nodes in use"),
     pytest.param([waiting("a")], "spread", 4, "spread", id="load of nodes"),

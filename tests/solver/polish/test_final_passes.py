@@ -54,9 +54,9 @@ def test_only_needed_victims_stay_evicted(new, few_steps, monkeypatch):
 @pytest.mark.parametrize(
     "replica, before",
     [
-        (WEB.wish_apart(100, "hostname", {"app": "web"}), {"pod_anti_affinity": 2}),
+        (WEB.prefer_anti(100, "hostname", {"app": "web"}), {"pod_anti_affinity": 2}),
         (WEB.spread("zone", when="ScheduleAnyway"), {"topology_spread": 1}),
-        (WEB.wish_nodes(100, "zone", "In", "2"), {"node_affinity": 2}),
+        (WEB.prefer_nodes(100, "zone", "In", "2"), {"node_affinity": 2}),
     ],
 )
 @pytest.mark.parametrize("fillers", [0, 2], ids=["by relocation", "by a swap"])

@@ -250,7 +250,7 @@ FALLING = cluster(
     .req(cpu="1")
     .spread("zone", fallback=["PreemptionFailed"])
     .unschedulable()
-    .wish_nodes(10, "hostname", "In", "a1")
+    .prefer_nodes(10, "hostname", "In", "a1")
     .times(4),
 )
 """Pods that fit by breaking a constraint that fell back."""

@@ -10,7 +10,7 @@ from kubestow.models.plan import Plan
 class Tampering:
     name: str
     change: Callable[[Plan], Plan]
-    words: str
+    message: str
 
     def title(self):
         return self.name

@@ -37,7 +37,7 @@ def events(old=None, new=None, pending_pod=None):
 class Queue:
     """A scheduling queue with its handlers and its clock.
 
-    Pods are named; `at` moves the clock, with all that happens by itself.
+    Pods are referred to by name. `at` advances the clock and runs the ticks and flushes that fall due.
     """
 
     def __init__(self, *pods, gates="", configuration=None, objects=()):

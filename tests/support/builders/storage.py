@@ -1,7 +1,7 @@
-"""Storage objects in one line, for tests; sizes are in GiB.
+"""One-line builders of storage objects. Sizes are in GiB.
 
-The class `wait` binds a claim with its first pod, and no volume can be made for it; `make` lets the driver
-`csi.test` make one; `now` binds at once.
+There are three StorageClasses: `wait` binds static volumes when the first pod is scheduled, `make` provisions
+volumes with the driver `csi.test`, and `now` binds immediately.
 """
 
 from kubestow.models.kubernetes.storage import (

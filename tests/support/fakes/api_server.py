@@ -1,7 +1,7 @@
 """A small API server on loopback, with the endpoints and controllers needed to apply a plan.
 
-Objects are JSON values as in a manifest. What kubestow plans is checked where it arrives: a pod that is bound
-has to have room, volumes and devices by then, and no device belongs to two claims.
+Objects are JSON values, as in a manifest. The server checks each request: a pod must have free capacity,
+bound volumes and allocated devices when it is bound, and no device may belong to two claims.
 
 Sources: registry/core/pod/storage/eviction.go (429, 500 for several budgets), pkg/controller/resourceclaim,
 pkg/controller/volume/persistentvolume.
@@ -57,7 +57,7 @@ class ApiServer:
         self.objects = {}
         self.versions = {}
         self.log = []
-        self._looks = Counter()
+        self._reads = Counter()
         self._lock = Lock()
         for document in documents:
             if document["kind"] in PLURALS:
@@ -103,7 +103,7 @@ class ApiServer:
             return 200, item
         if method == "PATCH":
             return 200, self._patch(plural, key, item, subresource, content_type, body)
-        self._look(plural, key, item)
+        self._run_controllers(plural, key, item)
         return 200, self._find(plural, key)
 
     # -- paths and discovery --
@@ -233,11 +233,11 @@ class ApiServer:
             raise ApiError(409, f"pod {key} is already assigned to a node, or being deleted")
         item = deepcopy(item)
         item["spec"]["nodeName"] = node["metadata"]["name"]
-        self._check_room(node, item)
+        self._check_capacity(node, item)
         self._check_claims(item)
         self.objects["pods", key] = item
 
-    def _check_room(self, node, new_pod):
+    def _check_capacity(self, node, new_pod):
         name = node["metadata"]["name"]
         on_node = [pod for pod in self.all("Pod") if pod["spec"].get("nodeName") == name]
         running = [p for p in on_node if p.get("status", {}).get("phase") not in ("Succeeded", "Failed")]
@@ -271,18 +271,18 @@ class ApiServer:
             if not claim.get("allocation") or not (uid in users or grouped):
                 raise ApiError(500, f"resource claim {name} has no devices for the pod")
 
-    # -- controllers: things happen while somebody looks --
+    # -- controllers: they advance when an object is read --
 
-    def _look(self, plural, key, item):
-        if plural == "pods" and item["metadata"].get("deletionTimestamp") and self._ripe(plural, key):
+    def _run_controllers(self, plural, key, item):
+        if plural == "pods" and item["metadata"].get("deletionTimestamp") and self._is_due(plural, key):
             del self.objects[plural, key]
             self._free_claims(item["metadata"]["uid"])
         if plural == "persistentvolumeclaims" and not _is_bound(item):
             self._bind_volume(key, item)
 
-    def _ripe(self, plural, key):
-        self._looks[plural, key] += 1
-        return self._looks[plural, key] >= READS_UNTIL_DONE
+    def _is_due(self, plural, key):
+        self._reads[plural, key] += 1
+        return self._reads[plural, key] >= READS_UNTIL_DONE
 
     def _free_claims(self, uid):
         for claim in self.all("ResourceClaim"):
@@ -304,7 +304,7 @@ class ApiServer:
             None,
         )
         node = meta.get("annotations", {}).get("volume.kubernetes.io/selected-node")
-        if (volume is None and node is None) or not self._ripe("persistentvolumeclaims", key):
+        if (volume is None and node is None) or not self._is_due("persistentvolumeclaims", key):
             return
         if volume is None:
             volume = f"pvc-{meta['uid']}"

@@ -1,6 +1,6 @@
 """Random rounds in which pods claim devices, on top of every other constraint family.
 
-In the mix by construction: devices of a node, of a zone, of all nodes; some that differ in what a constraint
+The rounds include devices of a node, of a zone, of all nodes; some that differ in what a constraint
 compares, or lack it; taints; partitions whose counters are in their slice or in one of their own; devices
 that are shared by capacity, some of it taken; claims for exact numbers, for all devices, for the first of
 several that can be had; claims of one pod, of several, of a pod group, allocated before and then held by
@@ -103,8 +103,8 @@ def mixed(rng, size, name, *, max_devices=MAX_DEVICES):
 class _DeviceGenerator(Choices):
     def __init__(self, rng, bare, max_devices):
         super().__init__(rng, KINDS)
-        self.bare = bare
-        self.left = max_devices
+        self.base = bare
+        self.remaining = max_devices
         self.objects = []
         self.stock = {}
         self.free = {}
@@ -117,29 +117,29 @@ class _DeviceGenerator(Choices):
         self.objects.append(device_class("fine", f'device.driver == "{DRIVER}" && {self._model("a")}'))
         if self.uses("extended"):
             self.objects.append(device_class("served", f'device.driver == "{DRIVER}"', serves=GPU))
-        for node in self.bare.nodes:
+        for node in self.base.nodes:
             self._local(node.name)
         self._network()
         if self.uses("rules"):
             self.objects.append(taint_rule("rule", "worn", "NoSchedule", device=self.pick("g0", "g1")))
-        self.groups = {group.key: group for group in self.bare.pod_groups}
+        self.groups = {group.key: group for group in self.base.pod_groups}
         self.pool = self._common() if self.uses("common") or self.uses("idle") else []
-        pods = tuple(self._pod(pod) for pod in self.bare.pods)
+        pods = tuple(self._pod(pod) for pod in self.base.pods)
         fields = {"pod_groups": tuple(self.groups.values())}
         parts = {field: [] for field in FIELDS.values()}
         for item in self.objects:
             parts[FIELDS[type(item)]].append(item)
         fields |= {field: tuple(items) for field, items in parts.items() if items}
-        return replace(self.bare, pods=pods, **fields)
+        return replace(self.base, pods=pods, **fields)
 
     # -- devices --
 
     def _local(self, node):
-        if self.uses("partitions") and self.left >= 3 and self.chance(0.5):
+        if self.uses("partitions") and self.remaining >= 3 and self.chance(0.5):
             self._partitions(node)
             return
-        number = min(self.left, self.pick(0, 1, 2, 2, 3))
-        self.left -= number
+        number = min(self.remaining, self.pick(0, 1, 2, 2, 3))
+        self.remaining -= number
         devices = [self._device(f"g{k}") for k in range(number)]
         if self.uses("per device") and devices and self.chance(0.6):
             places = [self.pick({"nodeName": node}, {"nodeName": node}, {"allNodes": True}) for _ in devices]
@@ -154,7 +154,7 @@ class _DeviceGenerator(Choices):
 
     def _partitions(self, node):
         """A card that is taken as a whole, or in halves."""
-        self.left -= 3
+        self.remaining -= 3
         takes = {"full": "4", "half-0": "2", "half-1": self.pick("2", "2", "3")}
         devices = [
             self._device(f"{name}", takes={"card": {"memory": amount}}) for name, amount in takes.items()
@@ -168,12 +168,12 @@ class _DeviceGenerator(Choices):
         self.stock[node] = [(node, device) for device in self.rng.sample(devices, 1)]
 
     def _network(self):
-        number = min(self.left, self.pick(1, 2)) if self.uses("network") else 0
+        number = min(self.remaining, self.pick(1, 2)) if self.uses("network") else 0
         if not number:
             return
-        self.left -= number
+        self.remaining -= number
         devices = [self._device(f"n{k}") for k in range(number)]
-        zones = [node.metadata.labels.get(KEYS["zone"]) for node in self.bare.nodes]
+        zones = [node.metadata.labels.get(KEYS["zone"]) for node in self.base.nodes]
         where = self.pick({"nodeSelector": zone(self.pick(*zones) or "z1")}, {"allNodes": True})
         self.objects.append(slice_("net", *devices, **where))
 
@@ -204,9 +204,9 @@ class _DeviceGenerator(Choices):
         guard = f'"{DRIVER}" in device.attributes && "model" in device.attributes["{DRIVER}"]'
         return f"{guard} && {expression}"
 
-    # -- what is asked for --
+    # -- requests --
 
-    def _wanted(self, admin=True):
+    def _claim_spec(self, admin=True):
         """Choose what a claim asks for: requests and constraints."""
         requests = [self._request(f"r{k}", admin) for k in range(self.pick(1, 1, 1, 1, 2))]
         fields = {}
@@ -221,9 +221,9 @@ class _DeviceGenerator(Choices):
 
     def _request(self, name, admin):
         if self.uses("first") and self.chance(0.6):
-            alternatives = [self._want() for _ in range(self.pick(2, 2, 3))]
+            alternatives = [self._request_spec() for _ in range(self.pick(2, 2, 3))]
             if self.chance(0.6):
-                # the last one can be had easily: what comes before is what is wanted
+                # the last alternative is easy to satisfy, and the first one is demanding
                 alternatives[-1] = ((), {"of": "gpu", "tolerate": ("worn", "slow")})
                 alternatives[0][1].update(count=2, mode=None)
             return first_of(
@@ -233,12 +233,12 @@ class _DeviceGenerator(Choices):
                     for k, (e, request_fields) in enumerate(alternatives)
                 ),
             )
-        expressions, request_fields = self._want()
+        expressions, request_fields = self._request_spec()
         if admin and self.uses("admin") and self.chance(0.4):
             request_fields["admin"] = True
         return request(name, *expressions, **request_fields)
 
-    def _want(self):
+    def _request_spec(self):
         fine = "fine" if self.uses("models") else "gpu"
         request_fields = {"of": self.pick("gpu", "gpu", "gpu", fine)}
         expressions = (
@@ -263,22 +263,22 @@ class _DeviceGenerator(Choices):
             if self.uses("idle") and self.chance(0.6) and self._idle(name):
                 names.append(name)
             elif self.uses("common"):
-                requests, fields = self._wanted()
+                requests, fields = self._claim_spec()
                 self.objects.append(claim(name, *requests, **fields))
                 names.append(name)
         return names
 
     def _idle(self, name):
         """Add a claim that has its devices already, reserved for no pod, a waiting one or a running one."""
-        node = self.pick(*(node.name for node in self.bare.nodes))
+        node = self.pick(*(node.name for node in self.base.nodes))
         allocation = self._take(node)
         if allocation is None:
             return False
         pending = [
-            pod.name for pod in self.bare.pods if not pod.spec.node_name and pod.namespace == "default"
+            pod.name for pod in self.base.pods if not pod.spec.node_name and pod.namespace == "default"
         ]
         running = [
-            pod.name for pod in self.bare.pods if pod.spec.node_name == node and pod.namespace == "default"
+            pod.name for pod in self.base.pods if pod.spec.node_name == node and pod.namespace == "default"
         ]
         users = self.pick([], [], self.rng.sample(pending, 1) if pending else [], running[:1])
         self.objects.append(claim(name, request("r"), has=[allocation], at=node, users=users))
@@ -341,7 +341,7 @@ class _DeviceGenerator(Choices):
         sources += ["group"] * 2 if self.groups else []
         entries = []
         for source in (self.pick(*sources) for _ in range(self.pick(1, 1, 1, 1, 2))):
-            entries.append((source, self.pick(*self.pool) if source == "common" else self._wanted()))
+            entries.append((source, self.pick(*self.pool) if source == "common" else self._claim_spec()))
         return entries
 
     def _entry(self, pod, entry, source, content):

@@ -1,6 +1,6 @@
 """Random rounds of the other families, with binding limits on evictions.
 
-In the mix by construction: no evictions at all, one, two; no violation, one; pods that stay by a label, by
+The rounds include no evictions at all, one, two; no violation, one; pods that stay by a label, by
 their namespace, or both; beside budgets and guards, groups that are evicted whole, and every other family.
 """
 

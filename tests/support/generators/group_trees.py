@@ -1,6 +1,6 @@
 """Random rounds with trees of groups, on top of every other constraint family.
 
-In the mix by construction: two to four PodGroups below one or two roots, with a level between or not;
+The rounds include two to four PodGroups below one or two roots, with a level between or not;
 policies of both kinds on every level, some that cannot be met; racks nested in blocks, or crossing rows; keys
 on every level, in the order of the domains and against it; running members in one block, in several, off the
 key; children that no pod names; PodGroups outside the tree beside it; members of one priority, or at odds.
@@ -56,18 +56,18 @@ class TreeGenerator(Choices):
 
     def __init__(self, rng, bare):
         super().__init__(rng, KINDS)
-        self.bare = bare
+        self.base = bare
 
     def snapshot(self):
         """Return the round with its trees."""
         self.leaves = ["w", "x", "y", "z"][: self.pick(2, 2, 3, 4)]
         self.count = dict.fromkeys(self.leaves, 0)
         self.level = self.pick(0, 1, 5)
-        pods = tuple(self._pod(pod) for pod in self.bare.pods)
+        pods = tuple(self._pod(pod) for pod in self.base.pods)
         return replace(
-            self.bare,
+            self.base,
             kube_version=KubeVersion.V1_37,
-            nodes=tuple(self._node(k, node) for k, node in enumerate(self.bare.nodes)),
+            nodes=tuple(self._node(k, node) for k, node in enumerate(self.base.nodes)),
             pods=pods,
             pod_groups=tuple(self._groups()),
             composite_pod_groups=tuple(self._composites()),

@@ -1,6 +1,6 @@
 """Random rounds with pod groups, on top of every other constraint family.
 
-In the mix by construction: two groups beside plain pods; gangs that cannot start, that may, and that run
+The rounds include two groups beside plain pods; gangs that cannot start, that may, and that run
 already; running members in one rack, in several, off the key; gated members; groups that wait for their
 object or for members; racks nested in blocks, or crossing rows; preferred keys; groups that expect more
 members than there are; replicas of one group of a Workload; members of different priorities and sizes.
@@ -60,7 +60,7 @@ class GroupGenerator(Choices):
 
     def __init__(self, rng, bare):
         super().__init__(rng, KINDS)
-        self.bare = bare
+        self.base = bare
 
     def snapshot(self):
         """Return the round with its groups."""
@@ -69,17 +69,17 @@ class GroupGenerator(Choices):
         self.levels = {}
         self.chosen = {}
         self.count = dict.fromkeys(self.names, 0)
-        pods = tuple(self._pod(pod) for pod in self.bare.pods)
+        pods = tuple(self._pod(pod) for pod in self.base.pods)
         specs = {
             name: self._rules(name) for name in self.names if not (self.uses("waiting") and self.chance(0.3))
         }
-        nodes = tuple(self._node(k, node) for k, node in enumerate(self.bare.nodes))
+        nodes = tuple(self._node(k, node) for k, node in enumerate(self.base.nodes))
         if self.replicas:
             templates = [{"name": name, **spec} for name, spec in specs.items()]
-            return replace(self.bare, nodes=nodes, pods=pods, workloads=(workload("w", *templates),))
+            return replace(self.base, nodes=nodes, pods=pods, workloads=(workload("w", *templates),))
         version = "v1beta1" if self.chance(0.1) else "v1alpha2"
         groups = tuple(self._group(name, spec, version) for name, spec in specs.items())
-        return replace(self.bare, nodes=nodes, pods=pods, pod_groups=groups)
+        return replace(self.base, nodes=nodes, pods=pods, pod_groups=groups)
 
     def _node(self, k, node):
         labels = {RACK: f"r{k % 2 + 1}"} if not self.chance(0.15) else {RACK: f"r{self.pick(1, 2)}"}

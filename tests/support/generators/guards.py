@@ -1,6 +1,6 @@
 """Random rounds in which budgets and guards are contested by several priority levels (KEP-4664).
 
-In the mix by construction: full nodes; two or three levels of pending pods, with guards at, between and above
+The rounds include full nodes; two or three levels of pending pods, with guards at, between and above
 them; several budgets, also two over one pod; pods at a guard's value that fit without an eviction, and ones
 that never preempt; a gang in one rack; disruptions already paid for; victims that a spread constraint counts.
 """

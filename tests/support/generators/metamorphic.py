@@ -41,7 +41,7 @@ def shuffled(documents, rng):
     return rng.sample(documents, len(documents))
 
 
-# -- other names --
+# -- renaming --
 
 
 def renamed(documents, rng):
@@ -81,7 +81,7 @@ def _replaced(value, names):
     return value
 
 
-# -- more of everything --
+# -- scaling --
 
 
 def scaled(documents, rng):
@@ -110,7 +110,7 @@ def _scale(amounts, more):
             amounts[name] = f"{total}m" if name == "cpu" else str(total)
 
 
-# -- what is of no use --
+# -- irrelevant objects --
 
 
 def padded(documents, rng):

@@ -7,7 +7,7 @@ from support.builders.devices import claim, device_class, gpu, model, request, s
 
 
 def moves_round(seed, *, waiting):
-    """Draw a round; with `waiting` there are pods that want to get in."""
+    """Draw a round; with `waiting` it also has pending pods."""
     rng = random.Random(f"moves/{seed}")
     free = {name: rng.choice([2, 3, 4]) for name in "abc"[: rng.randint(2, 3)]}
     nodes = [node(name, zone=rng.choice("xy"), cpu=str(cpu), memory="8Gi") for name, cpu in free.items()]

@@ -1,6 +1,6 @@
 """Random configurations on top of any round: profiles with plugins and points switched off, gates off.
 
-In the mix by construction: one to three profiles, with the pods of a class split over them; whole plugins
+The rounds include one to three profiles, with the pods of a class split over them; whole plugins
 off, single points of a plugin off, `*` at a point or at multiPoint, an order of filters of its own; arguments
 of NodeResourcesFit, NodeAffinity, InterPodAffinity and PodTopologySpread. What kube-scheduler does not start
 with is left out: something sorts and binds.

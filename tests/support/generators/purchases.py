@@ -1,6 +1,6 @@
 """Tiny provisioning rounds, and an exhaustive search over their purchases.
 
-In the mix by construction: one group in two zones, or two groups; limits, stock and least numbers; spread
+The rounds include one group in two zones, or two groups; limits, stock and least numbers; spread
 over nodes and zones with and without minDomains, affinity and anti-affinity of pods among themselves and
 with what runs, DaemonSets' pods on the new nodes (some that others count or avoid, some without room),
 devices of new nodes, gangs with and without a topology, two priorities, a limit of the price.
@@ -69,7 +69,6 @@ def tiny_purchase(seed):
         users = [k for k in range(len(pending)) if draw.chance(0.6)]
         more += [device_class("gpu"), *(claim(f"c{k}", request("r")) for k in users)]
         pending = [_using(item, f"c{k}") if k in users else item for k, item in enumerate(pending)]
-        pending = [item.claim_from("one") if False else item for item in pending]
     snapshot = cluster(*existing, *running, *pending, *more, name=f"purchase-{seed}")
     if draw.uses("daemons"):
         snapshot = replace(snapshot, daemon_sets=(_daemons(draw),))

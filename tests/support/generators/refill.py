@@ -1,6 +1,6 @@
 """Random rounds for refill search: only room, budgets, guards and spread constraints tie their pods together.
 
-In the mix by construction: nodes of one size and of several, with a second resource that is nearly as scarce;
+The rounds include nodes of one size and of several, with a second resource that is nearly as scarce;
 victims whose usage of the two is not in proportion; budgets that overlap, also with nothing left; guards at
 and above the priorities of the pods that wait; large pods that need two victims; pods that never preempt;
 victims that are too important for some of those that come; a spread constraint over zones or hosts.

@@ -4,7 +4,7 @@ The core is a function of a `random.Random`, so that a sweep over seeds is the s
 hypothesis may steer the very same core (`tiny_rounds`, `small_rounds`). A tiny round can be searched
 exhaustively (up to 4 nodes, 5 pending pods, a few victims); a small one cannot, but is solved in a moment.
 
-In the mix by construction: constraints that differ only in maxSkew, or only in the nodes that take part;
+The rounds include constraints that differ only in maxSkew, or only in the nodes that take part;
 selectors that do not match their own pod; matching pods without the constraint; nodes without the key; pods
 under two budgets; disruptions already paid for; guarded victims; pods that terminate; self affinity.
 """
@@ -81,7 +81,7 @@ small_rounds = _steered(SMALL, "small")
 def generate(rng, size, name, *, frequency=1.0):
     """Make a round of a size: nodes, running pods, pending pods, budgets.
 
-    `frequency` scales how often each family is used, for rounds whose point is another one.
+    `frequency` scales the share of each family, for rounds that focus on another feature.
     """
     return _Generator(rng, size, frequency).round(name)
 
@@ -117,7 +117,7 @@ class _Generator:
     def _nodes(self):
         count = self.pick(*self.size.nodes)
         zones = ZONES[: self.rng.randint(1, 3)]
-        builders, self.rooms = [], {}
+        builders, self.free_capacity = [], {}
         for k in range(count):
             name = f"n{k + 1}"
             cores = self.rng.randint(1, self.cores)
@@ -138,7 +138,7 @@ class _Generator:
                 item = item.taint("busy", effect="PreferNoSchedule")
             if self.uses("extended") and self.chance(0.7):
                 item = item.offer({GPU: str(self.rng.randint(1, 2))})
-            self.rooms[name] = [cores * 1000, slots]
+            self.free_capacity[name] = [cores * 1000, slots]
             builders.append(item)
         return builders
 
@@ -148,12 +148,12 @@ class _Generator:
         builders = []
         for k in range(self.pick(*self.size.running)):
             milli = self.pick(0, 500, 1000, 1000, 2000)
-            fitting = [n for n, (cpu, slots) in self.rooms.items() if cpu >= milli and slots]
+            fitting = [n for n, (cpu, slots) in self.free_capacity.items() if cpu >= milli and slots]
             # now and then a node is over-committed, as after a change of its allocatable
             if not fitting or self.chance(0.03):
-                fitting = list(self.rooms)
+                fitting = list(self.free_capacity)
             name = self.pick(*fitting)
-            free_capacity = self.rooms[name]
+            free_capacity = self.free_capacity[name]
             free_capacity[0] -= milli
             free_capacity[1] -= 1
             item = self._labelled(f"v{k}").on(name).started(self.rng.randint(1, 9))
@@ -205,16 +205,16 @@ class _Generator:
         if self.uses("taints") and self.chance(0.5):
             item = item.tolerate("dedicated", self.pick("a", "b", None))
         if self.uses("node affinity") and self.chance(0.6):
-            item = self._placed(item)
+            item = self._with_node_constraint(item)
         if self.uses("fallback"):
-            item = self._tried(item)
+            item = self._with_failed_attempt(item)
         if self.uses("spread") and self.chance(0.8):
             for name in self.pick(("zone",), ("zone",), ("hostname",), ("zone", "hostname")):
                 item = self._spread(item, name)
         if self.uses("affinity") and self.chance(0.7):
             item = self._affinity(item)
         if self.uses("wishes"):
-            item = self._wishing(item)
+            item = self._with_soft_constraints(item)
         return item
 
     def _variant(self, base):
@@ -241,12 +241,12 @@ class _Generator:
     def _port(self, item):
         return item.host_port(self.pick(80, 80, 443), ip=self.pick(None, None, "10.0.0.1", "10.0.0.2"))
 
-    def _placed(self, item):
+    def _with_node_constraint(self, item):
         if self.chance(0.5):
             return item.select(disk=self.pick("ssd", "hdd"))
         return item.nodes("zone", self.pick("In", "NotIn"), self.pick(*ZONES))
 
-    def _tried(self, item):
+    def _with_failed_attempt(self, item):
         outcome = self.rng.random()
         if outcome < 0.8:
             item = item.unschedulable()
@@ -304,15 +304,15 @@ class _Generator:
             return item.anti(name, other, **scope)
         return item.affinity("zone", other).anti("hostname")
 
-    def _wishing(self, item):
+    def _with_soft_constraints(self, item):
         labels = {"app": self.pick(*self.apps)}
         weight = self.pick(1, 10, 100)
         if self.chance(0.5):
-            item = item.wish_nodes(self.pick(5, 50), "disk", "In", self.pick("ssd", "hdd"))
+            item = item.prefer_nodes(self.pick(5, 50), "disk", "In", self.pick("ssd", "hdd"))
         if self.chance(0.4):
-            item = item.wish_beside(weight, self.pick("zone", "hostname"), labels)
+            item = item.prefer_affinity(weight, self.pick("zone", "hostname"), labels)
         if self.chance(0.4):
-            item = item.wish_apart(weight, self.pick("zone", "hostname"), labels)
+            item = item.prefer_anti(weight, self.pick("zone", "hostname"), labels)
         if self.chance(0.4):
             item = item.spread("zone", when="ScheduleAnyway", max_skew=self.pick(1, 2), select=labels)
         return item

@@ -1,6 +1,6 @@
 """Random rounds in which pods have volumes, on top of every other constraint family.
 
-In the mix by construction: volumes that only some claims can take, of different sizes on one node; claims
+The rounds include volumes that only some claims can take, of different sizes on one node; claims
 that several pods use; volumes that are made where a zone or free storage allows; limits, also exceeded ones;
 disks; ReadWriteOncePod claims in use; volumes attached without a pod; volumes reserved for a claim; selected
 nodes.
@@ -66,7 +66,7 @@ def volume_round(rng, size, name):
 class _VolumeGenerator(Choices):
     def __init__(self, rng, bare):
         super().__init__(rng, KINDS)
-        self.bare = bare
+        self.base = bare
         self.nodes = [node.name for node in bare.nodes]
         self.storage = [WAIT, MAKE, NOW, storage_class("both", zones=self.pick(None, ZONES[:1], ZONES[1:]))]
         self.recipes = {}
@@ -78,14 +78,14 @@ class _VolumeGenerator(Choices):
         for space in ("default", "other"):
             for name in self.pool:
                 self._pooled(name, space)
-        pods = tuple(self._pod(pod) for pod in self.bare.pods)
+        pods = tuple(self._pod(pod) for pod in self.base.pods)
         self._free_volumes()
         self._nodes()
         parts = {field: [] for field in FIELDS.values()}
         for item in self.storage:
             parts[FIELDS[type(item)]].append(item)
         fields = {field: tuple(items) for field, items in parts.items() if items}
-        return replace(self.bare, pods=pods, **fields)
+        return replace(self.base, pods=pods, **fields)
 
     # -- claims that several pods may use --
 
@@ -155,10 +155,10 @@ class _VolumeGenerator(Choices):
         if kind == "bound":
             self._bound(name, pod.namespace)
         else:
-            self._wanted(name, pod.namespace, kind, details[0])
+            self._unbound_claim(name, pod.namespace, kind, details[0])
         return {"persistentVolumeClaim": {"claimName": name}}
 
-    def _wanted(self, name, space, kind, size):
+    def _unbound_claim(self, name, space, kind, size):
         details = {}
         if self.chance(0.15):
             details["select"] = {"media": "ssd"}

@@ -1,6 +1,6 @@
 """Random rounds with groups that are evicted whole (KEP-5710, disruptionMode), in the way of pods and gangs.
 
-In the mix by construction: two such groups over one node or several, also as replicas of a Workload, with
+The rounds include two such groups over one node or several, also as replicas of a Workload, with
 members of one priority or two, some of them terminating, and with more members that wait; running pods beside
 them; pods and gangs of two or three levels as preemptors, some that never preempt or that fit on one node
 only; a spread constraint or an anti-affinity that counts members; budgets over members, over others and over

@@ -1,9 +1,8 @@
-"""Every allocation that the claims of a pod could get on a node, by any allocator.
+"""Enumerate every allocation that a pod's claims could get on a node, under any allocator.
 
-What a device may serve is read from the objects as served, what is allocated from the framework's state, and
-an allocation counts where `framework.dra.checker` finds no fault in it: nothing here knows the allocator, or
-an encoder. Of devices that nothing tells apart (one slice, equal content and taints) the first free ones are
-taken, in order.
+Device properties come from the API objects, and current usage from the framework's state. An allocation is
+valid if `framework.dra.checker` accepts it; neither the allocator nor an encoder is used. Equivalent devices
+(same slice, content and taints) are used in order, starting with the first free one.
 """
 
 from itertools import combinations_with_replacement, product
@@ -25,15 +24,15 @@ class AllocationEnumerator:
         self.index = device_index(cluster)
         self._checker = Checker(cluster.snapshot)
         self._served = self._checker.devices
-        self._known = {}
-        self._taken = {}
+        self._static_cache = {}
+        self._consumption_cache = {}
         if self.index is not None:
             _ = self.index.specs  # puts taints on the devices
             devices = self.index.inventory.devices
             self._device = {}
             for device in sorted(devices, key=lambda d: d.slice.generation):
                 self._device[device.id] = device
-            self._like = {d.id: self._look(d) for d in devices}
+            self._signatures = {d.id: self._signature(d) for d in devices}
 
     def of(self, state, pod, node):
         """Return the ways in which the claims of a pod that have no devices yet can get them on a node.
@@ -57,7 +56,9 @@ class AllocationEnumerator:
             unallocated[f"{info.key}-extended-resources"] = claim_for(info.pod, resources)
         options = [self._of_claim(state, key, claim, node) for key, claim in unallocated.items()]
         candidates = (dict(zip(unallocated, chosen, strict=True)) for chosen in product(*options))
-        return [new_allocations for new_allocations in candidates if self._holds(state, new_allocations)]
+        return [
+            new_allocations for new_allocations in candidates if self._is_feasible(state, new_allocations)
+        ]
 
     # -- one claim --
 
@@ -74,11 +75,11 @@ class AllocationEnumerator:
     def _static(self, state, claim, node):
         """Return what selectors, taints and constraints allow: lists of (request, want, device id)."""
         key = (claim.model_dump_json(), node, self._shares_now(state, claim))
-        if key not in self._known:
+        if key not in self._static_cache:
             choices = [self._of_request(state, request, node) for request in claim.requests]
             lists = [sum(chosen, ()) for chosen in product(*choices)]
-            self._known[key] = [results for results in lists if self._sound(claim, results, node)]
-        return self._known[key]
+            self._static_cache[key] = [results for results in lists if self._is_valid(claim, results, node)]
+        return self._static_cache[key]
 
     def _of_request(self, state, request, node):
         alternatives = [(request.name, request.exactly)] if request.exactly is not None else []
@@ -92,7 +93,9 @@ class AllocationEnumerator:
             ]
             if device_request.allocation_mode == "All":
                 eligible = [
-                    id_ for id_ in eligible if not self._shared(id_) or self._room(state, device_request, id_)
+                    id_
+                    for id_ in eligible
+                    if not self._shared(id_) or self._has_capacity(state, device_request, id_)
                 ]
                 yield tuple((name, device_request, id_) for id_ in eligible)
             else:
@@ -100,7 +103,7 @@ class AllocationEnumerator:
                     if all(chosen.count(id_) == 1 or self._shared(id_) for id_ in chosen):
                         yield tuple((name, device_request, id_) for id_ in chosen)
 
-    def _sound(self, claim, results, node):
+    def _is_valid(self, claim, results, node):
         """Whether the checker finds no fault, with nothing else allocated; and devices come in order."""
         if not results:
             return False
@@ -133,16 +136,16 @@ class AllocationEnumerator:
     def _amounts(self, device_request, id_):
         requested = device_request.capacity.requests if device_request.capacity is not None else {}
         key = id_, tuple(requested.items())
-        if key not in self._taken:
-            self._taken[key] = consumption(self._device[id_].spec, id_[0], requested)
-        return self._taken[key]
+        if key not in self._consumption_cache:
+            self._consumption_cache[key] = consumption(self._device[id_].spec, id_[0], requested)
+        return self._consumption_cache[key]
 
-    # -- what others have --
+    # -- usage by other claims --
 
     def _shared(self, id_):
         return self._served.shared(self._device[id_].spec)
 
-    def _room(self, state, device_request, id_):
+    def _has_capacity(self, state, device_request, id_):
         """Whether a shared device has enough left."""
         amounts = self._amounts(device_request, id_)
         if amounts is None:
@@ -170,7 +173,7 @@ class AllocationEnumerator:
             for result in allocation.results
         )
 
-    def _holds(self, state, new_allocations):
+    def _is_feasible(self, state, new_allocations):
         """Whether all claims together can have their devices now, and like devices come in order."""
         if not new_allocations:
             return True
@@ -180,9 +183,9 @@ class AllocationEnumerator:
             for _ in checker_sums.faults(self._served, {**in_use, **new_allocations}, list(new_allocations))
         ):
             return False
-        return self._in_one_step(state, new_allocations) and self._in_order(state, new_allocations)
+        return self._are_compatible(state, new_allocations) and self._in_order(state, new_allocations)
 
-    def _in_one_step(self, state, new_allocations):
+    def _are_compatible(self, state, new_allocations):
         """Whether a pod's claims are compatible with each other, with `adminAccess` counted as any other.
 
         What `adminAccess` gets is not taken from other claims, but it has to be there; and what it was given
@@ -218,18 +221,18 @@ class AllocationEnumerator:
     def _in_order(self, state, new_allocations):
         """Whether equivalent devices are used in order, starting with the first free one."""
         free = {}
-        for id_, signature in self._like.items():
+        for id_, signature in self._signatures.items():
             if not self._shared(id_) and not state.claims.in_use(self._device[id_].identity):
                 free.setdefault(signature, []).append(id_)
         for allocation in new_allocations.values():
             for result in allocation.results:
                 if result.admin or self._shared(result.id):
                     continue
-                if free[self._like[result.id]].pop(0) != result.id:
+                if free[self._signatures[result.id]].pop(0) != result.id:
                     return False
         return True
 
-    def _look(self, device):
+    def _signature(self, device):
         """Return the properties that distinguish a device from others in its slice."""
         spec = device.spec.model_copy(update={"name": ""})
         taints = tuple((t.key, t.value, t.effect) for t in device.taints)

@@ -1,7 +1,7 @@
-"""Whether a drain is possible, by trying every order on tiny clusters: framework and rules, no solver.
+"""Decide whether a tiny cluster can be drained by trying every order, without a solver.
 
-A moment is where each pod is: on a node, or gone from one and not yet bound; pods that terminate have gone
-before. From each moment everything that may happen next is tried, and each moment is tried once.
+A state records whether each pod is on a node, or evicted and not yet rebound. Pods that are terminating in
+the input count as gone. The search tries every next step from each state, and visits each state once.
 """
 
 from kubestow.framework.build import build_cluster
@@ -25,14 +25,14 @@ class DrainOracle:
         added = with_replacements(snapshot, [before.pods[i].key for i in to_move])
         self.cluster = build_cluster(added.snapshot)
         index = self.cluster.pod_index
-        self.new_of = {index[old]: index[new] for old, new in added.replacement.items()}
-        self.olds = sorted(self.new_of)
+        self.replacement = {index[old]: index[new] for old, new in added.replacement.items()}
+        self.originals = sorted(self.replacement)
 
     def possible(self):
         """Tell whether any order empties the nodes, breaks no budget and leaves no pod out."""
         if self.blocked:
             return False
-        start = tuple((self.cluster.pods[old].initial_node, False, False) for old in self.olds)
+        start = tuple((self.cluster.pods[old].initial_node, False, False) for old in self.originals)
         cordoned = frozenset() if self.rolling else self.nodes
         todo, seen = [(start, cordoned, frozenset())], set()
         while todo:
@@ -40,12 +40,12 @@ class DrainOracle:
             if drain_state in seen:
                 continue
             seen.add(drain_state)
-            if self._over(*drain_state):
+            if self._is_finished(*drain_state):
                 return True
             todo.extend(self._next(*drain_state))
         return False
 
-    def _over(self, places, cordoned, done):
+    def _is_finished(self, places, cordoned, done):
         if any(evicted for _, evicted, _ in places):
             return False
         if self.rolling:
@@ -54,12 +54,12 @@ class DrainOracle:
 
     def _next(self, places, cordoned, done):
         state = self._state(places)
-        for k, old in enumerate(self.olds):
+        for k, old in enumerate(self.originals):
             node, evicted, moved = places[k]
             if evicted:
-                new = self.new_of[old]
+                new = self.replacement[old]
                 for n in range(self.cluster.n_nodes):
-                    if n not in cordoned and self._takes(state, new, n):
+                    if n not in cordoned and self._accepts(state, new, n):
                         yield self._with(places, k, (n, False, True)), cordoned, done
             elif node in cordoned and self._budgets_hold(self._with(places, k, (node, True, moved))):
                 yield self._with(places, k, (node, True, moved)), cordoned, done
@@ -80,19 +80,21 @@ class DrainOracle:
         cluster = self.cluster
         state = State(cluster)
         for i in cluster.bound:
-            if i not in self.new_of and not cluster.pods[i].terminating:
+            if i not in self.replacement and not cluster.pods[i].terminating:
                 state.place(i, cluster.pods[i].initial_node)
-        for old, (node, evicted, moved) in zip(self.olds, places, strict=True):
+        for old, (node, evicted, moved) in zip(self.originals, places, strict=True):
             if not evicted:
-                state.place(self.new_of[old] if moved else old, node)
+                state.place(self.replacement[old] if moved else old, node)
         return state
 
-    def _takes(self, state, new, node):
+    def _accepts(self, state, new, node):
         passes = framework_for(self.cluster, new).filter_node(state, new, node).ok
         return passes and nodes_for_member(self.cluster, state, new)[node]
 
     def _budgets_hold(self, places):
-        evicted = [self.cluster.pods[old] for old, place in zip(self.olds, places, strict=True) if place[1]]
+        evicted = [
+            self.cluster.pods[old] for old, place in zip(self.originals, places, strict=True) if place[1]
+        ]
         for budget in self.cluster.snapshot.pod_disruption_budgets:
             covered = [
                 info

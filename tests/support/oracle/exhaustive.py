@@ -1,26 +1,31 @@
 """Exhaustive search over the admissible plans of a tiny round: the reference for optimality.
 
-Depth first over the steps of a plan, with memory of the situations that were seen:
+The search is depth first over these steps, and visits each state once:
 
-    bind (class, node)     one more pod of a class of equal pods passes every filter there now, with any
-                           devices that its claims could have there (`allotments`)
-    mark v                 a running pod terminates: it holds all it held, but no longer counts for spread
-    leave v                a terminating pod is gone; it waits for its preemptor
-    deallocate c           a claim that is not reserved, or only for one pod that waits, loses its devices
+    bind (class, node)     a pod of the class passes every filter on the node, with any device allocation
+                           that its claims could get there (`allotments`)
+    mark v                 a running pod starts terminating: it keeps its resources, but no longer counts
+                           for topology spread
+    leave v                a terminating pod disappears, and now needs a preemptor
+    deallocate c           a claim that is unreserved, or reserved for one pending pod, loses its devices
 
-A situation in which no pod is marked and every pod that left has had a preemptor is a plan: a newcomer on its
-node, of strictly higher priority and allowed to preempt, bound after it left; a gang's only if the pod left
-before the first of the gang was bound. Of a group that is evicted whole it may be the node of any member.
-The priority does not matter for a pod that terminates in the input and is not stuck.
-Nothing here knows an encoder or an order search; it stands on the
-framework's state and filters, and on `valuation`, which also judges the rules of pod groups.
+A state is a plan if no pod is marked and every victim has a preemptor. A preemptor is bound to the victim's
+node after the victim left, has a strictly higher priority, and is allowed to preempt. There are three
+special cases:
 
-Limits on evictions (`models.eviction_limits`) are kept as they are written: who is named stays, and a branch
-ends where too many are gone.
+- A gang member is a preemptor only if the victim left before the gang's first member was bound.
+- For a group that is evicted whole, the preemptor may be on the node of any member.
+- Priority is ignored if the victim is terminating in the input and is not stuck.
 
-Three facts keep it quick, each of them a necessary condition: only a pod with some preemptor that can ever
-stand on its node may leave; a branch is left when even all reachable pods placed without another eviction
-would be no better than the best plan; mark and leave are one step for a pod that no spread constraint counts.
+Eviction limits (`models.eviction_limits`) apply directly: protected pods stay, and a branch ends when it has
+too many victims. The search uses only the framework's state and filters, and `valuation`, which also checks
+the rules of pod groups. It uses no encoder and no order search.
+
+Three reductions keep it fast without losing the optimum:
+
+- A pod may leave only if some possible preemptor can fit its node.
+- A branch is pruned if placing every remaining pod without further evictions would not beat the best plan.
+- Mark and leave are one step for a pod that no spread constraint counts.
 """
 
 from collections import Counter
@@ -52,7 +57,7 @@ class BestPlan:
     tiers: dict
     moves: tuple
     allocations: dict
-    situations: int
+    states: int
 
 
 def costs(tiers):
@@ -74,7 +79,7 @@ def all_tiers(cluster):
     """Return the tiers of every admissible plan of a round."""
     search = _Enumeration(cluster)
     search.visit()
-    return search.found
+    return search.plans
 
 
 def _leaves_by_itself(cluster, victim):
@@ -101,25 +106,25 @@ class _PlanSearch:
         self.moves = []
         self.seen = set()
         self.feasible = {}
-        self.ways = {}
+        self.allocation_cache = {}
         self.placed = {}
         self.allocations = {}
         groups = {}
         for i in cluster.pending:
-            if not self._never(i):
-                groups.setdefault(self._likeness(i) if by_class else i, []).append(i)
+            if not self._waits_for_group(i):
+                groups.setdefault(self._equivalence_key(i) if by_class else i, []).append(i)
         self.classes = list(groups.values())
         self.gangs = [self._gang(pods[0]) for pods in self.classes]
-        self.serving = {v: nodes_of_preemptors(cluster, v) for v in cluster.bound}
-        self.waiting = [len(pods) for pods in self.classes]
+        self.preemptor_nodes = {v: nodes_of_preemptors(cluster, v) for v in cluster.bound}
+        self.n_pending = [len(pods) for pods in self.classes]
         self.counts = [[0] * cluster.n_nodes for _ in self.classes]
-        self.reach = self._reach()
+        self.reachable = self._reachable_nodes()
         self.victims = [
-            v for v in cluster.bound if self._has_preemptor(v, self.waiting) and not self._is_spared(v)
+            v for v in cluster.bound if self._has_preemptor(v, self.n_pending) and not self._is_protected(v)
         ]
-        self.fate = [PRESENT] * len(self.victims)
-        self.begun = [frozenset()] * len(self.victims)
-        self.marks = [self._counts_for_spread(v) for v in self.victims]
+        self.status = [PRESENT] * len(self.victims)
+        self.started_gangs = [frozenset()] * len(self.victims)
+        self.needs_mark = [self._counts_for_spread(v) for v in self.victims]
         self.best = tiers_of(cluster, {}, (), prefer)
         self.best_costs = costs(self.best)
         self.best_moves, self.best_allocations = (), {}
@@ -128,11 +133,11 @@ class _PlanSearch:
 
     # -- facts about the round --
 
-    def _likeness(self, i):
+    def _equivalence_key(self, i):
         """Return a key that is equal for interchangeable pods."""
-        return self.devices.likeness(i), self.cluster.pods[i].pod.metadata.annotations.get("worth")
+        return self.devices.equivalence_key(i), self.cluster.pods[i].pod.metadata.annotations.get("worth")
 
-    def _reach(self):
+    def _reachable_nodes(self):
         """Return the nodes that each class can fit once all possible victims are gone."""
         cluster = self.cluster
         masks = [framework_for(cluster, pods[0]).static_mask(pods[0]) for pods in self.classes]
@@ -140,14 +145,14 @@ class _PlanSearch:
         for v in cluster.bound:
             info = cluster.pods[v]
             if any(
-                mask[n] and self._serves(pods[0], v)
+                mask[n] and self._may_preempt(pods[0], v)
                 for pods, mask in zip(self.classes, masks, strict=True)
-                for n in self.serving[v]
+                for n in self.preemptor_nodes[v]
             ):
                 free_capacity[:, info.initial_node] += cluster.usage[v]
         reachable = []
         for pods, mask in zip(self.classes, masks, strict=True):
-            request = np.array(self._checked(pods[0])).reshape(-1, 1)
+            request = np.array(self._filtered_request(pods[0])).reshape(-1, 1)
             fits = (request <= free_capacity) | (request == 0)
             for name in requested(cluster, pods[0]):
                 # devices may serve it where the node does not
@@ -155,7 +160,7 @@ class _PlanSearch:
             reachable.append(mask & fits.all(axis=0))
         return reachable
 
-    def _checked(self, pod):
+    def _filtered_request(self, pod):
         """Return the part of a pod's request that its profile's resource filter checks."""
         cluster, profile = self.cluster, self.cluster.profile(pod)
         if "NodeResourcesFit" not in profile.points["filter"]:
@@ -169,7 +174,7 @@ class _PlanSearch:
         amounts = zip(cluster.resources, cluster.pods[pod].request, strict=True)
         return [0 if name in ignored and "/" in name else amount for name, amount in amounts]
 
-    def _never(self, pod):
+    def _waits_for_group(self, pod):
         """Whether a pod waits for its group, whatever the cluster looks like."""
         group = group_of(self.cluster, pod)
         return group is not None and group.waits is not None
@@ -182,7 +187,7 @@ class _PlanSearch:
         topmost = Trees(self.cluster.snapshot).topmost_gang(group.key)
         return topmost or (group.index if group.min_count is not None else None)
 
-    def _serves(self, pod, victim):
+    def _may_preempt(self, pod, victim):
         preemptor = self.cluster.pods[pod]
         outranks = preemptor.priority > self.cluster.pods[victim].priority
         return preemptor.preempts and (outranks or victim in self.leaving) and self._queues_allow(pod, victim)
@@ -199,33 +204,33 @@ class _PlanSearch:
         """Whether a waiting pod could be a victim's preemptor; gangs in `begun` serve no further victims."""
         return any(
             waiting[c]
-            and any(self.reach[c][n] for n in self.serving[victim])
-            and self._serves(pods[0], victim)
+            and any(self.reachable[c][n] for n in self.preemptor_nodes[victim])
+            and self._may_preempt(pods[0], victim)
             and self.gangs[c] not in begun
             for c, pods in enumerate(self.classes)
         )
 
-    def _is_spared(self, victim):
+    def _is_protected(self, victim):
         """Whether a limit names the pod; one that terminates already is past that."""
         info, limits = self.cluster.pods[victim], self.cluster.snapshot.limits
         named = any(pods.matches(info.namespace, info.labels) for pods in limits.never)
         return named and not info.terminating
 
-    def _too_many(self):
+    def _exceeds_eviction_limit(self):
         """Whether more pods are on their way out, or gone, than may be evicted."""
         limit = self.cluster.snapshot.limits.evictions
         pods = self.cluster.pods
         evicted = sum(
             fate != PRESENT and not pods[v].terminating
-            for v, fate in zip(self.victims, self.fate, strict=True)
+            for v, fate in zip(self.victims, self.status, strict=True)
         )
         return limit is not None and evicted > limit
 
-    def _begun(self):
+    def _gangs_with_bound_member(self):
         """Return the gangs with a bound member."""
         bound = (
             g
-            for g, pods, remaining in zip(self.gangs, self.classes, self.waiting, strict=True)
+            for g, pods, remaining in zip(self.gangs, self.classes, self.n_pending, strict=True)
             if remaining < len(pods)
         )
         return frozenset(g for g in bound if g is not None)
@@ -241,23 +246,28 @@ class _PlanSearch:
 
     def visit(self):
         """Visit this state and all its successors."""
-        state_key = (tuple(map(tuple, self.counts)), tuple(self.fate), tuple(self.begun), self._bindings())
+        state_key = (
+            tuple(map(tuple, self.counts)),
+            tuple(self.status),
+            tuple(self.started_gangs),
+            self._bindings(),
+        )
         if state_key in self.seen:
             return
         self.seen.add(state_key)
-        if self._too_many() or not self._promising():
+        if self._exceeds_eviction_limit() or not self._can_improve():
             return
-        if MARKED not in self.fate and OWED not in self.fate:
+        if MARKED not in self.status and OWED not in self.status:
             self._consider()
         for c, pods in enumerate(self.classes):
-            if self.waiting[c]:
-                pod = pods[-self.waiting[c]]
+            if self.n_pending[c]:
+                pod = pods[-self.n_pending[c]]
                 for n in self._feasible(c, pod):
-                    for new_allocations in self._ways(c, pod, n):
+                    for new_allocations in self._possible_allocations(c, pod, n):
                         self._bind(c, pod, n, new_allocations)
-        begun = self._begun()
+        begun = self._gangs_with_bound_member()
         for k, v in enumerate(self.victims):
-            if self.fate[k] in (PRESENT, MARKED) and self._has_preemptor(v, self.waiting, begun):
+            if self.status[k] in (PRESENT, MARKED) and self._has_preemptor(v, self.n_pending, begun):
                 self._move(k, v)
         for claim in self.devices.idle(self.state):
             self._deallocate(claim)
@@ -267,7 +277,7 @@ class _PlanSearch:
 
     def _feasible(self, c, pod):
         """The nodes that pass every filter now, given where pods are, which terminate and what is bound."""
-        physical = tuple(min(fate, OWED) for fate in self.fate)
+        physical = tuple(min(fate, OWED) for fate in self.status)
         key = (c, tuple(map(tuple, self.counts)), physical, self._bindings())
         if key not in self.feasible:
             check = framework_for(self.cluster, pod).filter_node
@@ -275,57 +285,57 @@ class _PlanSearch:
             self.feasible[key] = [n for n in nodes if check(self.state, pod, n).ok]
         return self.feasible[key]
 
-    def _ways(self, c, pod, n):
+    def _possible_allocations(self, c, pod, n):
         """The devices that a pod's claims could have on a node now; nothing, once, for a pod without any."""
         key = (pod, n, self.devices.held(self.state))
-        if key not in self.ways:
-            self.ways[key] = self.allotments.of(self.state, pod, n)
-        return self.ways[key]
+        if key not in self.allocation_cache:
+            self.allocation_cache[key] = self.allotments.of(self.state, pod, n)
+        return self.allocation_cache[key]
 
     def _bind(self, c, pod, n, new_allocations):
-        fate = list(self.fate)
+        fate = list(self.status)
         self.state.place(pod, n, new_allocations)
-        self.waiting[c] -= 1
+        self.n_pending[c] -= 1
         self.counts[c][n] += 1
         self.placed[pod] = n
         self.allocations |= new_allocations
         self.moves.append(Bind(pod, n))
         for k, v in enumerate(self.victims):
             if (
-                self.fate[k] == OWED
-                and n in self.serving[v]
-                and self._serves(pod, v)
-                and self.gangs[c] not in self.begun[k]
+                self.status[k] == OWED
+                and n in self.preemptor_nodes[v]
+                and self._may_preempt(pod, v)
+                and self.gangs[c] not in self.started_gangs[k]
             ):
-                self.fate[k] = PAID
+                self.status[k] = PAID
         self.visit()
-        self.fate = fate
+        self.status = fate
         self.moves.pop()
         del self.placed[pod]
         for key in new_allocations:
             del self.allocations[key]
         self.counts[c][n] -= 1
-        self.waiting[c] += 1
+        self.n_pending[c] += 1
         self.state.take_back(pod)
 
     def _move(self, k, v):
         """Mark a victim, or let it leave, or both where marking means nothing."""
-        fate, begun, steps, before = self.fate[k], self.begun[k], len(self.moves), self.state
+        fate, begun, steps, before = self.status[k], self.started_gangs[k], len(self.moves), self.state
         self.state = before.copy()
         terminating = bool(self.state.terminating[v])
         if not terminating:
             self.state.mark(v)
             self.moves.append(Mark(v))
-        if terminating or not self.marks[k]:
+        if terminating or not self.needs_mark[k]:
             self.state.remove(v)
             self.moves.append(Leave(v))
-            self.fate[k], self.begun[k] = OWED, self._begun()
+            self.status[k], self.started_gangs[k] = OWED, self._gangs_with_bound_member()
         else:
-            self.fate[k] = MARKED
+            self.status[k] = MARKED
         self.visit()
         del self.moves[steps:]
         self.state = before
-        self.fate[k], self.begun[k] = fate, begun
+        self.status[k], self.started_gangs[k] = fate, begun
 
     def _deallocate(self, claim):
         before = self.state
@@ -336,30 +346,32 @@ class _PlanSearch:
         self.moves.pop()
         self.state = before
 
-    # -- what a plan is worth --
+    # -- objective values --
 
-    def _promising(self):
+    def _can_improve(self):
         """Whether placing all that is left, without another eviction, would beat the best plan."""
         for k, v in enumerate(self.victims):
-            begun = self.begun[k] if self.fate[k] == OWED else self._begun()
-            if self.fate[k] in (MARKED, OWED) and not self._has_preemptor(v, self.waiting, begun):
+            begun = self.started_gangs[k] if self.status[k] == OWED else self._gangs_with_bound_member()
+            if self.status[k] in (MARKED, OWED) and not self._has_preemptor(v, self.n_pending, begun):
                 return False
         pods = self.cluster.pods
         max_placed = Counter(pods[i].priority for i in self.placed)
         for c, members in enumerate(self.classes):
-            if self.reach[c].any():
-                max_placed[pods[members[0]].priority] += self.waiting[c]
+            if self.reachable[c].any():
+                max_placed[pods[members[0]].priority] += self.n_pending[c]
         min_evicted = Counter(
             (self.levels[k], pods[v].priority)
             for k, v in enumerate(self.victims)
-            if self.fate[k] != PRESENT and not pods[v].terminating
+            if self.status[k] != PRESENT and not pods[v].terminating
         )
         optimistic = {f"scheduled[priority={level}]": -count for level, count in max_placed.items()}
         optimistic |= {
             f"evicted[priority={level},victim={q}]": count for (level, q), count in min_evicted.items()
         }
         if self.cluster.snapshot.weight_by:
-            placeable = [i for c, members in enumerate(self.classes) if self.reach[c].any() for i in members]
+            placeable = [
+                i for c, members in enumerate(self.classes) if self.reachable[c].any() for i in members
+            ]
             optimistic |= {
                 f"weight[priority={p}]": -weight_of(self.cluster, placeable, p) for p in self.cluster.levels
             }
@@ -368,7 +380,7 @@ class _PlanSearch:
         return tuple(optimistic.get(name, 0) for name in self.names) < self.best_costs
 
     def _tiers(self):
-        evicted = {v for k, v in enumerate(self.victims) if self.fate[k] == PAID}
+        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PAID}
         return tiers_of(self.cluster, self.placed, evicted, self.prefer, self.allocations)
 
     def _consider(self):
@@ -383,8 +395,8 @@ class _Enumeration(_PlanSearch):
 
     def __init__(self, cluster):
         super().__init__(cluster, "none", by_class=True)
-        self.found, self.best_costs = [self.best], (float("inf"),)
+        self.plans, self.best_costs = [self.best], (float("inf"),)
 
     def _consider(self):
         if (tiers := self._tiers()) is not None:
-            self.found.append(tiers)
+            self.plans.append(tiers)

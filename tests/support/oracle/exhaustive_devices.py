@@ -1,8 +1,8 @@
-"""Claims in the exhaustive search: equal pods, claims that may be deallocated, equal situations.
+"""ResourceClaims in the exhaustive search: equivalent pods, deallocation and equivalent states.
 
-A claim is a pod's own where no other pod names it and it is neither allocated nor reserved in the input. Pods
-that differ only in claims of their own that ask for the same are one class, and in which of them which
-devices are does not matter.
+A claim is private if only one pod names it, and it is neither allocated nor reserved in the input. Pods that
+differ only in private claims with equal requests form one class, so it does not matter which of them gets
+which devices.
 """
 
 from kubestow.framework.dra.index import device_index
@@ -17,11 +17,11 @@ class Devices:
     def __init__(self, cluster, state):
         self.cluster = cluster
         self.index = device_index(cluster) if state.claims is not None else None
-        self.own = {} if self.index is None else self._own(state)
+        self.private_claims = {} if self.index is None else self._find_private_claims(state)
         numbers = {}
-        self._kind = {i: numbers.setdefault(self._look(i), len(numbers)) for i in cluster.pending}
+        self._kind = {i: numbers.setdefault(self._signature(i), len(numbers)) for i in cluster.pending}
 
-    def _own(self, state):
+    def _find_private_claims(self, state):
         users = {}
         for info in self.cluster.pods:
             for entry in info.pod.spec.resource_claims:
@@ -43,15 +43,15 @@ class Devices:
                 private_claims[i] = [key for key, _ in keys]
         return private_claims
 
-    def likeness(self, i):
+    def equivalence_key(self, i):
         """Return a number that is equal for pods of the queue which nothing can tell apart."""
         return self._kind[i]
 
-    def _look(self, i):
+    def _signature(self, i):
         info = self.cluster.pods[i]
-        if i not in self.own:
+        if i not in self.private_claims:
             return info.cls
-        specs = tuple(self.index.claims[key].spec.model_dump_json() for key in self.own[i])
+        specs = tuple(self.index.claims[key].spec.model_dump_json() for key in self.private_claims[i])
         return info.unit, signature(info, VolumeSignatures(self.cluster).of(i), specs)
 
     def idle(self, state):
@@ -61,7 +61,7 @@ class Devices:
         idle_keys = []
         for key in state.claims.allocations:
             consumers = state.claims.reserved.get(key, frozenset())
-            if not self._freed(key):
+            if not self._can_be_freed(key):
                 continue
             if len(consumers) <= 1 and all(
                 c in self.cluster.pending and state.node_of[c] < 0 for c in consumers
@@ -69,7 +69,7 @@ class Devices:
                 idle_keys.append(key)
         return idle_keys
 
-    def _freed(self, key):
+    def _can_be_freed(self, key):
         """Whether PostFilter runs for a pod that names the claim; for any pod where none does."""
         cluster = self.cluster
         frees = {
@@ -78,10 +78,10 @@ class Devices:
             )
             for name, p in cluster.profiles.items()
         }
-        naming = [i for i in cluster.pending if key in self._named(i)]
+        naming = [i for i in cluster.pending if key in self._claim_keys(i)]
         return any(frees[cluster.pods[i].scheduler] for i in naming) if naming else any(frees.values())
 
-    def _named(self, i):
+    def _claim_keys(self, i):
         try:
             return {claim.key for claim in self.index.claims_of(i)}
         except ClaimProblem:
@@ -98,7 +98,7 @@ class Devices:
         volumes = () if state.volumes is None else state.volumes.bindings()
         if self.index is None:
             return volumes
-        private_keys = {key for keys in self.own.values() for key in keys}
+        private_keys = {key for keys in self.private_claims.values() for key in keys}
         private_keys |= {f"{self.cluster.pods[i].key}-extended-resources" for i in placed}
         rest = tuple(
             sorted((k, _anonymous(a)) for k, a in state.claims.allocations.items() if k not in private_keys)
@@ -112,7 +112,7 @@ class Devices:
         )
         equivalent = []
         for i, n in placed.items():
-            keys = [*self.own.get(i, ()), f"{self.cluster.pods[i].key}-extended-resources"]
+            keys = [*self.private_claims.get(i, ()), f"{self.cluster.pods[i].key}-extended-resources"]
             devices = tuple(_anonymous(new_allocations[key]) for key in keys if key in new_allocations)
             if devices:
                 equivalent.append((self._kind[i], n, devices))

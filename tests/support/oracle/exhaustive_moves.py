@@ -1,15 +1,15 @@
 """Exhaustive search over the move plans of a tiny round: the reference for optimal moves.
 
-Depth first over the steps, with memory of the situations that were seen:
+The search is depth first over these steps, and visits each state once:
 
-    mark v            a running pod that may move terminates, if its budgets let one more be on the way: it
-                      holds all it held, but is not counted by spread
-    leave v           it is gone; its successor waits from then on
-    bind p to n       a successor passes every filter, on a node other than its pod's unless it has claims,
-                      and its group takes it back; or a pod that waits passes
+    mark v            a movable pod starts terminating, if its PodDisruptionBudgets allow one more
+                      disruption; it keeps its resources, but no longer counts for topology spread
+    leave v           the pod disappears, and its replacement becomes pending
+    bind p to n       a pod passes every filter; a replacement must also satisfy its group's rules and,
+                      unless it has ResourceClaims, go to a different node
 
-A situation in which nobody is marked or away is a plan. The definitions are those of docs/rebalance.md,
-written a second time on the framework's state and filters alone.
+A state is a plan if no pod is marked and every replacement is bound. This restates the definitions of
+docs/rebalance.md using only the framework's state and filters.
 """
 
 from dataclasses import dataclass
@@ -28,7 +28,7 @@ class BestMoves:
     """The best plan's cost vector (smaller is better), and the number of states visited."""
 
     costs: tuple
-    situations: int
+    states: int
 
 
 def best_moves(cluster, successors, goal, *, most=None, memory=False):
@@ -51,78 +51,78 @@ def best_moves(cluster, successors, goal, *, most=None, memory=False):
 class _MoveSearch:
     def __init__(self, cluster, successors, goal, most, memory):
         self.cluster, self.successors, self.goal, self.memory = cluster, successors, goal, memory
-        self.most = len(successors) if most is None else most
+        self.max_moves = len(successors) if most is None else most
         self.origin = {replacement: v for v, replacement in successors.items()}
-        self.waiting = [i for i in cluster.pending if i not in self.origin]
-        self.home = {v: cluster.pods[v].initial_node for v in successors}
+        self.pending = [i for i in cluster.pending if i not in self.origin]
+        self.initial_node = {v: cluster.pods[v].initial_node for v in successors}
         self.state = State.initial(cluster)
-        self.fate = dict.fromkeys(successors, STAYS)
-        self.at = {}
+        self.status = dict.fromkeys(successors, STAYS)
+        self.placement = {}
         self.seen = set()
         self.best = None
 
     def visit(self):
         claims = self.state.claims.allocations if self.state.claims else {}
         devices = frozenset((name, result.id) for name, each in claims.items() for result in each.results)
-        key = (tuple(self.fate.values()), tuple(sorted(self.at.items())), devices)
+        key = (tuple(self.status.values()), tuple(sorted(self.placement.items())), devices)
         if key in self.seen:
             return
         self.seen.add(key)
-        if all(fate not in (MARKED, AWAY) for fate in self.fate.values()):
+        if all(fate not in (MARKED, AWAY) for fate in self.status.values()):
             self._consider()
         for v in self.successors:
-            if self.fate[v] == MARKED:
+            if self.status[v] == MARKED:
                 self._try(v, AWAY)
-            elif self.fate[v] == STAYS and self._may_go(v):
+            elif self.status[v] == STAYS and self._may_evict(v):
                 self._try(v, MARKED)
-        for i in (*self.waiting, *(self.successors[v] for v, f in self.fate.items() if f == AWAY)):
-            if i in self.at:
+        for i in (*self.pending, *(self.successors[v] for v, f in self.status.items() if f == AWAY)):
+            if i in self.placement:
                 continue
             for n in range(self.cluster.n_nodes):
                 if self._passes(i, n):
                     self._bind(i, n)
 
     def _try(self, v, fate):
-        before, old = self.state.copy(), self.fate[v]
+        before, old = self.state.copy(), self.status[v]
         self.state.mark(v) if fate == MARKED else self.state.remove(v)
-        self.fate[v] = fate
+        self.status[v] = fate
         self.visit()
-        self.fate[v] = old
+        self.status[v] = old
         self.state = before
 
     def _bind(self, i, n):
         before = self.state.copy()
         self.state.place(i, n, framework_for(self.cluster, i).reserve(self.state, i, n))
-        self.at[i] = n
+        self.placement[i] = n
         v = self.origin.get(i)
         if v is not None:
-            self.fate[v] = "back"
+            self.status[v] = "back"
         self.visit()
         if v is not None:
-            self.fate[v] = AWAY
-        del self.at[i]
+            self.status[v] = AWAY
+        del self.placement[i]
         self.state = before
 
-    def _may_go(self, v):
-        if sum(fate != STAYS for fate in self.fate.values()) >= self.most:
+    def _may_evict(self, v):
+        if sum(fate != STAYS for fate in self.status.values()) >= self.max_moves:
             return False
         for budget in charged(self.cluster, v):
-            away = [w for w, fate in self.fate.items() if fate in (MARKED, AWAY)]
+            away = [w for w, fate in self.status.items() if fate in (MARKED, AWAY)]
             if sum(budget in charged(self.cluster, w) for w in away) >= budget.allowed:
                 return False
         return True
 
     def _passes(self, i, n):
         if i in self.origin and (
-            (n == self.home[self.origin[i]] and not self.cluster.pods[i].pod.spec.resource_claims)
+            (n == self.initial_node[self.origin[i]] and not self.cluster.pods[i].pod.spec.resource_claims)
             or not nodes_for_member(self.cluster, self.state, i)[n]
         ):
             return False
         return framework_for(self.cluster, i).filter_node(self.state, i, n).ok
 
     def _consider(self):
-        moved = [v for v, fate in self.fate.items() if fate == "back"]
-        if any(True for _ in faults_of_groups(self.cluster, self.at, moved)):
+        moved = [v for v, fate in self.status.items() if fate == "back"]
+        if any(True for _ in faults_of_groups(self.cluster, self.placement, moved)):
             return
         memory = self.cluster.resources.index("memory")
         bytes_moved = sum(int(self.cluster.usage[v][memory]) for v in moved)
@@ -134,12 +134,12 @@ class _MoveSearch:
         cluster = self.cluster
         node_of = self.state.node_of
         if callable(self.goal):
-            return self.goal(self.state, [i for i in self.waiting if i in self.at])
+            return self.goal(self.state, [i for i in self.pending if i in self.placement])
         running = [i for i in range(len(cluster.pods)) if node_of[i] >= 0]
         loads = [sum(node_of[i] == n for i in running) for n in range(cluster.n_nodes)]
         if self.goal == "admit":
-            levels = sorted({cluster.pods[i].priority for i in self.waiting}, reverse=True)
-            admitted = [cluster.pods[i].priority for i in self.waiting if i in self.at]
+            levels = sorted({cluster.pods[i].priority for i in self.pending}, reverse=True)
+            admitted = [cluster.pods[i].priority for i in self.pending if i in self.placement]
             return (*(-admitted.count(level) for level in levels), 0, 0, 0)
         if self.goal == "skew":
             return (self._skew(running),)

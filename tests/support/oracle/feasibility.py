@@ -1,8 +1,8 @@
 """Two ways to compute on which nodes given pods can be placed together without evictions.
 
-`by_filter` asks the framework and tries every order of binding; `by_encoder` fixes the pods in the model of
-the round and asks CP-SAT. The model is a necessary condition, so in general it admits more; the rows of the
-tables are ones where both must agree.
+`by_filter` runs the framework's filters in every binding order. `by_encoder` fixes the pods in the round's
+model and solves it with CP-SAT. The model is a relaxation, so in general it admits more; the test tables
+contain only cases in which both must agree.
 """
 
 from dataclasses import dataclass

@@ -18,7 +18,7 @@ class Filters:
     """
 
     def __init__(self, provisioning, limits):
-        self._market, self._limits = provisioning, limits
+        self._provisioning, self._limits = provisioning, limits
 
     def place_on_nodes(self, counts, placed):
         """Place the pods that fit; return all placed pods and the remaining ones."""
@@ -31,7 +31,7 @@ class Filters:
         """Fill new nodes of an offer as long as each takes a pod."""
         current, new_placements, option = counts, dict[str, str](), None
         while (extended := self._limits.with_one_node([offer], current)) != current:
-            names = self._market.names(extended)[offer][counts[offer] :]
+            names = self._provisioning.names(extended)[offer][counts[offer] :]
             cluster, state = self._cluster(extended, {**placed, **new_placements})
             rest = _decreasing(cluster, [i for i in cluster.pending if state.node_of[i] < 0])
             if (remaining := first_fit(cluster, state, rest, [cluster.node_index[names[-1]]])) == rest:
@@ -52,7 +52,7 @@ class Filters:
 
     def _cluster(self, counts, placed):
         """Return the cluster with nodes bought, and pods on them."""
-        cluster = self._market.cluster_of(self._market.expanded(counts))
+        cluster = self._provisioning.cluster_of(self._provisioning.expanded(counts))
         state = State.initial(cluster)
         for i in cluster.pending:
             node = placed.get(cluster.pods[i].key)

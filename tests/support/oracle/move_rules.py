@@ -58,7 +58,7 @@ class EndStates:
         added = with_replacements(replace(snapshot, nodes=nodes), [item.key for item in self.pods])
         self.cluster = build_cluster(added.snapshot)
         self.new = [self.cluster.pod_index[key] for key in added.replacement.values()]
-        self.homes = [self.cluster.node_index[item.spec.node_name] for item in self.pods]
+        self.initial_nodes = [self.cluster.node_index[item.spec.node_name] for item in self.pods]
 
     def __iter__(self):
         """Yield the nodes in use and the moved pods of each end state."""
@@ -84,7 +84,7 @@ class EndStates:
 
     def nodes(self, positions, field="containers"):
         """The node of each placed pod that has a field in its spec."""
-        rows = zip(self.pods, self.homes, positions, strict=True)
+        rows = zip(self.pods, self.initial_nodes, positions, strict=True)
         return [
             initial_node if n == STAYS else n
             for item, initial_node, n in rows
@@ -122,5 +122,5 @@ class EndStates:
             split = spec.scheduling_group and {
                 zones[m] for m in self.nodes(positions, "scheduling_group")
             } - {zones[n]}
-            if n != self.homes[k] and not detached and not split:
+            if n != self.initial_nodes[k] and not detached and not split:
                 yield n

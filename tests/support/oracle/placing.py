@@ -10,23 +10,23 @@ class _PlanFound(Exception):
 
 class _PlacementSearch(_PlanSearch):
     def __init__(self, cluster):
-        self._asked = cluster.asked
+        self._queried = cluster.asked
         super().__init__(cluster, "none", by_class=True)
 
-    def _likeness(self, i):
-        return i in self._asked, super()._likeness(i)
+    def _equivalence_key(self, i):
+        return i in self._queried, super()._equivalence_key(i)
 
-    def _promising(self):
+    def _can_improve(self):
         for k, v in enumerate(self.victims):
-            begun = self.begun[k] if self.fate[k] == OWED else self._begun()
-            if self.fate[k] in (MARKED, OWED) and not self._has_preemptor(v, self.waiting, begun):
+            begun = self.started_gangs[k] if self.status[k] == OWED else self._gangs_with_bound_member()
+            if self.status[k] in (MARKED, OWED) and not self._has_preemptor(v, self.n_pending, begun):
                 return False
         return True
 
     def _consider(self):
-        if self._asked.isdisjoint(self.placed):
+        if self._queried.isdisjoint(self.placed):
             return
-        evicted = {v for k, v in enumerate(self.victims) if self.fate[k] == PAID}
+        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PAID}
         if tiers_of(self.cluster, self.placed, evicted, "none", self.allocations) is not None:
             raise _PlanFound
 
@@ -48,11 +48,11 @@ class _QuerySearch(_PlacementSearch):
         self.best_costs = (0, *self.best_costs)
 
     def _consider(self):
-        evicted = {v for k, v in enumerate(self.victims) if self.fate[k] == PAID}
+        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PAID}
         tiers = tiers_of(self.cluster, self.placed, evicted, "none", self.allocations)
         if tiers is None:
             return
-        placed = int(not self._asked.isdisjoint(self.placed))
+        placed = int(not self._queried.isdisjoint(self.placed))
         vector = (-placed, *costs(tiers))
         if vector < self.best_costs:
             self.best_costs, self.best = vector, {"asked": ("max", placed), **tiers}
@@ -69,25 +69,25 @@ class _SuggestionSearch(_PlacementSearch):
     """All plans: the best, and the best of those that place the pods and take nothing from the kept."""
 
     def __init__(self, cluster):
-        self._kept = cluster.kept
+        self._protected = cluster.kept
         super().__init__(cluster)
-        self.best_good = None
+        self.best_helpful = None
 
-    def _likeness(self, i):
-        return i in self._kept, super()._likeness(i)
+    def _equivalence_key(self, i):
+        return i in self._protected, super()._equivalence_key(i)
 
     def _consider(self):
-        evicted = {v for k, v in enumerate(self.victims) if self.fate[k] == PAID}
+        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PAID}
         tiers = tiers_of(self.cluster, self.placed, evicted, "none", self.allocations)
         if tiers is None:
             return
         vector = costs(tiers)
         if vector < self.best_costs:
             self.best_costs = vector
-        pending = {i for i in self._kept if self.cluster.pods[i].initial_node < 0}
-        good = not self._asked.isdisjoint(self.placed) and pending <= self.placed.keys()
-        if good and self._kept.isdisjoint(evicted):
-            self.best_good = vector if self.best_good is None else min(vector, self.best_good)
+        pending = {i for i in self._protected if self.cluster.pods[i].initial_node < 0}
+        good = not self._queried.isdisjoint(self.placed) and pending <= self.placed.keys()
+        if good and self._protected.isdisjoint(evicted):
+            self.best_helpful = vector if self.best_helpful is None else min(vector, self.best_helpful)
 
 
 def best_plan_helps(cluster):
@@ -97,4 +97,4 @@ def best_plan_helps(cluster):
     """
     search = _SuggestionSearch(cluster)
     search.visit()
-    return search.best_good is not None and search.best_good <= search.best_costs
+    return search.best_helpful is not None and search.best_helpful <= search.best_costs

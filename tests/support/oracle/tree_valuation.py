@@ -50,7 +50,7 @@ class Trees:
             From a node and a key.
         """
         for key in {above for leaf in gaining for above in self.path(leaf)}:
-            if not self._stands("inner", key, where):
+            if not self._is_started("inner", key, where):
                 return True
             nodes = [n for leaf in self._leaves_below(key) for n in where.get(leaf, ())]
             for item in self.inner[key].spec.scheduling_constraints.topology if self.topology else ():
@@ -59,12 +59,12 @@ class Trees:
                     return True
         return False
 
-    def _stands(self, kind, key, where):
+    def _is_started(self, kind, key, where):
         if kind == "leaves":
             gang = self.leaves[key].spec.scheduling_policy.gang
             return len(where.get(key, ())) >= (gang.min_count if gang else 1)
         gang = self.inner[key].spec.scheduling_policy.gang
-        started = sum(self._stands(*child, where) for child in self.below[key])
+        started = sum(self._is_started(*child, where) for child in self.below[key])
         return started >= (gang.min_group_count if gang else 1)
 
     def _leaves_below(self, key):

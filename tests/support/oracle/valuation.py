@@ -44,7 +44,7 @@ def tiers_of(cluster, placed, removed, prefer="none", allocations=()):
     ----------
     placed : dict
         Pod of the round -> node.
-    left : iterable of int
+    removed : iterable of int
         Pods that ran and are gone.
     allocations : dict
         Claim -> allocation, of the round only.

@@ -93,7 +93,7 @@ class GroupRound:
         return {self.name(i): self.cluster.node_names[n] for i, n in self.outcome.node_of_new.items()}
 
     @property
-    def left_out(self):
+    def unscheduled(self):
         """The message of each unscheduled pod, computed on the final state."""
         return {
             self.name(i): diagnose(self.cluster, self.outcome.state, i).message
