@@ -31,7 +31,7 @@ class Row:
     name: str
     snapshot: Snapshot
     greedy: dict[str, int]
-    fault: str
+    error: str
     plan: dict[str, int]
 
     def title(self):

@@ -150,7 +150,7 @@ TAMPERINGS = [
                 e.model_copy(update={"violates": ("default/none",)}) for e in plan.evictions
             )
         ),
-        "violates does not match the budgets",
+        "violates does not match the PDBs",
     ),
     Tampering(
         "a fallback that nobody took",
