@@ -11,7 +11,7 @@ from ..models.results.provision import Provision
 from ..models.results.rebalance import Rebalance
 from ..models.results.suggest import SuggestDocument
 from ..models.results.what_if import WhatIf
-from ..reports.view import EVERYTHING, View
+from ..reports.terminal.view import EVERYTHING, View
 from .frames import Frame, frame
 from .results import Result
 
@@ -44,26 +44,26 @@ class Advice(Result, Generic[Document]):
         """Return the report of the command."""
         answer: Any = self.answer
         if isinstance(answer, Consolidation):
-            from ..reports.consolidation import consolidation_report
+            from ..reports.changes.consolidation import consolidation_report
 
             return consolidation_report(answer)
         if isinstance(answer, Drain):
-            from ..reports.drain import drain_report
+            from ..reports.changes.drain import drain_report
 
             return drain_report(answer)
         if isinstance(answer, Rebalance):
-            from ..reports.rebalance import rebalance_report
+            from ..reports.changes.rebalance import rebalance_report
 
             return rebalance_report(answer, view)
         if isinstance(answer, Provision):
-            from ..reports.provision import provision_report
+            from ..reports.changes.provision import provision_report
 
             return provision_report(answer)
         if isinstance(answer, SuggestDocument):
-            from ..reports.suggest import suggest_report
+            from ..reports.diagnosis.suggest import suggest_report
 
             return suggest_report(answer)
-        from ..reports.what_if import what_if_report
+        from ..reports.rounds.what_if import what_if_report
 
         return what_if_report(answer, view)
 

@@ -14,7 +14,7 @@ from ..planners.apply.operations import Steering, operations_of
 from ..planners.apply.reading import plan_in, read_answer
 from ..planners.apply.requests import requests_of
 from ..planners.apply.script import script_of
-from ..reports.apply import apply_report, operations_report
+from ..reports.rounds.apply import apply_report, operations_report
 
 
 class Steps(NamedTuple):

@@ -66,7 +66,7 @@ class Cluster(Shown):
         """Return a one-line count of nodes and pods."""
         from rich.text import Text
 
-        from ..reports.words import count
+        from ..reports.terminal.text import count
 
         pods = [pod for pod in self.snapshot.pods if not pod.is_terminal]
         running = sum(bool(pod.spec.node_name) for pod in pods)

@@ -8,7 +8,7 @@ from pathlib import Path
 from ..models.errors import KubestowError
 from ..models.plan import Comparison
 from ..planners.comparison.compare import regressions
-from ..reports.document import comparison_in, read_comparison
+from ..reports.files.document import comparison_in, read_comparison
 
 
 def regressions_since(earlier: object, now: Comparison) -> list[str]:

@@ -14,18 +14,18 @@ from ..models.errors import KubestowError
 from ..models.eviction_limits import EvictionLimits
 from ..models.kubernetes.kube_version import KubeVersion
 from ..models.results.study import Study
-from ..reports.figures import draw
 from ..reports.html.reading import INSTALL, WANTED, Document, Planned, Rounds, Simulated, read_document
 from ..reports.html.timeline import timelines
 from ..reports.html.whys import read_whys
-from ..reports.images import save
-from ..reports.reopen import reopen
-from ..reports.study_figures import figure_of, images_of
-from ..reports.study_statistics import statistics_csv, statistics_latex, statistics_markdown
+from ..reports.plots.figures import draw
+from ..reports.plots.images import save
+from ..reports.studies.figures import figure_of, images_of
+from ..reports.studies.formats import statistics_csv, statistics_latex, statistics_markdown
 from ..solver.plans.replay import ReplayFailure
 from ..studies.folder import MANIFEST
 from ..studies.report import report_of
 from ..studies.statistics.bootstrap import Bootstrap
+from .reopen import reopen
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import orjson
 
 from ..models.plan_model import DocumentModel, VerdictCondition, versioned
-from ..reports.view import EVERYTHING, View
+from ..reports.terminal.view import EVERYTHING, View
 from .frames import Frame, frame
 from .notes import noted
 from .shown import Shown
@@ -59,7 +59,7 @@ class Result(Shown):
 
         @wraps(report)
         def conditional(self: Result, *arguments: object, **options: object) -> RenderableType:
-            from ..reports.conditions import with_conditions
+            from ..reports.rounds.conditions import with_conditions
 
             return with_conditions(report(self, *arguments, **options), self.conditions)
 
@@ -72,7 +72,7 @@ class Result(Shown):
 
     def to_dict(self) -> dict[str, Any]:
         """Return what the command prints with `-o json`, as plain dictionaries and lists."""
-        from ..reports.document import as_json
+        from ..reports.files.document import as_json
 
         return dict(orjson.loads(as_json(self.dump(), compact=True)))
 
@@ -109,10 +109,10 @@ class Solution(Result):
 
     def report(self, view: View = EVERYTHING) -> RenderableType:
         """Return the report of `kubestow solve`."""
-        from ..reports.plan import plan_report
+        from ..reports.rounds.plan import plan_report
 
         if self.topology is not None:
-            from ..reports.topology import topology_report
+            from ..reports.placement.diagram import topology_report
 
             return topology_report(self.plan, self.topology, view)
         return plan_report(self.plan, view)
@@ -146,7 +146,7 @@ class Solution(Result):
         """
         from ..planners.apply.reading import refuse
         from ..planners.apply.requests import requests_of
-        from ..reports.document import as_yaml
+        from ..reports.files.document import as_yaml
 
         refuse(self.plan.instance, self.plan)
         return as_yaml([versioned(request.document()) for request in requests_of(self.plan)])
@@ -205,7 +205,7 @@ class Compared(Result):
 
     def report(self, view: View = EVERYTHING) -> RenderableType:
         """Return the report of `kubestow compare`."""
-        from ..reports.comparison import comparison_report
+        from ..reports.rounds.comparison import comparison_report
 
         return comparison_report(self.comparison, view)
 
@@ -228,7 +228,7 @@ class Fitted(Result):
 
     def report(self) -> RenderableType:
         """Return the report of `kubestow fit`."""
-        from ..reports.fit import fit_report
+        from ..reports.changes.fit import fit_report
 
         return fit_report(self.fit)
 
@@ -251,8 +251,8 @@ class Answer(Result):
 
     def report(self, view: View = EVERYTHING) -> RenderableType:
         """Return the report of the command."""
-        from ..reports.explain import explain_report
-        from ..reports.why import why_report
+        from ..reports.diagnosis.explain import explain_report
+        from ..reports.diagnosis.why import why_report
 
         return why_report(self.document) if "answer" in self.document else explain_report(self.document, view)
 
@@ -282,7 +282,7 @@ class Pending(Result):
 
     def report(self, view: View = EVERYTHING) -> RenderableType:
         """Return the report of `kubestow explain` without a pod."""
-        from ..reports.pending import pending_report
+        from ..reports.diagnosis.pending import pending_report
 
         return pending_report(self.summary, view)
 
@@ -330,7 +330,7 @@ class Studied(Result):
 
     def report(self) -> RenderableType:
         """Return the report of `kubestow study`."""
-        from ..reports.study import study_report
+        from ..reports.studies.summary import study_report
 
         return study_report(self.study)
 
@@ -378,7 +378,7 @@ class StudiedFolder(Result):
 
     def report(self) -> RenderableType:
         """Return the report of `kubestow study-report`."""
-        from ..reports.study_statistics import statistics_report
+        from ..reports.studies.formats import statistics_report
 
         return statistics_report(self.statistics)
 
@@ -395,7 +395,7 @@ class Upgraded(Result):
 
     def report(self, view: View = EVERYTHING) -> RenderableType:
         """Return the report of `kubestow compare --against`."""
-        from ..reports.upgrade import upgrade_report
+        from ..reports.rounds.upgrade import upgrade_report
 
         return upgrade_report(self.upgrade, view)
 
@@ -413,7 +413,7 @@ class Traced(Result):
 
     def report(self, view: View = EVERYTHING) -> RenderableType:
         """Return the report of `kubestow trace`."""
-        from ..reports.trace import trace_report
+        from ..reports.rounds.trace import trace_report
 
         return trace_report(self.instance, self.document, view)
 
@@ -436,7 +436,7 @@ class Checked(Result):
 
     def report(self) -> RenderableType:
         """Return the report of `kubestow check`."""
-        from ..reports.check import check_report
+        from ..reports.rounds.check import check_report
 
         return check_report(self.document)
 

@@ -117,7 +117,7 @@ def greedy(
 def _solution(cluster: Cluster, solved: SolvedRound, key: bool | str) -> Solution:
     from ..planners.apply.preconditions import with_preconditions
     from ..planners.apply.unsteered import cascade_notes
-    from ..reports.domains import topology
+    from ..reports.placement.domains import topology
 
     domains = topology(solved, None if key is True else key) if key else None
     plan = with_preconditions(solved.plan, cluster.snapshot)
@@ -276,7 +276,7 @@ def why(
         The maximum number of minimal sets of blocking rules to find.
     """
     from ..planners.diagnosis.why.question import why as ask
-    from ..reports.why import place_found
+    from ..reports.diagnosis.why import place_found
 
     def placeable(found: dict[str, Any]) -> None:
         observer(progress).announce(f"{place_found(found)}; computing the cost to other pods")

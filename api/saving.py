@@ -13,8 +13,8 @@ from ..instances.live.cluster import Target, connected
 from ..instances.live.fetch import ClusterReader
 from ..instances.parsing.raw_objects import raw_objects
 from ..models.progress import ProgressListener
-from ..reports.manifests import form_of, prepare_folder, write_manifests
-from ..reports.snapshot_file import snapshot_file
+from ..reports.files.manifests import form_of, prepare_folder, write_manifests
+from ..reports.files.snapshot_file import snapshot_file
 
 
 class Saved(NamedTuple):

@@ -29,13 +29,13 @@ class Shown(ABC):
         from rich.console import Group
         from rich.text import Text
 
-        from ..reports.words import shown
+        from ..reports.terminal.text import shown
 
         return Group(self.report(), *(Text(f"note: {shown(note)}") for note in self.notes))
 
     def __str__(self) -> str:
         """Return the report as plain text."""
-        from ..reports.layout import show
+        from ..reports.terminal.output import show
 
         file = io.StringIO()
         show(self._with_notes(), file)
@@ -47,7 +47,7 @@ class Shown(ABC):
 
     def _repr_html_(self) -> str:
         """Return the report as HTML, with all names escaped."""
-        from ..reports.page import Layout, Page
+        from ..reports.terminal.page import Layout, Page
 
         page = Page(Layout(), file=io.StringIO(), width=_WIDTH, record=True, highlight=False)
         page.print(self._with_notes(), crop=False)

@@ -18,7 +18,7 @@ from ..models.kubernetes.features import FeatureGates
 from ..models.output_file import OutputFile, output_file
 from ..models.plan_model import VerdictCondition, versioned
 from ..models.progress import ProgressListener, ignore_progress
-from ..reports.document import as_json
+from ..reports.files.document import as_json
 from ..reports.simulation import SimulationProgress
 from ..simulation import prometheus
 from ..simulation.engine import Simulation

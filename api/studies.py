@@ -58,7 +58,7 @@ class Study:
 
     def __repr__(self) -> str:
         """Summarise the instance count and the options."""
-        from ..reports.words import count
+        from ..reports.terminal.text import count
 
         chosen = self.options
         return (
@@ -131,7 +131,7 @@ def run_into(
     file: str, folder: str, options: SolveOptions, interrupted: Callable[[], bool], *, quiet: bool, **how: Any
 ) -> StudySession:
     """Run a study file into a folder; `how` are the keywords of `studies.session.run_study`."""
-    from ..reports.study_progress import StudyProgress
+    from ..reports.studies.progress import StudyProgress
     from ..studies import pace, session
 
     with nullcontext(pace.Pace()) if quiet else StudyProgress(sys.stderr) as listener:

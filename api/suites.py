@@ -17,7 +17,7 @@ from ..models.kubernetes.features import FeatureGates
 from ..models.output_file import output_file, write_file
 from ..models.results.regress import Regression, TimedInstance, Timing
 from ..models.results.study import StudiedInstance
-from ..reports.suite_file import known_text, suite_text, with_scheduler
+from ..reports.files.suite_file import known_text, suite_text, with_scheduler
 from ..solver.options import SolveOptions
 from ..studies.external import ExternalScheduler
 from ..studies.regress.rounds import SolvedSuite, best_known, judge_suite, solve_suite

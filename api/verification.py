@@ -9,7 +9,7 @@ from ..instances.parsing.files import read_file
 from ..models.errors import InputError, KubestowError
 from ..models.plan_model import check_version
 from ..planners.check.documents import check_document, instance_of
-from ..reports.document import read_document
+from ..reports.files.document import read_document
 from .clusters import QUOTAS_IGNORED, Instance, cluster_from
 from .notes import noted_dict
 from .results import Checked, Result

@@ -14,7 +14,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.output_file import write_file
-from kubestow.reports.images import drawn
+from kubestow.reports.plots.images import drawn
 from kubestow.solver.api import solve
 from kubestow.solver.options import Progress, SolveOptions
 from kubestow.solver.plans.greedy_baseline import greedy_outcome

@@ -22,9 +22,9 @@ from .inputs import (
     work_limit_option,
 )
 from .live import live_options
-from .moving import move_options, moves_of
+from .move_options import move_options, moves_of
 from .printing import Printing, pod_names, printing
-from .voice import log_solved
+from .stderr import log_solved
 
 if TYPE_CHECKING:
     from ..models.kubernetes.kube_version import KubeVersion
@@ -102,9 +102,9 @@ def compare(
     from ..api import rounds
     from ..api.regressions import mismatch
     from ..models.moves import MoveOptions
-    from ..reports.comparison import differing
-    from ..reports.document import read_comparison
-    from ..reports.upgrade import changed
+    from ..reports.files.document import read_comparison
+    from ..reports.rounds.comparison import differing
+    from ..reports.rounds.upgrade import changed
 
     refuse_twice([*instances, placements or ""])
     if sum((against is not None, placements is not None, reschedule)) > 1:

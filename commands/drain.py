@@ -10,7 +10,7 @@ from .group import INCOMPLETE, INTERRUPTED, leave
 from .help import Command
 from .inputs import complete_instance, effort_options, input_options, instance_names, operation
 from .live import live_options, wants_live
-from .moving import move_options, moves_of
+from .move_options import move_options, moves_of
 from .plugin import is_plugin
 from .printing import Printing, parse_labels, pod_names, printing
 

@@ -24,7 +24,7 @@ from .live import live_options, wants_live
 from .options import given
 from .plugin import is_plugin
 from .printing import Printing, pod_names, printing
-from .voice import delayed_status, observed
+from .stderr import delayed_status, observed
 
 _SEARCH_OPTIONS: Final = ("time_limit", "workers", "seed", "prefer", "engine", "dask")
 

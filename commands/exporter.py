@@ -11,7 +11,7 @@ from .group import INTERRUPTED, complain, leave, serving
 from .help import Command
 from .inputs import clusters, complete_instance, input_options, instance_names, search_of, search_options
 from .live import live_options
-from .voice import status, voice_options
+from .stderr import status, voice_options
 
 _LISTEN = "127.0.0.1:9899"
 

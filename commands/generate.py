@@ -9,7 +9,7 @@ import click
 
 from .help import Command
 from .options import given
-from .voice import progress_display, voice_options
+from .stderr import progress_display, voice_options
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -130,8 +130,8 @@ def generate(
     """
     from ..api.saving import save_generated
     from ..instances.generators.registry import FAMILIES, family_of
-    from ..reports.families import families_report, parameters_report
-    from ..reports.layout import show
+    from ..reports.catalogue import families_report, parameters_report
+    from ..reports.terminal.output import show
 
     stray = next((option for name, option in _FAMILY_OPTIONS.items() if given(name)), None)
     if family is None:

@@ -220,7 +220,7 @@ def _buffered(stream: TextIO) -> TextIO:
 
 def complain(message: str) -> None:
     """Write a line to stderr, ignoring write errors."""
-    from ..reports.words import shown
+    from ..reports.terminal.text import shown
 
     try:
         click.echo(f"kubestow: {shown(message)}", err=True)

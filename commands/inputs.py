@@ -11,7 +11,7 @@ import click
 from .group import before_a_plan
 from .live import target_of, wants_live
 from .options import Duration, options
-from .voice import is_verbose, note, note_with_answer, observed, progress_display, status
+from .stderr import is_verbose, note, note_with_answer, observed, progress_display, status
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -346,7 +346,7 @@ def operation(
 def log_loaded(snapshot: Snapshot) -> None:
     """With --verbose, log the object counts of the input."""
     if is_verbose():
-        from ..reports.narration import describe_input
+        from ..reports.terminal.verbose_log import describe_input
 
         status(describe_input(snapshot))
 

@@ -18,7 +18,7 @@ from .help import shared_option
 from .input_arguments import input_arguments
 from .inputs import write_notes
 from .options import options
-from .voice import flush_notes, note, status, voice_options
+from .stderr import flush_notes, note, status, voice_options
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ..models.kubernetes.node import Node
     from ..models.kubernetes.pod import Pod
     from ..models.snapshot import Snapshot
-    from ..reports.view import View
+    from ..reports.terminal.view import View
 
 F = TypeVar("F", bound="Callable[..., Any]")
 
@@ -74,7 +74,7 @@ class Printing:
 
     def view(self, name: str, pods: Iterable[Pod], nodes: Iterable[Node] = ()) -> View:
         """Return the row filter and extra columns for these pods and nodes."""
-        from ..reports.view import View
+        from ..reports.terminal.view import View
 
         view = View(
             pods={pod.key: pod for pod in pods},
@@ -137,12 +137,12 @@ class Printing:
         """
         flush_notes()
         if self.output == "name":
-            from ..reports.words import shown
+            from ..reports.terminal.text import shown
 
             click.echo("".join(f"{shown(name)}\n" for name in names()), nl=False)
         elif self.output in _DOCUMENTS:
             from ..models.plan_model import versioned
-            from ..reports.document import as_json, as_yaml
+            from ..reports.files.document import as_json, as_yaml
 
             document = (
                 versioned(document) if isinstance(document, Mapping) else list(map(versioned, document))
@@ -150,8 +150,8 @@ class Printing:
             text = as_json(document, compact=compact) if self.output == "json" else as_yaml(document)
             click.echo(text, nl=False)
         else:
-            from ..reports.layout import show
-            from ..reports.page import Layout
+            from ..reports.terminal.output import show
+            from ..reports.terminal.page import Layout
 
             show(report(), sys.stdout, Layout(whole=self.whole, headers=self.headers))
             if several:
@@ -179,7 +179,7 @@ def save_changes(path: str, changes: Mapping[str, Any] | None, otherwise: str = 
     """Write a file for `what-if --scenario`, or say why there are no changes to write."""
     from ..models.output_file import output_file
     from ..models.plan_model import versioned
-    from ..reports.document import as_yaml
+    from ..reports.files.document import as_yaml
 
     if changes is None:
         status(f"{path} was not written: {otherwise}")

@@ -10,7 +10,7 @@ from .group import INTERRUPTED, leave
 from .help import Command
 from .inputs import input_options, operation, refuse_twice, search_options, several_instances
 from .live import live_options
-from .moving import move_options, moves_of
+from .move_options import move_options, moves_of
 from .options import FILE
 from .printing import Printing, check_second_output, printing, save_changes
 

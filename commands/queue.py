@@ -10,7 +10,7 @@ import click
 from .help import Command
 from .inputs import gates_option, kube_version_option, stdin_once
 from .printing import Printing, pod_names, printing
-from .voice import note
+from .stderr import note
 
 if TYPE_CHECKING:
     from ..models.kubernetes.kube_version import KubeVersion
@@ -38,7 +38,7 @@ def hints(cases: tuple[str, ...], printing: Printing, feature_gates: str, kube_v
     rejected.
     """
     from ..api.queueing import judge_cases
-    from ..reports.hints import hints_report
+    from ..reports.diagnosis.hints import hints_report
 
     judged = judge_cases(cases, feature_gates, kube_version)
     view = printing.view(" ".join(cases), (case.pod for case, _ in judged))
@@ -74,7 +74,7 @@ def queue(script: str, printing: Printing, feature_gates: str, kube_version: Kub
     (pod, plugins, pending), bound (pod), activate (pod) or wait. Ticks and flushes run automatically.
     """
     from ..api.queueing import replay_script
-    from ..reports.queue import left_in_queue, queue_report
+    from ..reports.diagnosis.queue import left_in_queue, queue_report
 
     documents, pods = replay_script(script, feature_gates, kube_version, note)
     view = printing.view(script, pods)

@@ -10,7 +10,7 @@ from .group import INTERRUPTED, leave
 from .help import Command
 from .inputs import effort_options, input_options, operation, prefer_option, several_instances
 from .live import live_options
-from .moving import move_options, moves_of
+from .move_options import move_options, moves_of
 from .printing import Printing, check_second_output, pod_names, printing
 
 if TYPE_CHECKING:
@@ -95,7 +95,7 @@ def rebalance(
         )
     found, view = result.answer, printing.view_of(cluster.snapshot)
     if plot is not None:
-        from ..reports.figures import draw_front
+        from ..reports.plots.figures import draw_front
 
         draw_front(plot, found)
     printing.show(result, cluster, pod_names(view.shown(move.pod for move in found.optimal.moves)), view)

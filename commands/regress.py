@@ -21,7 +21,7 @@ from .inputs import (
 )
 from .options import FiniteRange, given, options
 from .printing import Printing, printing
-from .voice import observed, status
+from .stderr import observed, status
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -116,7 +116,7 @@ def init(suite: str, instances: tuple[str, ...], printing: Printing, **choices: 
     file. Existing files are never overwritten.
     """
     from ..api.suites import first_run
-    from ..reports.regress import created_report
+    from ..reports.studies.regress import created_report
 
     search_of(choices)  # validate before anything is read
     with observed(announce=status) as progress:
@@ -181,7 +181,7 @@ def check(suite: str, printing: Printing, **choices: Any) -> None:
     Exits with 1 if a result is worse or contradicts a bound, if an instance is missing, changed or new, if a
     recorded scheduler fails or is not run, or if a run is slower than --max-ratio allows.
     """
-    from ..reports.regress import failures
+    from ..reports.studies.regress import failures
 
     result = _judged(suite, choices).regression
     _print(result, printing)
@@ -200,7 +200,7 @@ def _judged(suite: str, choices: dict[str, Any]) -> JudgedSuite:
 
 def _print(result: Regression, printing: Printing) -> None:
     """Print the result, and exit if the suite was interrupted."""
-    from ..reports.regress import regress_report
+    from ..reports.studies.regress import regress_report
 
     wide = printing.output == "wide"
     names = [item.instance for item in result.instances if not item.holds]

@@ -11,7 +11,7 @@ from .help import Command
 from .inputs import OPENB, clusters, complete_instance, input_options, refuse_twice
 from .options import FILE
 from .printing import warn_if_format
-from .voice import note, progress_display, voice_options
+from .stderr import note, progress_display, voice_options
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -19,7 +19,7 @@ from .inputs import (
 from .live import live_options, refuse_stray, target_of
 from .plugin import is_plugin
 from .printing import Printing, printing
-from .voice import is_quiet, progress_display
+from .stderr import is_quiet, progress_display
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem

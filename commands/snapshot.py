@@ -11,7 +11,7 @@ from .help import Command
 from .inputs import complete_instance, write_notes
 from .live import cluster_options, kinds_option, target_of
 from .printing import parse_namespace, warn_if_format
-from .voice import note, progress_display, status, voice_options
+from .stderr import note, progress_display, status, voice_options
 
 
 @click.command(

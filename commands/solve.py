@@ -21,7 +21,7 @@ from .inputs import (
 )
 from .live import live_options
 from .printing import Printing, pod_names, printing
-from .voice import log_solved, observed
+from .stderr import log_solved, observed
 
 
 @click.command(

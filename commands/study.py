@@ -28,8 +28,8 @@ from .inputs import (
 from .live import live_options, refuse_stray
 from .plugin import is_plugin
 from .printing import Printing, printing
+from .stderr import flush_notes, status
 from .study_into import into_options, refuse_stray_options, study_into
-from .voice import flush_notes, status
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -140,7 +140,7 @@ def _loaded(
 
 
 def _write(result: Study, printing: Printing) -> None:
-    from ..reports.study import study_csv, study_report
+    from ..reports.studies.summary import study_csv, study_report
 
     if printing.output == "csv":
         flush_notes()

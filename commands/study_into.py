@@ -10,7 +10,7 @@ import click
 from .group import INCOMPLETE, INTERRUPTED, leave
 from .inputs import search_of
 from .options import given, options
-from .voice import is_quiet
+from .stderr import is_quiet
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -46,7 +46,7 @@ def study_into(
 ) -> None:
     """Run a study file into a folder; exit with an error code if runs remain or failed."""
     from ..api.studies import run_into
-    from ..reports.study_folder import session_report
+    from ..reports.studies.summary import session_report
 
     if len(files) != 1:
         raise click.UsageError(f"--into takes one study file, not {len(files)}")

@@ -71,7 +71,7 @@ def study_report(folder: str, plot: str | None, figure: str, printing: Printing,
     if choices["parameter"] is not None and (plot is None or figure != "sweep"):
         raise click.UsageError("--parameter requires --plot and --figure sweep")
     from ..api.reporting import STUDY_FORMATS, study_statistics
-    from ..reports.study_statistics import statistics_report
+    from ..reports.studies.formats import statistics_report
 
     report = study_statistics(folder, plot, figure, **choices)
     if printing.output in STUDY_FORMATS:

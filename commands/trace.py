@@ -11,7 +11,7 @@ from .help import Command
 from .inputs import clusters, input_options, several_instances
 from .live import live_options
 from .printing import Printing, pod_names, printing
-from .voice import observed
+from .stderr import observed
 
 
 @click.command(

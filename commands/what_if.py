@@ -12,7 +12,7 @@ from .inputs import input_options, operation, refuse_twice, search_options, seve
 from .live import live_options
 from .options import FILE, options
 from .printing import Printing, pod_names, printing, save_changes
-from .voice import log_solved
+from .stderr import log_solved
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -86,7 +86,7 @@ def what_if(instances: tuple[str, ...], save: str | None, printing: Printing, **
     scenario, and each --scenario file forms another. See docs/what-if.md.
     """
     from ..api import changes
-    from ..reports.what_if import changed
+    from ..reports.rounds.what_if import changed
 
     files = (path for name in _FILES for path in choices[name])
     refuse_twice((*instances, *files))

@@ -1,13 +1,19 @@
 """The list and descriptions of bundled examples."""
 
-from collections.abc import Iterable, Mapping
-from typing import Any
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
 
 from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION
-from .layout import section
+from .terminal.output import section
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping
+
+    from ..models.inputs.generator import GeneratorFamily
 
 
 def list_report(
@@ -60,3 +66,28 @@ def _release(version: str) -> list[RenderableType]:
 
 def _numbers(outcome: Mapping[str, int]) -> tuple[str, ...]:
     return tuple(str(outcome[key]) for key in ("scheduled", "evictions", "violations", "fallbacks"))
+
+
+def families_report(families: Collection[GeneratorFamily]) -> RenderableType:
+    """Return the list of families."""
+    rows = [(family.name, family.title) for family in families]
+    return Group(*section("Generator families", ("name", "title"), rows, most=len(rows))[1:])
+
+
+def parameters_report(family: GeneratorFamily) -> RenderableType:
+    """Return the parameters of a family."""
+    rows = [
+        (
+            parameter.name,
+            str(parameter.default),
+            parameter.values,
+            parameter.unit or "\N{EN DASH}",
+            parameter.description,
+        )
+        for parameter in family.parameters
+    ]
+    columns = ("name", "default", "values", "unit", "description")
+    return Group(
+        Text.assemble((family.name, "bold"), ": ", family.title),
+        *section("Parameters (--set NAME=VALUE)", columns, rows, most=len(rows)),
+    )

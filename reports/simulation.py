@@ -7,9 +7,9 @@ from typing import IO, Any, Final
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from .layout import console, section
-from .page import Details
-from .words import count, cut
+from .terminal.output import console, section
+from .terminal.page import Details
+from .terminal.text import count, cut
 
 _NOTES: Final = 10
 """The notes that a long report keeps."""

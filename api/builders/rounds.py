@@ -35,7 +35,7 @@ from ...models.kubernetes.storage import (
 )
 from ...models.snapshot import Snapshot
 from ...models.validation import read
-from ...reports.yaml_text import yaml_text
+from ...reports.files.yaml_text import yaml_text
 from .nodes import NodeBuilder
 from .pods import PodBuilder
 from .policies import BudgetBuilder

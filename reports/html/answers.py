@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
-from ..comparison import comparison_conclusion
-from ..conditions import condition_text
-from ..pending import next_command
-from ..plan import inadmissible_text, summary, verdict, violation_price
-from ..upgrade import upgrade_conclusion
-from ..words import listed, reason
-from ..workloads import by_workload
+from ..diagnosis.pending import next_command
+from ..rounds.comparison import comparison_conclusion
+from ..rounds.conditions import condition_text
+from ..rounds.plan import inadmissible_text, summary, verdict, violation_price
+from ..rounds.upgrade import upgrade_conclusion
+from ..terminal.text import listed, reason
+from ..terminal.workloads import by_workload
 from .tables import Table
 
 if TYPE_CHECKING:

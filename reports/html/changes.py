@@ -13,12 +13,12 @@ from ...models.results.drain import Drain
 from ...models.results.provision import Provision
 from ...models.results.rebalance import Rebalance
 from ...models.results.what_if import WhatIf
-from ..conditions import condition_text
-from ..consolidation import consolidation_report
-from ..drain import drain_report
-from ..provision import provision_report
-from ..rebalance import rebalance_report
-from ..what_if import what_if_report
+from ..changes.consolidation import consolidation_report
+from ..changes.drain import drain_report
+from ..changes.provision import provision_report
+from ..changes.rebalance import rebalance_report
+from ..rounds.conditions import condition_text
+from ..rounds.what_if import what_if_report
 from .pools import TITLE, UNKNOWN, pool_and_zone
 from .tables import Table, blocks
 

@@ -12,7 +12,7 @@ from ...framework.rules.groups import group_of
 from ...framework.state.state import State
 from ...models.kubernetes.node import ZONE
 from ...models.kubernetes.requests import pod_requests, running_pod_requests
-from ..domains import chosen_key
+from ..placement.domains import chosen_key
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Mapping

@@ -19,9 +19,9 @@ from markupsafe import Markup
 
 from ... import __version__
 from ..simulation import outcome_rows
-from ..study import conclusion as study_conclusion
-from ..study_tables import conclusion as statistics_conclusion
-from ..study_tables import tables
+from ..studies.summary import conclusion as study_conclusion
+from ..studies.tables import conclusion as statistics_conclusion
+from ..studies.tables import tables
 from .answers import (
     cause_tables,
     conclusion,

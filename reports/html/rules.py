@@ -9,7 +9,7 @@ from ...framework.index.shortfalls import selected
 from ...framework.planning.measures.skew import domain_counts
 from ...framework.rules.budgets import budgets
 from ...framework.rules.spread import SpreadConstraint, constraints_of, group_key
-from ..domains import natural, topology
+from ..placement.domains import natural, topology
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Mapping

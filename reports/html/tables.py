@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from rich.console import Console, Group
 from rich.text import Text
 
-from ..page import Details
-from ..section import Section
+from ..terminal.page import Details
+from ..terminal.section import Section
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence

@@ -8,7 +8,7 @@ from ...models.errors import InputError, KubestowError
 from ...models.plan import Limits
 from ...models.plan_model import check_version
 from ...planners.check.shapes import require_answer
-from ..why import headline
+from ..diagnosis.why import headline
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

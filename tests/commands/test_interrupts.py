@@ -12,7 +12,7 @@ from kubestow.instances.generators.generated import packing
 SCRIPT = """
 import json, os, signal, sys, tempfile, threading, time
 from kubestow.cli import main
-from kubestow.reports.progress import ProgressReport
+from kubestow.reports.terminal.progress import ProgressReport
 from kubestow.solver.api import load_solver
 
 load_solver()

@@ -16,7 +16,7 @@ from support.builders.core import cluster, manifest, node, pod
 from kubestow.cli import main
 from kubestow.instances import catalogue
 from kubestow.models.plan import Comparison, Plan
-from kubestow.reports.layout import section, show
+from kubestow.reports.terminal.output import section, show
 
 FIRST = catalogue.names()[0]
 

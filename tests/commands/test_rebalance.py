@@ -8,7 +8,7 @@ from support.builders.core import cluster, manifest, node
 
 from kubestow.cli import main
 from kubestow.models.results.rebalance import Rebalance
-from kubestow.reports.figures import front
+from kubestow.reports.plots.figures import front
 
 GANG, HALF = "rebalance-gang", "rebalance-half-used"
 PRICE = ("--goal", "cheapest", "--price", "example.com/price")

@@ -8,9 +8,9 @@ from click.testing import CliRunner
 from support.builders.core import cluster, manifest, node, pod
 from support.paths import DATA
 
+from kubestow.api.reopen import reopen
 from kubestow.cli import main
-from kubestow.reports.document import as_yaml
-from kubestow.reports.reopen import reopen
+from kubestow.reports.files.document import as_yaml
 
 
 def invoke(*arguments, text=None, code=0):

@@ -18,7 +18,7 @@ from support.sweeps import few_or_all
 from kubestow.cli import main
 from kubestow.models.errors import KubestowError
 from kubestow.models.results.study import Study
-from kubestow.reports.study import CSV_COLUMNS, conclusion
+from kubestow.reports.studies.summary import CSV_COLUMNS, conclusion
 from kubestow.solver.api import solve_both
 from kubestow.solver.options import SolveOptions
 from kubestow.studies.batch import _solve as solve_instance  # what engines run

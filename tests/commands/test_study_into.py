@@ -13,8 +13,8 @@ from support.builders.traces import event, openb_tables, pod, write_simkube_trac
 import kubestow as ks
 from kubestow.cli import main
 from kubestow.models.results.study_report import StudyReport
-from kubestow.reports.study_progress import StudyProgress, describe, duration
-from kubestow.reports.study_statistics import CSV_COLUMNS
+from kubestow.reports.studies.formats import CSV_COLUMNS
+from kubestow.reports.studies.progress import StudyProgress, describe, duration
 
 PAGE = Path(ks.__file__).parent / "docs" / "studies.md"
 [EXAMPLE] = re.findall(r"```yaml\n(name: .*?)```", PAGE.read_text(), re.DOTALL)

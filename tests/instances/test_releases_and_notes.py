@@ -16,7 +16,7 @@ from kubestow.instances.manifests import snapshot_of
 from kubestow.models.kubernetes.features import FeatureGates
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.kubernetes.snapshot_info import SnapshotInfo
-from kubestow.reports.view import View
+from kubestow.reports.terminal.view import View
 
 
 def greedy(objects, version):

@@ -20,7 +20,7 @@ from kubestow.planners.certificates.verifier import certifiable
 from kubestow.planners.check.documents import check_document
 from kubestow.planners.check.plans import check_plan
 from kubestow.planners.diagnosis.why.question import why
-from kubestow.reports.why import why_report
+from kubestow.reports.diagnosis.why import why_report
 from kubestow.solver.api import SolveOptions, solve_round
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.plans.nominations import derive_nominations

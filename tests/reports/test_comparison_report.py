@@ -5,8 +5,8 @@ import io
 import pytest
 
 from kubestow.models.plan import Comparison
-from kubestow.reports.comparison import comparison_conclusion, comparison_report
-from kubestow.reports.layout import show
+from kubestow.reports.rounds.comparison import comparison_conclusion, comparison_report
+from kubestow.reports.terminal.output import show
 
 
 def plan(scheduler, status="OPTIMAL", admissible=True, bindings=(), evictions=(), unschedulable=()):

@@ -19,7 +19,7 @@ from support.runners.groups import rack
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import InputError
-from kubestow.reports.domains import chosen_key, topology
+from kubestow.reports.placement.domains import chosen_key, topology
 from kubestow.solver.api import SolveOptions, solve_greedy_round, solve_round
 
 OPTIONS = SolveOptions(workers=1)

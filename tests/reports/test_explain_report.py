@@ -12,8 +12,8 @@ from support.builders.core import budget, cluster, group, node, pod
 import kubestow
 from kubestow.cli import main
 from kubestow.framework.runs.explain import explain
-from kubestow.reports.explain import explain_report
-from kubestow.reports.layout import show
+from kubestow.reports.diagnosis.explain import explain_report
+from kubestow.reports.terminal.output import show
 
 P = pod("p").req(cpu="2").priority(10)
 

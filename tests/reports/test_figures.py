@@ -3,16 +3,16 @@
 import pytest
 from support.builders.core import cluster, node, pod
 
+from kubestow.api.reopen import reopen
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import KubestowError
 from kubestow.models.plan import Stats, Tier
 from kubestow.models.results.study import StudiedInstance, StudiedTier, Study
 from kubestow.models.search_point import SearchPoint
-from kubestow.reports.figures import draw, gaps, progress, tiers, timeline, utilisation
 from kubestow.reports.html.answers import search_progress
 from kubestow.reports.html.reading import Rounds
 from kubestow.reports.html.timeline import SERIES, Timeline
-from kubestow.reports.reopen import reopen
+from kubestow.reports.plots.figures import draw, gaps, progress, tiers, timeline, utilisation
 from kubestow.solver.api import solve_greedy
 
 SNAPSHOT = cluster(node("a", cpu="2"), node("b", cpu="4"), pod("p").req(cpu="3"))

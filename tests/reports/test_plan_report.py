@@ -3,8 +3,8 @@
 import io
 
 from kubestow.models.plan import Plan
-from kubestow.reports.layout import show
-from kubestow.reports.plan import plan_report
+from kubestow.reports.rounds.plan import plan_report
+from kubestow.reports.terminal.output import show
 
 NO_CPU = "0/2 nodes are available: 2 Insufficient cpu."
 PLAN = {

@@ -5,7 +5,7 @@ import threading
 
 import pytest
 
-from kubestow.reports.progress import PLAIN_PACE, TERMINAL_PACE, ProgressReport, Step, describe
+from kubestow.reports.terminal.progress import PLAIN_PACE, TERMINAL_PACE, ProgressReport, Step, describe
 from kubestow.solver.options import Progress
 
 NEWS = Progress(tier="scheduled[priority=0]", sense="max", incumbent=12, bound=15, seconds=3.0)

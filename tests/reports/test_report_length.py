@@ -8,12 +8,12 @@ from rich.console import Group
 import kubestow as ks
 from kubestow.models.results.drain import Drain
 from kubestow.planners.apply.operations import Operation
-from kubestow.reports.apply import operations_report
-from kubestow.reports.drain import drain_report
-from kubestow.reports.layout import section, show
-from kubestow.reports.page import LINES, Layout
+from kubestow.reports.changes.drain import drain_report
+from kubestow.reports.rounds.apply import operations_report
 from kubestow.reports.simulation import simulation_report
-from kubestow.reports.workloads import PodNames, workload_of
+from kubestow.reports.terminal.output import section, show
+from kubestow.reports.terminal.page import LINES, Layout
+from kubestow.reports.terminal.workloads import PodNames, workload_of
 
 PODS = [(f"shop/app{k % 50}-{k}", f"node-{k}") for k in range(1000)]
 

@@ -5,9 +5,9 @@ import io
 import pytest
 from rich.console import Group
 
-from kubestow.reports.layout import section, show
-from kubestow.reports.page import Layout
-from kubestow.reports.section import Kind
+from kubestow.reports.terminal.output import section, show
+from kubestow.reports.terminal.page import Layout
+from kubestow.reports.terminal.section import Kind
 
 
 class Terminal(io.StringIO):

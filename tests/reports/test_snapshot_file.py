@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kubestow.reports.snapshot_file import snapshot_file
+from kubestow.reports.files.snapshot_file import snapshot_file
 
 POD = {"kind": "Pod", "metadata": {"name": "p" * 100}}
 

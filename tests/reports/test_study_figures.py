@@ -6,9 +6,9 @@ from click.testing import CliRunner
 import kubestow as ks
 from kubestow.cli import main
 from kubestow.models.errors import KubestowError
-from kubestow.reports.images import drawn
-from kubestow.reports.study_figures import figure_of
-from kubestow.reports.study_statistics import statistics_latex, statistics_markdown
+from kubestow.reports.plots.images import drawn
+from kubestow.reports.studies.figures import figure_of
+from kubestow.reports.studies.formats import statistics_latex, statistics_markdown
 
 pytestmark = pytest.mark.slow
 

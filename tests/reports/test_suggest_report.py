@@ -5,9 +5,9 @@ import io
 import pytest
 
 from kubestow.models.results.suggest import SuggestDocument, SuggestedStep, Suggestion, Suggestions
-from kubestow.reports.layout import show
-from kubestow.reports.page import LINES
-from kubestow.reports.suggest import suggest_report
+from kubestow.reports.diagnosis.suggest import suggest_report
+from kubestow.reports.terminal.output import show
+from kubestow.reports.terminal.page import LINES
 
 STEP = SuggestedStep(kind="uncordon", object="Node n", text="uncordon it", cost=1)
 FOUND = Suggestion(

@@ -15,9 +15,9 @@ from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.plan import Plan
 from kubestow.models.topology import Topology
-from kubestow.reports.domains import topology
-from kubestow.reports.layout import show
-from kubestow.reports.topology import topology_report
+from kubestow.reports.placement.diagram import topology_report
+from kubestow.reports.placement.domains import topology
+from kubestow.reports.terminal.output import show
 from kubestow.solver.api import SolveOptions, solve_greedy_round, solve_round
 
 MEMBER = pod("m").req(cpu="2").priority(10).member("g")

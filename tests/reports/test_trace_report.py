@@ -2,8 +2,8 @@
 
 import io
 
-from kubestow.reports.layout import show
-from kubestow.reports.trace import trace_report
+from kubestow.reports.rounds.trace import trace_report
+from kubestow.reports.terminal.output import show
 
 REJECTED = {"plugin": "NodeResourcesFit", "code": "Unschedulable", "reasons": ["Insufficient cpu"]}
 TRACE = {

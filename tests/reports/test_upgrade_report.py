@@ -7,8 +7,8 @@ from support.builders.core import cluster, node, pod
 
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.planners.comparison.upgrade import upgrade
-from kubestow.reports.layout import show
-from kubestow.reports.upgrade import upgrade_report
+from kubestow.reports.rounds.upgrade import upgrade_report
+from kubestow.reports.terminal.output import show
 
 EVEN = [
     node("a", cpu="10", memory="10Gi"),

@@ -4,8 +4,8 @@ import pytest
 from support.builders.core import cluster, node, pod
 
 from kubestow.models.selector_text import parse_selector
-from kubestow.reports.view import EVERYTHING, View
-from kubestow.reports.words import reason
+from kubestow.reports.terminal.text import reason
+from kubestow.reports.terminal.view import EVERYTHING, View
 
 GPU = {"cpu": "250m", "memory": "1Gi", "x.io/gpu": "2"}
 SNAPSHOT = cluster(

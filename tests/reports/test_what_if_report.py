@@ -7,9 +7,9 @@ from support.builders.what_if import changed, cluster, node, pod
 from kubestow.models.results.what_if import WhatIf
 from kubestow.planners.comparison.what_if import what_if
 from kubestow.reports.html.page import changes_page
-from kubestow.reports.layout import show
-from kubestow.reports.page import LINES, Layout
-from kubestow.reports.what_if import what_if_report
+from kubestow.reports.rounds.what_if import what_if_report
+from kubestow.reports.terminal.output import show
+from kubestow.reports.terminal.page import LINES, Layout
 from kubestow.solver.api import SolveOptions
 
 PAGE = """\

@@ -12,8 +12,8 @@ from support.generators.why import OPTIONS
 import kubestow
 from kubestow.cli import main
 from kubestow.planners.diagnosis.why.question import why
-from kubestow.reports.layout import show
-from kubestow.reports.why import why_report
+from kubestow.reports.diagnosis.why import why_report
+from kubestow.reports.terminal.output import show
 
 PAGE = (Path(kubestow.__file__).parent / "tests/data/why-examples.md").read_text(encoding="utf-8")
 EXAMPLES = dict(

@@ -6,7 +6,7 @@ from click.testing import CliRunner
 import kubestow as ks
 from kubestow.cli import main
 from kubestow.instances.parsing.documents import single_document
-from kubestow.reports.document import as_yaml
+from kubestow.reports.files.document import as_yaml
 
 AMBIGUOUS = ["08", "1e3", "+1E3", "1.5e3", ".5e1", "0o17", "0X1F", "0b11", "1_0", "y", "N"]
 

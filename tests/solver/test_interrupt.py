@@ -68,7 +68,7 @@ def test_ctrl_c_is_heard_after_a_search_as_well():
 TERMINATED = """
 import os, signal, sys
 from kubestow.cli import main
-from kubestow.reports.progress import ProgressReport
+from kubestow.reports.terminal.progress import ProgressReport
 
 heard = []
 

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from kubestow.models.errors import InputError, KubestowError
 from kubestow.models.inputs.study_file import StudyFile
 from kubestow.models.results.study_row import StudyRow
-from kubestow.reports.study_tables import conclusion
+from kubestow.reports.studies.tables import conclusion
 from kubestow.solver.options import SolveOptions
 from kubestow.studies.durable import locked
 from kubestow.studies.execute import execute

@@ -13,7 +13,7 @@ from kubestow.instances.suites.file import files_of, load_suite, read_suite
 from kubestow.instances.suites.inputs import load_round
 from kubestow.models.errors import InputError
 from kubestow.models.inputs.suite import KnownInstance, KnownTier
-from kubestow.reports.suite_file import known_text
+from kubestow.reports.files.suite_file import known_text
 
 
 def suite_of(text, file="rounds/suite.yaml"):

@@ -19,7 +19,7 @@ from kubestow.models.inputs.changes import (
     UseProfile,
     ZoneDown,
 )
-from kubestow.reports.document import as_yaml
+from kubestow.reports.files.document import as_yaml
 
 OPTIONS = (
     *("add-nodes", "remove", "cordon", "uncordon", "delete"),

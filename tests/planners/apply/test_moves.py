@@ -15,7 +15,7 @@ from kubestow.models.moves import MoveStep
 from kubestow.models.results.execution import InvolvedPod
 from kubestow.planners.apply.execution import with_execution
 from kubestow.planners.apply.ordering import in_creation_order
-from kubestow.reports.execution import execution_lines
+from kubestow.reports.changes.execution import execution_lines
 
 
 def pod(name, cpu, on=None, owner="ReplicaSet", **spec):

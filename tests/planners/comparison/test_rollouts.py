@@ -8,7 +8,7 @@ from kubestow.instances.manifests import snapshot_of
 from kubestow.planners.assumptions import of_changes
 from kubestow.planners.comparison.rollouts import with_rollouts
 from kubestow.planners.comparison.what_if import what_if
-from kubestow.reports.what_if import what_if_report
+from kubestow.reports.rounds.what_if import what_if_report
 from kubestow.solver.api import SolveOptions
 
 CPU = "spec.template.spec.containers[0].resources.requests.cpu"

@@ -8,6 +8,7 @@ from support.builders.core import budget, cluster, group, node, pod
 from support.builders.devices import claim, device_class, gpu, slice_on, user
 
 import kubestow as ks
+from kubestow.api.reopen import reopen
 from kubestow.framework.build import build_cluster
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
@@ -19,7 +20,6 @@ from kubestow.planners.comparison.upgrade import upgrade
 from kubestow.reports.html.page import changes_page, round_page, simulation_page, study_page
 from kubestow.reports.html.reading import Rounds
 from kubestow.reports.html.timeline import timelines
-from kubestow.reports.reopen import reopen
 from kubestow.solver.api import SolveOptions, solve_greedy
 
 from ..test_timeline import STORY, log, run, simulated

@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 from support.builders.core import budget, cluster, group, node, pod
 from support.builders.devices import claim, device_class, gpu, slice_on, user
 
+from kubestow.api.reopen import reopen
 from kubestow.framework.build import build_cluster
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
@@ -21,13 +22,12 @@ from kubestow.models.plan import Plan, Stats, Tier, Unschedulable
 from kubestow.models.results.study import StudiedInstance, Study
 from kubestow.planners.comparison.compare import compared
 from kubestow.planners.comparison.upgrade import upgrade
-from kubestow.reports.figures import tiers
 from kubestow.reports.html.answers import tier_rows
 from kubestow.reports.html.cluster import BEFORE, cluster_data, cluster_of_plans, states_of, totals
 from kubestow.reports.html.page import round_page, study_page
 from kubestow.reports.html.reading import Rounds, read_document
 from kubestow.reports.html.rules import budget_rows, groups_and_devices, spread_rows
-from kubestow.reports.reopen import reopen
+from kubestow.reports.plots.figures import tiers
 from kubestow.solver.api import solve_greedy
 from kubestow.solver.plans.replay import ReplayFailure
 

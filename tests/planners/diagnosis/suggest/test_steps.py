@@ -19,7 +19,7 @@ from kubestow.planners.diagnosis.suggest.extensions import Extensions
 from kubestow.planners.diagnosis.suggest.question import question_of, subjects_of, suggest
 from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
 from kubestow.planners.diagnosis.why import core
-from kubestow.reports.suggest import suggest_report
+from kubestow.reports.diagnosis.suggest import suggest_report
 from kubestow.solver.api import solve, solve_round
 from kubestow.solver.deadline import Deadline, OutOfTime, use_clock
 from kubestow.solver.options import SolveOptions

@@ -17,7 +17,7 @@ from kubestow.models.kubernetes.annotations import NON_PREEMPTIBLE
 from kubestow.models.moves import MoveStep
 from kubestow.planners.check.move_answers import moving_of
 from kubestow.planners.disruption.moves.replay import replay
-from kubestow.reports.drain import drain_report
+from kubestow.reports.changes.drain import drain_report
 from kubestow.solver.plans.replay import ReplayFailure
 
 NODES = [node(f"n{number}") for number in range(1, 5)]

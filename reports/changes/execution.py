@@ -1,0 +1,22 @@
+"""The closing lines of a move answer: its outages, whether it needs steering, and how to apply it."""
+
+from collections.abc import Iterator
+
+from rich.text import Text
+
+from ...models.results.execution import MoveAnswer
+from ..terminal.text import listed
+
+
+def execution_lines(answer: MoveAnswer) -> Iterator[Text]:
+    """Yield the lines, if the answer has anything to apply."""
+    if not (execution := answer.execution):
+        return
+    yield Text()
+    if execution.outages:
+        yield Text(f"No ready replica at some step: {listed(execution.outages, 20)}.", style="bold")
+    yield Text(f"Steering is {'needed' if execution.needs_steering else 'optional'}: {execution.reason}.")
+    if execution.refusal:
+        yield Text(f"No script can apply this answer: {execution.refusal}.")
+    else:
+        yield Text(f"To apply, save this answer with -o json and run: {execution.command}")

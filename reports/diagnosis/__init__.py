@@ -1,0 +1,1 @@
+"""Terminal reports that explain why pods are pending or requeued."""

@@ -1,0 +1,70 @@
+"""The report of `kubestow hints`."""
+
+from collections.abc import Sequence
+
+from rich.console import Group, RenderableType
+from rich.text import Text
+
+from ...framework.hints.verdicts import EventVerdict, Verdict
+from ...models.inputs.recordings import HintCase
+from ...models.kubernetes.meta import KubeObject
+from ..terminal.output import section
+from ..terminal.section import Kind
+from ..terminal.text import count
+from ..terminal.view import EVERYTHING, View
+
+
+def hints_report(judged: Sequence[tuple[HintCase, Verdict]], view: View = EVERYTHING) -> RenderableType:
+    """Return the report of `kubestow hints`: a row for each case."""
+    requeued = sum(verdict.queue for _, verdict in judged)
+    shown = [(case, verdict) for case, verdict in judged if view.shows(case.pod.key)]
+    rows: list[tuple[RenderableType, ...]] = [
+        (
+            case.name,
+            case.pod.key,
+            *view.of_pod(case.pod.key),
+            case.plugin,
+            _change(case),
+            Text("requeued", style="green") if verdict.queue else Text("skipped", style="dim"),
+            _why(verdict),
+        )
+        for case, verdict in shown
+    ]
+    columns = ("case", "pod", *view.about_pod, "rejected by", "change", "result", "because")
+    blanks = ("",) * len(("pod", *view.about_pod))
+    kinds = [
+        Kind(
+            [case.name], (*blanks, case.plugin, "", "requeued" if verdict.queue else "skipped", _why(verdict))
+        )
+        for case, verdict in shown
+    ]
+    return Group(
+        Text(f"{count(len(judged), 'case')}: {requeued} requeued, {len(judged) - requeued} skipped"),
+        *view.remark,
+        *section("Cases", columns, rows, rest="cases", kinds=kinds, noun="case"),
+    )
+
+
+def _change(case: HintCase) -> str:
+    item = case.new if case.new is not None else case.old
+    if item is None:
+        return "an object of a kind that the scheduler does not watch"
+    verb = "added" if case.old is None else "deleted" if case.new is None else "updated"
+    return f"{_named(item)} {verb}"
+
+
+def _named(item: KubeObject) -> str:
+    return f"{item.kind} {item.key}"
+
+
+def _why(verdict: Verdict) -> str:
+    """Describe the deciding event, or else the verdict on each event."""
+    if not verdict.events:
+        return "no event for the scheduler"
+    deciding = [item for item in verdict.events if item.answer.queue] or list(verdict.events)
+    descriptions = dict.fromkeys(_describe(item) for item in deciding)
+    return "; ".join(descriptions)
+
+
+def _describe(item: EventVerdict) -> str:
+    return f"{item.event}: {item.answer.why}"

@@ -1,0 +1,92 @@
+"""Pending pods by root cause: the report of `kubestow explain` without a pod, and a part of others."""
+
+import shlex
+from collections.abc import Sequence
+from typing import Final
+
+from rich.console import Group, RenderableType
+from rich.text import Text
+
+from ...models.pending import PendingCause, PendingSummary
+from ..terminal.text import count, cut, listed
+from ..terminal.view import EVERYTHING, View
+from ..terminal.workloads import by_workload
+
+_CAUSES_ALONE: Final = 10
+_CAUSES_IN_REPORT: Final = 3
+
+_COMMANDS: Final = {
+    "order": "compare {source}",
+    "capacity": "provision {source}",
+    "nodes": "suggest {source} {pod}",
+    "pinned": "suggest {source} {pod}",
+    "size": "suggest {source} {pod}",
+    "constraint": "suggest {source} {pod}",
+    "gang": "explain {source} {pod} --why",
+}
+
+
+def next_command(cause: PendingCause, source: str = "INSTANCE") -> str:
+    """Return the command that takes a cause further; `source` is the arguments that select the input."""
+    template = _COMMANDS.get(cause.kind, "explain {source} {pod}")
+    return "kubestow " + template.format(source=source, pod=shlex.quote(cause.pods[0]))
+
+
+def pending_report(summary: PendingSummary, view: View = EVERYTHING) -> RenderableType:
+    """Return the counts, then each cause with its workloads and the next command."""
+    unscheduled = summary.pending - summary.scheduled
+    evictions = f" with {count(summary.evictions, 'eviction')}" if summary.evictions else ""
+    headline = (
+        f"of {count(summary.pending, 'pending pod')}, kube-scheduler places {summary.scheduled}{evictions} "
+        f"and leaves {unscheduled} pending"
+    )
+    return Group(
+        Text.assemble((summary.instance, "bold"), ": ", headline if summary.pending else "no pod is pending"),
+        *view.remark,
+        *causes_section("Why pods stay pending", summary.causes, view, _CAUSES_ALONE),
+        *([] if summary.complete else _unfinished_search(summary, view)),
+    )
+
+
+def _unfinished_search(summary: PendingSummary, view: View) -> list[RenderableType]:
+    """Say that the count of pods that only need another order is missing, or may be too low."""
+    others = "more" if any(cause.kind == "order" for cause in summary.causes) else "any"
+    question = f"whether {others} of these pods fit, but not in kube-scheduler's order"
+    return [
+        Text(""),
+        Text(f"Not decided within the time limit: {question}"),
+        Text(f"  next: kubestow compare {view.source}", no_wrap=True, overflow="ignore"),
+    ]
+
+
+def causes_section(
+    title: str,
+    causes: Sequence[PendingCause],
+    view: View,
+    limit: int = _CAUSES_IN_REPORT,
+    *,
+    comparing: bool = False,
+) -> list[RenderableType]:
+    """Return the causes with the most pods. The order is always among them, since it needs no change."""
+    filtered = (cause.model_copy(update={"pods": tuple(view.shown(cause.pods))}) for cause in causes)
+    ranked = sorted((cause for cause in filtered if cause.pods), key=lambda cause: -len(cause.pods))
+    if not ranked:
+        return []
+    shown = list(ranked if view.whole else cut(ranked, limit)[0])
+    shown += [cause for cause in ranked[len(shown) :] if cause.kind == "order"]
+    lines: list[RenderableType] = [Text(""), Text(title, "bold")]
+    for cause in shown:
+        workloads = by_workload(cause.pods)
+        names = ", ".join(cause.pods) if view.whole else listed(workloads, 4)
+        lines += [
+            Text.assemble(f"  {count(len(cause.pods), 'pod')}: ", (cause.text, "yellow")),
+            Text(f"    {names}", "dim"),
+        ]
+        if not (comparing and cause.kind == "order"):
+            lines.append(
+                Text(f"    next: {next_command(cause, view.source)}", no_wrap=True, overflow="ignore")
+            )
+    if hidden := len(ranked) - len(shown):
+        pods = count(sum(len(c.pods) for c in ranked) - sum(len(c.pods) for c in shown), "pod")
+        lines.append(Text(f"  and {pods} with {count(hidden, 'other cause')} (--all shows them)", "dim"))
+    return lines

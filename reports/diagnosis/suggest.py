@@ -1,0 +1,157 @@
+"""The report of `kubestow suggest`."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING, Final
+
+from rich.console import Group, RenderableType
+from rich.text import Text
+
+from ..terminal.assumptions import assumptions_section
+from ..terminal.output import section
+from ..terminal.page import Details
+from ..terminal.text import count, listed
+
+if TYPE_CHECKING:
+    from ...models.results.suggest import SuggestDocument, Suggestion, Suggestions
+
+_STYLES = {"placed": "green", "suggestions": "yellow"}
+_COUNTED: Final = {
+    "suggestions": "would run after a change",
+    "placed": "would run without one",
+    "nothing": "cannot be helped",
+    "open": "ran out of time",
+}
+_MORE_TIME: Final = "If time ran out, raise --time-limit, or name one pod or group to give it all the time."
+
+
+def suggest_report(document: SuggestDocument) -> RenderableType:
+    """Return the steps, outcome and commands for each pod or group."""
+    if not document.answers:
+        text = "no pod is left unscheduled" + (
+            "" if document.status == "OPTIMAL" else " by the best plan found"
+        )
+        return Text.assemble((f"{document.instance}: ", "bold"), text)
+    parts: list[RenderableType] = []
+    for number, answer in enumerate(document.answers):
+        parts += [Text(""), Text("")] if number else []
+        parts += _answer(document, answer)
+    if len(document.answers) == 1:
+        return Group(*parts, *assumptions_section(document.assumptions))
+    details = Details([Text(""), *parts], _overview(document))
+    return Group(_headline(document), details, *assumptions_section(document.assumptions))
+
+
+def _headline(document: SuggestDocument) -> Text:
+    answers: Counter[str] = Counter(answer.answer for answer in document.answers)
+    counts = ", ".join(f"{answers[key]} {text}" for key, text in _COUNTED.items() if answers[key])
+    total = f"{len(document.answers)} pod classes and groups"
+    return Text.assemble((document.instance, "bold"), f": of {total}, {counts}")
+
+
+def _overview(document: SuggestDocument) -> list[RenderableType]:
+    """Return a row for each answer: those with a change first, then those with the most pods."""
+    rows = [
+        (
+            answer.subject,
+            str(len(answer.alike)),
+            "; ".join(f"{step.text} ({step.object})" for step in answer.suggestions[0].steps)
+            if answer.suggestions
+            else _verdict(answer),
+        )
+        for answer in sorted(document.answers, key=lambda each: (not each.suggestions, -len(each.alike)))
+    ]
+    undecided = any(answer.answer == "open" for answer in document.answers)
+    return [
+        *section("Answers", ("subject", "similar pods", "cheapest change found"), rows, (1,), "answers"),
+        Text(""),
+        Text("Name a pod or group for its alternatives and kubectl commands, or add --all.", "dim"),
+        *([Text(_MORE_TIME, "dim")] if undecided else []),
+    ]
+
+
+def _answer(document: SuggestDocument, answer: Suggestions) -> list[RenderableType]:
+    kind, _, key = answer.subject.partition(" ")
+    name = key if kind == "Pod" else f"group {key}"
+    similar = f" and {count(len(answer.alike), 'pod')} like it" if answer.alike else ""
+    if answer.alike and answer.answer in ("suggestions", "placed"):  # the answer holds for this pod only
+        similar = f", one of {len(answer.alike) + 1} similar pending pods,"
+    title = Text.assemble(
+        (f"{document.instance}: {name}{similar}", "bold"),
+        (f" {_verdict(answer)}", _STYLES.get(answer.answer, "red")),
+        f" (priority {answer.priority})",
+    )
+    lines: list[RenderableType] = [title]
+    if answer.blocking and not answer.suggestions:
+        lines.append(Text(f"Blocked by: {listed(answer.blocking, 4)}"))
+    lines += _table(answer)
+    for number, suggestion in enumerate(answer.suggestions, start=1):
+        lines += _details(number, suggestion)
+    if answer.answer != "placed":
+        lines.append(Text(f"\n{_proof(document, answer)}", "dim"))
+    return lines
+
+
+def _verdict(answer: Suggestions) -> str:
+    match answer.answer:
+        case "placed":
+            return "runs in an optimal plan without any change"
+        case "suggestions":
+            return f"would {'run' if answer.subject.startswith('Pod ') else 'start'} after a change"
+        case "nothing":
+            return "stays pending; no available change helps"
+        case "open":
+            return "stays pending; time ran out before a helpful change was found"
+
+
+def _table(answer: Suggestions) -> list[RenderableType]:
+    rows = [
+        (
+            str(number) if not place else "",
+            str(suggestion.cost) if not place else "",
+            step.text,
+            step.object,
+        )
+        for number, suggestion in enumerate(answer.suggestions, start=1)
+        for place, step in enumerate(suggestion.steps)
+    ]
+    return section("Suggested changes", ("", "cost", "step", "of"), rows, (0, 1), "steps")
+
+
+def _details(number: int, suggestion: Suggestion) -> list[RenderableType]:
+    nodes = sorted(set(suggestion.placed.values()))
+    parts = [f"goes to {listed(nodes, 3)}"]
+    if suggestion.also_placed:
+        parts.append(f"{count(len(suggestion.also_placed), 'similar pod')} would run too")
+    if suggestion.evicted:
+        parts.append(f"{listed(suggestion.evicted, 3)} would be evicted")
+    if suggestion.left_out:
+        parts.append(f"{listed(suggestion.left_out, 3)} would be left unscheduled")
+    if not suggestion.cheapest:
+        parts.append("a cheaper change may exist")
+    if not suggestion.proven:
+        parts.append("the plan is not proven optimal")
+    lines: list[RenderableType] = [Text(f"\n{number}: {'; '.join(parts)}", "bold")]
+    lines += [Text(f"  {line}", no_wrap=True, overflow="ignore") for line in suggestion.kubectl]
+    return lines
+
+
+def _proof(document: SuggestDocument, answer: Suggestions) -> str:
+    menu = f"The search considered {count(answer.menu, 'step')}."
+    if answer.answer == "nothing":
+        others = "" if document.others_may_wait else "--others-may-wait allows displacing pods, "
+        return (
+            f"No set of these steps helps. {menu} Beyond them, {others}rebalance moves several pods, and "
+            "provision adds several nodes."
+        )
+    if not answer.suggestions:
+        remedy = _MORE_TIME if len(document.answers) > 1 else "Raise --time-limit to search longer."
+        return f"{menu} {remedy}" if answer.menu else remedy
+    claim = "The first is the cheapest that helps"
+    if not document.others_may_wait:
+        claim += " and leaves no other pod worse off"
+    if not answer.suggestions[0].cheapest:
+        claim = "A cheaper one than the first may exist"
+    end = "; there is no further alternative" if answer.complete else ""
+    return f"{claim}{end}. {menu}"

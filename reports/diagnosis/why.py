@@ -1,0 +1,320 @@
+"""The report of `kubestow explain --why`."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING, Any
+
+from rich.console import Group, RenderableType
+from rich.text import Text
+
+from ...framework.index.shortfalls import readable
+from ...models.kubernetes.quantity import parse_quantity
+from ..terminal.output import section
+from ..terminal.text import count, listed
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+_VICTIM_RULES = ("preemptionPolicy", "guard", "budget", "terminating")
+"""Kinds of rules that decide which running pods stay."""
+
+_RULES = ("rule", "of", "without it")
+
+_STYLES = {"placed": "green", "atACost": "yellow", "placeable": "green"}
+
+
+def why_report(document: Mapping[str, Any]) -> RenderableType:
+    """Return the report of an answer (`kubestow explain --why`)."""
+    match document["answer"]:
+        case "placed":
+            parts = _placed(document)
+        case "atACost":
+            parts = _at_a_cost(document)
+        case "placeable":
+            parts = [Text(f"{_place(document)}."), Text("The cost to other pods was not computed.", "dim")]
+        case _:
+            parts = _impossible(document)
+    return Group(_title(document), *parts)
+
+
+def headline(document: Mapping[str, Any]) -> str:
+    """Return the verdict and its reason in one line."""
+    match document["answer"]:
+        case "placed":
+            sentence = ""
+        case "atACost":
+            sentence = _displaced(document)
+        case "placeable":
+            sentence = f"{_place(document)}."
+        case _:
+            sentence = _headline(document) if document.get("core") else ""
+    claim = f"{_name(document)} {_verdict(document)}"
+    return f"{claim}: {sentence}" if sentence else f"{claim}."
+
+
+def _title(document: Mapping[str, Any]) -> Text:
+    return Text.assemble(
+        (f"{document['instance']}: {_name(document)}", "bold"),
+        (f" {_verdict(document)}", _STYLES.get(document["answer"], "red")),
+        f" (priority {document['priority']})",
+    )
+
+
+def _name(document: Mapping[str, Any]) -> str:
+    kind, _, key = document["subject"].partition(" ")
+    return key if kind == "Pod" else f"group {key}"
+
+
+def _verdict(document: Mapping[str, Any]) -> str:
+    group = not document["subject"].startswith("Pod ")
+    match document["answer"]:
+        case "placed":
+            nodes = sorted(set(document["placed"].values()))
+            where = "the optimal plan" if document["status"] == "OPTIMAL" else "the best plan found"
+            return f"{'starts' if group else 'runs'} in {where}, on {listed(nodes, 4)}"
+        case "atACost":
+            if document["status"] == "OPTIMAL" or (document["tier"] or {}).get("certain"):
+                return f"can {'start' if group else 'run'}, but at a cost to other pods"
+            return f"can {'start' if group else 'run'}; the cost to other pods is not proven"
+        case "placeable":
+            return f"can {'start' if group else 'run'}"
+        case "impossible":
+            return f"cannot {'start' if group else 'run'} in any plan"
+        case _:
+            if document.get("beside"):
+                return (
+                    "does not fit with the running pods; whether other pending pods could help is undecided"
+                )
+            return "is pending; time ran out before the cause was proven"
+
+
+# -- placed --
+
+
+def _placed(document: Mapping[str, Any]) -> list[RenderableType]:
+    lines: list[RenderableType] = []
+    terminating = document.get("terminating", ())
+    if evicted := [pod for pod in document["victims"] if pod not in terminating]:
+        lines.append(Text(f"{listed(evicted)} would be evicted for it."))
+    if terminating:
+        lines.append(Text(f"It waits for {listed(terminating)} to finish terminating."))
+    missed = [pod for pod, node in document["greedy"].items() if node is None]
+    if not missed:
+        lines.append(Text("kube-scheduler also places it."))
+    else:
+        lines.append(Text(f"kube-scheduler does not place {listed(missed)}."))
+    lines += [Text(f"  {message}") for message in dict.fromkeys(document["greedyMessages"].values())]
+    return lines
+
+
+# -- at a cost --
+
+
+def _at_a_cost(document: Mapping[str, Any]) -> list[RenderableType]:
+    lines: list[RenderableType] = [Text(_displaced(document), "bold")]
+    lines.append(Text(_difference(document["status"], document["tier"])))
+    nodes = sorted(set(document["placed"].values()))
+    lines.append(Text(f"It would be on {listed(nodes, 4)}."))
+    return lines
+
+
+def _displaced(document: Mapping[str, Any]) -> str:
+    """Name the pods that a placement displaces."""
+    left, evicted = document["leftOut"], document["evicted"]
+    paying = []
+    if left:
+        paying.append(f"{listed(left)} would be left unscheduled")
+    if evicted:
+        paying.append(f"{listed(evicted)} would be evicted")
+    return f"{', and '.join(paying) or 'Others would move'}."
+
+
+def _difference(status: str, tier: Mapping[str, Any] | None) -> str:
+    """Describe the cost of the placement and its proof status."""
+    if tier is None and status == "OPTIMAL":
+        return "No tier gets worse: an equally good plan places it instead."
+    if tier is None:
+        return "No tier of the best plan found gets worse; time ran out before that plan was proven optimal."
+    name, best, with_it = tier["name"], tier["best"], tier["with"]
+    if tier["proven"]:
+        return f"{name}: {best} at best, {with_it} with it."
+    bound = "" if tier["withBound"] is None else f" (bound {tier['withBound']})"
+    some = "; a nonzero cost is proven" if tier["certain"] else ""
+    return f"{name}: {best} in the best plan found, {with_it} with it{bound}: time ran out{some}."
+
+
+def place_found(document: Mapping[str, Any]) -> str:
+    """Describe a placement whose cost is not yet known."""
+    return f"{_name(document)} {_verdict(document)}: {_place(document)}"
+
+
+def _place(document: Mapping[str, Any]) -> str:
+    nodes = sorted(set(document["placed"].values()))
+    evicted = f", {listed(document['evicted'], 3)} evicted" if document["evicted"] else ""
+    return f"a plan places it on {listed(nodes, 4)}{evicted}"
+
+
+# -- impossible --
+
+
+def _impossible(document: Mapping[str, Any]) -> list[RenderableType]:
+    core = document.get("core", [])
+    if not core:
+        return [Text("No removable rule blocks it: see `kubestow explain` without --why.")]
+    lines: list[RenderableType] = [Text(_headline(document), "bold")]
+    rows = [(_rule(row), row["object"], _without(row)) for row in core]
+    title = "Blocking rules; lifting any one lets it run"
+    if len(core) == 1:
+        title = "Blocking rules"
+    parts = section(title, _RULES, rows, (), "rules")
+    every = [core, *(other["core"] for other in document.get("otherCores", ()))]
+    if any(row["without"]["others"] == "lifted" for rows in every for row in rows):
+        parts.append(Text("  * if the rules not listed here are also lifted", "dim"))
+    for row in core:
+        if "counts" in row:
+            parts += _counts(row["counts"])
+    return [*lines, *parts, *_others(document), *_domains(document), *_nodes(document), _proof(document)]
+
+
+def _others(document: Mapping[str, Any]) -> list[RenderableType]:
+    """Show further minimal sets of rules, if requested."""
+    parts: list[RenderableType] = []
+    for number, other in enumerate(document.get("otherCores", ()), start=2):
+        rows = [(_rule(row), row["object"], _without(row)) for row in other["core"]]
+        parts += section(f"Set {number} of blocking rules", _RULES, rows, (), "rules")
+    if "allCores" in document:
+        more = "There is no other set." if document["allCores"] else "There may be other sets."
+        parts.append(Text(f"\n{more}", "dim"))
+    return parts
+
+
+def _rule(row: Mapping[str, Any]) -> str:
+    return f"{row['text']} ({row['location']})" if "location" in row else str(row["text"])
+
+
+def _without(row: Mapping[str, Any]) -> str:
+    placed, evicted = row["without"]["placed"], row["without"]["evicted"]
+    nodes = sorted(set(placed.values()))
+    if not nodes:
+        return "undecided at the time limit"
+    others = " *" if row["without"]["others"] == "lifted" else ""
+    return (
+        f"goes to {listed(nodes, 3)}"
+        + (f", {listed(evicted, 3)} would be evicted" if evicted else "")
+        + others
+    )
+
+
+def _headline(document: Mapping[str, Any]) -> str:
+    """Summarise the counting proof if there is one, or else the rules."""
+    core, proof = document["core"], document["proof"]
+    if proof["kind"] == "counting" and (sentence := _sum(core, proof)):
+        return sentence
+    if proof["kind"] == "countingByDomain":
+        nearest = min(proof["domains"], key=lambda row: (row["short"], row["domain"]))
+        where = f"{nearest['key']}={nearest['domain']}" if nearest["key"] else "the whole cluster"
+        limit = f" ({nearest['limitedBy']})" if nearest["limitedBy"] else ""
+        if nearest["running"] >= nearest["needed"]:
+            return f"The group runs in {where}, which has no capacity{limit} for one more."
+        more = f" in addition to the {nearest['running']} running there" if nearest["running"] else ""
+        where = f"the best domain, {where}," if nearest["key"] else where
+        return (
+            f"{nearest['needed']} pods must start together; {where} has capacity{limit} for "
+            f"{nearest['room']}{more}: {nearest['short']} short."
+        )
+    return f"{_sentence(core)}."
+
+
+def _sentence(core: Sequence[Mapping[str, Any]]) -> str:
+    texts = [f"{_rule(row)}{_fewest(row)}" for row in core]
+    together = "; and ".join(texts)
+    return together[0].upper() + together[1:]
+
+
+def _fewest(row: Mapping[str, Any]) -> str:
+    """Name a spread constraint's minimum domains; empty for other rules."""
+    counts = row.get("counts")
+    if counts is None:
+        return ""
+    at = counts["minimumAt"]
+    where = f"in {listed(at, 3)}" if at else f"as there are fewer than {counts['minDomains']} domains"
+    return f" (the minimum is {counts['minimum']} now, {where})"
+
+
+def _sum(core: Sequence[Mapping[str, Any]], proof: Mapping[str, Any]) -> str:
+    """Compare the request with the capacity that can be freed; empty without amounts."""
+    short = [row for row in proof["nodes"] if "free" in row]
+    if not short:
+        return ""
+    sentences = []
+    for resource in dict.fromkeys(row["resource"] for row in short):
+        mine = [row for row in short if row["resource"] == resource]
+        free = max(parse_quantity(row["free"]) for row in mine)
+        most, wanted = (_amount(resource, value) for value in (free, parse_quantity(mine[0]["wanted"])))
+        nodes = f"{mine[0]['node']}" if len(mine) == 1 else f"any of {count(len(mine), 'node')}"
+        sentences.append(f"{wanted} {resource} requested, at most {most} can be freed on {nodes}")
+    sentences += [f"{row['object']}: {row['text']}" for row in core if row["kind"] in _VICTIM_RULES]
+    others = Counter(row["reason"] for row in proof["nodes"] if "free" not in row)
+    rest = [
+        f"{count(number, 'other node')}: {core[place]['text']}{_fewest(core[place])}"
+        for place, number in sorted(others.items())
+    ]
+    return f"{'; '.join((*sentences, *rest))}."
+
+
+def _amount(resource: str, value: Any) -> str:
+    return readable(resource, int(value * 1000) if resource == "cpu" else int(value))
+
+
+def _counts(counts: Mapping[str, Any]) -> list[RenderableType]:
+    rows = [
+        (
+            row["domain"],
+            str(row["pods"]),
+            "<- the minimum" if row["domain"] in counts["minimumAt"] else "",
+        )
+        for row in counts["domains"]
+    ]
+    title = f"Matching pods by {counts['topologyKey']} (maxSkew {counts['maxSkew']}"
+    if len(counts["domains"]) < counts["minDomains"]:
+        title += f"; fewer than {counts['minDomains']} domains: the minimum is 0"
+    return section(f"{title})", ("domain", "pods", ""), rows, (1,), "domains")
+
+
+def _domains(document: Mapping[str, Any]) -> list[RenderableType]:
+    rows = [
+        (
+            row["domain"],
+            str(row["running"]),
+            str(row["room"]),
+            str(row["needed"]),
+            str(row["short"]) if row["short"] else "enough by counting",
+            row["limitedBy"] or "",
+        )
+        for row in document.get("domains", ())
+    ]
+    columns = ("domain", "running", "capacity", "needed", "short", "limited by")
+    return section("Domains, nearest miss first", columns, rows, (1, 2, 3), "domains")
+
+
+def _nodes(document: Mapping[str, Any]) -> list[RenderableType]:
+    """List the amounts of a counting proof, the nodes with most first."""
+    rows = [row for row in document["proof"].get("nodes", ()) if "free" in row]
+    rows.sort(key=lambda row: (-parse_quantity(row["free"]), row["node"]))
+    cells = [
+        (row["node"], row["resource"], row["wanted"], row["allocatable"], row["held"], row["free"])
+        for row in rows
+    ]
+    columns = ("node", "resource", "requested", "allocatable", "held by pods that stay", "can be free")
+    return section("Capacity", columns, cells, (2, 3, 4, 5), "nodes", 10)
+
+
+def _proof(document: Mapping[str, Any]) -> RenderableType:
+    asked = count(document["roundsAsked"], "round")
+    phrase = {
+        "counting": "Proven by counting",
+        "countingByDomain": "Proven by counting per domain",
+        "search": "Proven by the solver",
+    }[document["proof"]["kind"]]
+    return Text(f"\n{phrase}; {asked} solved to show that the set is minimal.", "dim")

@@ -1,0 +1,1 @@
+"""Writers of JSON and YAML files: results, manifests, snapshots and suites."""

@@ -1,0 +1,81 @@
+"""Write and read result documents in JSON and YAML."""
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import orjson
+import yaml
+from pydantic import ValidationError
+
+from ...models.errors import InputError
+from ...models.plan import Comparison
+from .yaml_text import yaml_text
+
+
+def as_json(document: Mapping[str, Any] | Sequence[Any], *, compact: bool = False) -> str:
+    """Return a document as JSON, indented or on one line."""
+    option = orjson.OPT_APPEND_NEWLINE | orjson.OPT_SERIALIZE_NUMPY
+    option |= 0 if compact else orjson.OPT_INDENT_2
+    # Convert input numbers that keep their spelling back to plain numbers.
+    return orjson.dumps(document, default=float, option=option).decode()
+
+
+def as_yaml(document: Mapping[str, Any] | Sequence[Any]) -> str:
+    """Return a document as one YAML document of a stream."""
+    plain = orjson.loads(as_json(document, compact=True))
+    return "---\n" + yaml_text(plain, allow_unicode=True, width=110)
+
+
+def read_document(file: str, data: bytes) -> dict[str, Any]:
+    """Read a document that an earlier command wrote, in JSON or YAML.
+
+    Raises
+    ------
+    InputError
+        If it is not one object.
+    """
+    try:
+        document = _parsed(data)
+    except orjson.JSONDecodeError as error:
+        raise InputError(file, "", "", f"is not JSON: {error}") from None
+    except (yaml.YAMLError, UnicodeDecodeError) as error:
+        reason = getattr(error, "problem", None) or str(error).partition("\n")[0]
+        raise InputError(file, "", "", f"is neither JSON nor YAML: {reason}") from None
+    if not isinstance(document, dict):
+        raise InputError(
+            file, "", "", "must be a single object, as written by `kubestow solve -o json` or `-o yaml`"
+        )
+    return document
+
+
+def _parsed(data: bytes) -> Any:
+    if data.lstrip()[:1] in (b"{", b"["):
+        return orjson.loads(data)
+    return yaml.load(data, Loader=yaml.CSafeLoader)
+
+
+def read_comparison(file: str) -> Comparison:
+    """Read the JSON or YAML output of `kubestow compare`.
+
+    Raises
+    ------
+    InputError
+        If the file is not such a document.
+    """
+    try:
+        return comparison_in(file, read_document(file, Path(file).read_bytes()))
+    except OSError as error:
+        raise InputError(file, "", "", error.strerror or str(error)) from None
+
+
+def comparison_in(name: str, document: Mapping[str, Any]) -> Comparison:
+    """Validate the document of a comparison; errors call it `name`."""
+    try:
+        return Comparison.model_validate(document)
+    except ValidationError as error:
+        fault = error.errors()[0]
+        field = ".".join(map(str, fault["loc"]))
+        raise InputError(
+            name, "", field, f"not valid output of `kubestow compare -o json`: {fault['msg']}"
+        ) from None

@@ -1,0 +1,88 @@
+"""Write manifests as a YAML stream or a JSON List."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import orjson
+
+from ...models.errors import KubestowError
+from ...models.output_file import output_file
+from ...models.progress import ProgressListener, ignore_progress
+from .snapshot_file import packed, snapshot_file
+from .yaml_text import yaml_text
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+    from pathlib import Path
+
+_PROGRESS_EVERY = 1000
+
+
+def write_manifests(
+    objects: Iterable[Mapping[str, Any]], path: str, form: str, watch: ProgressListener = ignore_progress
+) -> None:
+    """Write objects to a file atomically; `-` is standard output.
+
+    Parameters
+    ----------
+    path : str
+        Compressed if it ends in .gz.
+    form : str
+        `yaml` or `json`.
+
+    Raises
+    ------
+    KubestowError
+        If it cannot be written.
+    OSError
+        If standard output cannot.
+    """
+    tracked = _with_progress(objects, watch)
+    if form == "json":
+        with snapshot_file(path) as items:
+            for item in tracked:
+                items.add(item)
+        return
+    with output_file(path) as file, packed(path, file) as write:
+        for item in tracked:
+            write(_document(item))
+
+
+def form_of(path: str) -> str:
+    """Return the format implied by a file name; YAML by default."""
+    return "json" if path.removesuffix(".gz").endswith(".json") else "yaml"
+
+
+def prepare_folder(folder: Path, names: Sequence[str], force: bool) -> None:
+    """Create a folder for these files, or check that an existing one can take them.
+
+    Raises
+    ------
+    KubestowError
+        If it cannot be created, or contains unrelated files or, unless forced, these files.
+    """
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        there = {entry.name for entry in folder.iterdir()}
+    except OSError as error:
+        raise KubestowError(f"{folder}: cannot be used as a folder: {error.strerror}") from None
+    if others := sorted(there - set(names)):
+        raise KubestowError(f"{folder}: contains the unrelated file {others[0]}; choose another folder")
+    if there and not force:
+        raise KubestowError(f"{folder}: already contains {min(there)}; --force overwrites it")
+
+
+def _with_progress(
+    objects: Iterable[Mapping[str, Any]], watch: ProgressListener
+) -> Iterable[Mapping[str, Any]]:
+    for number, item in enumerate(objects):
+        if number % _PROGRESS_EVERY == 0:
+            watch("writing: objects", number)
+        yield item
+
+
+def _document(item: Mapping[str, Any]) -> bytes:
+    # The JSON round trip prevents YAML aliases for shared values.
+    plain = orjson.loads(orjson.dumps(item))
+    return yaml_text(plain, allow_unicode=True, explicit_start=True).encode()

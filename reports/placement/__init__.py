@@ -1,0 +1,1 @@
+"""The final placement of pods and devices by topology domain, and its diagram."""

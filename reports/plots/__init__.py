@@ -1,0 +1,1 @@
+"""Figures in SVG, PNG or PDF."""

@@ -1,0 +1,78 @@
+"""Write matplotlib figures reproducibly as SVG, PNG or PDF."""
+
+from __future__ import annotations
+
+from io import BytesIO
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from ...models.errors import KubestowError
+from ...models.output_file import write_file
+from ..html.reading import INSTALL
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from matplotlib.artist import Artist
+    from matplotlib.figure import Figure
+
+_FORMATS: Final = (".svg", ".png", ".pdf")
+_DATES: Final = {".svg": "Date", ".pdf": "CreationDate"}
+
+
+def save(path: str, make: Callable[[], Figure]) -> None:
+    """Write a figure to a file, whose extension selects the format.
+
+    Raises
+    ------
+    KubestowError
+        If the extension is unsupported, matplotlib is missing or the file cannot be written.
+    """
+    if not path.lower().endswith(_FORMATS):
+        raise KubestowError(f"{path}: the file name must end in {', '.join(_FORMATS[:-1])} or .pdf")
+    try:
+        import matplotlib  # noqa: F401 - what needs it says so before anything is computed
+    except ImportError:
+        raise KubestowError(f"--plot needs matplotlib: {INSTALL}") from None
+
+    write_file(path, drawn(make(), Path(path).suffix.lower()))
+
+
+def drawn(figure: Figure, ending: str) -> bytes:
+    """Return a figure in the format of a file's ending."""
+    import matplotlib as mpl
+    from matplotlib.text import Text
+
+    for text in figure.findobj(Text):
+        if text.get_text():  # labels hold users' names; automatic tick labels are still empty
+            text.set_parse_math(False)
+    image = BytesIO()
+    # The same input makes the same file: no date, no random ids.
+    # Publishers reject the default Type 3 fonts; 42 is TrueType.
+    with mpl.rc_context({"svg.hashsalt": "kubestow", "pdf.fonttype": 42}):
+        undated = {} if ending == ".png" else {_DATES[ending]: None}
+        figure.savefig(image, format=ending[1:], metadata=undated, dpi=200)
+    return image.getvalue()
+
+
+def empty(*, width: float, height: float) -> Figure:
+    """Return a figure of this size in inches."""
+    from matplotlib.figure import Figure
+
+    return Figure(figsize=(width, height), layout="constrained")
+
+
+def add_legend(figure: Figure, handles: Mapping[str, Artist]) -> None:
+    """Put a legend of users' names above the panels."""
+    # The names are set afterwards, because matplotlib drops labels that begin with an underscore.
+    longest = max(map(len, handles), default=0)
+    columns = max(1, int(figure.get_figwidth() / (0.7 + 0.08 * longest)))
+    legend = figure.legend(
+        list(handles.values()),
+        ["name"] * len(handles),
+        loc="outside upper center",
+        ncols=columns,
+        frameon=False,
+    )
+    for text, name in zip(legend.get_texts(), handles, strict=True):
+        text.set_text(" ".join(name.split()))

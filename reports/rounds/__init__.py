@@ -1,0 +1,1 @@
+"""Terminal reports of scheduling rounds: plans, comparisons, traces and checks."""

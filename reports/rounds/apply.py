@@ -1,0 +1,55 @@
+"""The report of `kubestow apply-plan`."""
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+
+from rich.console import Group, RenderableType
+from rich.text import Text
+
+from ...models.plan import Plan
+from ...planners.apply.operations import Operation
+from ...planners.apply.request import Request
+from ..terminal.output import section
+from ..terminal.page import ROWS
+from ..terminal.text import LongText, count
+
+_DRY_RUN = "Nothing is sent; -o script prints a script for kubectl, which is a dry run unless APPLY=1"
+
+
+def operations_report(instance: str, operations: Sequence[Operation]) -> RenderableType:
+    """Return the report of the operations that apply a move answer."""
+    rows = [(str(number), LongText(each.about)) for number, each in enumerate(operations, start=1)]
+    by_action = _counted(operation.action for operation in operations)
+    return Group(
+        Text.assemble((instance, "bold"), f": {count(len(operations), 'operation')}"),
+        *([Text(f"By action: {by_action}")] if len(operations) > ROWS else []),
+        Text(_DRY_RUN),
+        *section("Operations, in order", ("", "operation"), rows, (0,), "operations"),
+    )
+
+
+def apply_report(plan: Plan, requests: Sequence[Request]) -> RenderableType:
+    """Return the report of the requests that apply a plan, in order."""
+    made = Counter(request.verb for request in requests)
+    reads = made.pop("get", 0)
+    by_action = _counted(request.action for request in requests)
+    verbs = "".join(f", {number} {verb}" for verb, number in sorted(made.items()))
+    rows = [
+        (
+            "" if request.step is None else str(request.step),
+            request.action,
+            f"only if that is refused: {request.about}" if request.if_refused else request.about,
+        )
+        for request in requests
+    ]
+    headline = f": {count(sum(made.values()), 'request')}{verbs}; {count(reads, 'read')}"
+    return Group(
+        Text.assemble((plan.instance, "bold"), headline),
+        *([Text(f"By action: {by_action}")] if len(requests) > ROWS else []),
+        Text(_DRY_RUN),
+        *section("Requests, in order", ("step", "action", "request"), rows, (0,), "requests"),
+    )
+
+
+def _counted(actions: Iterable[str]) -> str:
+    return ", ".join(f"{number} {action}" for action, number in Counter(actions).most_common())

@@ -1,0 +1,188 @@
+"""The report of `kubestow compare`."""
+
+from rich.console import Group, RenderableType
+from rich.text import Text
+
+from ...models import tiers as names
+from ...models.plan import ComparedPod, ComparedTier, Comparison
+from ..diagnosis.pending import causes_section
+from ..terminal.output import section
+from ..terminal.section import Kind
+from ..terminal.text import count, listed
+from ..terminal.view import EVERYTHING, View
+from .given_placement import given_findings, given_label, settled_advice
+from .plan import limited, summary, verdict, violation_price
+
+
+def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> RenderableType:
+    """Return both summaries, the conclusion, the tiers and the pods that differ."""
+    optimal, greedy, spared = comparison.optimal, comparison.greedy, comparison.without_evictions
+    parts: list[RenderableType] = [
+        Text(optimal.instance, style="bold"),
+        Text(f"  optimal: {summary(optimal)} ({verdict(optimal)})"),
+        Text(f"  greedy:  {summary(greedy)}"),
+        *([Text(f"  {given_label(comparison)}:   {summary(comparison.given)}")] if comparison.given else []),
+        *([Text(f"  without evictions: {summary(spared.plan)} ({verdict(spared.plan)})")] if spared else []),
+        *([Text(f"  eviction limits: {limited(optimal.limits)}")] if optimal.limits is not None else []),
+        *view.remark,
+        Text(""),
+        *(Text(line, style="bold") for line in given_findings(comparison)),
+        Text(
+            comparison_conclusion(comparison), style="bold" if comparison.first_difference else "bold green"
+        ),
+        *map(Text, settled_advice(comparison)),
+        *(Text(line, "yellow") for line in violation_price(optimal)),
+    ]
+    if not greedy.stats.admissible:
+        parts.append(
+            Text(
+                "Greedy's outcome is not admissible: it wasted an eviction, evicted a pod it had bound, or "
+                "evicted part of a group that is evicted whole.",
+                style="yellow",
+            )
+        )
+    return Group(
+        *parts,
+        *_causes(comparison, view),
+        *_tiers(comparison),
+        *_soft_constraints(comparison),
+        *_pods(comparison, view),
+        *_without_evictions(comparison, view),
+    )
+
+
+def _causes(comparison: Comparison, view: View) -> list[RenderableType]:
+    """List greedy's root causes, unless the conclusion already accounts for every unscheduled pod."""
+    causes = comparison.greedy.pending_causes
+    if not comparison.optimal.unschedulable:
+        return []
+    return causes_section("Why greedy leaves pods pending", causes, view, comparing=True)
+
+
+def comparison_conclusion(comparison: Comparison) -> str:
+    """Return a one-sentence conclusion."""
+    tier = next((t for t in comparison.tiers if t.name == comparison.first_difference), None)
+    if tier is None:
+        if not comparison.greedy.stats.admissible and comparison.optimal.status == "OPTIMAL":
+            return "No plan beats greedy's outcome in any tier."
+        if comparison.optimal.status == "OPTIMAL":
+            return "Greedy is optimal here: no plan is better in any tier."
+        return "Equal in every tier so far; unproven tiers may still improve."
+    match = names.OF_LEVEL.fullmatch(tier.name)
+    if match is None:
+        return _other(tier)
+    kind, priority, victim = match.groups()
+    if kind == "weight":
+        what = f"{comparison.optimal.weight_by} at priority {priority}"
+        return f"Weighted by {what}, greedy places {tier.greedy}; {tier.optimal} is possible."
+    if kind == "scheduled":
+        stranded = [p.pod for p in comparison.pods if p.greedy is None and p.optimal is not None]
+        pods = f": {listed(stranded)}" if len(stranded) == tier.optimal - tier.greedy else ""
+        lost = count(tier.optimal - tier.greedy, "pod")
+        return f"Greedy strands {lost} of priority {priority} that can run{pods}."
+    if kind == "violations":
+        evictions = count(tier.greedy, "eviction")
+        return f"Greedy violates PDBs with {evictions} for priority {priority}; {_enough(tier)}."
+    return f"Greedy evicts {count(tier.greedy, 'pod')} of priority {victim}; {_enough(tier)}."
+
+
+def _enough(tier: ComparedTier) -> str:
+    if tier.optimal == 0:
+        return "none is needed"
+    return f"{tier.optimal} is enough" if tier.optimal == 1 else f"{tier.optimal} are enough"
+
+
+def _other(tier: ComparedTier) -> str:
+    what = {
+        names.FALLBACK: "Greedy violates fallback constraints by a skew of",
+        names.FIRST_AVAILABLE: "Greedy's device choices are further from first choice:",
+        names.DESIRED_COUNT: "Greedy leaves less capacity for the groups' desiredCount:",
+    }.get(tier.name, f"Both place the same pods, but differ in the preference '{tier.name}':")
+    return f"{what} {tier.greedy} against {tier.optimal}."
+
+
+def _tiers(comparison: Comparison) -> list[RenderableType]:
+    given = {tier.name: tier.value for tier in comparison.given.tiers} if comparison.given else {}
+    rows = [
+        _tier_row(tier, tier.name == comparison.first_difference, given.get(tier.name))
+        for tier in comparison.tiers
+        if not (tier.sense == "min" and tier.optimal == tier.greedy == given.get(tier.name, 0) == 0)
+    ]
+    columns = ("tier", "optimal", "bound", "greedy", *([given_label(comparison)] if given else []), "")
+    return section("Tiers, most important first", columns, rows, range(1, len(columns) - 1), "tiers")
+
+
+def _soft_constraints(comparison: Comparison) -> list[RenderableType]:
+    ours, theirs = comparison.optimal.unmet_soft_constraints, comparison.greedy.unmet_soft_constraints
+    if ours is None or theirs is None:
+        return []
+    counts = {
+        "preferred node affinity": (ours.node_affinity, theirs.node_affinity),
+        "PreferNoSchedule taint": (ours.taints, theirs.taints),
+        "preferred pod affinity": (ours.pod_affinity, theirs.pod_affinity),
+        "preferred pod anti-affinity": (ours.pod_anti_affinity, theirs.pod_anti_affinity),
+        "ScheduleAnyway topology spread": (ours.topology_spread, theirs.topology_spread),
+    }
+    rows: list[tuple[RenderableType, ...]] = [
+        (kind, str(a), str(b)) for kind, (a, b) in counts.items() if a or b
+    ]
+    return section(
+        "Pods with unmet soft constraints", ("constraint", "optimal", "greedy"), rows, (1, 2), "tiers"
+    )
+
+
+def _tier_row(tier: ComparedTier, first: bool, given: int | None) -> tuple[RenderableType, ...]:
+    style = "bold" if first else ""
+    bound = "" if tier.bound is None else str(tier.bound)
+    return (
+        Text(tier.name, style=style),
+        Text(str(tier.optimal), style=style),
+        Text(bound if tier.proven else f"{bound} (open)", style="" if tier.proven else "yellow"),
+        Text(str(tier.greedy), style=style),
+        *([] if given is None else [Text(str(given), style=style)]),
+        Text("<- first difference" if first else "", style="bold yellow"),
+    )
+
+
+def differing(comparison: Comparison) -> list[ComparedPod]:
+    """Return the pods that differ; those that only one of the two places come first."""
+    return sorted(comparison.pods, key=lambda p: (p.greedy is not None and p.optimal is not None, p.pod))
+
+
+def _pods(comparison: Comparison, view: View) -> list[RenderableType]:
+    pods = [pod for pod in differing(comparison) if view.shows(pod.pod)]
+    rows: list[tuple[RenderableType, ...]] = [
+        (
+            pod.pod,
+            *view.of_pod(pod.pod),
+            _place(pod.greedy),
+            *view.of_node(pod.greedy),
+            _place(pod.optimal),
+            *view.of_node(pod.optimal),
+            _meaning(pod),
+        )
+        for pod in pods
+    ]
+    zone = view.about_node
+    columns = ("pod", *view.about_pod, "greedy", *zone, "optimal", *zone, "")
+    kinds = [Kind([pod.pod], (*("",) * (len(columns) - 2), _meaning(pod))) for pod in pods]
+    return section("Pods that differ", columns, rows, view.numbers, "pods", kinds=kinds)
+
+
+def _without_evictions(comparison: Comparison, view: View) -> list[RenderableType]:
+    """List the pods placed by preemption, with their outcome without evictions."""
+    found = comparison.without_evictions
+    pods = [pod for pod in found.pods if view.shows(pod.pod)] if found is not None else []
+    rows = [(pod.pod, pod.optimal, _place(pod.without_evictions)) for pod in pods]
+    columns = ("pod", "optimal", "without evictions")
+    return section("Pods placed by preemption", columns, rows, (), "pods")
+
+
+def _place(node: str | None) -> Text:
+    return Text("pending", style="red") if node is None else Text(node)
+
+
+def _meaning(pod: ComparedPod) -> str:
+    if pod.greedy is None:
+        return "runs only in the optimum"
+    return "runs only with greedy" if pod.optimal is None else "different node"

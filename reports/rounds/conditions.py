@@ -1,0 +1,42 @@
+"""The conditions of a result, in its headline."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from rich.console import Group
+from rich.text import Text
+
+from ..terminal.text import count, cut, listed
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from rich.console import RenderableType
+
+    from ...models.plan_model import VerdictCondition
+
+_MAX_CAUSES: Final = 5
+
+
+def condition_text(condition: VerdictCondition) -> str:
+    """Return a cause with the pods that it concerns."""
+    pods = condition.pods
+    subject = listed(pods) if len(pods) <= 2 else f"{count(len(pods), 'pod')}, such as {pods[0]}"
+    return f"{condition.cause} ({subject})" if pods else condition.cause
+
+
+def with_conditions(report: RenderableType, conditions: Sequence[VerdictCondition]) -> RenderableType:
+    """Append the first cause to a report's first line, and put the others below it."""
+    if not conditions:
+        return report
+    shown, hidden = cut(list(map(condition_text, conditions)), _MAX_CAUSES)
+    lines = [Text(f"conditional: {text}", "yellow") for text in shown]
+    if hidden:
+        lines.append(Text(f"and {count(hidden, 'more condition')} (-o json has all of them)", "dim"))
+    rest = [report]
+    while isinstance(rest[0], Group) and rest[0].renderables:
+        rest[:1] = rest[0].renderables
+    if isinstance(rest[0], Text):
+        lines[0] = Text.assemble(rest.pop(0), "; ", lines[0])  # type: ignore[arg-type]
+    return Group(*lines, *rest)

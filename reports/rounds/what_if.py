@@ -1,0 +1,257 @@
+"""The report of `kubestow what-if`."""
+
+from collections import Counter
+from collections.abc import Iterable
+from typing import Final
+
+from rich.console import Group, RenderableType
+from rich.text import Text
+
+from ...models.plan import Plan
+from ...models.results.what_if import (
+    Fate,
+    Rollout,
+    Round,
+    TierValue,
+    WhatIf,
+    WhatIfPod,
+    WhatIfScenario,
+    WhatIfTier,
+)
+from ..terminal.assumptions import assumptions_section
+from ..terminal.output import section
+from ..terminal.page import Details
+from ..terminal.section import Kind
+from ..terminal.text import count, listed
+from ..terminal.view import EVERYTHING, View
+from .plan import first_gap
+
+_MEANING: Final[dict[Fate, tuple[str, str]]] = {
+    "starts": ("newly scheduled", "scheduled only with the change"),
+    "comes": ("created and scheduled", "new pod, scheduled"),
+    "waits": ("left pending", "pending after the change"),
+    "queues": ("created but pending", "new pod, pending"),
+    "evicted": ("evicted", "evicted only with the change"),
+    "spared": ("no longer evicted", "evicted only without the change"),
+    "lost": ("lost", "lost with its node: no controller recreates it"),
+    "removed": ("removed", "removed"),
+    "moves": ("on another node", "on another node"),
+}
+"""Each effect on a pod, worded for the summary and for the table, most important first."""
+
+_ORDER: Final = {kind: number for number, kind in enumerate(_MEANING)}
+
+
+def what_if_report(answer: WhatIf, view: View = EVERYTHING) -> RenderableType:
+    """Return a table of all rounds, then each scenario's changes, tiers and pods."""
+    parts: list[RenderableType] = [
+        Text(answer.instance, style="bold"),
+        Text(f"  {_headline(answer)}", style="bold"),
+        *view.remark,
+    ]
+    details = _rounds(answer)
+    for scenario in answer.scenarios:
+        details += _scenario(scenario, view)
+        details += assumptions_section(scenario.assumptions)
+    return Group(*parts, Details(details, _ranking(answer) if len(answer.scenarios) > 1 else details))
+
+
+def _ranking(answer: WhatIf) -> list[RenderableType]:
+    """Return a row for each scenario, the most harmful first."""
+    rows = [_round("before", answer.before, "")]
+    rows += [
+        _round(each.name, each.after, _summary(each.pods) or _recreated_in_place(each) or "none")
+        for each in sorted(answer.scenarios, key=_harm, reverse=True)
+    ]
+    columns = ("", "scheduled", "evictions", "violations", "greedy", "effect in the best plan", "proof")
+    return [
+        *section("Scenarios, most harmful first", columns, rows, (1, 2, 3), "scenarios"),
+        Text(""),
+        Text("--all shows each scenario's tiers, pods, notes and assumptions.", "dim"),
+    ]
+
+
+def _harm(scenario: WhatIfScenario) -> tuple[int, int, int]:
+    """Return the numbers of hanging rollouts, of pods that do not run, and of all affected pods."""
+    stopped = sum(pod.change in ("waits", "queues", "evicted", "lost") for pod in scenario.pods)
+    return sum(not rollout.completes for rollout in scenario.rollouts), stopped, len(scenario.pods)
+
+
+def _headline(answer: WhatIf) -> str:
+    scenarios = answer.scenarios
+    if len(scenarios) == 1:
+        summary = _summary(scenarios[0].pods) or _recreated_in_place(scenarios[0])
+        effect = f"after the change: {summary or 'no pod is affected'}"
+    else:
+        affected = sum(bool(each.pods or each.made_again) for each in scenarios)
+        effect = f"pods are affected in {affected} of {len(scenarios)} scenarios"
+    if hanging := [item.workload for each in scenarios for item in each.rollouts if not item.completes]:
+        effect = f"{effect}; the rollout of {listed(list(dict.fromkeys(hanging)), 3)} hangs"
+    rounds = (answer.before, *(each.after for each in scenarios))
+    proven = all(each.optimal.status == "OPTIMAL" for each in rounds)
+    return effect if proven else f"{effect} (not proven optimal)"
+
+
+def _rounds(answer: WhatIf) -> list[RenderableType]:
+    rows = [_round("before", answer.before, "")]
+    rows += [_round(each.name, each.after, each.first_difference or "none") for each in answer.scenarios]
+    columns = ("", "scheduled", "evictions", "violations", "greedy", "first difference", "proof")
+    return section("Rounds", columns, rows, (1, 2, 3), "rounds")
+
+
+def _round(name: str, solved: Round, difference: str) -> tuple[str, ...]:
+    optimal, greedy = solved.optimal, solved.greedy
+    violations = sum(bool(eviction.violates) for eviction in optimal.evictions)
+    return (
+        name,
+        _scheduled(optimal),
+        str(len(optimal.evictions)),
+        str(violations),
+        f"{_scheduled(greedy)}, {len(greedy.evictions)} evicted",
+        difference,
+        "proven optimal" if optimal.status == "OPTIMAL" else first_gap(optimal),
+    )
+
+
+def _scheduled(plan: Plan) -> str:
+    placed = len(plan.placed())
+    return f"{placed} of {placed + len(plan.unschedulable)}"
+
+
+def _scenario(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
+    title = f": {scenario.title}" if scenario.title else ""
+    parts: list[RenderableType] = [Text(""), Text.assemble((scenario.name, "bold"), title)]
+    parts += [Text(f"  {line}") for line in _effects(scenario, view)]
+    parts += [
+        Text(line, style="bold") for line in (*map(_rollout, scenario.rollouts), *_conclusions(scenario))
+    ]
+    return [*parts, *_tiers(scenario), *_pods(scenario, view)]
+
+
+def _effects(scenario: WhatIfScenario, view: View) -> list[str]:
+    """Describe a scenario's direct effects, before scheduling."""
+    recreated = [item.pod for item in scenario.made_again]
+    rows = (
+        ("new nodes", scenario.new_nodes),
+        ("removed nodes", scenario.lost_nodes),
+        ("lost pods", scenario.lost),
+        ("recreated pods", view.shown(recreated)),
+        ("new pods", view.shown(scenario.new_pods)),
+        ("removed pods", view.shown(scenario.removed)),
+    )
+    lines = [
+        f"{caption}: {view.pod_list(names) if caption.endswith('pods') else view.listed(names)}"
+        for caption, names in rows
+        if names
+    ]
+    return [*lines, *(f"note: {note}" for note in scenario.notes)]
+
+
+def _rollout(rollout: Rollout) -> str:
+    if rollout.completes:
+        return f"The rollout of {rollout.workload} completes: {count(rollout.desired, 'pod')} updated."
+    progress = f"{rollout.updated} of {count(rollout.desired, 'pod')} updated and {rollout.ready} ready"
+    return f"The rollout of {rollout.workload} hangs with {progress}: {rollout.reason.rstrip('.')}."
+
+
+def _conclusions(scenario: WhatIfScenario) -> list[str]:
+    """Summarise a scenario's effect on the pods, in the best plan and with greedy."""
+    optimal, greedy = (
+        _summary(pods) or _recreated_in_place(scenario) for pods in (scenario.pods, scenario.greedy_pods)
+    )
+    if not optimal and not greedy:
+        return ["Nothing changes for any pod."]
+    return [
+        f"Best plan: {optimal or 'nothing changes'}.",
+        f"Greedy: {greedy or 'nothing changes'}.",
+    ]
+
+
+def _recreated_in_place(scenario: WhatIfScenario) -> str:
+    """Summarise a plan in which no pod changes its node; empty if none is recreated either."""
+    return f"{count(len(scenario.made_again), 'pod')} recreated in place" if scenario.made_again else ""
+
+
+def _summary(pods: tuple[WhatIfPod, ...]) -> str:
+    """Return `1 pod left pending, 2 on another node`; empty for none."""
+    numbers = Counter(pod.change for pod in pods)
+    counts = [(numbers[change], effect) for change, (effect, _) in _MEANING.items() if numbers[change]]
+    if not counts:
+        return ""
+    (number, effect), *others = counts
+    return ", ".join([f"{count(number, 'pod')} {effect}", *(f"{n} {caption}" for n, caption in others)])
+
+
+def _tiers(scenario: WhatIfScenario) -> list[RenderableType]:
+    rows = [
+        (
+            Text(tier.name),
+            *_values(tier.before),
+            *_values(tier.after),
+            Text(
+                "<- first difference" if tier.name == scenario.first_difference else "", style="bold yellow"
+            ),
+        )
+        for tier in scenario.tiers
+        if _is_informative(tier)
+    ]
+    columns = ("tier", "before", "bound", "greedy", "after", "bound", "greedy", "")
+    return section("Tiers, most important first", columns, rows, range(1, 7), "tiers")
+
+
+def _is_informative(tier: WhatIfTier) -> bool:
+    return any(value and (value.optimal or value.greedy) for value in (tier.before, tier.after))
+
+
+def _values(value: TierValue | None) -> tuple[Text, Text, Text]:
+    if value is None:
+        return Text("-"), Text("-"), Text("-")
+    bound = "" if value.bound is None else str(value.bound)
+    return (
+        Text(str(value.optimal)),
+        Text(bound) if value.proven else Text(f"{bound} (open)", style="yellow"),
+        Text(str(value.greedy)),
+    )
+
+
+def changed(scenario: WhatIfScenario) -> list[WhatIfPod]:
+    """Return the pods affected in the optimum, with those that only change nodes last."""
+    return _sorted(scenario.pods)
+
+
+def _sorted(pods: Iterable[WhatIfPod]) -> list[WhatIfPod]:
+    return sorted(pods, key=lambda pod: (_ORDER[pod.change], pod.pod))
+
+
+def _pods(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
+    """List the pods affected in the optimum, and those affected differently with greedy."""
+    optimal = {*scenario.pods}
+    greedy = _sorted(pod for pod in scenario.greedy_pods if pod not in optimal)
+    return [
+        *_table("Affected pods", changed(scenario), view),
+        *_table("Affected pods with greedy, if different", greedy, view),
+    ]
+
+
+def _table(title: str, affected: Iterable[WhatIfPod], view: View) -> list[RenderableType]:
+    pods = [pod for pod in affected if view.shows(pod.pod)]
+    rows: list[tuple[RenderableType, ...]] = [
+        (
+            pod.pod,
+            *view.of_pod(pod.pod),
+            _place(pod.before),
+            *view.of_node(pod.before),
+            _place(pod.after),
+            *view.of_node(pod.after),
+            _MEANING[pod.change][1],
+        )
+        for pod in pods
+    ]
+    columns = ("pod", *view.about_pod, "before", *view.about_node, "after", *view.about_node, "")
+    blanks = ("",) * (len(columns) - 2)
+    kinds = [Kind([pod.pod], (*blanks, _MEANING[pod.change][1])) for pod in pods]
+    return section(title, columns, rows, view.numbers, "pods", kinds=kinds)
+
+
+def _place(node: str | None) -> Text:
+    return Text("-", style="red") if node is None else Text(node)

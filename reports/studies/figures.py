@@ -1,0 +1,251 @@
+"""Figures of a study: gaps by swept parameter and by tier, time to proof, and performance profiles.
+
+Curves are drawn without smoothing. A scheduler has the same colour and marker in every figure of a study.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING, Any, Final
+
+from ...models.errors import KubestowError
+from ...models.tiers import importance
+from ..plots.images import add_legend, drawn, empty
+from .tables import scored_schedulers
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from matplotlib.artist import Artist
+    from matplotlib.axes import Axes
+    from matplotlib.figure import Figure
+
+    from ...models.results.study_report import GreedyShare, StudyReport
+
+# Okabe and Ito's colours, which readers with a colour vision deficiency can tell apart. Markers and dashes
+# do the same in greyscale.
+_COLOURS: Final = ("#d55e00", "#0072b2", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#000000")
+_MARKERS: Final = "os^Dv*PX"
+_DASHES: Final = ("-", "--", "-.", ":")
+_MAX_PANELS: Final = 30
+_MAX_ROWS_ON_A_PAGE: Final = 40
+
+
+def figure_of(report: StudyReport, name: str, parameter: str | None = None) -> Figure:
+    """Draw one figure; `parameter` is the horizontal axis of `sweep`, by default the first swept one.
+
+    Raises
+    ------
+    KubestowError
+        If the study has no data for the figure.
+    """
+    if name == "sweep":
+        return sweep(report, parameter)
+    draw, shown, lacks = _all(report)[name]
+    if not shown:
+        raise KubestowError(f"--figure {name}: {lacks}")
+    return draw(report)
+
+
+def images_of(report: StudyReport) -> dict[str, bytes]:
+    """Return the figures that a study has as SVG, by title; none without matplotlib."""
+    try:
+        import matplotlib  # noqa: F401
+    except ImportError:
+        return {}
+    figures = {
+        f"Gap against {parameter}": sweep(report, parameter)
+        for parameter in _parameters(report)
+        if len(_panels(report, parameter)) <= _MAX_PANELS
+    }
+    titles = {"gaps": "Gap by tier", "survival": "Time to proof", "profiles": "Performance profiles"}
+    if len(_tier_rows(report)) > _MAX_ROWS_ON_A_PAGE:
+        del titles["gaps"]
+    figures |= {title: figure_of(report, name) for name, title in titles.items() if _all(report)[name][1]}
+    return {title: drawn(figure, ".svg") for title, figure in figures.items()}
+
+
+def _all(report: StudyReport) -> Mapping[str, tuple[Callable[[StudyReport], Figure], bool, str]]:
+    return {
+        "survival": (survival, bool(report.survival), "the optimal scheduler has no completed run"),
+        "profiles": (profiles, bool(report.profiles), "needs two variants of the optimal scheduler"),
+        "gaps": (gaps, bool(_tier_rows(report)), "no scheduler is behind in any tier"),
+    }
+
+
+def _line_style(number: int) -> dict[str, Any]:
+    return {"color": _COLOURS[number % len(_COLOURS)], "linestyle": _DASHES[number % len(_DASHES)]}
+
+
+def _scheduler_styles(report: StudyReport) -> dict[str, dict[str, Any]]:
+    """Return each scheduler's style; greedy always has the first."""
+    names = sorted(scored_schedulers(report), key=lambda name: name != "greedy")
+    return {
+        name: {**_line_style(number), "marker": _MARKERS[number % len(_MARKERS)], "markersize": 5}
+        for number, name in enumerate(names, start="greedy" not in names)
+    }
+
+
+def _scheduler_legend(figure: Figure, styles: Mapping[str, Mapping[str, Any]], **overrides: Any) -> None:
+    from matplotlib.lines import Line2D
+
+    add_legend(figure, {name: Line2D([], [], **{**style, **overrides}) for name, style in styles.items()})
+
+
+def _error_bars(points: Sequence[tuple[float, float | None, float | None]]) -> list[list[float]]:
+    """Return the distances from each mean to both ends; with few resamples, an interval may exclude it."""
+    return [
+        [math.nan if low is None else max(0.0, mean - low) for mean, low, _ in points],
+        [math.nan if high is None else max(0.0, high - mean) for mean, _, high in points],
+    ]
+
+
+def _parameters(report: StudyReport) -> list[str]:
+    return list(dict.fromkeys(name for share in report.shares for name in share.axes))
+
+
+def _panels(report: StudyReport, parameter: str) -> dict[str, list[GreedyShare]]:
+    """Group the shares that differ only in a parameter and their scheduler, by title."""
+    several = len({share.variant for share in report.shares}) > 1
+    panels: dict[str, list[GreedyShare]] = {}
+    for share in report.shares:
+        if share.family is not None and parameter in share.axes:
+            before, _, after = share.family.rpartition(f" {parameter}={share.axes[parameter]}")
+            panels.setdefault(before + after + (f", {share.variant}" if several else ""), []).append(share)
+    return panels
+
+
+def sweep(report: StudyReport, parameter: str | None = None) -> Figure:
+    """Draw each scheduler's mean gap against a parameter, in a panel for each setting of the others."""
+    parameters = _parameters(report)
+    if not parameters:
+        raise KubestowError(
+            "--figure sweep: needs optimal, another scheduler, and a list such as with: {nodes: [4, 8]}"
+        )
+    parameter = parameter or parameters[0]
+    if parameter not in parameters:
+        raise KubestowError(f"--parameter: {parameter} is not swept; choose from {', '.join(parameters)}")
+    panels = _panels(report, parameter)
+    if len(panels) > _MAX_PANELS:
+        raise KubestowError(
+            f"--figure sweep: needs {len(panels)} panels, and the limit is {_MAX_PANELS}; plot -o csv instead"
+        )
+    columns = 2 if len(panels) == 4 else min(3, len(panels))
+    rows = math.ceil(len(panels) / columns)
+    figure = empty(width=max(4.5, 3.0 * columns), height=0.7 + 2.4 * rows)
+    styles = _scheduler_styles(report)
+    for number, (title, shares) in enumerate(panels.items()):
+        axes = figure.add_subplot(rows, columns, number + 1, sharey=figure.axes[0] if number else None)
+        positions = _place_ticks(axes, list(dict.fromkeys(share.axes[parameter] for share in shares)))
+        for scheduler, style in styles.items():
+            own = {positions[s.axes[parameter]]: s for s in shares if s.scheduler == scheduler}
+            points = [(own[x].gap or 0.0, own[x].gap_low, own[x].gap_high) for x in sorted(own)]
+            if points:
+                means = [mean for mean, _, _ in points]
+                axes.errorbar(sorted(own), means, yerr=_error_bars(points), capsize=3, **style)
+        axes.set_title(" ".join(title.split()), fontsize=9)
+        axes.set_xlabel(parameter)
+        axes.grid(axis="y", color="#e4e4e4")
+        axes.yaxis.set_major_formatter(lambda share, _: f"{100 * share:g}")
+        if number % columns == 0:
+            axes.set_ylabel("gap to the optimum (%)")
+    highest = (
+        max(share.gap_high or share.gap or 0.0 for shares in panels.values() for share in shares) or 0.01
+    )
+    figure.axes[0].set_ylim(-0.04 * highest, 1.08 * highest)
+    _scheduler_legend(figure, styles)
+    return figure
+
+
+def _place_ticks(axes: Axes, values: Sequence[str]) -> dict[str, float]:
+    """Label the horizontal axis, and return each value's position. A wide range is logarithmic."""
+    try:
+        positions = {value: float(value) for value in values}
+    except ValueError:
+        positions = {value: float(number) for number, value in enumerate(values)}
+    else:
+        if 0 < 8 * min(positions.values()) <= max(positions.values()):
+            axes.set_xscale("log")
+            axes.minorticks_off()
+    labelled = sorted(values, key=positions.__getitem__)[:: math.ceil(len(values) / 7)]
+    axes.set_xticks([positions[value] for value in labelled], labelled)
+    return positions
+
+
+def survival(report: StudyReport) -> Figure:
+    """Draw the share of runs without a proof over seconds, a step line for each variant."""
+    figure = empty(width=5.0, height=3.2)
+    axes = figure.add_subplot()
+    lines: dict[str, Artist] = {}
+    longest = max((step.seconds for curve in report.survival for step in curve.steps), default=1.0)
+    for number, curve in enumerate(report.survival):
+        seconds = [0.0, *(step.seconds for step in curve.steps)]
+        shares = [1.0, *(step.unproven for step in curve.steps)]
+        if not curve.steps:  # a single point would be invisible
+            seconds, shares = [0.0, longest], [1.0, 1.0]
+        [line] = axes.step(seconds, shares, where="post", **_line_style(number))
+        lines[f"{curve.variant} (n = {curve.n})"] = line
+    axes.set_xlabel("seconds")
+    axes.set_ylabel("share of runs without a proof")
+    axes.set_xlim(left=0)
+    axes.set_ylim(0, 1.02)
+    add_legend(figure, lines)
+    return figure
+
+
+def profiles(report: StudyReport) -> Figure:
+    """Draw the share of problems proven over the performance ratio, a step line for each variant."""
+    figure = empty(width=5.0, height=3.2)
+    axes = figure.add_subplot()
+    lines: dict[str, Artist] = {}
+    longest = max((point.ratio for profile in report.profiles for point in profile.points), default=1.0)
+    for number, profile in enumerate(report.profiles):
+        last = profile.points[-1].share if profile.points else 0.0
+        # Extend the curve to 0 at ratio 1, and horizontally at its end.
+        ratios = [1.0, *(point.ratio for point in profile.points), longest * 1.05]
+        shares = [0.0, *(point.share for point in profile.points), last]
+        [line] = axes.step(ratios, shares, where="post", **_line_style(number))
+        lines[f"{profile.variant} (n = {profile.n})"] = line
+    axes.set_xscale("log", base=2)
+    axes.set_xlabel("time / fastest time")
+    axes.set_ylabel("share of problems proven")
+    axes.set_ylim(0, 1.02)
+    add_legend(figure, lines)
+    return figure
+
+
+def _tier_rows(report: StudyReport) -> list[tuple[str, str, str]]:
+    """Return each variant, family and tier in which a scheduler is ever behind."""
+    behind = {(gap.variant, gap.family, gap.tier) for gap in report.gaps if gap.largest}
+    families = dict.fromkeys((gap.variant, gap.family) for gap in report.gaps)
+    order = {family: number for number, family in enumerate(families)}
+    return sorted(behind, key=lambda row: (order[row[:2]], importance(row[2]), row[2]))
+
+
+def gaps(report: StudyReport) -> Figure:
+    """Draw each scheduler's mean gap, with its interval, in the tiers in which one is ever behind."""
+    rows = {row: number for number, row in enumerate(_tier_rows(report))}
+    styles = _scheduler_styles(report)
+    figure = empty(width=6.5, height=min(100.0, 1.2 + max(0.35, 0.15 * len(styles)) * len(rows)))
+    axes = figure.add_subplot()
+    for number, (scheduler, style) in enumerate(styles.items()):
+        offset = 0.6 * ((number + 0.5) / len(styles) - 0.5)
+        own = [g for g in report.gaps if g.scheduler == scheduler and (g.variant, g.family, g.tier) in rows]
+        if own:
+            axes.errorbar(
+                [gap.mean for gap in own],
+                [rows[gap.variant, gap.family, gap.tier] + offset for gap in own],
+                xerr=_error_bars([(gap.mean, gap.low, gap.high) for gap in own]),
+                capsize=2,
+                **{**style, "linestyle": "none"},
+            )
+    several = len({variant for variant, _, _ in rows}) > 1
+    labels = [f"{family}{f', {variant}' if several else ''}\n{tier}" for variant, family, tier in rows]
+    axes.set_yticks(range(len(rows)), labels, fontsize=8)
+    axes.set_ylim(len(rows) - 0.5, -0.5)
+    axes.set_xlim(left=-0.02 * axes.get_xlim()[1])
+    for number in range(1, len(rows)):
+        axes.axhline(number - 0.5, color="#e4e4e4", linewidth=0.8)
+    axes.set_xlabel(f"mean gap in the tier's unit, {100 * report.confidence:g} % interval")
+    _scheduler_legend(figure, styles, linestyle="none")
+    return figure

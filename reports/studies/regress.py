@@ -1,0 +1,150 @@
+"""The report of `kubestow regress`."""
+
+from __future__ import annotations
+
+import shlex
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from rich.console import Group
+from rich.text import Text
+
+from ..terminal.output import section
+from ..terminal.text import count
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from rich.console import RenderableType
+
+    from ...models.results.regress import JudgedInstance, JudgedRound, JudgedTier, Regression, Timing
+
+_ORDER = (
+    *("contradiction", "worse", "missing", "failed", "changed", "dropped", "new", "incomplete"),
+    "unchecked",
+    *("better", "tighter", "equal"),
+)
+_LABELS = {
+    "contradiction": "in contradiction",
+    "missing": "missing",
+    "incomplete": "recorded with different tiers",
+    "unchecked": "without a run of the recorded scheduler",
+    "dropped": "no longer in the suite",
+    "tighter": "with a tighter bound",
+    "equal": "as best known",
+}
+_NO_SCHEDULER = (
+    "The suite has results of your scheduler but does not name it. "
+    "Pass --scheduler; `regress run --update` then stores it in the suite."
+)
+
+
+def regress_report(result: Regression, *, wide: bool = False) -> RenderableType:
+    """Return the report: a sentence, a line for each tier that differs, and the seconds of two versions.
+
+    A wide one has a line for every tier.
+    """
+    rows = [row for item in result.instances for row in _rows(item, wide)]
+    columns = ("instance", "scheduler", "", "tier", "best known", "now", "recorded bound", "bound now")
+    parts = [
+        Text(conclusion(result), style="bold"),
+        *section("Rounds" if wide else "Differences", columns, rows, range(4, 8), "tiers", len(rows)),
+    ]
+    for item in result.instances:
+        parts += [
+            Text(f"contradiction: {item.instance}, {round_.scheduler}: {detail}")
+            for round_ in item.rounds
+            for detail in round_.contradictions
+        ]
+    if any(round_.verdict == "unchecked" for item in result.instances for round_ in item.rounds):
+        parts.append(Text(_NO_SCHEDULER))
+    if result.timing is not None:
+        parts += _timing(result.timing)
+    return Group(*parts)
+
+
+def created_report(result: Regression, known_file: str) -> RenderableType:
+    """Return the report of a new suite."""
+    return Group(
+        Text(conclusion(result), style="bold"),
+        Text(f"Recorded in {known_file}. Check with: kubestow regress check {shlex.quote(result.suite)}"),
+    )
+
+
+def verdict_of(item: JudgedInstance) -> str:
+    """Return an instance's worst verdict, or its state if it has none."""
+    if item.state != "compared":
+        return item.state
+    return min((round_.verdict for round_ in item.rounds), key=_ORDER.index)
+
+
+def conclusion(result: Regression) -> str:
+    """Return a one-sentence conclusion."""
+    verdicts = Counter(verdict_of(item) for item in result.instances)
+    counts = [f"{verdicts[word]} {_LABELS.get(word, word)}" for word in reversed(_ORDER) if verdicts[word]]
+    return (
+        f"{count(len(result.instances), 'instance')} of {result.suite}: {', '.join(counts) or 'none'}"
+        f"{'; too slow' if result.timing and result.timing.slower else ''}"
+        f"{'; interrupted' if result.interrupted else ''}"
+    )
+
+
+def failures(result: Regression) -> str:
+    """Return how many instances do not pass a check, and why, in a line."""
+    verdicts = Counter(verdict_of(item) for item in result.instances if not item.holds)
+    counts = [f"{verdicts[word]} {_LABELS.get(word, word)}" for word in _ORDER if verdicts[word]]
+    timing = result.timing
+    if timing is not None and timing.slower:
+        counts.append(f"time ratio above {timing.max_ratio:g}: {', '.join(timing.slower)}")
+    if timing is not None and any(item.error for item in timing.instances):
+        counts.append(
+            "not timed: " + ", ".join(item.instance or "" for item in timing.instances if item.error)
+        )
+    return "; ".join(counts)
+
+
+def _rows(item: JudgedInstance, wide: bool) -> Iterator[tuple[str, ...]]:
+    if item.state != "compared":
+        yield (item.instance, "", item.state, item.reason or "", "", "", "", "")
+    for round_ in item.rounds:
+        for tier in round_.tiers:
+            if wide or _differs(tier):
+                yield (
+                    item.instance,
+                    round_.scheduler,
+                    _verdict(round_, tier),
+                    tier.name,
+                    _number(tier.known),
+                    _number(tier.value),
+                    _number(tier.known_bound),
+                    _number(tier.bound),
+                )
+
+
+def _verdict(round_: JudgedRound, tier: JudgedTier) -> str:
+    """Return the verdict if it concerns this tier."""
+    about = round_.first_difference
+    if round_.verdict == "incomplete":
+        return "not recorded" if tier.known is None else "vanished" if tier.value is None else ""
+    return round_.verdict if about in (tier.name, None) and _differs(tier) else ""
+
+
+def _differs(tier: JudgedTier) -> bool:
+    return tier.known != tier.value or tier.known_bound != tier.bound
+
+
+def _number(value: int | None) -> str:
+    return "" if value is None else str(value)
+
+
+def _timing(timing: Timing) -> list[RenderableType]:
+    columns = ("instance", timing.version, timing.other_version, "ratio", "")
+    rows = []
+    for item in timing.instances:
+        name = item.instance or "all together"
+        remark = item.error or ("slower" if name in timing.slower else "")
+        cells = (item.seconds, item.other_seconds, item.ratio)
+        rows.append((name, *("" if cell is None else f"{cell:.2f}" for cell in cells), remark))
+    measure = "CPU seconds" if timing.subject == "kubestow" else "Seconds of the scheduler"
+    title = f"{measure}, medians of {timing.repeats} alternating runs"
+    return section(title, columns, rows, range(1, 4), "instances", len(rows))

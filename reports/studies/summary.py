@@ -1,0 +1,152 @@
+"""The report of `kubestow study`, and its CSV form."""
+
+from __future__ import annotations
+
+import csv
+import io
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from rich.console import Group, RenderableType
+from rich.text import Text
+
+from ...models.csv_cells import cell
+from ...models.results.study import ERROR, StudiedInstance, StudiedTier, Study
+from ..terminal.output import section
+from ..terminal.text import count
+
+if TYPE_CHECKING:
+    from ...models.results.study_run import StudySession
+
+CSV_COLUMNS = (
+    *("instance", "nodes", "pending", "running", "status", "admissible", "interrupted"),
+    *("seconds", "greedySeconds", "tier", "sense", "optimal", "bound", "gap", "proven", "greedy", "error"),
+)
+
+_TEXT_COLUMNS = ("instance", "greedy differs in", "")
+"""Columns that are aligned on the left."""
+
+
+def study_report(study: Study, *, wide: bool = False) -> RenderableType:
+    """Return the report of a study: a sentence, and a line for each instance.
+
+    The wide form adds running pods and the baseline's time.
+    """
+    rows = [_row(item, wide) for item in study.instances]
+    columns = (
+        *("instance", "nodes", "pods", *(["running"] if wide else [])),
+        *("greedy differs in", "optimal", "greedy", "bound", "seconds"),
+        *(["greedy's seconds"] if wide else []),
+        "",
+    )
+    numbers = [k for k, column in enumerate(columns) if column not in _TEXT_COLUMNS]
+    table = section("Instances", columns, rows, numbers, "instances")
+    return Group(Text(conclusion(study), style="bold"), *_given_conclusion(study), *table, *_given(study))
+
+
+def _given_conclusion(study: Study) -> list[RenderableType]:
+    """Return how an external scheduler compares with greedy on the instances that did not fail."""
+    results = Counter(_against_greedy(item) for item in study.instances if item.given_admissible is not None)
+    if not results:
+        return []
+    wins, ties, losses = (results[result] for result in (1, 0, -1))
+    return [Text(f"The given scheduler against greedy wins {wins}, ties {ties} and loses {losses}", "bold")]
+
+
+def _against_greedy(item: StudiedInstance) -> int:
+    """Return 1, 0 or -1 if the external scheduler is better, equal or worse."""
+    for tier in item.tiers:
+        if tier.given is not None and tier.given != tier.greedy:
+            return 1 if (tier.given > tier.greedy) == (tier.sense == "max") else -1
+    return 0
+
+
+def _given(study: Study) -> list[RenderableType]:
+    """Return a row for each instance that an external scheduler has solved."""
+    rows = []
+    for item in study.instances:
+        if item.given_admissible is not None:
+            tier = next((t for t in item.tiers if t.given != t.optimal), None)
+            cells = (
+                ("no tier", "", "", "")
+                if tier is None
+                else (tier.name, tier.optimal, tier.greedy, tier.given)
+            )
+            rows.append((item.instance, *map(str, cells), "" if item.given_admissible else "not admissible"))
+    columns = ("instance", "differs in", "optimal", "greedy", "given", "")
+    return section("The given scheduler", columns, rows, (2, 3, 4), "instances")
+
+
+def conclusion(study: Study) -> str:
+    """Return a one-sentence conclusion."""
+    items = study.instances
+    proven = sum(item.status == "OPTIMAL" for item in items)
+    better = sum(item.first_difference is not None for item in items)
+    failed = sum(item.status == ERROR for item in items)
+    return (
+        f"{count(len(items), 'instance')}: {proven} proven optimal, {better} where greedy falls behind"
+        f"{f', {failed} failed' if failed else ''}"
+        f"{'; interrupted' if study.interrupted else ''}"
+    )
+
+
+def study_csv(study: Study) -> str:
+    """Return a study as CSV, one line for each tier of each instance, under a heading.
+
+    An instance that failed has one line, without a tier.
+    """
+    file = io.StringIO()
+    writer = csv.writer(file, lineterminator="\n")
+    external = any(item.given_admissible is not None for item in study.instances)
+    columns = (*CSV_COLUMNS, *(("given", "givenAdmissible") if external else ()))
+    writer.writerow(columns)
+    for item in study.instances:
+        fields = item.model_dump(by_alias=True)
+        tiers = [{**tier.model_dump(by_alias=True), "tier": tier.name} for tier in item.tiers]
+        for tier in tiers or [{}]:
+            cells = {**fields, **tier}
+            writer.writerow(cell(cells.get(column)) for column in columns)
+    return file.getvalue()
+
+
+def _row(item: StudiedInstance, wide: bool) -> tuple[str, ...]:
+    tier = _shown_tier(item)
+    values = ("", "", "") if tier is None else (str(tier.optimal), str(tier.greedy), str(tier.bound))
+    if item.status == ERROR:
+        return (item.instance, *[""] * (9 if wide else 7), f"failed: {item.error}")
+    remarks = [
+        "proven" if item.status == "OPTIMAL" else "",
+        "" if item.admissible else "greedy's inadmissible outcome",
+        "interrupted" if item.interrupted else "",
+    ]
+    return (
+        item.instance,
+        str(item.nodes),
+        str(item.pending),
+        *([str(item.running)] if wide else []),
+        item.first_difference or "",
+        *values,
+        f"{item.seconds:.1f}",
+        *([f"{item.greedy_seconds:.1f}"] if wide else []),
+        ", ".join(filter(None, remarks)),
+    )
+
+
+def _shown_tier(item: StudiedInstance) -> StudiedTier | None:
+    """Return the first tier that differs, or else the first unproven one."""
+    wanted = (t for t in item.tiers if t.name == item.first_difference)
+    return next(wanted, next((t for t in item.tiers if not t.proven), None))
+
+
+def session_report(session: StudySession) -> RenderableType:
+    """Return the run counts and the command that prints the statistics."""
+    done = session.before + session.now
+    parts = [f"{done} of {count(session.total, 'run')} done"]
+    if session.before:
+        parts.append(f"{session.before} of them earlier")
+    if session.failed:
+        parts.append(f"{session.failed} failed")
+    return Group(
+        Text(f"{session.folder}: {', '.join(parts)}", style="bold"),
+        Text(f"kubestow study-report {session.folder} has the statistics"),
+    )

@@ -1,0 +1,1 @@
+"""Building blocks of terminal output: consoles, tables, row filters and live progress."""

@@ -1,0 +1,98 @@
+"""The style of all tables, which is plain text outside a terminal."""
+
+import os
+from collections.abc import Iterable, Sequence
+from itertools import accumulate, product
+from typing import IO
+
+from rich.console import RenderableType
+from rich.segment import Segment, Segments
+from rich.text import Text
+
+from .page import LINES, ROWS, Layout, Page
+from .rows import folds
+from .section import Kind, Section
+from .text import shown
+
+#: The width of diagrams outside a terminal; COLUMNS overrides it.
+PLAIN_WIDTH = 120
+
+_LISTING_ROWS = (ROWS, 30, 20, 14, 10, 7, 5, 3)
+
+
+def console(file: IO[str], layout: Layout | None = None) -> Page:
+    """Return a console for `file` that uses styles and live updates only on a terminal.
+
+    FORCE_COLOR treats a pipe as a terminal. NO_COLOR and TERM=dumb select plain text.
+    """
+    terminal = file.isatty() or bool(os.environ.get("FORCE_COLOR"))
+    wanted = not os.environ.get("NO_COLOR") and os.environ.get("TERM", "").lower() not in ("dumb", "unknown")
+    width = None if file.isatty() or "COLUMNS" in os.environ else PLAIN_WIDTH
+    return Page(
+        layout or Layout(), file=file, width=width, highlight=False, force_terminal=terminal and wanted
+    )
+
+
+def show(report: RenderableType, file: IO[str], layout: Layout | None = None) -> None:
+    """Print a report, without trailing spaces outside a terminal.
+
+    Control characters in names are escaped.
+    """
+    target = console(file, layout)
+    _shrink_listings(report, target)
+    if target.is_terminal:
+        parts = target.render(report)
+        visible = Segments(Segment(shown(part.text), part.style, part.control) for part in parts)
+        target.print(visible, crop=False)
+        return
+    with target.capture() as capture:
+        if folds(target):
+            target.print(report, crop=False)
+        else:
+            target.print(report, crop=False, no_wrap=True, overflow="ignore")
+    file.writelines(line.rstrip() + "\n" for line in shown(capture.get()).split("\n")[:-1])
+
+
+def _shrink_listings(report: RenderableType, target: Page) -> None:
+    """Set the most detailed layout with which the report fits `LINES`, or else the least detailed."""
+    if target.layout.whole:
+        return
+    options = target.options if folds(target) else target.options.update(no_wrap=True, overflow="ignore")
+    for brief, rows in product((False, True), _LISTING_ROWS):
+        target.brief, target.listing_rows = brief, rows
+        lengths = accumulate(part.text.count("\n") for part in target.render(report, options))
+        if all(length <= LINES for length in lengths):
+            return
+
+
+def section(
+    title: str,
+    columns: Sequence[str],
+    rows: Sequence[Sequence[RenderableType]],
+    numbers: Iterable[int] = (),
+    rest: str = "",
+    most: int | None = None,
+    kinds: Sequence[Kind] = (),
+    noun: str = "pod",
+) -> list[RenderableType]:
+    """Return a blank line and a titled table, or nothing if there are no rows.
+
+    Parameters
+    ----------
+    columns, rows : sequences
+        Headings and cells; a cell is text or anything that rich renders.
+    numbers : iterable of int
+        Columns to align on the right.
+    rest : str
+        The plural noun for omitted rows.
+    most : int, optional
+        The row limit; by default the page's.
+    kinds : sequence of Kind
+        One per row. If given, excess rows are grouped by kind instead of counted.
+    noun : str
+        The singular noun for the names in `kinds`.
+    """
+    if not rows:
+        return []
+    table = Section(title, columns, rows, right=set(numbers), rest=rest, kinds=kinds, noun=noun, most=most)
+    return [Text(""), table]

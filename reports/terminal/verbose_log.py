@@ -1,0 +1,82 @@
+"""Log lines for `--verbose`."""
+
+import time
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import fields
+from typing import Final
+
+from ...models.kubernetes.meta import KubeObject
+from ...models.plan import Plan
+from ...models.snapshot import Snapshot
+from ...solver.options import Progress
+from .progress import Step, describe
+from .text import count
+
+_BETWEEN: Final = 1.0
+"""Seconds between two lines about the same tier."""
+
+
+def describe_input(snapshot: Snapshot) -> str:
+    """Return how many objects of each kind an input has, and how many pods are still to be placed."""
+    parts = (getattr(snapshot, item.name) for item in fields(snapshot))
+    objects = [item for part in parts if isinstance(part, tuple) for item in part]
+    kinds = Counter(item.kind for item in objects if isinstance(item, KubeObject))
+    counts = ", ".join(f"{number} {kind}" for kind, number in kinds.items()) or "nothing"
+    waiting = sum(not pod.spec.node_name and not pod.is_terminal for pod in snapshot.pods)
+    return f"{snapshot.name}: read {counts}; {count(waiting, 'pod')} without a node"
+
+
+def describe_solve(plan: Plan) -> str:
+    """Describe the model size, the proof status and the replay, and then each search method's work."""
+    stats = plan.stats
+    model = f"{count(stats.variables, 'variable')}, {count(stats.constraints, 'constraint')}"
+    replayed = f"{count(len(plan.steps), 'step')} replayed" if stats.verified else "not replayed"
+    proven = f"{sum(tier.proven for tier in plan.tiers)} of {count(len(plan.tiers), 'tier')} proven"
+    size = f"model of {model}; " if stats.variables or not stats.methods else ""
+    summary = f"{plan.instance}: {plan.scheduler}: {size}{proven}; {replayed}"
+    methods = (
+        f"  {m.name}: {m.seconds:.1f} s in {count(m.turns, 'turn')}, "
+        f"{count(m.plans, 'better plan')}, {count(m.bounds, 'better bound')}"
+        for m in stats.methods
+    )
+    return "\n".join((summary, *methods))
+
+
+class Narrator:
+    """Logs each phase once, and changes of each tier's incumbent and bound.
+
+    Parameters
+    ----------
+    write : callable
+        Takes one line.
+    """
+
+    def __init__(self, write: Callable[[str], None]) -> None:
+        self._write = write
+        self._start = time.monotonic()
+        self._last: tuple[str, int | None, int | None] | None = None
+        self._next = self._start
+        self._withheld = ""
+        self._phase = ""
+
+    def __call__(self, progress: Progress) -> None:
+        """Record the progress of the search."""
+        now = time.monotonic()
+        state = (progress.tier, progress.incumbent, progress.bound)
+        same_tier = self._last is not None and self._last[0] == progress.tier
+        if state == self._last:
+            return
+        if same_tier and now < self._next:
+            self._withheld = describe(progress, now - self._start)
+            return
+        if self._withheld and not same_tier:
+            self._write(self._withheld)
+        self._last, self._next, self._withheld = state, now + _BETWEEN, ""
+        self._write(describe(progress, now - self._start))
+
+    def watch(self, phase: str, done: int = 0, total: int = 0) -> None:
+        """Record that a step has begun."""
+        if phase != self._phase:
+            self._phase = phase
+            self._write(describe(Step(phase), time.monotonic() - self._start))

@@ -1,0 +1,135 @@
+"""Row filters and extra columns for tables of pods.
+
+A view affects only rows, never the round or its totals.
+"""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from typing import Final
+
+from rich.console import RenderableType
+from rich.text import Text
+
+from ...framework.index.shortfalls import condition, readable
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.label_selectors import CompiledSelector
+from ...models.kubernetes.node import ZONE, Node
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.requests import held_requests, pod_requests
+from .text import listed
+from .workloads import listed_pods
+
+_ABOUT: Final = ("priority", "class", "requests")
+
+
+@dataclass(frozen=True, kw_only=True)
+class View:
+    """The pods and columns to show.
+
+    Attributes
+    ----------
+    pods, nodes : mapping
+        Those of the input, by key and by name.
+    namespace : str or None
+        Show only pods of this namespace.
+    selector : CompiledSelector or None
+        Show only pods that match.
+    wide : bool
+        Whether priorities, requests, zones and the like are shown.
+    whole : bool
+        Whether lists of names are never truncated.
+    source : str
+        The command-line arguments that select the input, for suggested commands.
+    gates : FeatureGates
+        The release's feature gates, which determine a resizing pod's requests.
+    """
+
+    pods: Mapping[str, Pod] = field(default_factory=dict)
+    nodes: Mapping[str, Node] = field(default_factory=dict)
+    namespace: str | None = None
+    selector: CompiledSelector | None = None
+    wide: bool = False
+    whole: bool = False
+    source: str = "INSTANCE"
+    gates: FeatureGates = field(default_factory=FeatureGates)
+
+    def shows(self, key: str) -> bool:
+        """Whether a pod (`namespace/name`) has a row."""
+        if not self.shows_namespace(key):
+            return False
+        if self.selector is None:
+            return True
+        pod = self.pods.get(key)
+        return self.selector.matches({} if pod is None else pod.metadata.labels)
+
+    def shows_namespace(self, key: str) -> bool:
+        """Whether another namespaced object, such as a group or a claim, has a row."""
+        return self.namespace is None or key.partition("/")[0] == self.namespace
+
+    def shown(self, keys: Iterable[str]) -> list[str]:
+        """Filter pod keys to those that have rows."""
+        return [key for key in keys if self.shows(key)]
+
+    def listed(self, names: Iterable[str], limit: int = 6) -> str:
+        """Join names with commas, truncated to `limit` unless the view is whole."""
+        return ", ".join(names) if self.whole else listed(names, limit)
+
+    def pod_list(self, pods: Iterable[str]) -> str:
+        """Join pod names; a long list is grouped by workload unless the view is whole."""
+        return ", ".join(pods) if self.whole else listed_pods(pods)
+
+    @property
+    def filter(self) -> str:
+        """A description of the filter; empty if there is none."""
+        parts = [] if self.namespace is None else [f"in namespace {self.namespace}"]
+        if self.selector is not None:
+            parts.append("with " + ",".join(condition(item) for item in self.selector.requirements))
+        return " ".join(parts)
+
+    @property
+    def remark(self) -> list[RenderableType]:
+        """A reminder that rows are filtered but totals are not."""
+        return (
+            [Text(f"(showing pods {self.filter}; totals include all pods)", style="dim")]
+            if self.filter
+            else []
+        )
+
+    # -- extra columns of wide tables --
+
+    @property
+    def about_pod(self) -> tuple[str, ...]:
+        """Headings of the extra pod columns."""
+        return _ABOUT if self.wide else ()
+
+    @property
+    def numbers(self) -> tuple[int, ...]:
+        """The right-aligned extra column of a table that starts with a pod."""
+        return (1,) if self.wide else ()
+
+    @property
+    def about_node(self) -> tuple[str, ...]:
+        """Headings of the extra node columns."""
+        return ("zone",) if self.wide else ()
+
+    def of_pod(self, key: str) -> tuple[str, ...]:
+        """Return a pod's priority, priority class and requests."""
+        if not self.wide:
+            return ()
+        pod = self.pods.get(key)
+        if pod is None:
+            return ("",) * len(_ABOUT)
+        spec = pod.spec
+        asked = held_requests(pod, self.gates) if spec.node_name else pod_requests(pod)
+        requests = [f"{readable(resource, number)} {resource}" for resource, number in asked.items()]
+        priority = "" if spec.priority is None else str(spec.priority)
+        return priority, spec.priority_class_name or "", ", ".join(requests)
+
+    def of_node(self, name: str | None) -> tuple[str, ...]:
+        """Return a node's zone."""
+        node = self.nodes.get(name or "")
+        return ("" if node is None else node.metadata.labels.get(ZONE, ""),) if self.wide else ()
+
+
+EVERYTHING: Final = View()
+"""The default view: all pods, without extra columns."""
