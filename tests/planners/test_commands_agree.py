@@ -52,7 +52,7 @@ FAMILIES = {
 pytestmark = pytest.mark.parametrize("seed", range(few_or_all(1, 20)))
 
 
-def drawn(family, seed):
+def random_cluster(family, seed):
     rng = Random(f"{family}/{seed}")
     template, objects = FAMILIES[family]
     nodes = [
@@ -76,7 +76,7 @@ def placed(snapshot, *scenarios):
 # `fit` copies a gang, whereas scaling adds members to it.
 @pytest.mark.parametrize("family", [name for name in FAMILIES if "gang" not in name])
 def test_fit_agrees_with_scaling(family, seed):
-    template, objects = drawn(family, seed)
+    template, objects = random_cluster(family, seed)
     snapshot = cluster(*objects, *replicas("", template=template))
     copies = kubestow.fit(snapshot, "rs/web", workers=1).to_dict()["optimal"]["copies"]
     assert copies
@@ -88,7 +88,7 @@ def test_fit_agrees_with_scaling(family, seed):
 @pytest.mark.slow
 @pytest.mark.parametrize("family", FAMILIES)
 def test_a_purchase_agrees_with_adding_nodes(family, seed):
-    template, objects = drawn(family, seed)
+    template, objects = random_cluster(family, seed)
     daemon = workload("DaemonSet", "d") | {"metadata": {"name": "d", "namespace": "system"}}
     snapshot = cluster(
         *objects[2:],
@@ -96,21 +96,21 @@ def test_a_purchase_agrees_with_adding_nodes(family, seed):
         workload("ReplicaSet", "web", template=template, replicas=3 + seed % 3),
         expand=True,
     )
-    found = kubestow.provision(snapshot, offers(offer("m", zones=["x", "y"], max=2)), workers=1).answer
-    assert placed(snapshot, found.changes) == [found.purchase.scheduled]
+    answer = kubestow.provision(snapshot, offers(offer("m", zones=["x", "y"], max=2)), workers=1).answer
+    assert placed(snapshot, answer.changes) == [answer.purchase.scheduled]
 
 
 @pytest.mark.parametrize("family", [*FAMILIES, "job"])
 def test_a_drain_agrees_with_the_simulator(family, seed):
-    template, objects = drawn("resources" if family == "job" else family, seed)
+    template, objects = random_cluster("resources" if family == "job" else family, seed)
     kind = {"kind": "Job", "backoffLimit": 1} if family == "job" else {}
     snapshot = cluster(*objects, *replicas(("aa", "ab")[seed % 2], template=template, **kind))
-    found = kubestow.drain(snapshot, ["a"], workers=1).answer
+    answer = kubestow.drain(snapshot, ["a"], workers=1).answer
     run = Run(
         Scenario(
             name="drain", snapshot=snapshot, duration=400 * 10**9, events=(TimedEvent(10**9, Drain("a")),)
         )
     )
     finished = sum(len(run.simulation.world.objects.pods_on(name)) for name in "bc") == 2
-    assert found.in_name_order.finished == finished
-    assert found.verdict == "possible" or not finished
+    assert answer.in_name_order.finished == finished
+    assert answer.verdict == "possible" or not finished

@@ -107,7 +107,7 @@ CASES = {
 
 
 @pytest.mark.parametrize("objects, possible", CASES.values(), ids=CASES)
-def test_emptying_a_zone(objects, possible):
+def test_drain_and_rebalance_agree_on_emptying_zone(objects, possible):
     snapshot = cluster(*NODES, *ANCHORS, *objects)
     drained = kubestow.drain(snapshot, ["a", "b"], workers=1).answer
     assert (drained.verdict, drained.in_name_order.finished) == (
@@ -125,10 +125,10 @@ def test_emptying_a_zone(objects, possible):
 )
 def test_draining_one_node_takes_the_rest_of_the_gang_along(objects):
     snapshot = cluster(*NODES, *objects)
-    found = kubestow.drain(snapshot, ["a"], workers=1)
-    assert {step.node for step in found.answer.steps if step.bind} == {"c", "d"}
-    assert "gang members on other nodes are evicted too: shop/web-1" in found.answer.assumptions
-    assert kubestow.check(found, snapshot).holds
+    answer = kubestow.drain(snapshot, ["a"], workers=1)
+    assert {step.node for step in answer.answer.steps if step.bind} == {"c", "d"}
+    assert "gang members on other nodes are evicted too: shop/web-1" in answer.answer.assumptions
+    assert kubestow.check(answer, snapshot).holds
 
 
 @pytest.mark.parametrize("rolling", [None, 1])
@@ -141,13 +141,13 @@ def test_draining_one_node_takes_the_rest_of_the_gang_along(objects):
         ({"fallbackCriteria": ["NodeProvisioningFailed"]}, "impossible"),
     ],
 )
-def test_spread_around_a_cordoned_node(rule, verdict, rolling):
+def test_spread_constraint_decides_drain_verdict(rule, verdict, rolling):
     snapshot = cluster(
         *NODES[:3], *replicas("aabbcc", template=spread(HOST, **rule)), budget(maxUnavailable=1)
     )
-    found = kubestow.drain(snapshot, ["a"], rolling=rolling, workers=1).answer
-    assert found.verdict == verdict
-    assert sorted(step.node for step in found.steps if step.bind) == (
+    answer = kubestow.drain(snapshot, ["a"], rolling=rolling, workers=1).answer
+    assert answer.verdict == verdict
+    assert sorted(step.node for step in answer.steps if step.bind) == (
         ["b", "c"] if verdict == "possible" else []
     )
 
@@ -162,15 +162,15 @@ def test_moved_replicas_stay_apart_if_they_prefer_to():
 
 
 def test_a_node_that_gets_a_pending_pod_is_not_freed():
-    found = kubestow.rebalance(
+    answer = kubestow.rebalance(
         cluster(*NODES[:2], *replicas("ab"), pod("big", cpu="4")), "admit", workers=1
     ).answer.optimal
-    assert (len(found.bindings), found.freed) == (1, ())
+    assert (len(answer.bindings), answer.freed) == (1, ())
 
 
 def problem_of(*objects):
-    found = move_round(cluster(*NODES, *objects), MoveRequest(goal="free-nodes"))
-    return build_problem(found.cluster, mobility=found.mobility)
+    round_ = move_round(cluster(*NODES, *objects), MoveRequest(goal="free-nodes"))
+    return build_problem(round_.cluster, mobility=round_.mobility)
 
 
 def test_a_candidate_that_fails_the_replay_is_reported_and_not_kept(monkeypatch):

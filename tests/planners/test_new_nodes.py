@@ -79,13 +79,13 @@ PURCHASES = {
 
 
 @pytest.mark.parametrize("objects, groups, bought, reason", PURCHASES.values(), ids=PURCHASES)
-def test_purchases(objects, groups, bought, reason):
-    found = kubestow.provision(cluster(*objects), offers(*groups), workers=1).answer
-    assert ("".join(item.group * item.count for item in found.purchase.bought), found.status) == (
+def test_purchase_accounts_for_labels_taints_daemons_and_limits(objects, groups, bought, reason):
+    answer = kubestow.provision(cluster(*objects), offers(*groups), workers=1).answer
+    assert ("".join(item.group * item.count for item in answer.purchase.bought), answer.status) == (
         bought,
         "OPTIMAL",
     )
-    assert [reason in item.reason for item in found.refusals] == [True] * bool(reason)
+    assert [reason in item.reason for item in answer.refusals] == [True] * bool(reason)
 
 
 def running(annotations, owner="ReplicaSet/web", **spec):
@@ -119,19 +119,19 @@ PROTECTIONS = {
 
 
 @pytest.mark.parametrize("objects, reason", PROTECTIONS.values(), ids=PROTECTIONS)
-def test_protections(objects, reason):
+def test_protected_node_is_not_removed(objects, reason):
     snapshot = cluster(node("b"), *objects, now=datetime(2026, 1, 1, 1, tzinfo=UTC))
-    found = kubestow.consolidate(snapshot, offers(offer("m")), workers=1).answer
-    assert [item.node for item in found.optimal.returned] == ([] if reason else ["a"])
-    assert [reason in item.reason for item in (*found.protected, *found.unmovable)] == [True] * bool(reason)
+    answer = kubestow.consolidate(snapshot, offers(offer("m")), workers=1).answer
+    assert [item.node for item in answer.optimal.returned] == ([] if reason else ["a"])
+    assert [reason in item.reason for item in (*answer.protected, *answer.unmovable)] == [True] * bool(reason)
 
 
 @pytest.mark.parametrize("minimum, moves", [(1, 2), (2, 1), (3, 0), (4, 0), (5, 0)])
 def test_a_group_shrinks_to_its_min(minimum, moves):
     snapshot = cluster(*map(member, "abcd"), *replicas("abc"))
-    found = kubestow.consolidate(snapshot, offers(offer("m", min=minimum)), workers=1).answer
-    assert (found.optimal.price, len(found.optimal.moves), found.status) == (minimum, moves, "OPTIMAL")
-    assert len(found.protected) == min(minimum, 4)
+    answer = kubestow.consolidate(snapshot, offers(offer("m", min=minimum)), workers=1).answer
+    assert (answer.optimal.price, len(answer.optimal.moves), answer.status) == (minimum, moves, "OPTIMAL")
+    assert len(answer.protected) == min(minimum, 4)
 
 
 def test_a_suggestion_names_the_similar_pods_that_it_helps():

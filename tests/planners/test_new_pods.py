@@ -63,10 +63,10 @@ COPIES = {
 
 
 @pytest.mark.parametrize("template, objects, copies", COPIES.values(), ids=COPIES)
-def test_fit_expand_and_simulate_place_as_many_as_the_cluster_would(template, objects, copies):
+def test_fit_expand_and_simulate_agree_on_admitted_pods(template, objects, copies):
     objects = [node("a"), workload("Deployment", "web", template=template, replicas=5), *objects]
-    found = kubestow.fit(cluster(*objects), "deploy/web", workers=1).to_dict()["optimal"]
-    assert (found["copies"], found["proven"]) == (copies, True)
+    answer = kubestow.fit(cluster(*objects), "deploy/web", workers=1).to_dict()["optimal"]
+    assert (answer["copies"], answer["proven"]) == (copies, True)
     assert len(kubestow.solve(cluster(*objects, expand=True), workers=1).to_dict()["bindings"]) == copies
     assert (
         len(Run(Scenario(name="new", snapshot=cluster(*objects), duration=30 * 10**9)).of("PodBound"))
@@ -112,8 +112,8 @@ def test_fit_admits_a_built_pod():
 @pytest.mark.slow
 def test_fit_stops_doubling_without_time():
     huge = node("a") | {"status": {"allocatable": {"cpu": "1000000", "pods": "1000000"}}}
-    found = kubestow.fit(cluster(huge, pod("p")), "p", time_limit=1e-6, workers=1).to_dict()
-    assert (found["tried"], found["optimal"]["proven"]) == (256, False)
+    answer = kubestow.fit(cluster(huge, pod("p")), "p", time_limit=1e-6, workers=1).to_dict()
+    assert (answer["tried"], answer["optimal"]["proven"]) == (256, False)
 
 
 SIDECAR = {"name": "proxy", "restartPolicy": "Always", "resources": {"requests": {"cpu": "500m"}}}
@@ -133,7 +133,7 @@ def test_a_new_pod_keeps_what_admission_added(change, spec, annotations, request
     assert pod_requests(after.pods[-1]) == requests
 
 
-def test_what_an_edit_removes_from_a_template_is_not_taken_for_injected():
+def test_field_removed_from_template_is_not_treated_as_injected():
     snapshot = cluster(node("a"), *replicas("a", template={"initContainers": [SIDECAR]}))
     edit = {"set": "rs/web", "field": "spec.template.spec.initContainers", "value": None}
     assert pod_requests(changed(snapshot, edit, {"scale": "rs/web", "replicas": 2}).snapshot.pods[-1]) == {
@@ -151,9 +151,9 @@ def test_a_deployment_stands_in_for_a_missing_replica_set():
 
 def test_scaling_down_frees_quota():
     snapshot = cluster(node("a"), *replicas("aa"), quota({"pods": "2"}) | {"status": {"used": {"pods": "2"}}})
-    found = changed(snapshot, *({"scale": "rs/web", "replicas": n} for n in (0, 3)))
-    assert len(found.new_pods) == 2
-    assert "cannot create 1 of its pods: ResourceQuota shop/team" in found.notes[0]
+    answer = changed(snapshot, *({"scale": "rs/web", "replicas": n} for n in (0, 3)))
+    assert len(answer.new_pods) == 2
+    assert "cannot create 1 of its pods: ResourceQuota shop/team" in answer.notes[0]
 
 
 FAILURES = {

@@ -1,4 +1,4 @@
-"""A plan that is carried out on an API server leaves the cluster as the plan says."""
+"""Applying a plan to an API server leaves the cluster in the planned state."""
 
 import shutil
 from dataclasses import replace
@@ -110,24 +110,24 @@ def bundled(name):
     return text, {"kube_version": catalogue.describe(name).kube_version}
 
 
-def solved(text, folder, **changes):
-    """Return the objects, and the plans that may be carried out."""
+def admissible_plans(text, folder, **changes):
+    """Return the objects and the admissible plans."""
     documents, snapshot = cluster_of(text, folder)
     return documents, [p for p in solve_both(replace(snapshot, **changes)) if p.stats.admissible]
 
 
-def carry_out(server, plan):
-    """Carry a plan out by its documents; return which evictions were refused."""
+def apply_requests(server, plan):
+    """Send a plan's requests and return the refused evictions."""
     with serving(server) as address:
         client = Client(address)
         client.carry_out([item.document() for item in requests_of(plan)])
     return client.refused
 
 
-def check_carried_out(documents, plan):
-    """The end is the plan's, and the eviction API refuses as many as the plan says."""
+def assert_applies_as_planned(documents, plan):
+    """Assert that the final state and the number of refused evictions match the plan."""
     server = ApiServer(documents)
-    refused = carry_out(server, plan)
+    refused = apply_requests(server, plan)
     assert not list(faults(server, plan, documents))
     assert len(refused) == sum(touched.refused for touched in plan.objects.pods)
 
@@ -135,18 +135,18 @@ def check_carried_out(documents, plan):
 @pytest.mark.parametrize("name", catalogue.names())
 def test_bundled_instances_end_as_planned(name, tmp_path):
     text, changes = bundled(name)
-    documents, plans = solved(text, tmp_path, **changes)
+    documents, plans = admissible_plans(text, tmp_path, **changes)
     assert plans
     for plan in plans:
-        check_carried_out(documents, plan)
+        assert_applies_as_planned(documents, plan)
 
 
 @pytest.mark.parametrize("name", ROUNDS)
 def test_rounds_end_as_planned(name, tmp_path):
-    documents, plans = solved(manifest(ROUNDS[name]), tmp_path)
+    documents, plans = admissible_plans(manifest(ROUNDS[name]), tmp_path)
     assert plans[0].steps
     for plan in plans:
-        check_carried_out(documents, plan)
+        assert_applies_as_planned(documents, plan)
 
 
 @pytest.mark.parametrize("make", [tiny_guards, tiny_groups, tiny_volumes, tiny_devices, small])
@@ -154,19 +154,21 @@ def test_rounds_end_as_planned(name, tmp_path):
 def test_random_rounds_end_as_planned(make, seed, tmp_path):
     snapshot = make(seed)
     gates, release = snapshot.feature_gates, snapshot.kube_version
-    documents, plans = solved(manifest(snapshot), tmp_path, feature_gates=gates, kube_version=release)
+    documents, plans = admissible_plans(
+        manifest(snapshot), tmp_path, feature_gates=gates, kube_version=release
+    )
     for plan in plans:
-        check_carried_out(documents, plan)
+        assert_applies_as_planned(documents, plan)
 
 
 @pytest.mark.slow
-def test_rounds_touch_everything_that_a_plan_can(tmp_path):
-    """Every action that there is occurs in the rounds of this file."""
+def test_rounds_cover_every_action(tmp_path):
+    """The rounds in this file use every request action."""
     actions = set()
     for number, snapshot in enumerate(ROUNDS.values()):
         folder = tmp_path / str(number)
         folder.mkdir()
-        _, plans = solved(manifest(snapshot), folder)
+        _, plans = admissible_plans(manifest(snapshot), folder)
         actions |= {item.action for plan in plans for item in requests_of(plan)}
     assert actions == {
         *("check", "nominate", "evict", "mark", "delete", "wait", "bind"),
@@ -185,8 +187,8 @@ def test_rounds_touch_everything_that_a_plan_can(tmp_path):
         "an extended resource that devices serve",
     ],
 )
-def test_the_script_does_the_same_with_kubectl(name, tmp_path):
-    documents, [plan, *_] = solved(manifest(ROUNDS[name]), tmp_path)
+def test_script_applies_plan_with_kubectl(name, tmp_path):
+    documents, [plan, *_] = admissible_plans(manifest(ROUNDS[name]), tmp_path)
     server = ApiServer(documents)
     text = script_of(plan.instance, requests_of(plan))
     with serving(server) as address:
@@ -208,8 +210,8 @@ def test_the_script_does_the_same_with_kubectl(name, tmp_path):
         "a victim under two budgets is deleted without being asked for",
     ],
 )
-def test_the_script_goes_on_if_the_response_to_each_write_is_lost(name, tmp_path):
-    documents, [plan, *_] = solved(manifest(ROUNDS[name]), tmp_path)
+def test_script_survives_lost_write_responses(name, tmp_path):
+    documents, [plan, *_] = admissible_plans(manifest(ROUNDS[name]), tmp_path)
     server, text = ApiServer(documents), script_of(plan.instance, requests_of(plan))
     with serving(server) as address:
         result = run_script(text, address, tmp_path, lossy_kubectl(tmp_path), apply=True)
@@ -265,11 +267,11 @@ CHANGED = [
 
 
 @pytest.mark.parametrize("name, kind, changed, fields, done", CHANGED)
-def test_what_has_changed_meanwhile_ends_it(name, kind, changed, fields, done, tmp_path):
-    """And nothing is done after the request that is refused."""
-    documents, [plan, *_] = solved(manifest(ROUNDS[name]), tmp_path)
+def test_concurrent_change_stops_execution(name, kind, changed, fields, done, tmp_path):
+    """No request follows the refused one."""
+    documents, [plan, *_] = admissible_plans(manifest(ROUNDS[name]), tmp_path)
     change(documents, kind, changed, **fields)
     server = ApiServer(documents)
     with pytest.raises(UnexpectedResponse):
-        carry_out(server, plan)
+        apply_requests(server, plan)
     assert len(server.log) == done

@@ -57,8 +57,8 @@ def test_the_moves_that_free_a_rack_are_applied(steering):
     for pod in answer["execution"]["pods"]:
         pod["uid"] = pod["pod"] if pod["node"] else ""
     operations = operations_of(moves_in("plan", answer, steering, {}))
-    done = actions(operations)
-    assert done.count("evict") == done.count("place") == len(answer["optimal"]["moves"]) > 0
+    action_names = actions(operations)
+    assert action_names.count("evict") == action_names.count("place") == len(answer["optimal"]["moves"]) > 0
     assert "until Kueue or Volcano admits the job" in operations[-1].about
 
 

@@ -65,7 +65,7 @@ def operations(answer, action):
     ]
 
 
-def test_the_operations_of_a_move(load):
+def test_move_operations_are_in_order(load):
     answer = ks.drain(load(*TIGHT), ["n1"]).to_dict()
     assert actions(answer) == [
         "cordon",
@@ -81,8 +81,12 @@ def test_the_operations_of_a_move(load):
 
 
 def test_cordons_move_one_pod_at_a_time(load):
-    found = actions(ks.drain(load(*TIGHT), ["n1"]).to_dict(), "--steering", "cordons")
-    assert [a for a in found if a in ("gate", "hold", "evict", "settle")] == ["hold", "evict", "settle"] * 3
+    action_names = actions(ks.drain(load(*TIGHT), ["n1"]).to_dict(), "--steering", "cordons")
+    assert [a for a in action_names if a in ("gate", "hold", "evict", "settle")] == [
+        "hold",
+        "evict",
+        "settle",
+    ] * 3
 
 
 def test_moves_that_fit_wherever_they_land_are_not_steered(load):
@@ -93,7 +97,7 @@ def test_moves_that_fit_wherever_they_land_are_not_steered(load):
 
 
 @pytest.mark.parametrize("cores, unsteered", [(3, []), (8, ["default/ReplicaSet/b"])])
-def test_a_pod_is_steered_if_it_could_take_the_place_of_a_steered_one(load, cores, unsteered):
+def test_pod_is_steered_if_it_could_displace_steered_pod(load, cores, unsteered):
     steered = pod("a", 3000, "n1", tolerations=[{"operator": "Exists"}])
     answer = ks.drain(load(TIGHT[0], node("n2", cores), node("n3", 2), steered, TIGHT[4]), ["n1"]).answer
     assert list(answer.execution.unsteered) == unsteered
@@ -152,7 +156,7 @@ def test_pods_that_a_spread_constraint_links_are_bound_in_order(load):
     assert (execution.related, list(execution.unsteered)) == ({a: (b,), b: (a,)}, [c])
 
 
-def test_an_answer_of_an_earlier_release_waits_for_the_whole_batch(load):
+def test_answer_of_earlier_release_waits_for_whole_batch(load):
     answer = ks.drain(load(*TIGHT), ["n1"]).to_dict()
     for field in ("blocked", "related", "unsteered", "outages", "refusal"):
         del answer["execution"][field]
@@ -160,7 +164,7 @@ def test_an_answer_of_an_earlier_release_waits_for_the_whole_batch(load):
     assert "#   unknown; compute the answer again" in apply_plan(answer, "-o", "script").stdout
 
 
-def test_the_script_opens_with_its_effects(load):
+def test_script_header_lists_its_effects(load):
     answer = ks.drain(load(*TIGHT), ["n1"]).to_dict() | {"instance": "prod\ntouch hit"}
     header = apply_plan(answer, "-o", "script").stdout.partition("set -euf")[0]
     assert all(line.startswith("#") for line in header.splitlines() if line)
@@ -170,7 +174,7 @@ def test_the_script_opens_with_its_effects(load):
     assert "CLEANUP=1" in header
 
 
-def test_an_answer_offers_a_script_only_if_it_is_accepted(load):
+def test_answer_that_apply_plan_refuses_offers_no_script(load):
     anonymous = pod("a", 1, "n1")
     del anonymous["metadata"]["uid"]
     result = ks.drain(load(*TIGHT[:2], anonymous), ["n1"])
@@ -180,14 +184,14 @@ def test_an_answer_offers_a_script_only_if_it_is_accepted(load):
     assert "No script can apply" in str(list(execution_lines(result.answer))[-1])
 
 
-def replicas(*homes):
-    pods = [pod(f"web-{number}", 1000, home) for number, home in enumerate(homes)]
+def replicas(*node_names):
+    pods = [pod(f"web-{number}", 1000, home) for number, home in enumerate(node_names)]
     for item in pods:
         item["metadata"]["ownerReferences"][0]["name"] = "web"
     return pods
 
 
-def most_in_transit(steps):
+def max_in_transit(steps):
     return max(accumulate(bool(step.mark) - bool(step.bind) for step in steps))
 
 
@@ -196,7 +200,7 @@ def test_a_drain_keeps_a_ready_replica_without_a_budget(load, rolling):
     nodes = [node(f"n{number}") for number in range(1, 5)]
     cluster = load(*nodes, *replicas("n1", "n2", "n3"), pod("solo", 1, "n1"))
     answer = ks.drain(cluster, ["n1", "n2", "n3"], rolling=rolling).answer
-    assert most_in_transit(s for s in answer.steps if "web" in f"{s.mark}{s.bind}") == 2
+    assert max_in_transit(s for s in answer.steps if "web" in f"{s.mark}{s.bind}") == 2
     assert answer.execution.outages == ("ReplicaSet default/solo",)
 
 
@@ -205,7 +209,7 @@ def test_a_rebalance_keeps_a_ready_replica(load):
         node("n1"), node("n2"), node("n3", 8), *replicas("n1", "n2"), pod("fixed", 1, "n3", owner=None)
     )
     answer = ks.rebalance(cluster, goal="free-nodes").answer
-    assert (answer.optimal.freed, most_in_transit(answer.optimal.steps)) == (("n1", "n2"), 1)
+    assert (answer.optimal.freed, max_in_transit(answer.optimal.steps)) == (("n1", "n2"), 1)
     assert answer.execution.outages == ()
 
 

@@ -1,4 +1,4 @@
-"""Which plans may be carried out, and what is said of the others."""
+"""Which plans `apply-plan` accepts, and its error messages for the others."""
 
 import json
 
@@ -29,62 +29,64 @@ def run(document, tmp_path, *options):
     return CliRunner().invoke(main, ["apply-plan", str(file), *options]), str(file)
 
 
-def put(path, value):
-    """A change of one field of a document; `None` removes it."""
+def set_field(path, value):
+    """Return a function that sets one field of a document; `None` removes the field."""
 
     def change(document):
         *names, last = path
-        at = document
+        parent = document
         for name in names:
-            at = at[name]
+            parent = parent[name]
         if value is None:
-            del at[last]
+            del parent[last]
         else:
-            at[last] = value
+            parent[last] = value
 
     return change
 
 
-WANTED = "is not a plan, as `kubestow solve -o json` prints it"
+NOT_A_PLAN = "is not a plan, as `kubestow solve -o json` prints it"
 DUMP = "make the plan from a snapshot, --live or the output of `kubectl get -o json`"
 REFUSED = [
     pytest.param(
-        put(["stats", "verified"], False),
+        set_field(["stats", "verified"], False),
         "stats.verified: is false: only a plan that was replayed can be applied",
         id="a plan that was not replayed",
     ),
     pytest.param(
-        put(["stats", "admissible"], False),
+        set_field(["stats", "admissible"], False),
         "stats.admissible: is false: the plan wastes an eviction, evicts a pod that it binds, "
         "or evicts part of a group",
         id="an outcome that is no plan",
     ),
     pytest.param(
-        put(["objects"], None),
+        set_field(["objects"], None),
         "objects: is missing: an earlier release wrote the plan, without uids; solve the round again",
         id="a plan of an earlier release",
     ),
     pytest.param(
-        put(["objects", "pods", 0, "uid"], None),
+        set_field(["objects", "pods", 0, "uid"], None),
         f"Pod default/p: metadata.uid: is missing: {DUMP}",
         id="a pod without a uid",
     ),
     pytest.param(
-        put(["objects", "pods"], []),
+        set_field(["objects", "pods"], []),
         "Pod default/p: steps[0]: is not among the objects of the plan",
         id="a step about a pod that objects lack",
     ),
     pytest.param(
-        put(["steps"], "none"),
-        f"steps: {WANTED}: Input should be a valid tuple",
+        set_field(["steps"], "none"),
+        f"steps: {NOT_A_PLAN}: Input should be a valid tuple",
         id="a field of another type",
     ),
-    pytest.param(put(["tiers"], None), f"tiers: {WANTED}: Field required", id="a field that is missing"),
+    pytest.param(
+        set_field(["tiers"], None), f"tiers: {NOT_A_PLAN}: Field required", id="a field that is missing"
+    ),
 ]
 
 
 @pytest.mark.parametrize("change, words", REFUSED)
-def test_a_plan_that_may_not_be_carried_out_is_refused_in_one_line(change, words, plans, tmp_path):
+def test_inapplicable_plan_is_refused_in_one_line(change, words, plans, tmp_path):
     document = json.loads(json.dumps(plans[0]))
     change(document)
     result, file = run(document, tmp_path)
@@ -97,7 +99,7 @@ def test_a_plan_that_may_not_be_carried_out_is_refused_in_one_line(change, words
     "text, words",
     [
         pytest.param("", "is empty; expected a plan, as `kubestow solve -o json` prints it", id="nothing"),
-        pytest.param("[]", WANTED, id="a list"),
+        pytest.param("[]", NOT_A_PLAN, id="a list"),
         pytest.param(
             '{"a": 1}\n{"b": 2}',
             "must hold one document, a plan, as `kubestow solve -o json` prints it, not 2",
@@ -110,7 +112,7 @@ def test_a_plan_that_may_not_be_carried_out_is_refused_in_one_line(change, words
         ),
     ],
 )
-def test_what_is_no_plan_is_refused_in_one_line(text, words, tmp_path):
+def test_non_plan_document_is_refused_in_one_line(text, words, tmp_path):
     result, file = run(text, tmp_path)
     assert result.exit_code == 2
     assert result.stderr == f"kubestow: error: {file}: {words}\n"
@@ -123,18 +125,18 @@ def test_what_is_no_plan_is_refused_in_one_line(text, words, tmp_path):
         pytest.param({"volume": "v", "volumeUid": "u", "node": "a"}, id="two places"),
     ],
 )
-def test_a_claim_to_a_volume_has_one_place(places, plans, tmp_path):
+def test_volume_claim_needs_either_volume_or_node(places, plans, tmp_path):
     document = json.loads(json.dumps(plans[0]))
     document["objects"]["volumeClaims"] = [{"claim": "default/data", "uid": "u", **places}]
     result, file = run(document, tmp_path)
-    told = "objects: must have either a volume or a node to provision one for"
-    assert result.stderr == f"kubestow: error: {file}: PersistentVolumeClaim default/data: {told}\n"
+    message = "objects: must have either a volume or a node to provision one for"
+    assert result.stderr == f"kubestow: error: {file}: PersistentVolumeClaim default/data: {message}\n"
 
 
 @pytest.mark.parametrize(
     "version", ["v1", "resource.k8s.io/v1; touch hit", "../x/v1", "resource.k8s.io/../v1"]
 )
-def test_the_version_of_a_claim_is_one_of_a_group(version, plans, tmp_path):
+def test_invalid_claim_api_version_is_refused(version, plans, tmp_path):
     document = json.loads(json.dumps(plans[0]))
     document["objects"]["claims"] = [{"claim": "default/c", "apiVersion": version, "uid": "u"}]
     result, file = run(document, tmp_path, "-o", "script")
@@ -144,7 +146,7 @@ def test_the_version_of_a_claim_is_one_of_a_group(version, plans, tmp_path):
     assert (result.exit_code, result.stdout) == (2, "")
 
 
-LACKING = [
+OPTIONAL_FIELDS = [
     pytest.param(["limits"], id="limits"),
     pytest.param(["unschedulable"], id="who waits"),
     pytest.param(["allocations"], id="allocations"),
@@ -155,18 +157,18 @@ LACKING = [
 ]
 
 
-@pytest.mark.parametrize("path", LACKING)
-def test_what_a_plan_may_lack_changes_nothing(path, plans, tmp_path):
+@pytest.mark.parametrize("path", OPTIONAL_FIELDS)
+def test_missing_optional_field_does_not_change_output(path, plans, tmp_path):
     document = json.loads(json.dumps(plans[0]))
     *names, last = path
-    at = document
+    parent = document
     for name in names:
-        at = at[name]
-    at.pop(last, None)
+        parent = parent[name]
+    parent.pop(last, None)
     assert run(document, tmp_path)[0].stdout == run(plans[0], tmp_path)[0].stdout != ""
 
 
-def test_of_a_comparison_one_plan_has_to_be_chosen(plans, tmp_path):
+def test_comparison_requires_scheduler_option(plans, tmp_path):
     both = {"optimal": plans[0], "greedy": plans[1]}
     result, file = run(both, tmp_path)
     choice = "is a comparison, which holds two plans: --scheduler optimal or --scheduler greedy chooses one"
@@ -177,7 +179,7 @@ def test_of_a_comparison_one_plan_has_to_be_chosen(plans, tmp_path):
     assert result.stderr == f"kubestow: error: {file}: scheduler: is greedy, not optimal\n"
 
 
-def test_devices_that_drivers_make_ready_are_left_to_a_scheduler(tmp_path):
+def test_devices_with_binding_conditions_are_refused(tmp_path):
     _, snapshot = cluster_of(manifest(DEVICES), tmp_path)
     result, file = run(solve_both(snapshot)[0].model_dump(by_alias=True), tmp_path)
     why = "its devices have binding conditions (KEP-5007), which only a scheduler waits for"
@@ -200,7 +202,7 @@ HOSTILE = [
 
 @pytest.mark.parametrize("name", HOSTILE)
 @pytest.mark.parametrize("where", ["pod", "node"])
-def test_names_that_no_api_server_has_are_refused(where, name, plans, tmp_path):
+def test_invalid_object_names_are_refused(where, name, plans, tmp_path):
     document = json.loads(json.dumps(plans[0]))
     if where == "pod":
         document["objects"]["pods"][0]["pod"] = document["steps"][0]["bind"] = f"default/{name}"

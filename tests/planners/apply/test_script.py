@@ -1,4 +1,4 @@
-"""The script as a text: nothing in a plan is a command, and it only looks unless it is told otherwise."""
+"""The generated script never executes plan strings and is a dry run by default."""
 
 import json
 import os
@@ -16,7 +16,7 @@ from kubestow.planners.apply.requests import requests_of
 from kubestow.planners.apply.script import script_of
 from kubestow.solver.api import solve_both
 
-NASTY = [
+SHELL_STRINGS = [
     "; touch hit;",
     "$(touch hit)",
     "`touch hit`",
@@ -26,11 +26,11 @@ NASTY = [
     "a\nb",
     "*",
 ]
-PRINTS = "#!/bin/sh\nfor word; do printf '%s\\0' \"$word\"; done >> words\n"
+RECORDING_KUBECTL = "#!/bin/sh\nfor word; do printf '%s\\0' \"$word\"; done >> words\n"
 
 
-def nasty_requests(text):
-    """One request of each kind, with a text wherever a plan has one."""
+def requests_with_text(text):
+    """Return one request of each kind, with `text` in every string field."""
     pod_place, claim = (
         Place("v1", "pods", text, text),
         Place("resource.k8s.io/v1", "resourceclaims", "n", text),
@@ -52,9 +52,9 @@ def nasty_requests(text):
 
 
 def run(folder, script, **environment):
-    """Run a script with a kubectl that writes its words down and prints nothing."""
+    """Run a script with a kubectl that records its arguments and prints nothing."""
     fake = folder / "fake-kubectl"
-    fake.write_text(PRINTS)
+    fake.write_text(RECORDING_KUBECTL)
     fake.chmod(fake.stat().st_mode | stat.S_IXUSR)
     (folder / "plan.sh").write_text(script)
     settings = {"PATH": os.environ["PATH"], "KUBECTL": str(fake), "WAIT_SECONDS": "5", **environment}
@@ -63,22 +63,22 @@ def run(folder, script, **environment):
     )
 
 
-@pytest.mark.parametrize("text", NASTY)
-def test_a_text_of_a_plan_is_never_a_command(text, tmp_path):
-    check, *others = nasty_requests(text)
+@pytest.mark.parametrize("text", SHELL_STRINGS)
+def test_plan_strings_are_never_executed(text, tmp_path):
+    check, *others = requests_with_text(text)
     result = run(tmp_path, script_of(text, others), APPLY="1")
     assert result.returncode == 0, result.stderr
     assert not (tmp_path / "hit").exists()
-    words = (tmp_path / "words").read_text().split("\0")
-    assert f"pods/{text}" in words
-    assert f"resourceclaims.v1.resource.k8s.io/{text}" in words
-    assert json.dumps({"a": text}, ensure_ascii=False, separators=(",", ":")) in words
+    arguments = (tmp_path / "words").read_text().split("\0")
+    assert f"pods/{text}" in arguments
+    assert f"resourceclaims.v1.resource.k8s.io/{text}" in arguments
+    assert json.dumps({"a": text}, ensure_ascii=False, separators=(",", ":")) in arguments
     assert run(tmp_path, script_of(text, [check]), APPLY="1").returncode == 1
     assert not (tmp_path / "hit").exists()
 
 
-def test_without_apply_it_only_looks(tmp_path):
-    _, *others = nasty_requests("x")
+def test_script_is_dry_run_without_apply(tmp_path):
+    _, *others = requests_with_text("x")
     result = run(tmp_path, script_of("x", others))
     assert result.returncode == 0
     assert not (tmp_path / "words").exists()
@@ -91,8 +91,8 @@ def test_without_apply_it_only_looks(tmp_path):
     ]
 
 
-def test_it_ends_where_kubectl_fails(tmp_path):
-    _, evict, _, bind, patch, wait = nasty_requests("x")
+def test_script_stops_when_kubectl_fails(tmp_path):
+    _, evict, _, bind, patch, wait = requests_with_text("x")
     (tmp_path / "kubectl").write_text("#!/bin/sh\necho no >&2\nexit 1\n")
     (tmp_path / "kubectl").chmod(0o755)
     for request in (evict, bind, patch, wait):
@@ -103,15 +103,15 @@ def test_it_ends_where_kubectl_fails(tmp_path):
         assert "done" not in result.stdout
 
 
-def test_a_wait_has_an_end(tmp_path):
-    [*_, wait] = nasty_requests("")
+def test_wait_times_out(tmp_path):
+    [*_, wait] = requests_with_text("")
     wait = wait.model_copy(update={"about": "wait for it"})
     result = run(tmp_path, script_of("x", [wait]), APPLY="1", WAIT_SECONDS="0", POLL_SECONDS="0")
     assert (result.returncode, result.stderr) == (1, "plan: wait for it: not within 0 seconds\n")
 
 
-def test_the_script_of_a_plan(tmp_path):
-    """The lines after the functions, word by word."""
+def test_preemption_script_has_expected_commands(tmp_path):
+    """Compare the lines after the function definitions, argument by argument."""
     snapshot = cluster(
         node("a", cpu="1"),
         pod("v").label(app="web").req(cpu="1").priority(0).on("a"),

@@ -1,4 +1,4 @@
-"""A plan with hostile texts: names that no API server has make no script, the others are texts in it."""
+"""Shell metacharacters in a plan: invalid names are refused, and other strings are quoted."""
 
 import json
 import os
@@ -27,7 +27,7 @@ HOSTILE = [
     "\\",
 ]
 
-# Answers a `get` with what its number in the order of all of them is to find, and takes everything else.
+# Answers the nth `get` with the file answer-n and accepts all other commands.
 KUBECTL = """#!/bin/sh
 for word; do printf '%s\\0' "$word"; done >> words
 if [ "$1" = get ]; then
@@ -42,7 +42,7 @@ fi
 
 @pytest.fixture(scope="module")
 def document(tmp_path_factory):
-    """The plan of a round with an eviction that a budget refuses, as a dump of a cluster gives it."""
+    """A plan with an eviction that a PDB refuses, solved from a cluster dump."""
     snapshot = cluster(
         node("a", cpu="1"),
         pod("victim", namespace="shop").label(app="web").req(cpu="1").priority(0).on("a"),
@@ -53,12 +53,12 @@ def document(tmp_path_factory):
     return solve_both(snapshot)[0].model_dump(by_alias=True)
 
 
-def changed(value, old, new):
-    """Return a document in which a text is another one, wherever it is a whole name or a part of a key."""
+def replace_string(value, old, new):
+    """Replace a string wherever it is a whole name or one part of a key."""
     if isinstance(value, dict):
-        return {name: changed(item, old, new) for name, item in value.items()}
+        return {name: replace_string(item, old, new) for name, item in value.items()}
     if isinstance(value, (list, tuple)):
-        return [changed(item, old, new) for item in value]
+        return [replace_string(item, old, new) for item in value]
     if not isinstance(value, str):
         return value
     return "/".join(new if part == old else part for part in value.split("/"))
@@ -71,8 +71,8 @@ def script(document, folder):
 
 @pytest.mark.parametrize("hostile", HOSTILE)
 @pytest.mark.parametrize("name", ["victim", "preemptor", "a", "shop"])
-def test_a_name_that_no_api_server_has_is_refused_before_there_is_a_script(name, hostile, document, tmp_path):
-    result = script(changed(document, name, hostile), tmp_path)
+def test_invalid_name_is_refused_before_script_is_written(name, hostile, document, tmp_path):
+    result = script(replace_string(document, name, hostile), tmp_path)
     assert result.exit_code == 2
     assert result.stdout == ""
     assert result.stderr.startswith(f"kubestow: error: {tmp_path / 'plan.json'}: ")
@@ -84,18 +84,18 @@ def uids(document):
 
 
 @pytest.mark.parametrize("hostile", HOSTILE)
-def test_what_is_no_name_is_a_text_in_the_script(hostile, document, tmp_path):
-    spoilt = changed({**document, "instance": hostile}, "keep", hostile)
+def test_other_strings_are_quoted_in_script(hostile, document, tmp_path):
+    modified = replace_string({**document, "instance": hostile}, "keep", hostile)
     for number, uid in enumerate(uids(document)):
-        spoilt = changed(spoilt, uid, f"{number}{hostile}")
+        modified = replace_string(modified, uid, f"{number}{hostile}")
     (tmp_path / "number").write_text("0\n")
     (tmp_path / "kubectl").write_text(KUBECTL)
     (tmp_path / "kubectl").chmod(0o755)
-    (tmp_path / "plan.sh").write_text(script(spoilt, tmp_path).stdout)
+    (tmp_path / "plan.sh").write_text(script(modified, tmp_path).stdout)
     plan = plan_in(*read_answer(str(tmp_path / "plan.json")), None)
-    asked = [request for request in requests_of(plan) if request.verb == "get"]
-    for number, request in enumerate(asked, 1):
-        fields = [value or "" for of in (request.expect or {}).values() for value in of.values()]
+    get_requests = [request for request in requests_of(plan) if request.verb == "get"]
+    for number, request in enumerate(get_requests, 1):
+        fields = [value or "" for section in (request.expect or {}).values() for value in section.values()]
         (tmp_path / f"answer-{number}").write_text(" ".join(fields))
     settings = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "APPLY": "1", "HOME": "/home-of-nobody"}
     run = subprocess.run(
@@ -103,9 +103,9 @@ def test_what_is_no_name_is_a_text_in_the_script(hostile, document, tmp_path):
     )
     assert (run.returncode, run.stderr) == (0, "")
     assert not (tmp_path / "hit").exists()
-    assert (tmp_path / "number").read_text() == f"{len(asked)}\n"
-    words = (tmp_path / "words").read_text().split("\0")
-    assert "/home-of-nobody" not in words
-    assert [word for word in words if word in ("get", "create", "patch", "delete")] == [
+    assert (tmp_path / "number").read_text() == f"{len(get_requests)}\n"
+    arguments = (tmp_path / "words").read_text().split("\0")
+    assert "/home-of-nobody" not in arguments
+    assert [word for word in arguments if word in ("get", "create", "patch", "delete")] == [
         *("get", "get", "patch", "create", "get", "create")
     ]

@@ -1,4 +1,4 @@
-"""Consolidations: the cheapest by proof, counted by hand or by trying every purchase and every move."""
+"""Consolidation is optimal, compared with hand calculations and exhaustive search."""
 
 from dataclasses import replace
 
@@ -21,10 +21,10 @@ from kubestow.solver.backends.lexicographic import LexicographicResult
 
 ONE = pod("p").label(app="x").req(cpu="1").owned()
 SEEDS = (0, 7, 12, 14, 15, 17, 23, 27, 29, 42, 50, 58, 59, 60, 64, 66)
-"""Rounds in which nodes are bought or returned, and whose plans are few."""
+"""Seeds of rounds that add or remove nodes and have few plans."""
 
 
-def of(name, cpu, price, labels=True, **more):
+def node_group(name, cpu, price, labels=True, **more):
     template = {
         "allocatable": {"cpu": cpu, "memory": "8Gi"},
         **({"labels": {"size": name}} if labels else {}),
@@ -32,26 +32,31 @@ def of(name, cpu, price, labels=True, **more):
     return {"name": name, "price": price, "template": template, **more}
 
 
-SMALL, LARGE = of("small", "2", 1), of("large", "4", 3)
+SMALL, LARGE = node_group("small", "2", 1), node_group("large", "4", 3)
 
 
 def groups(*items):
     return read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": list(items)})
 
 
-def stands(name, size, **room):
-    return node(name, **{"cpu": "4", "memory": "8Gi", **room}).label(size=size)
+def existing_node(name, size, **capacity):
+    return node(name, **{"cpu": "4", "memory": "8Gi", **capacity}).label(size=size)
 
 
-def answer(objects, offered, **more):
-    return consolidate(cluster(*objects), groups(*offered), apply_changes, options=OPTIONS, **more)
+def run_consolidate(objects, node_groups, **more):
+    return consolidate(cluster(*objects), groups(*node_groups), apply_changes, options=OPTIONS, **more)
 
 
 @pytest.mark.parametrize(
     "objects, offered, price, bought, returned, moves",
     [
         pytest.param(
-            [stands("a", "large"), stands("b", "large"), ONE.on("a"), ONE.named("q").times(2).on("b")],
+            [
+                existing_node("a", "large"),
+                existing_node("b", "large"),
+                ONE.on("a"),
+                ONE.named("q").times(2).on("b"),
+            ],
             [LARGE],
             3,
             0,
@@ -60,7 +65,7 @@ def answer(objects, offered, **more):
             id="a node is deleted whose pod has room elsewhere",
         ),
         pytest.param(
-            [stands("a", "large"), ONE.on("a")],
+            [existing_node("a", "large"), ONE.on("a")],
             [SMALL, LARGE],
             1,
             1,
@@ -70,12 +75,12 @@ def answer(objects, offered, **more):
         ),
         pytest.param(
             [
-                stands("a", "large"),
-                stands("b", "large"),
+                existing_node("a", "large"),
+                existing_node("b", "large"),
                 ONE.times(2).on("a"),
                 ONE.named("q").times(3).on("b"),
             ],
-            [of("huge", "8", 4), LARGE],
+            [node_group("huge", "8", 4), LARGE],
             4,
             1,
             {"a", "b"},
@@ -83,7 +88,7 @@ def answer(objects, offered, **more):
             id="two nodes are replaced by one that costs more than each",
         ),
         pytest.param(
-            [stands("a", "large"), stands("b", "large"), ONE.on("a")],
+            [existing_node("a", "large"), existing_node("b", "large"), ONE.on("a")],
             [LARGE],
             3,
             0,
@@ -92,7 +97,7 @@ def answer(objects, offered, **more):
             id="an empty node is returned",
         ),
         pytest.param(
-            [stands("a", "large"), ONE.on("a")],
+            [existing_node("a", "large"), ONE.on("a")],
             [{**SMALL, "stock": 0}, LARGE],
             3,
             0,
@@ -101,7 +106,7 @@ def answer(objects, offered, **more):
             id="what cannot be had replaces nothing",
         ),
         pytest.param(
-            [stands("a", "large"), stands("b", "large"), ONE.on("a"), ONE.named("q").on("b")],
+            [existing_node("a", "large"), existing_node("b", "large"), ONE.on("a"), ONE.named("q").on("b")],
             [{**LARGE, "min": 2}],
             6,
             0,
@@ -110,8 +115,13 @@ def answer(objects, offered, **more):
             id="a group at its minimum keeps its nodes",
         ),
         pytest.param(
-            [stands("a", "one", cpu="1"), stands("b", "one", cpu="1"), ONE.on("a"), ONE.named("q").on("b")],
-            [of("one", "1", 10), of("big", "4", 12), of("tiny", "100m", 1, min=3)],
+            [
+                existing_node("a", "one", cpu="1"),
+                existing_node("b", "one", cpu="1"),
+                ONE.on("a"),
+                ONE.named("q").on("b"),
+            ],
+            [node_group("one", "1", 10), node_group("big", "4", 12), node_group("tiny", "100m", 1, min=3)],
             15,
             4,
             {"a", "b"},
@@ -119,7 +129,7 @@ def answer(objects, offered, **more):
             id="a group's minimum exceeds the number of pods",
         ),
         pytest.param(
-            [stands("a", "large"), stands("b", "other"), ONE.on("a")],
+            [existing_node("a", "large"), existing_node("b", "other"), ONE.on("a")],
             [LARGE],
             0,
             0,
@@ -128,7 +138,7 @@ def answer(objects, offered, **more):
             id="a node without a price costs nothing and stays",
         ),
         pytest.param(
-            [stands("a", "large"), ONE.on("a"), ONE.named("w").req(cpu="4")],
+            [existing_node("a", "large"), ONE.on("a"), ONE.named("w").req(cpu="4")],
             [SMALL, LARGE],
             4,
             1,
@@ -137,7 +147,7 @@ def answer(objects, offered, **more):
             id="a pod moves to a cheap new node, and the one that waits has the whole old one",
         ),
         pytest.param(
-            [stands("a", "large"), pod("alone").req(cpu="1").on("a")],
+            [existing_node("a", "large"), pod("alone").req(cpu="1").on("a")],
             [SMALL, LARGE],
             3,
             0,
@@ -146,7 +156,7 @@ def answer(objects, offered, **more):
             id="what may not move keeps its node",
         ),
         pytest.param(
-            [stands("a", "large"), ONE.on("a"), budget("b", allowed=0, app="x")],
+            [existing_node("a", "large"), ONE.on("a"), budget("b", allowed=0, app="x")],
             [SMALL, LARGE],
             3,
             0,
@@ -156,7 +166,7 @@ def answer(objects, offered, **more):
         ),
         pytest.param(
             [
-                stands("a", "large"),
+                existing_node("a", "large"),
                 ONE.anti("hostname", {"app": "x"}).on("a"),
                 ONE.named("w").anti("hostname", {"app": "x"}),
             ],
@@ -169,8 +179,8 @@ def answer(objects, offered, **more):
         ),
         pytest.param(
             [
-                stands("a", "large"),
-                stands("b", "large"),
+                existing_node("a", "large"),
+                existing_node("b", "large"),
                 *(ONE.named(f"s{n}").spread("hostname", select={"app": "x"}).on(n) for n in "ab"),
             ],
             [SMALL, LARGE],
@@ -182,48 +192,48 @@ def answer(objects, offered, **more):
         ),
     ],
 )
-def test_the_cheapest_nodes_are_left_by_proof(objects, offered, price, bought, returned, moves):
-    found = answer(objects, offered)
-    plan = found.optimal
-    assert found.status == "OPTIMAL"
+def test_cheapest_node_set_is_proven_optimal(objects, offered, price, bought, returned, moves):
+    consolidation = run_consolidate(objects, offered)
+    plan = consolidation.optimal
+    assert consolidation.status == "OPTIMAL"
     assert plan.price == price
     assert sum(item.count for item in plan.bought) == bought
     assert {item.node for item in plan.returned} == returned
     assert len(plan.moves) == moves
-    assert not found.waiting
+    assert not consolidation.waiting
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_the_answer_is_that_of_the_exhaustive_search(seed):
+def test_consolidation_matches_exhaustive_search(seed):
     snapshot, catalogue = tiny_consolidation(seed)
-    found = consolidate(snapshot, catalogue, apply_changes, options=OPTIONS)
+    consolidation = consolidate(snapshot, catalogue, apply_changes, options=OPTIONS)
     best = best_costs(snapshot, catalogue)
-    assert costs_of(found.optimal) == best
-    assert found.status == "OPTIMAL"
-    assert costs_of(found.heuristic) >= best
+    assert costs_of(consolidation.optimal) == best
+    assert consolidation.status == "OPTIMAL"
+    assert costs_of(consolidation.heuristic) >= best
 
 
 @pytest.mark.slow
-def test_so_it_is_in_many_rounds():
+def test_consolidation_matches_exhaustive_search_on_many_seeds():
     for seed in range(few_or_all(15, 200)):
         snapshot, catalogue = tiny_consolidation(seed)
-        found = consolidate(snapshot, catalogue, apply_changes, options=OPTIONS)
-        assert costs_of(found.optimal) == best_costs(snapshot, catalogue), seed
+        consolidation = consolidate(snapshot, catalogue, apply_changes, options=OPTIONS)
+        assert costs_of(consolidation.optimal) == best_costs(snapshot, catalogue), seed
 
 
-def test_out_of_time_the_answer_is_no_worse_than_the_heuristic_nor_than_what_stands():
-    objects = [stands("a", "large"), stands("b", "large"), ONE.on("a"), ONE.named("q").on("b")]
+def test_timeout_is_no_worse_than_heuristic_or_current_price():
+    objects = [existing_node("a", "large"), existing_node("b", "large"), ONE.on("a"), ONE.named("q").on("b")]
     limits = replace(OPTIONS, time_limit=1e-6)
-    found = consolidate(cluster(*objects), groups(SMALL, LARGE), apply_changes, options=limits)
-    assert costs_of(found.optimal) <= costs_of(found.heuristic)
-    assert found.optimal.price <= found.price_now
-    assert all(tier.bound == 0 or tier.proven for tier in found.optimal.tiers)
+    consolidation = consolidate(cluster(*objects), groups(SMALL, LARGE), apply_changes, options=limits)
+    assert costs_of(consolidation.optimal) <= costs_of(consolidation.heuristic)
+    assert consolidation.optimal.price <= consolidation.price_now
+    assert all(tier.bound == 0 or tier.proven for tier in consolidation.optimal.tiers)
 
 
-def test_one_node_at_a_time_replaces_a_node_by_one_cheaper_node():
-    found = answer([stands("a", "large"), ONE.on("a")], [SMALL, LARGE])
-    assert [item.group for item in found.heuristic.bought] == ["small"]
-    assert [item.node for item in found.heuristic.returned] == ["a"]
+def test_heuristic_replaces_node_with_cheaper_node():
+    consolidation = run_consolidate([existing_node("a", "large"), ONE.on("a")], [SMALL, LARGE])
+    assert [item.group for item in consolidation.heuristic.bought] == ["small"]
+    assert [item.node for item in consolidation.heuristic.returned] == ["a"]
 
 
 @pytest.mark.parametrize(
@@ -232,7 +242,11 @@ def test_one_node_at_a_time_replaces_a_node_by_one_cheaper_node():
         pytest.param({"size": "small"}, SMALL, "", True, id="a node has all labels of the template"),
         pytest.param({"size": "large"}, SMALL, "", False, id="another value is another group"),
         pytest.param(
-            {}, of("small", "2", 1, labels=False), "", False, id="a template without labels is of no node"
+            {},
+            node_group("small", "2", 1, labels=False),
+            "",
+            False,
+            id="a template without labels is of no node",
         ),
         pytest.param({"pool": "small"}, SMALL, "pool", True, id="a label that is named has the group"),
         pytest.param({"size": "small"}, SMALL, "pool", False, id="where one is named no other label counts"),
@@ -245,12 +259,12 @@ def test_one_node_at_a_time_replaces_a_node_by_one_cheaper_node():
         ),
     ],
 )
-def test_which_node_is_of_which_group(labels, offered, group_label, owned):
+def test_node_is_matched_to_group_by_labels(labels, offered, group_label, owned):
     snapshot = cluster(node("n", zone="z").label(**labels))
     assert bool(owned_nodes(snapshot, groups(offered), group_label)) == owned
 
 
-def test_the_catalogue_of_karpenter_knows_nodes_by_type_and_capacity():
+def test_karpenter_catalogue_matches_instance_and_capacity_type():
     requirement = [{"key": "karpenter.sh/capacity-type", "operator": "In", "values": ["spot"]}]
     offering = {"Price": 0.5, "Available": True, "Requirements": requirement}
     raw = [
@@ -272,11 +286,14 @@ def test_the_catalogue_of_karpenter_knows_nodes_by_type_and_capacity():
     }
 
 
-def test_who_may_move_is_what_options_say():
+def test_emptydir_pod_moves_only_with_option():
     local = ONE.changed(lambda doc: doc["spec"].update(volumes=[{"name": "v", "emptyDir": {}}])).on("a")
-    objects = [stands("a", "large"), local]
-    assert answer(objects, [SMALL, LARGE]).optimal.price * MILLION == 3 * MILLION
-    assert answer(objects, [SMALL, LARGE], moves=MoveOptions(delete_emptydir_data=True)).optimal.price == 1
+    objects = [existing_node("a", "large"), local]
+    assert run_consolidate(objects, [SMALL, LARGE]).optimal.price * MILLION == 3 * MILLION
+    assert (
+        run_consolidate(objects, [SMALL, LARGE], moves=MoveOptions(delete_emptydir_data=True)).optimal.price
+        == 1
+    )
 
 
 @pytest.mark.parametrize("seed", [7, 12, 14, 15, 17, 29, 59, 64, *range(65, 65 + few_or_all(2, 150))])
@@ -302,4 +319,4 @@ def test_an_infeasible_master_problem_proves_only_a_solved_purchase(is_solved, s
         return [joint_search.JointModel(state)]
 
     monkeypatch.setattr(search_module, "methods", methods)
-    assert answer([stands("a", "large"), ONE.on("a")], [SMALL, LARGE]).status == status
+    assert run_consolidate([existing_node("a", "large"), ONE.on("a")], [SMALL, LARGE]).status == status

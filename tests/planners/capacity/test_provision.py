@@ -1,4 +1,4 @@
-"""Purchases: the cheapest by proof, counted by hand or by trying every plan of every purchase."""
+"""Provisioning is optimal, compared with hand calculations and exhaustive search."""
 
 import pytest
 from support.assertions.plans import OPTIONS
@@ -37,25 +37,25 @@ def groups(*items):
     return read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": list(items)})
 
 
-def of(name, cpu, price, **more):
+def node_group(name, cpu, price, **more):
     zone = {} if "zones" in more else {"zone": more.pop("zone", "a")}
     return {"name": name, "price": price, "template": {**zone, "allocatable": {"cpu": cpu}}, **more}
 
 
-SMALL, LARGE = of("small", "2", 1), of("large", "4", 1.7)
-ZONES = of("small", "2", 1, zones=["a", "b", "c"])
+SMALL, LARGE = node_group("small", "2", 1), node_group("large", "4", 1.7)
+ZONES = node_group("small", "2", 1, zones=["a", "b", "c"])
 
 
 def spread(**more):
     return ONE.spread("zone", select={"app": "x"}, **more)
 
 
-def answer(snapshot, catalogue, price=None):
+def run_provision(snapshot, catalogue, price=None):
     return provision(snapshot, catalogue, apply_changes, price, OPTIONS)
 
 
-def order(found):
-    return {f"{item.group}/{item.zone}": item.count for item in found.purchase.bought}
+def purchased_counts(answer):
+    return {f"{item.group}/{item.zone}": item.count for item in answer.purchase.bought}
 
 
 @pytest.mark.parametrize(
@@ -101,7 +101,7 @@ def order(found):
         ),
         pytest.param(
             [node("n", zone="z", cpu="1"), spread().times(3)],
-            [of("big", "8", 5, zones=["a"]), of("tiny", "1", 2, zones=["b"])],
+            [node_group("big", "8", 5, zones=["a"]), node_group("tiny", "1", 2, zones=["b"])],
             {"tiny/b": 2},
             4,
             id="a domain that is there has to be kept up with",
@@ -115,93 +115,93 @@ def order(found):
         ),
     ],
 )
-def test_the_cheapest_nodes_are_bought_by_proof(objects, offered, wanted, price):
-    found = answer(cluster(*objects), groups(*offered))
+def test_cheapest_purchase_is_proven_optimal(objects, offered, wanted, price):
+    found = run_provision(cluster(*objects), groups(*offered))
     assert found.status == "OPTIMAL"
     assert found.purchase.price == price
-    assert (order(found) if isinstance(wanted, dict) else found.purchase.nodes) == wanted
+    assert (purchased_counts(found) if isinstance(wanted, dict) else found.purchase.nodes) == wanted
     assert not found.waiting
 
 
-def test_of_purchases_that_cost_the_same_the_one_with_fewer_nodes_is_made():
-    found = answer(cluster(ONE.times(4)), groups(SMALL, of("large", "4", 2)))
-    assert order(found) == {"large/a": 1}
+def test_equal_price_prefers_fewer_nodes():
+    found = run_provision(cluster(ONE.times(4)), groups(SMALL, node_group("large", "4", 2)))
+    assert purchased_counts(found) == {"large/a": 1}
 
 
-def test_within_a_price_the_more_important_pods_are_placed():
+def test_price_limit_favours_higher_priority_pods():
     snapshot = cluster(ONE.priority(10).named("first"), ONE.named("second").times(3))
-    found = answer(snapshot, groups(of("one", "1", 1)), 2 * MILLION)
+    found = run_provision(snapshot, groups(node_group("one", "1", 1)), 2 * MILLION)
     assert found.purchase.scheduled == 2
     assert "default/first" not in found.waiting
     assert found.status == "OPTIMAL"
 
 
-def test_what_no_group_takes_waits_and_costs_nothing():
-    found = answer(cluster(ONE.req(cpu="9")), groups(SMALL))
+def test_pod_that_fits_no_group_stays_pending_at_no_cost():
+    found = run_provision(cluster(ONE.req(cpu="9")), groups(SMALL))
     assert (found.purchase.nodes, found.waiting, found.status) == (0, ("default/p",), "OPTIMAL")
 
 
-def test_the_estimators_order_stands_beside_it_and_what_is_saved():
+def test_answer_reports_estimator_baselines_and_saving():
 
     snapshot = cluster(ONE.times(2), HALF.named("q").times(2))
-    found = answer(snapshot, groups(of("n", "1500m", 1), of("m", "3", 1.5)))
+    found = run_provision(snapshot, groups(node_group("n", "1500m", 1), node_group("m", "3", 1.5)))
     assert {item.expander for item in found.heuristics} == {"least-waste", "price"}
     assert found.saved == min(item.purchase.price for item in found.heuristics) - found.purchase.price
     assert found.saved >= 0
 
 
-def test_least_numbers_beyond_the_price_are_told():
+def test_group_minimum_above_price_limit_raises():
     with pytest.raises(KubestowError, match=r"alone cost 2, but the price limit is 1"):
-        answer(cluster(ONE), groups({**SMALL, "min": 2}), MILLION)
+        run_provision(cluster(ONE), groups({**SMALL, "min": 2}), MILLION)
 
 
-def test_least_numbers_beyond_the_stock_are_told():
+def test_group_minimum_above_stock_raises():
     with pytest.raises(KubestowError, match="small: its min is 2, but only 1 can be provisioned"):
-        answer(cluster(ONE), groups({**SMALL, "min": 2, "stock": 1}))
+        run_provision(cluster(ONE), groups({**SMALL, "min": 2, "stock": 1}))
 
 
-def searched(round_):
-    """Search a tiny round; return what was found and the market."""
-    market = ProvisioningProblem(round_.snapshot, round_.catalogue, OPTIONS, apply_changes)
-    return search(market, round_.budget, Deadline.after(OPTIONS.time_limit), lambda words: None), market
+def run_search(round_):
+    """Search a tiny round and return the search result and the problem."""
+    problem = ProvisioningProblem(round_.snapshot, round_.catalogue, OPTIONS, apply_changes)
+    return search(problem, round_.budget, Deadline.after(OPTIONS.time_limit), lambda message: None), problem
 
 
-def held(seed):
-    """Hold the search of a round to the exhaustive one."""
+def assert_matches_exhaustive_search(seed):
+    """Assert that the search of a round matches exhaustive search."""
     round_ = tiny_purchase(seed)
     best = best_objective(round_)
     if best is None:
         with pytest.raises(KubestowError):
-            searched(round_)
+            run_search(round_)
         return
-    found, market = searched(round_)
-    assert found.best.objective == best
-    assert list(found.bounds.values()) == [*found.best.placed, found.best.price, sum(found.best.counts)]
-    replay(build_cluster(market.expanded(found.best.counts).snapshot), found.best.plan)
-    assert all(trial.objective >= found.best.objective for trial in found.heuristics.values())
+    answer, problem = run_search(round_)
+    assert answer.best.objective == best
+    assert list(answer.bounds.values()) == [*answer.best.placed, answer.best.price, sum(answer.best.counts)]
+    replay(build_cluster(problem.expanded(answer.best.counts).snapshot), answer.best.plan)
+    assert all(trial.objective >= answer.best.objective for trial in answer.heuristics.values())
 
 
-# of 600 seeds, some of each kind: gangs, devices, minDomains, daemons that others count, prices that bind
+# Chosen from 600 seeds to cover gangs, devices, minDomains, counted daemons and price limits.
 SEEDS = (3, 22, 27, 76, 201, 354, 412, 439, 469)
 
-# some in which pods look at room, labels, taints and spread alone
+# Seeds whose pods use only resources, labels, taints and spread.
 PLAIN = (39, 45, 57, 71, 73, 131, 132)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_no_purchase_is_better_by_any_plan(seed):
-    held(seed)
+def test_purchase_matches_exhaustive_search(seed):
+    assert_matches_exhaustive_search(seed)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(40))
-def test_no_purchase_is_better_by_any_plan_of_many(seed):
-    held(seed)
+def test_purchase_matches_exhaustive_search_on_many_seeds(seed):
+    assert_matches_exhaustive_search(seed)
 
 
-def only(monkeypatch, *names, seconds=0.05):
+def restrict_methods(monkeypatch, *names, seconds=0.05):
     """Restrict the search to some methods, each with at most four short turns."""
-    every = search_module.methods
+    all_methods = search_module.methods
 
     def limited(method):
         applies, run = method.applies, method.run
@@ -210,7 +210,7 @@ def only(monkeypatch, *names, seconds=0.05):
         return method
 
     monkeypatch.setattr(
-        search_module, "methods", lambda *a: [limited(m) for m in every(*a) if m.name in names]
+        search_module, "methods", lambda *a: [limited(m) for m in all_methods(*a) if m.name in names]
     )
 
 
@@ -228,24 +228,24 @@ METHODS = [
 def test_each_method_alone_respects_the_exhaustive_optimum(seed, names, monkeypatch):
     if "dive" in names:
         compile_all()
-    only(monkeypatch, *names)
+    restrict_methods(monkeypatch, *names)
     round_ = tiny_purchase(seed)
     if (best := best_objective(round_)) is None:
         with pytest.raises(KubestowError):
-            searched(round_)
+            run_search(round_)
         return
-    found, market = searched(round_)
-    assert found.best.objective >= best
-    assert no_bound_beyond(found.bounds, market, best)
-    assert all(trial.objective >= found.best.objective for trial in found.heuristics.values())
-    assert PurchaseLimits(market.catalogue, round_.budget).permit(found.best.counts)
-    replay(build_cluster(market.expanded(found.best.counts).snapshot), found.best.plan)
+    answer, problem = run_search(round_)
+    assert answer.best.objective >= best
+    assert bounds_admit(answer.bounds, problem, best)
+    assert all(trial.objective >= answer.best.objective for trial in answer.heuristics.values())
+    assert PurchaseLimits(problem.catalogue, round_.budget).permit(answer.best.counts)
+    replay(build_cluster(problem.expanded(answer.best.counts).snapshot), answer.best.plan)
 
 
-def no_bound_beyond(bounds, market, best):
-    """Whether bounds, each given the values of those above, allow the best worth there is."""
+def bounds_admit(bounds, problem, best):
+    """Whether the bounds, each conditional on the tiers above, admit the optimum."""
     placed, price, nodes = best
-    reached = {tiers.scheduled(level): -n for level, n in zip(market.levels, placed, strict=True)}
+    reached = {tiers.scheduled(level): -n for level, n in zip(problem.levels, placed, strict=True)}
     for name, value in reached.items():
         if name not in bounds or bounds[name] != value:
             return bounds.get(name, value) >= value
@@ -254,53 +254,53 @@ def no_bound_beyond(bounds, market, best):
     return bounds.get("nodes", 0) <= nodes
 
 
-def orders(market, budget, expander, monkeypatch):
-    """Return an order by counters, and the one through the filters."""
-    samples, limits = sample(market), PurchaseLimits(market.catalogue, budget)
-    estimator = estimate_module.Estimator(market, samples, limits)
+def estimator_purchases(problem, budget, expander, monkeypatch):
+    """Return the estimator's purchase computed with counters and with the filters."""
+    samples, limits = sample(problem), PurchaseLimits(problem.catalogue, budget)
+    estimator = estimate_module.Estimator(problem, samples, limits)
     counted = estimator.order(expander)[0]
-    monkeypatch.setattr(estimate_module, "FirstFitPacker", lambda *_: Filters(market, limits))
+    monkeypatch.setattr(estimate_module, "FirstFitPacker", lambda *_: Filters(problem, limits))
     return counted, estimator.order(expander)[0]
 
 
 @pytest.mark.parametrize("expander", estimate_module.EXPANDERS)
 @pytest.mark.parametrize("seed", PLAIN)
-def test_orders_in_numbers_are_those_with_every_filter(seed, expander, monkeypatch):
+def test_counter_estimate_matches_filter_estimate(seed, expander, monkeypatch):
     round_ = tiny_purchase(seed)
-    market = ProvisioningProblem(round_.snapshot, round_.catalogue, OPTIONS, apply_changes)
-    in_numbers, filtered = orders(market, round_.budget, expander, monkeypatch)
-    assert in_numbers == filtered
+    problem = ProvisioningProblem(round_.snapshot, round_.catalogue, OPTIONS, apply_changes)
+    counted, filtered = estimator_purchases(problem, round_.budget, expander, monkeypatch)
+    assert counted == filtered
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("expander", estimate_module.EXPANDERS)
-def test_so_are_those_for_several_apps_over_three_zones(expander, monkeypatch):
+def test_counter_estimate_matches_filters_across_three_zones(expander, monkeypatch):
     apps = [
         pod(f"p{k}").label(app=f"a{k}").req(cpu=cpu).spread("zone", select={"app": f"a{k}"}, max_skew=skew)
         for k, (cpu, skew) in enumerate([("500m", 1), ("1", 2), ("700m", 1), ("500m", 2)])
     ]
-    here = [node("here-a", zone="a", cpu="2"), node("here-b", zone="b", cpu="1")]
-    offers = groups({**ZONES, "stock": {"a": 2}}, of("large", "5", 2.1, zones=["a", "b", "c"], max=4))
-    market = ProvisioningProblem(
-        cluster(*here, *(app.times(5) for app in apps)), offers, OPTIONS, apply_changes
+    existing = [node("here-a", zone="a", cpu="2"), node("here-b", zone="b", cpu="1")]
+    offers = groups({**ZONES, "stock": {"a": 2}}, node_group("large", "5", 2.1, zones=["a", "b", "c"], max=4))
+    problem = ProvisioningProblem(
+        cluster(*existing, *(app.times(5) for app in apps)), offers, OPTIONS, apply_changes
     )
-    in_numbers, filtered = orders(market, None, expander, monkeypatch)
-    assert in_numbers == filtered
-    assert sum(in_numbers) > 3
+    counted, filtered = estimator_purchases(problem, None, expander, monkeypatch)
+    assert counted == filtered
+    assert sum(counted) > 3
 
 
 def test_a_pod_that_nothing_can_take_does_not_stop_the_purchase():
     apart = pod("apart").label(app="y").anti("hostname").times(3)
     snapshot = cluster(HALF.times(104), apart, pod("lost").select(zone="gone"))
-    answer = provision(snapshot, groups(SMALL, of("large", "4", 1.7)), apply_changes, options=OPTIONS)
+    answer = provision(snapshot, groups(SMALL, node_group("large", "4", 1.7)), apply_changes, options=OPTIONS)
     assert (answer.status, answer.waiting) == ("OPTIMAL", ("default/lost",))
     assert answer.purchase.price == pytest.approx(13 * 1.7)
 
 
 @pytest.mark.parametrize("min_domains, placed", [(3, 2), (1, 3)])
-def test_the_bound_knows_zones_that_cannot_grow(min_domains, placed, monkeypatch):
+def test_bound_accounts_for_zones_that_cannot_grow(min_domains, placed, monkeypatch):
     monkeypatch.setattr(joint_search, "_MAX_PAIRS", -1)
-    found = answer(
+    found = run_provision(
         cluster(node("n", zone="z", cpu="1"), spread(min_domains=min_domains).times(9)), groups(SMALL)
     )
     assert (found.status, found.purchase.scheduled, found.purchase.price) == ("OPTIMAL", placed, 1)
@@ -311,44 +311,44 @@ def test_the_bound_counts_a_host_port_that_different_workloads_share():
     assert relaxation(cluster(node("n", cpu="8"), *pods), groups(SMALL))[0]["nodes"] == 2
 
 
-def test_counters_know_anti_affinity(monkeypatch):
+def test_counter_estimate_respects_anti_affinity(monkeypatch):
     snapshot = cluster(HALF.anti("hostname", {"app": "x"}).times(3))
-    market = ProvisioningProblem(snapshot, groups(SMALL, LARGE), OPTIONS, apply_changes)
-    assert orders(market, None, "price", monkeypatch) == ((3, 0), (3, 0))
+    problem = ProvisioningProblem(snapshot, groups(SMALL, LARGE), OPTIONS, apply_changes)
+    assert estimator_purchases(problem, None, "price", monkeypatch) == ((3, 0), (3, 0))
 
 
 @pytest.mark.parametrize("quick, compared", [(600, 2), (-1, 1)])
 def test_without_time_only_a_quick_comparison_is_complete(quick, compared, monkeypatch):
     monkeypatch.setattr(search_module, "_QUICK_TRIAL", quick)
-    market = ProvisioningProblem(cluster(HALF.times(104)), groups(SMALL, LARGE), OPTIONS, apply_changes)
-    found = search(market, None, Deadline.after(0), lambda words: None)
-    assert [trial.placed for trial in found.heuristics.values()] == [(104,)] * compared
+    problem = ProvisioningProblem(cluster(HALF.times(104)), groups(SMALL, LARGE), OPTIONS, apply_changes)
+    answer = search(problem, None, Deadline.after(0), lambda message: None)
+    assert [trial.placed for trial in answer.heuristics.values()] == [(104,)] * compared
 
 
-def test_counters_know_pod_affinity(monkeypatch):
+def test_counter_estimate_respects_pod_affinity(monkeypatch):
     together = ONE.affinity("hostname", {"app": "x"}).times(3)
-    market = ProvisioningProblem(cluster(together), groups(SMALL), OPTIONS, apply_changes)
-    assert orders(market, None, "price", monkeypatch) == ((1,), (1,))
+    problem = ProvisioningProblem(cluster(together), groups(SMALL), OPTIONS, apply_changes)
+    assert estimator_purchases(problem, None, "price", monkeypatch) == ((1,), (1,))
 
 
 def test_local_search_exchanges_nodes_for_cheaper_ones(monkeypatch):
-    only(monkeypatch, "local search", seconds=60)
-    found = answer(cluster(ONE.times(5)), groups(SMALL, LARGE))
-    assert order(found) == {"small/a": 1, "large/a": 1}
+    restrict_methods(monkeypatch, "local search", seconds=60)
+    found = run_provision(cluster(ONE.times(5)), groups(SMALL, LARGE))
+    assert purchased_counts(found) == {"small/a": 1, "large/a": 1}
 
 
 def test_local_search_keeps_pending_pods_with_their_affinity_partners(monkeypatch):
-    only(monkeypatch, "aggregate relaxation", "local search")
+    restrict_methods(monkeypatch, "aggregate relaxation", "local search")
     pods = [ONE.named(f"db{k}").label(app=f"db{k}") for k in range(3)]
     pods += [ONE.named(f"web{k}").affinity("hostname", {"app": f"db{k}"}) for k in range(3)]
-    nodes = answer(cluster(*pods), groups(SMALL)).plan.placed()
+    nodes = run_provision(cluster(*pods), groups(SMALL)).plan.placed()
     assert all(nodes[f"default/web{k}"] == nodes[f"default/db{k}"] for k in range(3))
 
 
 def test_a_pod_makes_way_for_one_that_no_offer_takes(monkeypatch):
-    only(monkeypatch, "local search", seconds=60)
+    restrict_methods(monkeypatch, "local search", seconds=60)
     objects = [node("n", zone="z", cpu="1"), ONE.named("any").priority(9), ONE.named("tied").select(zone="z")]
-    nodes = answer(cluster(*objects), groups(SMALL)).plan.placed()
+    nodes = run_provision(cluster(*objects), groups(SMALL)).plan.placed()
     assert nodes["default/tied"] == "n" != nodes["default/any"]
 
 
@@ -356,25 +356,25 @@ SPLIT_BY_GREEDY = [ONE.named("a").times(2), ONE.named("b").req(cpu="2")]
 
 
 def test_without_time_every_pod_still_gets_a_node():
-    market = ProvisioningProblem(cluster(*SPLIT_BY_GREEDY), groups(SMALL), OPTIONS, apply_changes)
-    found = search(market, None, Deadline.after(0), lambda words: None)
-    assert (found.heuristics["price"].placed, found.best.placed, found.best.counts) == ((2,), (3,), (2,))
+    problem = ProvisioningProblem(cluster(*SPLIT_BY_GREEDY), groups(SMALL), OPTIONS, apply_changes)
+    answer = search(problem, None, Deadline.after(0), lambda message: None)
+    assert (answer.heuristics["price"].placed, answer.best.placed, answer.best.counts) == ((2,), (3,), (2,))
 
 
 def test_nodes_are_added_through_the_filters_if_no_method_places_a_pod(monkeypatch):
-    only(monkeypatch)
+    restrict_methods(monkeypatch)
     monkeypatch.setattr("kubestow.planners.capacity.provision.state.has_array_model", lambda _: False)
-    assert not answer(cluster(*SPLIT_BY_GREEDY), groups(SMALL)).waiting
+    assert not run_provision(cluster(*SPLIT_BY_GREEDY), groups(SMALL)).waiting
 
 
-def test_a_purchase_that_needs_steering_comes_with_one_that_does_not():
-    found = answer(cluster(*SPLIT_BY_GREEDY), groups(SMALL))
+def test_steered_purchase_comes_with_unsteered_alternative():
+    found = run_provision(cluster(*SPLIT_BY_GREEDY), groups(SMALL))
     assert (found.purchase.nodes, found.greedy_scheduled, found.needs_steering) == (2, 2, True)
     assert (found.unsteered.purchase.nodes, found.unsteered.purchase.scheduled) == (3, 3)
 
 
-def test_limits_may_leave_no_purchase_without_steering():
-    found = answer(cluster(*SPLIT_BY_GREEDY), groups({**SMALL, "max": 2}))
+def test_limits_can_rule_out_unsteered_purchase():
+    found = run_provision(cluster(*SPLIT_BY_GREEDY), groups({**SMALL, "max": 2}))
     assert (found.purchase.scheduled, found.needs_steering, found.unsteered) == (3, True, None)
 
 
@@ -382,18 +382,18 @@ def test_limits_may_leave_no_purchase_without_steering():
 def test_the_node_relaxation_counts_conflicts_between_workloads(monkeypatch):
     """Five pods exclude their neighbours in a ring, so no node holds three. Capacity needs one node."""
     compile_all()
-    only(monkeypatch, "local search", "node relaxation", seconds=60)
+    restrict_methods(monkeypatch, "local search", "node relaxation", seconds=60)
     ring = [
         HALF.named(f"p{k}").label(app=f"a{k}").anti("hostname", {"app": f"a{(k + 1) % 5}"}) for k in range(5)
     ]
-    found = answer(cluster(*ring), groups(of("large", "4", 1)))
+    found = run_provision(cluster(*ring), groups(node_group("large", "4", 1)))
     assert (found.status, found.purchase.nodes) == ("OPTIMAL", 3)
 
 
 def relaxation(snapshot, catalogue):
     """Return the aggregate relaxation's bounds, each given those above, and its purchase."""
-    market = ProvisioningProblem(snapshot, catalogue, OPTIONS, apply_changes)
-    supply = Supply(market, sample(market), PurchaseLimits(catalogue, None))
+    problem = ProvisioningProblem(snapshot, catalogue, OPTIONS, apply_changes)
+    supply = Supply(problem, sample(problem), PurchaseLimits(catalogue, None))
     model, bounds = PurchaseRelaxation(supply, (100,) * len(catalogue.offers)), {}
     for name in model.goals:
         optimum = model.solve(name, bounds.items(), OPTIONS, NEVER)
@@ -430,7 +430,7 @@ def test_the_nodes_are_bounded_by_the_price(monkeypatch):
     monkeypatch.setattr(
         search_module, "_improve", lambda state, _: state.add_bound("price", 3 * MILLION + 1, ())
     )
-    assert answer(cluster(ONE.times(9)), groups(SMALL)).tiers[-1].bound == 4
+    assert run_provision(cluster(ONE.times(9)), groups(SMALL)).tiers[-1].bound == 4
 
 
 def test_nodes_for_a_gang_start_in_one_zone():

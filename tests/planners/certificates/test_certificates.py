@@ -66,12 +66,15 @@ def test_no_certificate_excludes_a_replayed_plan(make, seed, monkeypatch):
     except ks.KubestowError:
         pytest.skip("the generated profile is not supported")
     solved = solve_round(snapshot, SolveOptions(workers=1, work_limit=1))
-    false = [t.model_copy(update={"bound": t.value + cost_of(t, 1)}) for t in solved.plan.tiers]
-    wanted = [tier for tier in false if certifiable(solved.cluster, tier)]
-    found = certificates_of(
-        solved.cluster, solved.plan.model_copy(update={"tiers": false}), wanted, Deadline.after(60)
+    false_tiers = [t.model_copy(update={"bound": t.value + cost_of(t, 1)}) for t in solved.plan.tiers]
+    certifiable_tiers = [tier for tier in false_tiers if certifiable(solved.cluster, tier)]
+    certificates = certificates_of(
+        solved.cluster,
+        solved.plan.model_copy(update={"tiers": false_tiers}),
+        certifiable_tiers,
+        Deadline.after(60),
     )
-    assert not solved.outcome.admissible or list(found) == []
+    assert not solved.outcome.admissible or list(certificates) == []
 
 
 def test_placements_and_evictions_are_verified(solution):
@@ -126,8 +129,8 @@ def test_highs_solves_the_export_to_the_same_value(tmp_path):
         values[file] = (
             ks.solve(instance, export_model=file, export_tier=name, workers=1).plan.tiers[tier].value
         )
-    found = subprocess.check_output([sys.executable, "-c", HIGHS, *values])
-    assert list(map(int, found.split())) == list(values.values())
+    output = subprocess.check_output([sys.executable, "-c", HIGHS, *values])
+    assert list(map(int, output.split())) == list(values.values())
 
 
 def test_the_proto_has_names_and_the_same_optimum(tmp_path):

@@ -1,4 +1,4 @@
-"""The second model of a round: it agrees with the search of all plans, and judges larger rounds than that."""
+"""The independent Boolean model agrees with exhaustive search and handles larger rounds."""
 
 import json
 from dataclasses import replace
@@ -34,37 +34,37 @@ from kubestow.planners.check.documents import check_document
 from kubestow.planners.check.exhaustive import MAX_NODES
 from kubestow.planners.diagnosis.why.question import why
 
-KEEPS = "no plan places it while all of them apply"
+CORE_CLAIM = "no plan places it while all of them apply"
 FAMILIES = (tiny_devices, tiny_mixed, tiny_groups, tiny_guards, tiny, tiny_volumes, tiny_trees)
 
 
-def compared(snapshot):
-    """Hold the model's answers about the waiting pods of a round to those of all plans; return them."""
+def checked_verdicts(snapshot):
+    """Check the model's verdict on each pending pod against exhaustive search; return the verdicts."""
     answers = []
     for i in build_cluster(snapshot).pending:
         key = build_cluster(snapshot).pods[i].key
-        asked = build_cluster(replace(snapshot, asked=(key,)))
-        if (found := solved_again(asked)) is not None:
-            assert found == places_any(asked), words(snapshot, f"{key} has a place: {found}")
-        answers.append(found)
+        queried = build_cluster(replace(snapshot, asked=(key,)))
+        if (verdict := solved_again(queried)) is not None:
+            assert verdict == places_any(queried), words(snapshot, f"{key} has a place: {verdict}")
+        answers.append(verdict)
     return answers
 
 
 @pytest.mark.parametrize("make", FAMILIES)
-def test_the_second_model_finds_what_the_search_of_all_plans_finds(make):
-    found = {answer for seed in range(5, 8) for answer in compared(make(seed))}
-    assert found & {True, False}
+def test_boolean_model_matches_exhaustive_search(make):
+    verdicts = {answer for seed in range(5, 8) for answer in checked_verdicts(make(seed))}
+    assert verdicts & {True, False}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("make", FAMILIES)
-def test_the_second_model_finds_it_in_many_rounds(make):
-    answers = [answer for seed in range(8, few_or_all(20, 150)) for answer in compared(make(seed))]
+def test_boolean_model_matches_exhaustive_search_on_many_seeds(make):
+    answers = [answer for seed in range(8, few_or_all(20, 150)) for answer in checked_verdicts(make(seed))]
     assert {True, False} <= {*answers}
 
 
-def placed(*objects, asked="default/p"):
-    """What the second model says of a pod on one node with two cards of different models."""
+def is_placeable(*objects, asked="default/p"):
+    """Return the model's verdict for a pod on a node with two GPUs of different models."""
     cards = gpu("x", model="one"), gpu("y", model="two")
     snapshot = cluster(node("n"), device_class(), slice_on("n", *cards), *objects)
     return solved_again(build_cluster(replace(snapshot, asked=(asked,))))
@@ -114,17 +114,17 @@ HELD = [claim("held", has=[("r", "n", "x")], at="n", users=("v",)), user("v", "h
         ),
     ],
 )
-def test_claims_of_every_kind_are_judged(objects, place):
-    assert placed(*objects, user("p", "c")) is place
+def test_boolean_model_decides_every_claim_kind(objects, place):
+    assert is_placeable(*objects, user("p", "c")) is place
 
 
-def test_a_pod_is_where_the_devices_of_its_claim_are_reached():
-    """Another pod has them and stays: from the second node they are not reached."""
+def test_pod_needs_access_to_its_allocated_devices():
+    """A running pod holds the devices, which the second node cannot access."""
     shared = claim("c", has=[("r", "n", "x")], at="n", users=("q",))
     running = user("q", "c").on("n").priority(9)
     away = user("p", "c").select({"kubernetes.io/hostname": "m"})
-    assert placed(node("m"), shared, running, away) is False
-    assert placed(node("m"), shared, running, user("p", "c")) is True
+    assert is_placeable(node("m"), shared, running, away) is False
+    assert is_placeable(node("m"), shared, running, user("p", "c")) is True
 
 
 # -- rounds that are too large for a search --
@@ -138,7 +138,7 @@ def large(*, members=3, cards=3):
     On every node runs a pod that may be evicted for it.
     """
     nodes = [node(f"n{k}", cpu="8") for k in range(MAX_NODES)]
-    served = [
+    slices = [
         slice_on(f"n{k}", *(gpu(f"g{c}", model=f"m{c % 2}") for c in range(CARDS))) for k in range(MAX_NODES)
     ]
     victims = [pod(f"v{k}").req(cpu="1").on(f"n{k}") for k in range(MAX_NODES)]
@@ -150,7 +150,7 @@ def large(*, members=3, cards=3):
             user(f"p{k}", f"c{k}").req(cpu="1").member("g").priority(5),
         )
     ]
-    return [*nodes, device_class(), *served, *victims, group("g", gang=members), *gang]
+    return [*nodes, device_class(), *slices, *victims, group("g", gang=members), *gang]
 
 
 def unconstrained(item):
@@ -161,33 +161,37 @@ def unconstrained(item):
     return item.model_copy(update={"spec": item.spec.model_copy(update={"devices": devices})})
 
 
-def answered(objects, name):
-    """The answer of `explain --why` as a program reads it."""
+def why_document(objects, name):
+    """Return the JSON output of `explain --why`."""
     return json.loads(json.dumps(why(cluster(*objects), name, OPTIONS)))
 
 
-def of_core(objects, told):
-    [found] = [item for item in check_document(cluster(*objects), told) if item.claim == KEEPS]
-    return found
+def core_finding(objects, document):
+    [finding] = [item for item in check_document(cluster(*objects), document) if item.claim == CORE_CLAIM]
+    return finding
 
 
 @pytest.mark.slow
-def test_a_core_of_devices_in_a_round_of_thirty_nodes_is_solved_once_more():
+def test_device_core_on_thirty_nodes_is_solved_again():
     objects = large()
-    told = answered(objects, "g")
-    assert told["proof"]["kind"] == "search"
-    assert of_core(objects, told) == (KEEPS, True, "solved again with an independent Boolean model")
+    document = why_document(objects, "g")
+    assert document["proof"]["kind"] == "search"
+    assert core_finding(objects, document) == (
+        CORE_CLAIM,
+        True,
+        "solved again with an independent Boolean model",
+    )
 
 
 @pytest.mark.slow
-def test_a_wrong_core_of_such_a_round_is_refused():
+def test_wrong_device_core_on_thirty_nodes_is_refused():
     """Without the constraint each claim finds three cards: a plan that places the gang is replayed."""
     objects = large()
-    told = answered(objects, "g")
-    told["core"] = [row for row in told["core"] if row["kind"] != "deviceConstraint"]
-    assert told["core"]
-    found = of_core(objects, told)
-    assert found.holds is False
+    document = why_document(objects, "g")
+    document["core"] = [row for row in document["core"] if row["kind"] != "deviceConstraint"]
+    assert document["core"]
+    finding = core_finding(objects, document)
+    assert finding.holds is False
     gang = ("default/p0", "default/p1", "default/p2")
     loose = [unconstrained(item) for item in objects]
     assert solved_again(build_cluster(replace(cluster(*loose), asked=gang))) is True
@@ -195,6 +199,6 @@ def test_a_wrong_core_of_such_a_round_is_refused():
 
 @pytest.mark.slow
 def test_an_answer_about_another_round_is_refused():
-    """Two cards of one model are there: the answer is that of a round in which three were asked for."""
-    told = answered(large(), "g")
-    assert any(not item.holds for item in check_document(cluster(*large(cards=2)), told))
+    """Two GPUs of one model exist, but the answer is for a round that requested three."""
+    document = why_document(large(), "g")
+    assert any(not item.holds for item in check_document(cluster(*large(cards=2)), document))

@@ -1,4 +1,4 @@
-"""What `kubestow check` finds: documents as they were made hold, and each that was tampered with does not."""
+"""`kubestow check` accepts unmodified documents and rejects tampered ones."""
 
 import copy
 import json
@@ -37,15 +37,15 @@ SPREAD = [
     pod("v").label(app="p").on("a").priority(10),
     P.label(app="p").spread("zone"),
 ]
-APART = [
+ANTI_AFFINITY = [
     node("a", cpu="8", zone="a"),
     pod("v").label(app="v").on("a").priority(10),
     P.anti("zone", {"app": "v"}),
 ]
-LONELY = [node("a", cpu="8", zone="a"), node("b", cpu="8"), P.affinity("zone", {"app": "none"})]
-PARTLY = [node("n", cpu="2"), pod("w").req(cpu="1").on("n"), P, P.named("q")]
+NO_AFFINITY_TARGET = [node("a", cpu="8", zone="a"), node("b", cpu="8"), P.affinity("zone", {"app": "none"})]
+ONE_OF_TWO_FITS = [node("n", cpu="2"), pod("w").req(cpu="1").on("n"), P, P.named("q")]
 RAISED = [*SPREAD, P.named("q").req(cpu="100").label(app="p")]
-"""One more pod could raise the minimum, and has no room."""
+"""One more pod could raise the minimum, but it fits no node."""
 GANG = [
     node("a", cpu="4").label(rack="r1"),
     group("g", "rack", gang=3),
@@ -57,7 +57,7 @@ COSTLY = [node("n", cpu="2"), P, P.named("q").priority(20)]
 EVICTING = [node("n", cpu="2"), pod("v").req(cpu="2").on("n"), P]
 MOVED = {"pod": "default/p", "greedy": None, "optimal": "n"}
 RELIANT = {"pod": "default/p", "optimal": "n", "withoutEvictions": "n"}
-KEPT = {
+IMPOSSIBLE = {
     "answer": "impossible",
     "subject": "Pod default/p",
     "pods": ["default/p"],
@@ -73,13 +73,13 @@ ROW = {
 }
 
 
-def document(objects, name="p"):
-    """An answer as a program reads it."""
+def why_document(objects, name="p"):
+    """Return the JSON output of `explain --why`."""
     return json.loads(json.dumps(why(cluster(*objects), name, OPTIONS)))
 
 
-def wrong(objects, told):
-    return [item.claim for item in check_document(cluster(*objects), told) if item.holds is False]
+def failed_claims(objects, answer):
+    return [item.claim for item in check_document(cluster(*objects), answer) if item.holds is False]
 
 
 @pytest.mark.parametrize(
@@ -87,31 +87,31 @@ def wrong(objects, told):
     [
         pytest.param(GUARDED, "p", id="by counting"),
         pytest.param(SPREAD, "p", id="by counting domains of a constraint"),
-        pytest.param(APART, "p", id="by who stays"),
-        pytest.param(LONELY, "p", id="by who is not there"),
+        pytest.param(ANTI_AFFINITY, "p", id="by who stays"),
+        pytest.param(NO_AFFINITY_TARGET, "p", id="by who is not there"),
         pytest.param(RAISED, "p", id="by search"),
         pytest.param(GANG, "g", id="a group by domain"),
-        pytest.param(PARTLY, "q", id="at a cost"),
+        pytest.param(ONE_OF_TWO_FITS, "q", id="at a cost"),
         pytest.param([node("n"), P], "p", id="placed"),
     ],
 )
-def test_an_answer_holds_as_it_was_made(objects, name):
-    findings = check_document(cluster(*objects), document(objects, name))
-    *checked, unread = findings
+def test_unmodified_why_answer_passes(objects, name):
+    findings = check_document(cluster(*objects), why_document(objects, name))
+    *checked, unexamined = findings
     assert checked
-    words = {item.claim for item in checked if item.holds is None}
+    unchecked_claims = {item.claim for item in checked if item.holds is None}
     assert all(item.holds is not False for item in checked)
-    assert words <= {"that plan is the best one without it"}
-    assert unread.holds is None
-    assert "status" in unread.claim or "roundsAsked" in unread.claim
+    assert unchecked_claims <= {"that plan is the best one without it"}
+    assert unexamined.holds is None
+    assert "status" in unexamined.claim or "roundsAsked" in unexamined.claim
 
 
 def _set(path, value):
-    def change(told):
-        *way, last = path
-        for step in way:
-            told = told[step]
-        told[last] = value
+    def change(answer):
+        *parents, last = path
+        for step in parents:
+            answer = answer[step]
+        answer[last] = value
 
     return change
 
@@ -147,8 +147,8 @@ def _set(path, value):
         pytest.param(SPREAD, _set(["proof", "nodes", 0, "counted"], 2), id="who is counted"),
         pytest.param(SPREAD, _set(["proof", "nodes", 0, "minimum"], -1), id="the minimum"),
         pytest.param(SPREAD, _set(["proof", "nodes", 0, "domain"], "b"), id="a domain"),
-        pytest.param(APART, _set(["proof", "staying"], []), id="who keeps its distance by staying"),
-        pytest.param(PARTLY, lambda told: told["evidence"]["steps"].pop(), id="the steps of a plan"),
+        pytest.param(ANTI_AFFINITY, _set(["proof", "staying"], []), id="who keeps its distance by staying"),
+        pytest.param(ONE_OF_TWO_FITS, lambda told: told["evidence"]["steps"].pop(), id="the steps of a plan"),
         pytest.param(GUARDED, _set(["priority"], 11), id="its priority"),
         pytest.param(GUARDED, _set(["core", 0, "facts", "guard"], 7), id="a fact of a rule"),
         pytest.param(SPREAD, _set(["core", 0, "counts", "minimum"], 7), id="a count of a rule"),
@@ -161,25 +161,25 @@ def _set(path, value):
         pytest.param(EVICTING, _set(["victims"], []), id="who leaves for it"),
     ],
 )
-def test_an_answer_that_was_tampered_with_does_not(objects, change):
-    told = document(objects)
-    assert not wrong(objects, told)
-    changed = copy.deepcopy(told)
+def test_tampered_why_answer_fails(objects, change):
+    answer = why_document(objects)
+    assert not failed_claims(objects, answer)
+    changed = copy.deepcopy(answer)
     change(changed)
-    assert wrong(objects, changed)
+    assert failed_claims(objects, changed)
 
 
-def test_a_pod_that_could_come_later_is_company():
-    told = document(LONELY)
-    late = [*LONELY, pod("late").label(app="none")]
-    assert "no plan places it while all of them apply" in wrong(late, told)
+def test_added_affinity_target_refutes_core():
+    answer = why_document(NO_AFFINITY_TARGET)
+    late = [*NO_AFFINITY_TARGET, pod("late").label(app="none")]
+    assert "no plan places it while all of them apply" in failed_claims(late, answer)
 
 
-def test_a_victim_that_may_be_evicted_does_not_stay():
-    """A pod of the input that came after the answer may evict it."""
-    told = document(GUARDED)
+def test_added_preemptor_refutes_core():
+    """A pod added after the answer was computed may evict the victim."""
+    answer = why_document(GUARDED)
     late = [*GUARDED, pod("late").priority(2000)]
-    claims = wrong(late, told)
+    claims = failed_claims(late, answer)
     assert "no plan places it while all of them apply" in claims
 
 
@@ -187,19 +187,22 @@ def test_a_victim_that_may_be_evicted_does_not_stay():
     "told, message",
     [
         ({"answer": "impossible"}, "not valid output of `kubestow explain --why -o json`"),
-        ({**KEPT, "subject": "Pod default/x"}, "there is no pod"),
-        ({**KEPT, "subject": 5}, "subject: Input should be"),
-        ({**KEPT, "pods": [5]}, "pods.0: Input should be"),
-        ({**KEPT, "answer": "perhaps"}, "perhaps"),
-        ({**KEPT, "proof": {"kind": "faith"}}, "proof.kind"),
-        ({key: KEPT[key] for key in KEPT if key != "core"}, "core: Field required"),
-        ({**KEPT, "core": [{**ROW, "without": {**ROW["without"], "others": "asleep"}}]}, "without.others"),
+        ({**IMPOSSIBLE, "subject": "Pod default/x"}, "there is no pod"),
+        ({**IMPOSSIBLE, "subject": 5}, "subject: Input should be"),
+        ({**IMPOSSIBLE, "pods": [5]}, "pods.0: Input should be"),
+        ({**IMPOSSIBLE, "answer": "perhaps"}, "perhaps"),
+        ({**IMPOSSIBLE, "proof": {"kind": "faith"}}, "proof.kind"),
+        ({key: IMPOSSIBLE[key] for key in IMPOSSIBLE if key != "core"}, "core: Field required"),
+        (
+            {**IMPOSSIBLE, "core": [{**ROW, "without": {**ROW["without"], "others": "asleep"}}]},
+            "without.others",
+        ),
         ({"steps": 3}, "not valid output of `kubestow solve`"),
         ({"optimal": "x"}, "not valid output of `kubestow solve`"),
         ({"optimal": [1]}, "not valid output of `kubestow solve`"),
     ],
 )
-def test_other_documents_are_refused(told, message):
+def test_malformed_document_raises(told, message):
     with pytest.raises(KubestowError, match=message):
         check_document(cluster(*GUARDED), told)
 
@@ -224,44 +227,46 @@ def test_a_plan_is_replayed_and_its_bounds_are_counted():
     ],
 )
 def test_a_plan_within_limits_holds(limits):
-    told = solve(cluster(*EVICTING), replace(OPTIONS, limits=limits)).model_dump(by_alias=True)
-    assert not told["bindings"]
-    assert wrong(EVICTING, told) == []
+    answer = solve(cluster(*EVICTING), replace(OPTIONS, limits=limits)).model_dump(by_alias=True)
+    assert not answer["bindings"]
+    assert failed_claims(EVICTING, answer) == []
 
 
-def test_a_plan_with_a_step_too_few_fails():
-    told = solve(cluster(*PARTLY), OPTIONS).model_dump(by_alias=True)
-    told["steps"] = told["steps"][:-1]
-    assert wrong(PARTLY, told) == ["every step passes every filter"]
+def test_plan_with_missing_step_fails():
+    answer = solve(cluster(*ONE_OF_TWO_FITS), OPTIONS).model_dump(by_alias=True)
+    answer["steps"] = answer["steps"][:-1]
+    assert failed_claims(ONE_OF_TWO_FITS, answer) == ["every step passes every filter"]
 
 
-def test_a_bound_that_only_the_solver_knows_is_not_checked():
-    told = solve(cluster(*PARTLY), OPTIONS).model_dump(by_alias=True)
-    found = {item.claim: item.holds for item in check_document(cluster(*PARTLY), told)}
-    assert found["scheduled[priority=10] is at most 1"] is None
+def test_bound_known_only_to_solver_is_unchecked():
+    answer = solve(cluster(*ONE_OF_TWO_FITS), OPTIONS).model_dump(by_alias=True)
+    findings = {item.claim: item.holds for item in check_document(cluster(*ONE_OF_TWO_FITS), answer)}
+    assert findings["scheduled[priority=10] is at most 1"] is None
 
 
-def test_an_optimal_plan_that_is_not_admissible_is_only_greedys():
-    """Two of a gang of three do not start, whatever the document calls itself."""
+def test_plan_with_partial_gang_fails():
+    """Part of a gang cannot start, whatever the document claims."""
     objects = [*GANG, node("b", cpu="2").label(rack="r1")]
-    told = solve(cluster(*objects), OPTIONS).model_dump(by_alias=True)
-    assert not wrong(objects, told)
-    told["steps"] = told["steps"][:1]
+    answer = solve(cluster(*objects), OPTIONS).model_dump(by_alias=True)
+    assert not failed_claims(objects, answer)
+    answer["steps"] = answer["steps"][:1]
     for admissible in (True, False):
-        told["stats"] = {**told["stats"], "admissible": admissible}
-        assert wrong(objects, told)
+        answer["stats"] = {**answer["stats"], "admissible": admissible}
+        assert failed_claims(objects, answer)
 
 
-def test_a_plan_is_not_called_inadmissible_without_a_broken_rule():
-    told = solve(cluster(*PARTLY), OPTIONS).model_dump(by_alias=True)
-    told["stats"] = {**told["stats"], "admissible": False}
-    assert wrong(PARTLY, told) == ["the plan is not admissible"]
+def test_false_inadmissible_flag_fails():
+    answer = solve(cluster(*ONE_OF_TWO_FITS), OPTIONS).model_dump(by_alias=True)
+    answer["stats"] = {**answer["stats"], "admissible": False}
+    assert failed_claims(ONE_OF_TWO_FITS, answer) == ["the plan is not admissible"]
 
 
-def test_a_plan_without_objects_has_them_unchecked():
-    told = solve(cluster(*PARTLY), OPTIONS).model_dump(by_alias=True)
-    found = {c.claim: c.holds for c in check_document(cluster(*PARTLY), {**told, "objects": None})}
-    assert found["objects match the steps"] is None
+def test_missing_objects_are_reported_as_unchecked():
+    answer = solve(cluster(*ONE_OF_TWO_FITS), OPTIONS).model_dump(by_alias=True)
+    findings = {
+        c.claim: c.holds for c in check_document(cluster(*ONE_OF_TWO_FITS), {**answer, "objects": None})
+    }
+    assert findings["objects match the steps"] is None
 
 
 @pytest.mark.parametrize(
@@ -273,13 +278,13 @@ def test_a_plan_without_objects_has_them_unchecked():
         pytest.param(_set(["withoutEvictions", "pods"], [RELIANT]), "the pods that rely", id="a reliant pod"),
     ],
 )
-def test_the_tables_of_a_comparison_are_those_of_its_plans(change, claim):
+def test_tampered_comparison_table_fails(change, claim):
     round_ = cluster(*EVICTING)
-    told = json.loads(compare(round_, OPTIONS, without_evictions=True).model_dump_json(by_alias=True))
-    assert not wrong(EVICTING, told)
-    change(told)
-    [found] = wrong(EVICTING, told)
-    assert found.startswith(claim)
+    answer = json.loads(compare(round_, OPTIONS, without_evictions=True).model_dump_json(by_alias=True))
+    assert not failed_claims(EVICTING, answer)
+    change(answer)
+    [failure] = failed_claims(EVICTING, answer)
+    assert failure.startswith(claim)
 
 
 # -- the search without a solver --
@@ -297,43 +302,43 @@ PAIRED = [
     claim("pair", request("r", count=2), match="model"),
     user("p", "pair"),
 ]
-"""Two cards of one model are asked for, and the two that there are differ."""
+"""The claim requests two GPUs of one model, but the two GPUs differ."""
 
 
-def test_a_core_of_rules_of_devices_is_searched_once_more():
-    told = document(PAIRED)
-    assert told["proof"]["kind"] == "search"
-    assert {row["kind"] for row in told["core"]} == {"deviceRequest", "deviceConstraint"}
-    found = {item.claim: item for item in check_document(cluster(*PAIRED), told)}
-    assert found["no plan places it while all of them apply"].how == "exhaustive search over step orders"
-    assert all(item.holds for item in found.values() if not item.claim.startswith("fields other than"))
+def test_device_core_is_verified_by_exhaustive_search():
+    answer = why_document(PAIRED)
+    assert answer["proof"]["kind"] == "search"
+    assert {row["kind"] for row in answer["core"]} == {"deviceRequest", "deviceConstraint"}
+    findings = {item.claim: item for item in check_document(cluster(*PAIRED), answer)}
+    assert findings["no plan places it while all of them apply"].how == "exhaustive search over step orders"
+    assert all(item.holds for item in findings.values() if not item.claim.startswith("fields other than"))
 
 
 @pytest.mark.parametrize("field", ["device", "pool", "driver"])
-def test_devices_that_a_removal_would_have_and_that_are_not_there_are_refused(field):
-    told = document(PAIRED)
-    told["core"][1]["without"]["allocations"][0]["devices"][0][field] = "no-such"
-    [found] = wrong(PAIRED, told)
-    assert found.startswith("placeable without this rule")
+def test_witness_with_unknown_device_fails(field):
+    answer = why_document(PAIRED)
+    answer["core"][1]["without"]["allocations"][0]["devices"][0][field] = "no-such"
+    [failure] = failed_claims(PAIRED, answer)
+    assert failure.startswith("placeable without this rule")
 
 
 @pytest.mark.parametrize("kind", ["deviceRequest", "deviceConstraint"])
-def test_rules_of_devices_that_do_not_keep_the_pod_are_refused(kind):
-    """Without either rule the other one is no reason: the search finds the devices that the answer denies."""
-    told = document(PAIRED)
-    told["core"] = [row for row in told["core"] if row["kind"] != kind]
-    assert len(told["core"]) == 1
-    assert "no plan places it while all of them apply" in wrong(PAIRED, told)
+def test_incomplete_device_core_fails(kind):
+    """Neither rule blocks the pod alone, so the search finds an allocation."""
+    answer = why_document(PAIRED)
+    answer["core"] = [row for row in answer["core"] if row["kind"] != kind]
+    assert len(answer["core"]) == 1
+    assert "no plan places it while all of them apply" in failed_claims(PAIRED, answer)
 
 
 @pytest.mark.parametrize("seed", range(24))
-def test_a_search_with_devices_finds_what_the_search_of_all_plans_finds(seed):
+def test_device_search_matches_oracle(seed):
     snapshot, compared = tiny_devices(seed), False
     for info in build_cluster(snapshot).pods:
-        asked = build_cluster(replace(snapshot, asked=(info.key,)))
-        if info.index not in asked.pending or (found := places_any(asked)) is None:
+        queried = build_cluster(replace(snapshot, asked=(info.key,)))
+        if info.index not in queried.pending or (verdict := places_any(queried)) is None:
             continue
-        assert found == all_plans.places_any(asked), words(snapshot, f"{info.key} has a place: {found}")
+        assert verdict == all_plans.places_any(queried), words(snapshot, f"{info.key} has a place: {verdict}")
         compared = True
     if not compared:
         pytest.skip("the search handles the claims of no pending pod")
@@ -348,7 +353,7 @@ def test_a_search_with_devices_finds_what_the_search_of_all_plans_finds(seed):
         pytest.param([claim("c", has=[("r", "n", "x")], at="n"), user("p", "c")], id="a claim with devices"),
     ],
 )
-def test_other_claims_are_not_searched(objects):
+def test_unsupported_claims_are_not_searched(objects):
     snapshot = cluster(node("n"), device_class(), slice_on("n", gpu("x")), *objects)
     assert places_any(build_cluster(replace(snapshot, asked=("default/p",)))) is None
 
@@ -359,9 +364,9 @@ def test_other_claims_are_not_searched(objects):
 @pytest.mark.parametrize(
     "change, code", [(lambda text: text, 0), (lambda text: text.replace('"2"', '"1"'), 1)]
 )
-def test_the_exit_code_tells_whether_it_holds(change, code):
-    told = CliRunner().invoke(main, ["explain", "guard-service", "promo-0", "--why", "-o", "json"])
-    result = CliRunner().invoke(main, ["check", "-", "-o", "json"], input=change(told.stdout))
+def test_exit_code_reports_verdict(change, code):
+    explained = CliRunner().invoke(main, ["explain", "guard-service", "promo-0", "--why", "-o", "json"])
+    result = CliRunner().invoke(main, ["check", "-", "-o", "json"], input=change(explained.stdout))
     assert result.exit_code == code, result.output
     assert json.loads(result.stdout)["holds"] == (code == 0)
 
@@ -383,7 +388,7 @@ def test_bad_input_is_one_line(text, line):
 
 
 @pytest.mark.parametrize("text", ['{"optimal": "x"}', '{"optimal": [1]}', '{"instance": 5}'])
-def test_a_document_that_names_no_input_is_one_line(text):
+def test_document_without_instance_is_one_line_error(text):
     result = CliRunner().invoke(main, ["check", "-"], input=text)
     assert result.exit_code == 2
     assert "does not name its INSTANCE" in result.stderr
@@ -404,14 +409,12 @@ def test_a_document_that_names_no_input_is_one_line(text):
         ),
     ],
 )
-def test_what_is_no_answer_where_the_answer_belongs_is_told_in_one_line(
-    made, arguments, words, tmp_path, monkeypatch
-):
+def test_swapped_arguments_are_explained_in_one_line(made, arguments, words, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for name, text in made.items():
         (tmp_path / name).write_text(text)
-    told = CliRunner().invoke(main, ["check", *arguments])
-    assert told.exit_code == 2
-    assert words in told.stderr
-    assert "takes the result first, then its input" in told.stderr
-    assert told.stderr.count("\n") == 1
+    result = CliRunner().invoke(main, ["check", *arguments])
+    assert result.exit_code == 2
+    assert words in result.stderr
+    assert "takes the result first, then its input" in result.stderr
+    assert result.stderr.count("\n") == 1

@@ -1,4 +1,4 @@
-"""What `kubestow check` finds of drains and rebalancings, and which documents it does not read."""
+"""`kubestow check` on drain and rebalance answers, and on unsupported documents."""
 
 import copy
 import json
@@ -10,57 +10,57 @@ from kubestow.cli import main
 
 DRAIN = ["drain", "drain-one-order", "--all-nodes", "--rolling", "1"]
 ADMIT = ["rebalance", "rebalance-gang", "--goal", "admit"]
-EVERY = "every step passes every filter and keeps every PDB"
+REPLAY_CLAIM = "every step passes every filter and keeps every PDB"
 
 
 @pytest.fixture(scope="module")
 def told():
-    """Documents of commands, each made once."""
-    made = {}
+    """Return a function that gives a copy of a command's cached JSON output."""
+    cache = {}
 
     def of(command):
-        if tuple(command) not in made:
+        if tuple(command) not in cache:
             result = CliRunner().invoke(main, [*command, "-q", "-o", "json"])
             assert result.exit_code == 0, result.output
-            made[tuple(command)] = json.loads(result.stdout)
-        return copy.deepcopy(made[tuple(command)])
+            cache[tuple(command)] = json.loads(result.stdout)
+        return copy.deepcopy(cache[tuple(command)])
 
     return of
 
 
-def checked(document):
-    """Return the exit code and what holds, claim by claim."""
+def run_check(document):
+    """Return the command result and the verdict on each claim."""
     result = CliRunner().invoke(main, ["check", "-", "-q", "-o", "json"], input=json.dumps(document))
-    found = json.loads(result.stdout)["claims"] if result.exit_code != 2 else []
-    return result, {item["claim"]: item["holds"] for item in found}
+    claims = json.loads(result.stdout)["claims"] if result.exit_code != 2 else []
+    return result, {item["claim"]: item["holds"] for item in claims}
 
 
 @pytest.mark.parametrize("command", [DRAIN, ADMIT])
-def test_moves_hold_as_they_were_made(command, told):
-    result, found = checked(told(command))
+def test_unmodified_moves_pass(command, told):
+    result, verdicts = run_check(told(command))
     assert result.exit_code == 0
     assert [
-        claim for claim, holds in found.items() if holds is None and "other than the steps" not in claim
+        claim for claim, holds in verdicts.items() if holds is None and "other than the steps" not in claim
     ] == []
-    assert any(claim.endswith(EVERY) for claim in found)
+    assert any(claim.endswith(REPLAY_CLAIM) for claim in verdicts)
 
 
 def test_a_drain_that_is_impossible_is_not_checked():
-    made = CliRunner().invoke(
+    output = CliRunner().invoke(
         main, ["drain", "drain-no-room", "--all-nodes", "--rolling", "1", "-q", "-o", "json"]
     )
-    document = json.loads(made.stdout)
+    document = json.loads(output.stdout)
     assert document["verdict"] == "impossible"
-    result, found = checked(document)
+    result, verdicts = run_check(document)
     assert result.exit_code == 0
-    assert found["the drain is impossible"] is None
+    assert verdicts["the drain is impossible"] is None
 
 
 @pytest.mark.parametrize(
     "command, change, claim",
     [
-        pytest.param(DRAIN, lambda d: d["steps"].pop(), EVERY, id="a step that is left out"),
-        pytest.param(DRAIN, lambda d: d["steps"].reverse(), EVERY, id="steps in another order"),
+        pytest.param(DRAIN, lambda d: d["steps"].pop(), REPLAY_CLAIM, id="a step that is left out"),
+        pytest.param(DRAIN, lambda d: d["steps"].reverse(), REPLAY_CLAIM, id="steps in another order"),
         pytest.param(DRAIN, lambda d: d.update(moves=9), "moves and waits", id="the number of moves"),
         pytest.param(
             DRAIN,
@@ -68,7 +68,9 @@ def test_a_drain_that_is_impossible_is_not_checked():
             "the stages match the steps",
             id="a stage that is missing",
         ),
-        pytest.param(ADMIT, lambda d: d["optimal"]["steps"].pop(0), EVERY, id="a mark that is left out"),
+        pytest.param(
+            ADMIT, lambda d: d["optimal"]["steps"].pop(0), REPLAY_CLAIM, id="a mark that is left out"
+        ),
         pytest.param(
             ADMIT,
             lambda d: d["optimal"]["moves"].pop(),
@@ -97,12 +99,12 @@ def test_a_drain_that_is_impossible_is_not_checked():
         ),
     ],
 )
-def test_moves_that_were_tampered_with_do_not(command, change, claim, told):
+def test_tampered_moves_fail(command, change, claim, told):
     document = told(command)
     change(document)
-    result, found = checked(document)
+    result, verdicts = run_check(document)
     assert result.exit_code == 1
-    assert [said for said, holds in found.items() if holds is False and said.endswith(claim)]
+    assert [text for text, holds in verdicts.items() if holds is False and text.endswith(claim)]
 
 
 @pytest.mark.parametrize(
@@ -115,14 +117,14 @@ def test_moves_that_were_tampered_with_do_not(command, change, claim, told):
         ({"causes": [], "message": "", "queue": 0}, "explain"),
     ],
 )
-def test_documents_that_are_not_checked_are_named(document, command):
-    result, _ = checked({"instance": "drain-one-order", **document})
+def test_unsupported_document_error_names_its_command(document, command):
+    result, _ = run_check({"instance": "drain-one-order", **document})
     assert result.exit_code == 2
     assert f"error: -: output of `kubestow {command}` cannot be checked" in result.stderr
     assert "Traceback" not in result.output
 
 
-def test_a_document_in_yaml_is_read():
-    made = CliRunner().invoke(main, ["explain", "guard-service", "promo-0", "--why", "-q", "-o", "yaml"])
-    result = CliRunner().invoke(main, ["check", "-", "-q", "-o", "json"], input=made.stdout)
+def test_yaml_document_is_accepted():
+    output = CliRunner().invoke(main, ["explain", "guard-service", "promo-0", "--why", "-q", "-o", "yaml"])
+    result = CliRunner().invoke(main, ["check", "-", "-q", "-o", "json"], input=output.stdout)
     assert json.loads(result.stdout)["holds"] is True

@@ -27,9 +27,11 @@ BINDING = "---\n{apiVersion: v1, kind: Binding, metadata: {name: %s}, target: {n
 
 @pytest.fixture
 def compare(tmp_path):
-    def run(cluster, *words, stdin=None):
+    def run(cluster, *arguments, stdin=None):
         (tmp_path / "c.yaml").write_text(cluster.to_manifest())
-        return CliRunner().invoke(main, ["compare", str(tmp_path / "c.yaml"), "--workers=1", *words], stdin)
+        return CliRunner().invoke(
+            main, ["compare", str(tmp_path / "c.yaml"), "--workers=1", *arguments], stdin
+        )
 
     return run
 
@@ -55,7 +57,7 @@ def test_greedys_placements_get_greedys_tiers(name):
     ],
     ids=["csv", "spreadsheet", "bindings", "dump", "plan"],
 )
-def test_formats(compare, content):
+def test_each_placement_format_is_scored_and_checked(compare, content):
     document = json.loads(compare(BEFORE, "--placements=-", "-ojson", stdin=content).stdout)
     assert [document[plan]["tiers"][0]["value"] for plan in ("given", "optimal")] == [2, 3]
     assert ks.check(document, BEFORE).holds
@@ -73,12 +75,12 @@ def test_formats(compare, content):
         ("p,a\np,b", 2, "two different values"),
     ],
 )
-def test_verdicts(compare, rows, code, message):
+def test_placements_give_expected_exit_code_and_message(compare, rows, code, message):
     result = compare(BEFORE, "--placements=-", stdin=f"pod,node\n{rows}\n")
     assert (result.exit_code, message in result.output) == (code, True), result.output
 
 
-def test_another_order_is_found():
+def test_given_placements_are_reordered_to_pass_filters():
     cluster = ks.cluster(NODES, P.named("plain"), P.spread("kubernetes.io/hostname"))
     given = ks.compare(cluster, placements={"plain": "a", "p": "a"}, workers=1).given
     assert [step.bind for step in given.plan.steps] == ["default/p", "default/plain"]
@@ -97,7 +99,7 @@ def test_a_missing_pod_is_a_victim_only_with_a_preemptor():
     assert "count as running: 1" in result.notes[-1]
 
 
-def test_hindsight(compare):
+def test_reschedule_reports_pods_that_could_run(compare):
     assert "compare --reschedule" in compare(AFTER).stdout
     assert "1 pending pod could run: default/z" in compare(AFTER, "--reschedule").stdout
     daemons = [ks.pod(f"d{n}").owned("DaemonSet/d").on(n) for n in "ab"]
@@ -128,7 +130,7 @@ def test_a_regression_is_seen_when_the_priority_changes(cpu, worse):
     assert len(regressions(before, after)) == worse
 
 
-def test_the_documented_score_plugin():
+def test_documented_score_plugin_runs():
     page, names = (Path(ks.__file__).parent / "docs/schedulers.md").read_text(), {}
     exec("".join(re.findall(r"```python\n(.*?)```", page, re.S)), names)
     assert len(ks.greedy(names["cluster"]).placed) == 2  # unregistered after the block

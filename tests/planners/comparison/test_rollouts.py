@@ -114,11 +114,14 @@ def test_a_daemon_set_rolls_node_by_node(limits, cpu, expected):
     assert outcome(snapshot, CPU, cpu, "ds") == expected
 
 
-def revision(number, cpu, *homes):
+def revision(number, cpu, *node_names):
     """Return a ReplicaSet of the Deployment `web`, and its pods."""
-    item = workload("ReplicaSet", f"web-{number}", cpu, owner="Deployment/web", replicas=len(homes))
+    item = workload("ReplicaSet", f"web-{number}", cpu, owner="Deployment/web", replicas=len(node_names))
     item["metadata"]["annotations"] = {"deployment.kubernetes.io/revision": str(number)}
-    pods = (pod(f"web-{number}-{n}", home, f"ReplicaSet/web-{number}", cpu) for n, home in enumerate(homes))
+    pods = (
+        pod(f"web-{number}-{n}", node_name, f"ReplicaSet/web-{number}", cpu)
+        for n, node_name in enumerate(node_names)
+    )
     return item, *pods
 
 
@@ -140,7 +143,7 @@ def test_unpausing_replaces_the_outdated_pods(cpu, revisions, expected, removed)
     assert sorted(after.removed) == [f"shop/web-{name}" for name in removed]
 
 
-def test_unpausing_an_up_to_date_deployment_plays_nothing_and_says_why():
+def test_unpausing_current_deployment_notes_no_rollout():
     scenario = edited(deployment(4, paused=True), "spec.paused", False)
     assert with_rollouts(scenario)[1] == ()
     assert "no rollout is played" in scenario.notes[0]
@@ -194,7 +197,7 @@ def test_lowering_a_partition_replaces_the_outdated_pods(snapshot, partition, ex
     assert list(with_rollouts(edited(snapshot, *change))[0].recreated) == [f"shop/web-{n}" for n in recreated]
 
 
-def test_raising_a_partition_plays_nothing():
+def test_raising_partition_starts_no_rollout():
     assert not edited(canary("1"), "spec.updateStrategy.rollingUpdate.partition", 3, "sts").rollouts
 
 

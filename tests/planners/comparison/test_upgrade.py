@@ -18,8 +18,8 @@ FILLS_B = pod("q").req(cpu="9", memory="1Gi")
 
 
 def changes(*objects, before=KubeVersion.V1_34, after=KubeVersion.V1_36):
-    found = upgrade(cluster(*objects, release=before), after)
-    return {item.pod.partition("/")[2]: (item.change, item.before, item.after) for item in found.pods}
+    answer = upgrade(cluster(*objects, release=before), after)
+    return {item.pod.partition("/")[2]: (item.change, item.before, item.after) for item in answer.pods}
 
 
 @pytest.mark.parametrize(
@@ -34,25 +34,25 @@ def changes(*objects, before=KubeVersion.V1_34, after=KubeVersion.V1_36):
         ),
     ],
 )
-def test_pods(objects, expected):
+def test_upgrade_reports_changed_pods(objects, expected):
     assert changes(*objects) == expected
 
 
-def test_the_way_back_is_the_opposite():
-    found = changes(*EVEN, P, FILLS_B, before=KubeVersion.V1_36, after=KubeVersion.V1_34)
-    assert found == {"p": ("moves", "b", "a"), "q": ("starts", None, "b")}
+def test_downgrade_reports_opposite_changes():
+    answer = changes(*EVEN, P, FILLS_B, before=KubeVersion.V1_36, after=KubeVersion.V1_34)
+    assert answer == {"p": ("moves", "b", "a"), "q": ("starts", None, "b")}
 
 
-def test_a_pod_that_is_evicted_under_one_release_only():
+def test_upgrade_reports_pod_evicted_in_one_release_only():
     q = pod("q").req(cpu="8").priority(5).select({"kubernetes.io/hostname": "b"})
     assert changes(*EVEN, P, q) == {"p": ("moves", "a", "b"), "s": ("evicted", None, None)}
 
 
-def test_tiers_are_those_of_both_plans():
-    found = upgrade(cluster(*EVEN, P, FILLS_B, release="1.34"), KubeVersion.V1_36)
-    assert [(t.name, t.before, t.after) for t in found.tiers if t.sense == "max"] == [
+def test_upgrade_compares_tiers_of_both_plans():
+    answer = upgrade(cluster(*EVEN, P, FILLS_B, release="1.34"), KubeVersion.V1_36)
+    assert [(t.name, t.before, t.after) for t in answer.tiers if t.sense == "max"] == [
         ("scheduled[priority=10]", 1, 1),
         ("scheduled[priority=0]", 1, 0),
     ]
-    assert found.first_difference == "scheduled[priority=0]"
-    assert (found.kube_version, found.against) == ("1.34", "1.36")
+    assert answer.first_difference == "scheduled[priority=0]"
+    assert (answer.kube_version, answer.against) == ("1.34", "1.36")

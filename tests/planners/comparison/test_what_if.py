@@ -1,4 +1,4 @@
-"""A round before and after changes: what becomes of pods, tiers, budgets, daemons."""
+"""The effect of what-if changes on pods, tiers, PDBs and DaemonSets."""
 
 import pytest
 from hypothesis import given, settings
@@ -12,12 +12,12 @@ ONE = SolveOptions(workers=1, time_limit=30)
 WEB = "ReplicaSet/web"
 
 
-def answer(snapshot, *changes, groups=()):
-    [found] = what_if(snapshot, [changed(snapshot, *changes, groups=groups)], ONE).scenarios
-    return found
+def solve_scenario(snapshot, *changes, groups=()):
+    [outcome] = what_if(snapshot, [changed(snapshot, *changes, groups=groups)], ONE).scenarios
+    return outcome
 
 
-def fates(pods):
+def pod_changes(pods):
     return {item.pod.partition("/")[2]: (item.change, item.before, item.after) for item in pods}
 
 
@@ -91,31 +91,33 @@ TAKES_ALL = pod("p", cpu="4", priority=5)
         ),
     ],
 )
-def test_what_becomes_of_pods(objects, change, expected):
-    found = answer(cluster(*objects), change)
-    # Which of two equal copies waits is not the point.
-    assert sorted(fates(found.pods).values(), key=str) == sorted(expected.values(), key=str)
-    assert sorted(fates(found.greedy_pods).values(), key=str) == sorted(expected.values(), key=str)
-    assert found.after.optimal.stats.verified
-    assert found.after.greedy.stats.verified
+def test_scenario_reports_pod_changes(objects, change, expected):
+    outcome = solve_scenario(cluster(*objects), change)
+    # It does not matter which of two equal replicas stays pending.
+    assert sorted(pod_changes(outcome.pods).values(), key=str) == sorted(expected.values(), key=str)
+    assert sorted(pod_changes(outcome.greedy_pods).values(), key=str) == sorted(expected.values(), key=str)
+    assert outcome.after.optimal.stats.verified
+    assert outcome.after.greedy.stats.verified
 
 
-def test_tiers_of_both_rounds_stand_in_one_order():
+def test_tiers_before_and_after_are_merged_in_order():
     before = cluster(node("n1"), LOW, TAKES_ALL)
-    found = answer(before, {"set": "pod/p", "field": "spec.priority", "value": 7}, {"addNodes": "like:n1"})
+    outcome = solve_scenario(
+        before, {"set": "pod/p", "field": "spec.priority", "value": 7}, {"addNodes": "like:n1"}
+    )
     rows = [
         (tier.name, tier.before and tier.before.optimal, tier.after and tier.after.optimal)
-        for tier in found.tiers
+        for tier in outcome.tiers
     ]
     assert [row for row in rows if row[1] or row[2]] == [
         ("scheduled[priority=7]", None, 1),
         ("scheduled[priority=5]", 1, None),
         ("evicted[priority=5,victim=0]", 1, None),
     ]
-    assert found.first_difference == "scheduled[priority=7]"
+    assert outcome.first_difference == "scheduled[priority=7]"
 
 
-def test_greedy_s_answer_stands_beside_the_optimum_s():
+def test_scenario_reports_greedy_and_optimal_changes():
     # Greedy takes the emptier node, which the second pod needs.
     objects = [
         node("n1", cpu="5"),
@@ -124,10 +126,10 @@ def test_greedy_s_answer_stands_beside_the_optimum_s():
         pod("web", "n3", WEB, cpu="4", priority=9),
         pod("data", cpu="5", priority=1, nodeSelector={"kubernetes.io/hostname": "n1"}),
     ]
-    found = answer(cluster(*objects), {"remove": "n3"})
-    assert fates(found.pods) == {"web": ("moves", "n3", "n2")}
-    assert fates(found.greedy_pods) == {"web": ("moves", "n3", "n1"), "data": ("waits", "n1", None)}
-    tier = next(tier for tier in found.tiers if tier.name == "scheduled[priority=1]")
+    outcome = solve_scenario(cluster(*objects), {"remove": "n3"})
+    assert pod_changes(outcome.pods) == {"web": ("moves", "n3", "n2")}
+    assert pod_changes(outcome.greedy_pods) == {"web": ("moves", "n3", "n1"), "data": ("waits", "n1", None)}
+    tier = next(tier for tier in outcome.tiers if tier.name == "scheduled[priority=1]")
     assert (tier.before.optimal, tier.before.greedy, tier.after.optimal, tier.after.greedy) == (1, 1, 1, 0)
     assert tier.after.bound == 1
     assert tier.after.proven
@@ -140,7 +142,7 @@ def agent(name, cpu="1", **template):
     return workload("DaemonSet", name, cpu=cpu, template=template)
 
 
-def test_daemons_take_their_share_of_new_nodes_the_most_important_first():
+def test_daemons_fill_new_nodes_in_priority_order():
     objects = [
         node("n1"),
         agent("small", "2", priority=1),
@@ -153,10 +155,10 @@ def test_daemons_take_their_share_of_new_nodes_the_most_important_first():
     assert [item.spec.node_name for item in after.pods] == ["n1-new-1", None]
 
 
-def test_a_pod_goes_only_where_daemons_leave_room():
+def test_daemons_reduce_capacity_of_new_nodes():
     objects = [node("n1"), FULL, agent("agent", "1"), pod("p", cpu="4")]
-    assert fates(answer(cluster(*objects), {"addNodes": "like:n1"}).pods) == {}
-    assert answer(cluster(*objects[:2], objects[3]), {"addNodes": "like:n1"}).pods
+    assert pod_changes(solve_scenario(cluster(*objects), {"addNodes": "like:n1"}).pods) == {}
+    assert solve_scenario(cluster(*objects[:2], objects[3]), {"addNodes": "like:n1"}).pods
 
 
 @pytest.mark.parametrize(
@@ -169,7 +171,7 @@ def test_a_pod_goes_only_where_daemons_leave_room():
         pytest.param({"addNodes": "like:n1"}, 1, id="what does not touch it"),
     ],
 )
-def test_budgets_know_of_the_change(change, allowed):
+def test_pdb_status_is_recomputed_after_change(change, allowed):
     pods = [pod("a", "n1", "ReplicaSet/web-1"), pod("b", "n2", "ReplicaSet/web-1")]
     before = cluster(
         node("n1"), node("n2"), workload("Deployment", "web", replicas=2), *pods, budget(minAvailable=1)
@@ -178,7 +180,7 @@ def test_budgets_know_of_the_change(change, allowed):
     assert after.pod_disruption_budgets[0].status.disruptions_allowed == allowed
 
 
-def test_a_status_of_the_api_server_stays_where_nothing_touches_the_budget():
+def test_unaffected_pdb_keeps_its_status():
     item = {**budget(minAvailable=1), "status": {"disruptionsAllowed": 5, "currentHealthy": 6}}
     before = cluster(node("n1"), pod("a", "n1", WEB), item)
     after, _ = settled(before, changed(before, {"cordon": "n1"}))
@@ -188,16 +190,16 @@ def test_a_status_of_the_api_server_stays_where_nothing_touches_the_budget():
 # -- Ctrl-C ------------------------------------------------------------
 
 
-def interrupted(monkeypatch, at, *, within):
-    """Solve a round and two scenarios; Ctrl-C comes in the round of that number, before or after its plan."""
+def interrupted(monkeypatch, solve_number, *, within):
+    """Solve a round and two scenarios, with Ctrl-C during or before the given solve."""
     solved = []
 
     def both(*arguments, **more):
         solved.append(1)
-        if len(solved) == at and not within:
+        if len(solved) == solve_number and not within:
             raise KeyboardInterrupt
         plans = solve_both(*arguments, **more)
-        if len(solved) < at:
+        if len(solved) < solve_number:
             return plans
         stats = plans[0].stats.model_copy(update={"interrupted": True})
         return plans[0].model_copy(update={"stats": stats}), plans[1]
@@ -217,9 +219,9 @@ def interrupted(monkeypatch, at, *, within):
         pytest.param(3, False, 1, id="in the last one: the one before it stays"),
     ],
 )
-def test_an_interrupt_leaves_what_is_solved(monkeypatch, at, within, number):
-    found = interrupted(monkeypatch, at, within=within)
-    assert (len(found.scenarios), found.interrupted) == (number, True)
+def test_interrupt_keeps_solved_scenarios(monkeypatch, at, within, number):
+    outcome = interrupted(monkeypatch, at, within=within)
+    assert (len(outcome.scenarios), outcome.interrupted) == (number, True)
 
 
 def test_an_interrupt_before_any_plan_is_raised(monkeypatch):
@@ -236,14 +238,14 @@ PODS = st.lists(
 )
 
 
-def rounds(drawn):
-    """Two nodes, and pods of different sizes and priorities, some of which run as far as there is room."""
-    room = {"n1": 4, "n2": 4}
+def build_round(pod_specs):
+    """Build two nodes and pods of various sizes and priorities; some run if they fit."""
+    free_cpu = {"n1": 4, "n2": 4}
     pods = []
-    for k, (cpu, priority, wanted) in enumerate(drawn):
-        on = wanted if wanted and room[wanted] >= int(cpu) else ""
+    for k, (cpu, priority, preferred_node) in enumerate(pod_specs):
+        on = preferred_node if preferred_node and free_cpu[preferred_node] >= int(cpu) else ""
         if on:
-            room[on] -= int(cpu)
+            free_cpu[on] -= int(cpu)
         pods.append(pod(f"p{k}", on, WEB, cpu=cpu, priority=priority))
     return cluster(node("n1"), node("n2", "b"), *pods)
 
@@ -252,33 +254,33 @@ def rounds(drawn):
 @settings(max_examples=15, deadline=None)
 @given(PODS)
 def test_without_a_change_the_plans_are_the_same(drawn):
-    before = rounds(drawn)
+    before = build_round(drawn)
     nothing = {"uncordon": "n1"}
-    found = what_if(before, [changed(before, nothing)], ONE)
-    assert found.scenarios[0].after == found.before
-    assert (found.scenarios[0].pods, found.scenarios[0].greedy_pods) == ((), ())
-    assert found.scenarios[0].first_difference is None
+    outcome = what_if(before, [changed(before, nothing)], ONE)
+    assert outcome.scenarios[0].after == outcome.before
+    assert (outcome.scenarios[0].pods, outcome.scenarios[0].greedy_pods) == ((), ())
+    assert outcome.scenarios[0].first_difference is None
 
 
 @pytest.mark.slow
 @settings(max_examples=15, deadline=None)
 @given(PODS, st.integers(1, 2))
-def test_another_node_never_makes_the_optimum_worse_where_only_room_matters(drawn, number):
-    """True without spread, affinity and daemons: every plan of before is one of after."""
-    found = answer(rounds(drawn), {"addNodes": "like:n1", "count": number})
-    signs = [1 if tier.sense == "max" else -1 for tier in found.tiers]
-    old = [sign * tier.before.optimal for sign, tier in zip(signs, found.tiers, strict=True)]
-    new = [sign * tier.after.optimal for sign, tier in zip(signs, found.tiers, strict=True)]
+def test_extra_node_never_worsens_resource_only_optimum(drawn, number):
+    """Without spread, affinity and daemons, every earlier plan stays feasible."""
+    outcome = solve_scenario(build_round(drawn), {"addNodes": "like:n1", "count": number})
+    signs = [1 if tier.sense == "max" else -1 for tier in outcome.tiers]
+    old = [sign * tier.before.optimal for sign, tier in zip(signs, outcome.tiers, strict=True)]
+    new = [sign * tier.after.optimal for sign, tier in zip(signs, outcome.tiers, strict=True)]
     assert new >= old
 
 
 @pytest.mark.slow
 @settings(max_examples=15, deadline=None)
 @given(PODS, st.sampled_from([{"remove": "n1"}, {"zoneDown": "b"}, {"cordon": "n2"}]))
-def test_each_round_is_the_one_that_solve_finds(drawn, change):
-    before = rounds(drawn)
+def test_scenario_optimum_matches_solve(drawn, change):
+    before = build_round(drawn)
     scenario = changed(before, change)
-    found = what_if(before, [scenario], ONE)
-    assert found.before.optimal.vector() == solve(before, ONE).vector()
+    outcome = what_if(before, [scenario], ONE)
+    assert outcome.before.optimal.vector() == solve(before, ONE).vector()
     after, _ = settled(before, scenario)
-    assert found.scenarios[0].after.optimal.vector() == solve(after, ONE).vector()
+    assert outcome.scenarios[0].after.optimal.vector() == solve(after, ONE).vector()

@@ -55,7 +55,7 @@ def test_interrupted_second_search_keeps_the_plan(monkeypatch):
     assert (len(plan.placed()), plan.without_violations, plan.stats.interrupted) == (1, None, True)
 
 
-def test_line_has_a_figure_without_a_second_search_once_the_time_limit_is_used_up(monkeypatch):
+def test_line_has_figure_without_second_search_after_timeout(monkeypatch):
     monkeypatch.delattr(without_violations, "solve_round")
     line = (
         "Without PDB violations (--max-violations 0), a plan places 0 pods, 1 fewer at priority 1000; "
@@ -90,10 +90,10 @@ def test_sparing_keeps_the_pods_that_need_no_violation():
     snapshot = ks.load("zone-spread-dead-end").snapshot
     solved = solve_greedy_round(snapshot)
     outcome, _ = spare_violating_victims(solved)
-    kept = {solved.cluster.pods[i].key for i in outcome.placed}
-    needy = {eviction.preemptor for eviction in solved.plan.evictions if eviction.violates}
-    assert needy
-    assert kept == solved.plan.placed().keys() - needy
+    placed = {solved.cluster.pods[i].key for i in outcome.placed}
+    preemptors = {eviction.preemptor for eviction in solved.plan.evictions if eviction.violates}
+    assert preemptors
+    assert placed == solved.plan.placed().keys() - preemptors
 
 
 @pytest.mark.parametrize("generate", [tiny_guards, tiny_wholes, tiny_whole_trees, small, small_mixed])

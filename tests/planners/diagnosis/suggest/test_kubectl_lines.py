@@ -17,7 +17,7 @@ def test_an_invalid_name_appears_only_in_comments(name):
     assert [line[0] for line in lines] == ["#", "#"]
 
 
-def test_what_admission_added_stays_out_of_the_template(tmp_path):
+def test_injected_fields_are_not_written_to_template(tmp_path):
     pod = bare("web-0", 4000, tolerations=[{"key": "injected", "operator": "Exists"}])
     pod["spec"]["containers"].append({"name": "proxy", "resources": {"requests": {"cpu": "1"}}})
     owner = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "web", "controller": True}

@@ -1,4 +1,4 @@
-"""What helps, kind by kind: the cheapest change is the step that speaks of what is in the way."""
+"""For each kind of obstacle, the cheapest suggestion is the step that removes it."""
 
 from dataclasses import replace
 from fractions import Fraction
@@ -31,18 +31,18 @@ LOST_VOLUME = {"name": "data", "persistentVolumeClaim": {"claimName": "lost"}}
 MEMBER = pod("m").req(cpu="2").member("g")
 
 
-def asked(objects, name="p", **wanted):
+def run_suggest(objects, name="p", **options):
     snapshot = cluster(*objects)
     names = None if name is None else [name]
-    return suggest(snapshot, names, SuggestOptions(**wanted), OPTIONS, apply_changes)
+    return suggest(snapshot, names, SuggestOptions(**options), OPTIONS, apply_changes)
 
 
-def only(*kinds):
-    """Costs with these kinds alone on the menu."""
+def costs_for(*kinds):
+    """Return step costs that offer only these kinds."""
     return StepCosts(costs={kind: DEFAULT_COSTS[kind] for kind in kinds})
 
 
-def kinds(answer):
+def step_kinds(answer):
     return [[step.kind for step in each.steps] for each in answer.suggestions]
 
 
@@ -80,20 +80,26 @@ def kinds(answer):
         ),
     ],
 )
-def test_the_step_that_helps(objects, kind, cost):
+def test_cheapest_step_removes_obstacle(objects, kind, cost):
     name = "g" if kind == "minCount" else "p"
     menu = ("addNode",) if kind == "addNode" else tuple(k for k in DEFAULT_COSTS if k != "addNode")
-    [answer] = asked(objects, name, costs=only(*menu), alternatives=1).answers
-    assert (answer.answer, kinds(answer)) == ("suggestions", [[kind]])
-    [found] = answer.suggestions
-    assert (found.cost, found.cheapest, found.proven, found.left_out, found.evicted) == (
+    [answer] = run_suggest(objects, name, costs=costs_for(*menu), alternatives=1).answers
+    assert (answer.answer, step_kinds(answer)) == ("suggestions", [[kind]])
+    [suggestion] = answer.suggestions
+    assert (
+        suggestion.cost,
+        suggestion.cheapest,
+        suggestion.proven,
+        suggestion.left_out,
+        suggestion.evicted,
+    ) == (
         cost,
         True,
         True,
         (),
         (),
     )
-    assert found.placed
+    assert suggestion.placed
 
 
 ZONES = [
@@ -104,19 +110,19 @@ ZONES = [
 SPREAD = P.label(app="w").spread("zone")
 
 
-def test_a_skew_grows_by_no_more_than_is_needed():
-    [answer] = asked([*ZONES, SPREAD], costs=only("maxSkew", "scheduleAnyway")).answers
-    assert kinds(answer) == [["maxSkew"], ["scheduleAnyway"]]
+def test_max_skew_is_raised_minimally():
+    [answer] = run_suggest([*ZONES, SPREAD], costs=costs_for("maxSkew", "scheduleAnyway")).answers
+    assert step_kinds(answer) == [["maxSkew"], ["scheduleAnyway"]]
     assert answer.suggestions[0].steps[0].text.startswith("maxSkew 2 instead of 1 over ")
 
 
-def test_a_group_is_held_in_the_next_wider_domain_before_it_is_let_go():
+def test_wider_topology_is_suggested_before_dropping_it():
     def place(name, rack):
         return node(name, cpu="2").label(rack=rack, row="r")
 
     objects = [place("n1", "r1"), place("n2", "r2"), group("g", "rack", gang=2), MEMBER.times(2)]
-    [answer] = asked(objects, "g", costs=only("topologyWider", "topologyDropped")).answers
-    assert kinds(answer) == [["topologyWider"], ["topologyDropped"]]
+    [answer] = run_suggest(objects, "g", costs=costs_for("topologyWider", "topologyDropped")).answers
+    assert step_kinds(answer) == [["topologyWider"], ["topologyDropped"]]
     assert answer.suggestions[0].steps[0].text == "the whole group in one row instead of one rack"
 
 
@@ -127,22 +133,22 @@ GUARDED = [
 ]
 
 
-def test_a_budget_and_a_priority_help_where_others_may_go():
+def test_pdb_and_priority_steps_need_others_may_wait():
     objects = [*GUARDED, P]
-    menu = only("budget", "priority")
+    menu = costs_for("budget", "priority")
     gates = "DisruptionPolicyInPriorityClass=true"
     snapshot = cluster(*objects, gates=gates)
     answers = {}
-    for may in (False, True):
-        wanted = SuggestOptions(costs=menu, others_may_wait=may)
-        [answers[may]] = suggest(snapshot, ["p"], wanted, OPTIONS, apply_changes).answers
+    for others_may_wait in (False, True):
+        options = SuggestOptions(costs=menu, others_may_wait=others_may_wait)
+        [answers[others_may_wait]] = suggest(snapshot, ["p"], options, OPTIONS, apply_changes).answers
     assert answers[False].answer == "nothing"
-    assert kinds(answers[True]) == [["budget"], ["priority"]]
+    assert step_kinds(answers[True]) == [["budget"], ["priority"]]
     assert [each.evicted for each in answers[True].suggestions] == [("default/on-n",)] * 2
     assert answers[True].suggestions[1].steps[0].text == "priority 1000 instead of 10"
 
 
-def test_an_idle_claim_gives_its_device_back_where_no_plan_may_take_it():
+def test_idle_claim_is_deallocated_if_post_filter_is_disabled():
     off = {"postFilter": {"disabled": [{"name": "DynamicResources"}]}}
     objects = [
         node("a"),
@@ -153,69 +159,69 @@ def test_an_idle_claim_gives_its_device_back_where_no_plan_may_take_it():
         user("p", "mine"),
     ]
     snapshot = cluster(*objects, configuration={"profiles": [{"plugins": off}]})
-    wanted = SuggestOptions(costs=only("deallocate", "request"))
-    [answer] = suggest(snapshot, ["p"], wanted, OPTIONS, apply_changes).answers
-    assert kinds(answer) == [["deallocate"]]
+    options = SuggestOptions(costs=costs_for("deallocate", "request"))
+    [answer] = suggest(snapshot, ["p"], options, OPTIONS, apply_changes).answers
+    assert step_kinds(answer) == [["deallocate"]]
     assert answer.suggestions[0].steps[0].object == "ResourceClaim default/idle"
 
 
-def test_a_request_is_as_large_as_still_helps():
+def test_request_is_lowered_minimally():
     objects = [node("n", cpu="1500m"), P]
-    [answer] = asked(objects, costs=only("request")).answers
+    [answer] = run_suggest(objects, costs=costs_for("request")).answers
     [step] = answer.suggestions[0].steps
     assert step.text == "request 1500m cpu instead of 2"
 
 
-def test_a_request_below_the_share_that_is_left_of_it_helps_nobody():
-    costs = replace(only("request"), request=Fraction(4, 5))
-    [answer] = asked([node("n", cpu="1500m"), P], costs=costs).answers
+def test_request_is_not_lowered_below_minimum_share():
+    costs = replace(costs_for("request"), request=Fraction(4, 5))
+    [answer] = run_suggest([node("n", cpu="1500m"), P], costs=costs).answers
     assert (answer.answer, answer.complete) == ("nothing", True)
 
 
-def test_two_steps_where_one_is_not_enough():
+def test_two_steps_are_combined_if_one_is_not_enough():
     objects = [BIG.taint("dedicated").cordoned(), P]
-    [answer] = asked(objects, costs=only("toleration", "uncordon")).answers
-    assert kinds(answer) == [["toleration", "uncordon"]]
+    [answer] = run_suggest(objects, costs=costs_for("toleration", "uncordon")).answers
+    assert step_kinds(answer) == [["toleration", "uncordon"]]
     assert answer.suggestions[0].cost == 4
 
 
-def test_more_important_pods_take_what_a_step_gives():
-    """To uncordon one node helps the pod that comes first; two nodes are needed for both."""
+def test_higher_priority_pods_use_freed_capacity_first():
+    """One uncordoned node goes to the higher-priority pod, so two are needed."""
     objects = [
         node("c1", cpu="2").cordoned(),
         node("c2", cpu="2").cordoned(),
         P.named("first").priority(20),
         P,
     ]
-    [answer] = asked(objects, costs=only("uncordon")).answers
-    assert kinds(answer) == [["uncordon", "uncordon"]]
+    [answer] = run_suggest(objects, costs=costs_for("uncordon")).answers
+    assert step_kinds(answer) == [["uncordon", "uncordon"]]
 
 
-def test_a_step_that_takes_from_others_is_none():
-    """With a higher priority the pod would be placed, in another one's place."""
+def test_step_that_displaces_others_needs_others_may_wait():
+    """With a higher priority, the pod would displace another pod."""
     objects = [node("n", cpu="2"), P.named("first").priority(20), P]
-    assert asked(objects, costs=only("priority")).answers[0].answer == "nothing"
-    [answer] = asked(objects, costs=only("priority"), others_may_wait=True).answers
+    assert run_suggest(objects, costs=costs_for("priority")).answers[0].answer == "nothing"
+    [answer] = run_suggest(objects, costs=costs_for("priority"), others_may_wait=True).answers
     assert answer.suggestions[0].left_out == ("default/first",)
 
 
-def test_no_step_is_needed_where_a_best_plan_places_it():
+def test_no_step_is_needed_if_optimal_plan_places_pod():
     objects = [node("n", cpu="2"), P, P.named("q")]
-    [answer] = asked(objects, "q", others_may_wait=True).answers
+    [answer] = run_suggest(objects, "q", others_may_wait=True).answers
     assert (answer.answer, answer.suggestions) == ("placed", ())
 
 
-def test_pods_that_are_alike_are_asked_about_as_one():
+def test_equivalent_pods_share_one_answer():
     objects = [node("n", cpu="1"), P.times(3), pod("other").req(cpu="1").select(disk="ssd")]
-    answers = asked(objects, None, costs=only("request", "nodeSelector")).answers
+    answers = run_suggest(objects, None, costs=costs_for("request", "nodeSelector")).answers
     assert [(each.pods, len(each.alike)) for each in answers] == [
         (("default/p-0",), 2),
         (("default/other",), 0),
     ]
 
 
-def test_a_kind_that_is_never_taken_is_not_on_the_menu():
-    [answer] = asked([BIG.taint("dedicated"), P], costs=StepCosts(costs={})).answers
+def test_step_kind_without_cost_is_not_offered():
+    [answer] = run_suggest([BIG.taint("dedicated"), P], costs=StepCosts(costs={})).answers
     assert (answer.answer, answer.menu) == ("nothing", 0)
 
 
@@ -235,9 +241,9 @@ def test_a_kind_that_is_never_taken_is_not_on_the_menu():
         pytest.param([*FULL, P], "p", id="a node"),
     ],
 )
-def test_the_changes_as_a_file_make_the_round_in_which_it_is_placed(objects, name):
+def test_applying_suggested_changes_places_pod(objects, name):
     snapshot = cluster(*objects)
-    [answer] = asked(objects, name).answers
+    [answer] = run_suggest(objects, name).answers
     for suggestion in answer.suggestions:
         document = yaml.safe_load(yaml.safe_dump(suggestion.changes))
         changed = apply_changes(snapshot, read_changes("changes.yaml", document))
@@ -245,8 +251,8 @@ def test_the_changes_as_a_file_make_the_round_in_which_it_is_placed(objects, nam
         assert not plan.placed().keys().isdisjoint(answer.pods)
 
 
-def test_who_is_kept_comes_first_and_is_never_evicted():
-    """The lesser pod is placed in place of the more important one, and the pod that runs stays."""
+def test_kept_pods_come_first_and_are_never_evicted():
+    """The low-priority pod displaces the high-priority one, and the running pod stays."""
     objects = [
         node("n", cpu="2"),
         node("m", cpu="2"),
@@ -266,10 +272,10 @@ def test_who_is_kept_comes_first_and_is_never_evicted():
     }
 
 
-def test_where_no_time_is_left_nothing_is_claimed():
+def test_answer_is_open_without_time():
     snapshot = cluster(BIG.taint("dedicated"), P)
-    hasty = replace(OPTIONS, time_limit=1e-6)
-    [answer] = suggest(snapshot, ["p"], SuggestOptions(), hasty, apply_changes).answers
+    no_time = replace(OPTIONS, time_limit=1e-6)
+    [answer] = suggest(snapshot, ["p"], SuggestOptions(), no_time, apply_changes).answers
     assert (answer.answer, answer.complete, answer.suggestions) == ("open", False, ())
 
 
@@ -316,7 +322,9 @@ def test_counting_answers_small_classes_before_a_trial_uses_up_the_time():
     replicas = [pod(f"replica-{k}").req(cpu="2") for k in range(2)]
     snapshot = cluster(*nodes, *replicas, P.select(disk="ssd"))
     with use_clock(lambda: 100.0 * len(trials)):
-        document = suggest(snapshot, None, SuggestOptions(costs=only("toleration")), OPTIONS, slow_changes)
+        document = suggest(
+            snapshot, None, SuggestOptions(costs=costs_for("toleration")), OPTIONS, slow_changes
+        )
     answers = {answer.subject: answer.answer for answer in document.answers}
     assert (answers["Pod default/p"], len(trials)) == ("nothing", 1)
 
@@ -338,8 +346,8 @@ def test_spread_can_count_one_revision_or_usable_nodes():
     old = pod("old").label(app="web", **{"pod-template-hash": "1"}).priority(10).on("a")
     new = P.label(app="web", **{"pod-template-hash": "2"}).spread("zone", select={"app": "web"})
     objects = [node("a", cpu="8", zone="a"), node("b", cpu="8", zone="b").taint("gpu"), old, new]
-    [answer] = asked(objects, costs=only("matchLabelKeys", "nodeTaintsPolicy")).answers
-    assert sorted(kinds(answer)) == [["matchLabelKeys"], ["nodeTaintsPolicy"]]
+    [answer] = run_suggest(objects, costs=costs_for("matchLabelKeys", "nodeTaintsPolicy")).answers
+    assert sorted(step_kinds(answer)) == [["matchLabelKeys"], ["nodeTaintsPolicy"]]
 
 
 @pytest.mark.parametrize("spare, steps", [(1, [["move"]]), (0, [])])
@@ -349,8 +357,10 @@ def test_pod_is_moved_only_if_it_fits_elsewhere(spare, steps):
     web["metadata"]["ownerReferences"] = [owner]
     pinned = ecosystem.pods("p", 1, nodeSelector={ecosystem.HOST: "a1x"})
     snapshot = snapshot_of([*ecosystem.nodes(a1x=1, a1y=spare), web, *pinned])
-    [answer] = suggest(snapshot, ["p-0"], SuggestOptions(costs=only("move")), OPTIONS, apply_changes).answers
-    assert kinds(answer) == steps
+    [answer] = suggest(
+        snapshot, ["p-0"], SuggestOptions(costs=costs_for("move")), OPTIONS, apply_changes
+    ).answers
+    assert step_kinds(answer) == steps
     assert all(item.kubectl == ("kubectl delete pod web-0 -n default",) for item in answer.suggestions)
 
 
@@ -368,5 +378,5 @@ def test_extension_keeps_the_best_plan_and_claims_no_proof():
 
 def test_no_copy_of_a_node_is_tried_if_all_lack_a_label():
     objects = [BIG, node("off", cpu="8").cordoned(), P.select(disk="ssd")]
-    [answer] = asked(objects, costs=only("addNode", "uncordon")).answers
+    [answer] = run_suggest(objects, costs=costs_for("addNode", "uncordon")).answers
     assert (answer.answer, answer.trials, answer.blocking) == ("nothing", 0, ("nodeSelector disk=ssd",))

@@ -1,4 +1,4 @@
-"""Which rules keep a pod or a group waiting: one row for each sort of rule, with and without a sum."""
+"""Minimal cores of rules that block a pod or group, proven by counting or by search."""
 
 from dataclasses import replace
 
@@ -28,7 +28,7 @@ MEMBER = pod("m").req(cpu="2").priority(10).member("g")
 
 
 def full(name, **more):
-    """A node of 2 cpu with a pod of the same importance that takes them."""
+    """Return a node of 2 CPUs that a pod of the same priority fills."""
     return [
         node(name, cpu="2", **more),
         pod(f"on-{name}").req(cpu="2").label(app="old").on(name).priority(10),
@@ -158,7 +158,7 @@ def kinds(document):
         ),
     ],
 )
-def test_a_minimal_core(objects, expected, proof):
+def test_core_is_minimal_for_each_rule_kind(objects, expected, proof):
     document = why(cluster(*objects), "p", OPTIONS)
     assert (document["answer"], kinds(document), document["proof"]["kind"]) == (
         "impossible",
@@ -188,13 +188,13 @@ CARDS = [BIG, device_class("gpu"), slice_on("big", gpu("g0", model="a"), gpu("g1
         ),
     ],
 )
-def test_rules_of_claims(objects, expected):
+def test_core_names_device_claim_rules(objects, expected):
     document = why(cluster(*CARDS, *objects, user("p", "c")), "p", OPTIONS)
     assert (document["answer"], kinds(document)) == ("impossible", expected)
 
 
-def test_a_device_that_a_claim_had_whole_before_it_was_shared():
-    """The pod may not go there, and that is proven although the device has shares to give."""
+def test_exclusively_allocated_shareable_device_blocks_pod():
+    """The device is allocated exclusively, so its remaining shares are unavailable."""
     objects = [
         BIG,
         device_class("gpu"),
@@ -207,9 +207,9 @@ def test_a_device_that_a_claim_had_whole_before_it_was_shared():
     assert kinds(why(cluster(*objects), "p", OPTIONS)) == ["deviceRequest"]
 
 
-def test_a_tainted_device():
-    taken = slice_on("big", gpu("g0", taints=[("broken", "NoSchedule")]))
-    objects = [BIG, device_class("gpu"), taken, claim("c", request("r")), user("p", "c")]
+def test_core_names_device_taint():
+    tainted_slice = slice_on("big", gpu("g0", taints=[("broken", "NoSchedule")]))
+    objects = [BIG, device_class("gpu"), tainted_slice, claim("c", request("r")), user("p", "c")]
     document = why(cluster(*objects, gates="DRADeviceTaints=true"), "p", OPTIONS)
     assert kinds(document) == ["deviceRequest", "deviceTaint"]
 
@@ -228,7 +228,7 @@ def test_a_tainted_device():
         ),
     ],
 )
-def test_rules_of_volumes(objects, expected):
+def test_core_names_volume_rules(objects, expected):
     assert kinds(why(cluster(*objects, P.claim("c")), "p", OPTIONS)) == expected
 
 
@@ -257,7 +257,7 @@ def test_rules_of_volumes(objects, expected):
         ),
     ],
 )
-def test_a_group_that_cannot_start(objects, expected, short):
+def test_blocked_gang_reports_shortfall_per_domain(objects, expected, short):
     document = why(cluster(*objects), "g", OPTIONS)
     assert sorted(kinds(document)) == sorted(expected)
     assert {row["domain"]: row["short"] for row in document["domains"]} == short
@@ -268,13 +268,13 @@ def test_a_group_that_cannot_start(objects, expected, short):
 # -- it can be placed --
 
 
-def test_a_pod_that_can_run_in_another_s_place():
+def test_pod_can_displace_equal_priority_pod():
     objects = [node("n", cpu="2"), P.named("a").priority(5), P.named("b").priority(5)]
     document = why(cluster(*objects), "b", OPTIONS)
     assert (document["answer"], document["leftOut"], document["tier"]) == ("atACost", ["default/a"], None)
 
 
-def test_a_pod_that_a_more_important_one_would_pay_for():
+def test_displacing_higher_priority_pod_reports_tier_cost():
     objects = [node("n", cpu="2"), P.named("a").priority(50), P.named("b").priority(5)]
     document = why(cluster(*objects), "b", OPTIONS)
     assert (document["answer"], document["leftOut"]) == ("atACost", ["default/a"])
@@ -290,14 +290,14 @@ def test_a_pod_that_a_more_important_one_would_pay_for():
     }
 
 
-def test_a_pod_that_runs_in_the_best_round():
+def test_pod_in_optimal_plan_is_reported_as_placed():
     document = why(cluster(BIG, P), "p", OPTIONS)
     assert (document["answer"], document["placed"]) == ("placed", {"default/p": "big"})
     assert document["greedy"] == {"default/p": "big"}
 
 
-def test_a_pod_that_another_s_eviction_makes_room_for():
-    """The lesser pod may not evict, but the pod that may takes half of the room."""
+def test_pod_is_placeable_after_preemption_by_another_pod():
+    """The low-priority pod cannot preempt, but the preemptor uses only half of the freed CPU."""
     objects = [
         node("n", cpu="2"),
         pod("v").req(cpu="2").on("n").priority(5),
@@ -316,7 +316,7 @@ def test_a_pod_that_another_s_eviction_makes_room_for():
         ("gone", "PodGroup default/gone has no pending pods"),
     ],
 )
-def test_who_cannot_be_asked_about(name, message):
+def test_unknown_or_running_subject_raises(name, message):
     running = pod("r").on("n").member("gone")
     with pytest.raises(KubestowError, match=message):
         why(cluster(*full("n"), group("gone", gang=1), running, P), name, OPTIONS)
@@ -326,84 +326,80 @@ def test_who_cannot_be_asked_about(name, message):
 
 
 @pytest.mark.parametrize("seed", [3, 6, 8, 9, 12, 13, 16, 17, 19, 30162, 30213])
-def test_a_core_is_what_all_plans_say(seed):
+def test_pod_core_matches_exhaustive_search(seed):
     snapshot = round_with_queried_pod(seed)
     assert snapshot is None or faults(snapshot)[0] == []
 
 
 @pytest.mark.parametrize("seed", [301, 302, 320, 328, 331])
-def test_a_core_of_a_group_is_what_all_plans_say(seed):
-    asked = round_with_queried_group(seed)
-    assert asked is None or faults(*asked)[0] == []
+def test_group_core_matches_exhaustive_search(seed):
+    query = round_with_queried_group(seed)
+    assert query is None or faults(*query)[0] == []
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("start", range(300, few_or_all(320, 340), 20))
-def test_many_cores_of_groups_are_what_all_plans_say(start):
-    found = {
-        seed: faults(*asked) for seed in range(start, start + 20) if (asked := round_with_queried_group(seed))
+def test_group_cores_match_exhaustive_search_on_many_seeds(start):
+    problems = {
+        seed: faults(*query) for seed in range(start, start + 20) if (query := round_with_queried_group(seed))
     }
-    assert {seed: wrong for seed, (wrong, _) in found.items() if wrong} == {}
+    assert {seed: errors for seed, (errors, _) in problems.items() if errors} == {}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("start", range(100, few_or_all(140, 300), 20))
-def test_many_cores_are_what_all_plans_say(start):
+def test_pod_cores_match_exhaustive_search_on_many_seeds(start):
     answers = {
         seed: faults(snapshot)
         for seed in range(start, start + 20)
         if (snapshot := round_with_queried_pod(seed))
     }
-    assert {seed: wrong for seed, (wrong, _) in answers.items() if wrong} == {}
+    assert {seed: errors for seed, (errors, _) in answers.items() if errors} == {}
     assert {kind for _, kind in answers.values()} > {"placed"}
 
 
 def unchecked_or_wrong(snapshot):
-    """What check finds about the answers for all pods that the best plan leaves out, where it does not hold.
-
-    That each removal places its pod is replayed, and that the core keeps it is searched or solved once more;
-    only in a large round may that be left to the solver's word.
-    """
-    found = []
+    """Return the failed or unchecked findings for all pods that the best plan leaves unscheduled."""
+    problems = []
     judged = ("without it", "while all of them apply")[: 1 + (len(snapshot.nodes) <= MAX_NODES)]
-    for left in solve(snapshot, OPTIONS).unschedulable:
-        document = why(snapshot, left.pod, OPTIONS)
+    for unscheduled in solve(snapshot, OPTIONS).unschedulable:
+        document = why(snapshot, unscheduled.pod, OPTIONS)
         assert document["answer"] in ("impossible", "atACost")
         assert document["answer"] == "atACost" or document["core"]
         for item in check_answer(snapshot, document):
             if item.holds is False or (item.holds is None and item.claim.startswith(judged)):
-                found.append((left.pod, item))
-    return found
+                problems.append((unscheduled.pod, item))
+    return problems
 
 
 @pytest.mark.parametrize("name", ["why-four-wait", "guard-service", "rack-gang-dead-end"])
-def test_no_rule_of_an_answer_is_needless(name):
+def test_core_has_no_redundant_rule(name):
     assert unchecked_or_wrong(load_snapshot([catalogue.locate(name)])) == []
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", catalogue.names())
-def test_every_pod_that_the_catalogue_leaves_out_is_answered(name):
+def test_every_unscheduled_catalogue_pod_is_explained(name):
     assert unchecked_or_wrong(load_snapshot([catalogue.locate(name)])) == []
 
 
 @pytest.mark.slow
-def test_every_pod_that_the_public_cases_leave_out_is_answered():
+def test_every_unscheduled_pod_of_public_cases_is_explained():
     if not CASES.is_dir():
         pytest.skip("the cases drawn from public reports are not here")
-    wrong = {}
+    errors = {}
     for folder in sorted(CASES.glob("*/cluster.yaml")):
         try:
             snapshot = load_snapshot([folder])
         except KubestowError:
             continue  # input that is to be refused
-        if found := unchecked_or_wrong(replace(snapshot, kube_version=KubeVersion("1.34"))):
-            wrong[folder.parent.name] = found
-    assert wrong == {}
+        if problems := unchecked_or_wrong(replace(snapshot, kube_version=KubeVersion("1.34"))):
+            errors[folder.parent.name] = problems
+    assert errors == {}
 
 
-def test_members_of_two_sizes_have_two_requests():
-    """Only one of the sizes is too large; that the others ask for something is needless to say."""
+def test_core_names_only_the_oversized_member_request():
+    """Only one size is too large, so the other request is not in the core."""
     objects = [
         node("n", cpu="4"),
         group("g", gang=2),
@@ -422,8 +418,8 @@ def test_a_claim_that_all_members_miss_is_one_rule():
     assert len(document["core"][0]["without"]["placed"]) == 2
 
 
-def test_an_open_question_is_answered_beside_what_runs(monkeypatch):
-    """Where it is open what others could do, the answer is that of the pod by itself."""
+def test_undecided_query_falls_back_to_running_pods(monkeypatch):
+    """If the effect of other pending pods is undecided, the answer is for the pod alone."""
     from kubestow.planners.diagnosis.why import question
 
     def undecided(snapshot, options, like=None):
@@ -437,7 +433,7 @@ def test_an_open_question_is_answered_beside_what_runs(monkeypatch):
     assert (document["answer"], document["beside"], kinds(document)) == ("open", "what runs", ["podAffinity"])
 
 
-def test_a_tree_that_lacks_a_child():
+def test_missing_child_group_gives_min_group_count_core():
     objects = [
         BIG,
         composite("root", gang=2),

@@ -1,4 +1,4 @@
-"""All minimal sets of rules that keep a pod waiting, beside every subset of its rules tried."""
+"""Enumeration of all minimal cores, validated against trying every subset of rules."""
 
 from itertools import combinations
 
@@ -50,36 +50,36 @@ def test_all_cores_are_found(objects, expected):
     assert [item for item in check_document(cluster(*objects), document) if item.holds is False] == []
 
 
-def test_no_more_cores_are_found_than_are_asked_for():
+def test_core_count_respects_limit():
     objects = [node("n", cpu="1").cordoned(), P.select(disk="ssd")]
     document = why(cluster(*objects), "p", OPTIONS, cores=2)
     assert (len(document["otherCores"]), document["allCores"]) == (1, False)
 
 
 def minimal_sets(snapshot, reasons):
-    """Every set of reasons that keeps the pods, of which no proper subset does; by trying all plans."""
-    kept = []
+    """Return all minimal sets of reasons that block the pods, by exhaustive search."""
+    cores = []
     for size in range(len(reasons) + 1):
         for names in combinations(range(len(reasons)), size):
-            if any(found <= set(names) for found in kept):
+            if any(core <= set(names) for core in cores):
                 continue
-            gone = [reason for k, reason in enumerate(reasons) if k not in names]
-            if not places_any(build_cluster(lifted(snapshot, gone))):
-                kept.append(set(names))
-    return kept
+            removed = [reason for k, reason in enumerate(reasons) if k not in names]
+            if not places_any(build_cluster(lifted(snapshot, removed))):
+                cores.append(set(names))
+    return cores
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [1003, 1043, 1074])
-def test_the_cores_are_those_of_all_subsets(seed):
+def test_cores_match_subset_enumeration(seed):
     snapshot = round_with_queried_pod(seed)
     subject = find_subject(build_cluster(snapshot), snapshot.asked[0])
     reasons = reasons_of(subject)
     document = why(snapshot, snapshot.asked[0], OPTIONS, cores=MANY)
     names = [reason.identity for reason in reasons]
-    found = [
+    cores = [
         {names.index((row["kind"], row["object"], row["field"], row["text"])) for row in core["core"]}
         for core in (document, *document["otherCores"])
     ]
-    assert sorted(map(sorted, found)) == sorted(map(sorted, minimal_sets(snapshot, reasons)))
+    assert sorted(map(sorted, cores)) == sorted(map(sorted, minimal_sets(snapshot, reasons)))
     assert document["allCores"]

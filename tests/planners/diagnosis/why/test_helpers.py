@@ -1,4 +1,4 @@
-"""Which others that wait could help a pod to a place, and what is found with them."""
+"""Pending pods that could help to place a pod, and plans built without a search."""
 
 from itertools import chain
 
@@ -62,10 +62,10 @@ HELD = pod("v").req(cpu="2").on("n").priority(20)
         ),
     ],
 )
-def test_who_could_help(objects, expected):
-    built = build_cluster(cluster(*objects))
-    found = helpers(built, [built.pod_index["default/p"]])
-    assert {built.pods[i].pod.name for i in found} == expected
+def test_helpers_are_pods_that_can_affect_placement(objects, expected):
+    indexed = build_cluster(cluster(*objects))
+    helper_pods = helpers(indexed, [indexed.pod_index["default/p"]])
+    assert {indexed.pods[i].pod.name for i in helper_pods} == expected
 
 
 @pytest.mark.parametrize(
@@ -87,21 +87,21 @@ def test_who_could_help(objects, expected):
         ),
     ],
 )
-def test_a_plan_without_a_search(objects, placed, evicted):
-    built = build_cluster(cluster(*objects))
-    p = built.pod_index["default/p"]
-    others = [i for i in built.pending if i != p]
-    plan = next(chain(direct_plans(built, [p]), plans_after_another_pod(built, p, others, frozenset())))
-    assert {built.pods[i].pod.name for i in plan.placed} == placed
-    assert {built.pods[v].pod.name for v in plan.victims} == evicted
-    assert not follow(built, plan.moves, plan.allocations).error
-    assert not list(inadmissible(built, plan.moves))
+def test_direct_plan_places_pod_without_search(objects, placed, evicted):
+    indexed = build_cluster(cluster(*objects))
+    p = indexed.pod_index["default/p"]
+    others = [i for i in indexed.pending if i != p]
+    plan = next(chain(direct_plans(indexed, [p]), plans_after_another_pod(indexed, p, others, frozenset())))
+    assert {indexed.pods[i].pod.name for i in plan.placed} == placed
+    assert {indexed.pods[v].pod.name for v in plan.victims} == evicted
+    assert not follow(indexed, plan.moves, plan.allocations).error
+    assert not list(inadmissible(indexed, plan.moves))
 
 
-def test_a_gang_goes_to_a_domain_with_room():
+def test_gang_goes_to_domain_with_capacity():
     nodes = [node("a", cpu="2").label(rack="r1"), node("b", cpu="4").label(rack="r2")]
-    held = pod("v").req(cpu="3").on("b").priority(1)
-    built = build_cluster(cluster(*nodes, held, group("g", "rack", gang=2), P.member("g").times(2)))
-    plan = next(direct_plans(built, built.pending))
-    assert {built.node_names[n] for n in plan.placed.values()} == {"b"}
-    assert [built.pods[v].pod.name for v in plan.victims] == ["v"]
+    running = pod("v").req(cpu="3").on("b").priority(1)
+    indexed = build_cluster(cluster(*nodes, running, group("g", "rack", gang=2), P.member("g").times(2)))
+    plan = next(direct_plans(indexed, indexed.pending))
+    assert {indexed.node_names[n] for n in plan.placed.values()} == {"b"}
+    assert [indexed.pods[v].pod.name for v in plan.victims] == ["v"]

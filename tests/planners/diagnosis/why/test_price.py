@@ -1,4 +1,4 @@
-"""What is told before the price of a placement is known, and of a price that time did not prove."""
+"""The verdict before a placement's cost is known, and costs that are not proven."""
 
 from dataclasses import replace
 
@@ -13,13 +13,13 @@ from kubestow.planners.diagnosis.why.price import difference
 from kubestow.planners.diagnosis.why.question import why
 
 P = pod("p").req(cpu="2").priority(10)
-TAKEN = [node("n", cpu="2"), pod("v").req(cpu="2").on("n"), P, P.named("q")]
+FULL_NODE = [node("n", cpu="2"), pod("v").req(cpu="2").on("n"), P, P.named("q")]
 
 
-def test_the_verdict_is_told_before_the_price():
-    heard = []
-    document = why(cluster(*TAKEN), "q", OPTIONS, on_placeable=heard.append)
-    [first] = heard
+def test_verdict_is_reported_before_cost():
+    verdicts = []
+    document = why(cluster(*FULL_NODE), "q", OPTIONS, on_placeable=verdicts.append)
+    [first] = verdicts
     assert (first["answer"], first["placed"], first["evicted"]) == (
         "placeable",
         {"default/q": "n"},
@@ -29,13 +29,13 @@ def test_the_verdict_is_told_before_the_price():
 
 
 def test_a_headline_is_the_verdict_alone():
-    document = why(cluster(*TAKEN), "q", OPTIONS, headline=True)
+    document = why(cluster(*FULL_NODE), "q", OPTIONS, headline=True)
     assert document["answer"] == "placeable"
-    assert [item for item in check_document(cluster(*TAKEN), document) if item.holds is False] == []
+    assert [item for item in check_document(cluster(*FULL_NODE), document) if item.holds is False] == []
 
 
 def test_without_time_the_verdict_is_the_answer():
-    document = why(cluster(*TAKEN), "q", replace(OPTIONS, time_limit=1e-6))
+    document = why(cluster(*FULL_NODE), "q", replace(OPTIONS, time_limit=1e-6))
     assert document["answer"] == "placeable"
 
 
@@ -50,10 +50,10 @@ def test_without_time_the_verdict_is_the_answer():
         ),
     ],
 )
-def test_a_limit_is_a_rule_that_keeps_a_pod(limits, field):
-    document = why(cluster(*TAKEN), "q", replace(OPTIONS, limits=limits))
+def test_eviction_limit_appears_in_core(limits, field):
+    document = why(cluster(*FULL_NODE), "q", replace(OPTIONS, limits=limits))
     assert [row["field"] for row in document["core"] if row["kind"] == "limit"] == [field]
-    assert [item for item in check_document(cluster(*TAKEN), document) if item.holds is False] == []
+    assert [item for item in check_document(cluster(*FULL_NODE), document) if item.holds is False] == []
 
 
 def tier(value, bound, sense="max"):
@@ -78,6 +78,6 @@ def tier(value, bound, sense="max"):
         ),
     ],
 )
-def test_what_is_certain_of_a_price(above, pair, proven, certain):
-    found = difference([(tier(*above), tier(*above)), pair], 1)
-    assert (found["proven"], found["certain"]) == (proven, certain)
+def test_cost_is_proven_or_certain_according_to_bounds(above, pair, proven, certain):
+    cost = difference([(tier(*above), tier(*above)), pair], 1)
+    assert (cost["proven"], cost["certain"]) == (proven, certain)

@@ -1,4 +1,4 @@
-"""What opens a budget that allows no disruption; each remedy is tried out."""
+"""Remedies for a PDB that allows no disruption."""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -31,25 +31,25 @@ CASES = {
 
 
 @pytest.mark.parametrize("spec, healthy, broken, fields", CASES.values(), ids=CASES)
-def test_each_field_with_its_least_value(spec, healthy, broken, fields):
+def test_remedy_gives_smallest_change_per_field(spec, healthy, broken, fields):
     pods = [WEB.named(f"web-{k}") for k in range(healthy)]
     pods += [WEB.named(f"broken-{k}").condition("Ready", "False") for k in range(broken)]
     bare = cluster(node("a"), *pods, pdb(**spec))
-    found = {each.field: each for each in remedies(bare, bare.pod_disruption_budgets[0])}
-    assert {name: each.value for name, each in found.items()} == fields
-    for name, each in found.items():
-        assert str(each.value) in each.words
-        assert name[:7] in each.words
+    by_field = {remedy.field: remedy for remedy in remedies(bare, bare.pod_disruption_budgets[0])}
+    assert {name: remedy.value for name, remedy in by_field.items()} == fields
+    for name, remedy in by_field.items():
+        assert str(remedy.value) in remedy.words
+        assert name[:7] in remedy.words
 
 
 @pytest.mark.parametrize(
     "spec, healthy, broken, fields", [pytest.param(*case, id=name) for name, case in CASES.items() if case[3]]
 )
-def test_every_remedy_opens_the_budget_and_less_does_not(spec, healthy, broken, fields):
+def test_remedy_allows_disruption_and_smaller_change_does_not(spec, healthy, broken, fields):
     def allowed(field, value):
         pods = [WEB.named(f"web-{k}") for k in range(healthy + (value if field == "healthy" else 0))]
-        away = broken - (value if field == "healthy" else 0)
-        pods += [WEB.named(f"broken-{k}").condition("Ready", "False") for k in range(away)]
+        n_unready = broken - (value if field == "healthy" else 0)
+        pods += [WEB.named(f"broken-{k}").condition("Ready", "False") for k in range(n_unready)]
         if field == "replicas":
             pods = [WEB.named(f"web-{k}") for k in range(value)]
         changed = {field: value} if field in ("minAvailable", "maxUnavailable") else spec

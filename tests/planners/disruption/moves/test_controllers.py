@@ -107,16 +107,21 @@ def test_a_limit_range_bounds_claims(limits, pods):
     assert len(snapshot_of([NODES[0], item, limit_range], expand=True).pods) == pods
 
 
-def leader_worker_set(*homes, cpu="1"):
+def leader_worker_set(*node_names, cpu="1"):
     """Return the pods of groups, each given by the nodes of its members."""
     return [
         owned(
-            pod(f"chat-{g}-{k}", home, cpu=cpu, labels={f"{LWS}name": "chat", f"{LWS}group-index": str(g)}),
+            pod(
+                f"chat-{g}-{k}",
+                node_name,
+                cpu=cpu,
+                labels={f"{LWS}name": "chat", f"{LWS}group-index": str(g)},
+            ),
             "apps/v1",
             f"StatefulSet/chat-{g}",
         )
-        for g, members in enumerate(homes)
-        for k, home in enumerate(members.split())
+        for g, members in enumerate(node_names)
+        for k, node_name in enumerate(members.split())
     ]
 
 
@@ -192,10 +197,11 @@ def test_the_policy_of_a_volcano_job_decides_what_restarts(job_policy, task_poli
     assert evicted(drain(job, *pods)) == expected
 
 
-def postgres(*homes):
+def postgres(*node_names):
     owner = "postgresql.cnpg.io/v1", "Cluster/db"
     pods = [
-        owned(pod(f"db-{n}", home, labels={"primary": str(not n)}), *owner) for n, home in enumerate(homes)
+        owned(pod(f"db-{n}", node_name, labels={"primary": str(not n)}), *owner)
+        for n, node_name in enumerate(node_names)
     ]
     return [*pods, owned(budget(minAvailable=1, selector={"matchLabels": {"primary": "True"}}), *owner)]
 
@@ -296,7 +302,7 @@ def brokers(owner="kafka.example.com/v1", cpu="1"):
     ],
     ids=["unknown", "no-operator", "no-capacity", "kept-nodes", "switchover", "single-instance"],
 )
-def test_an_optimum_is_conditional_if_an_operators_budget_could_change_it(plan, objects, conditional):
+def test_optimum_is_conditional_on_operator_managed_pdb(plan, objects, conditional):
     result = plan(cluster(node("n1", cpu="4"), node("n2", cpu="4"), *objects))
     headline = " ".join(rendered(result.report()).split())
     assert ("; conditional: PDB shop/keep is closed, but the operator of" in headline) == conditional
@@ -339,7 +345,7 @@ def test_the_budget_of_an_unknown_operator_makes_the_verdict_conditional():
         ("v1", "ConfigMap/parent", "impossible"),
     ],
 )
-def test_an_unknown_operator_of_the_workload_makes_the_verdict_conditional(kind, api_version, owner, verdict):
+def test_unknown_workload_operator_makes_verdict_conditional(kind, api_version, owner, verdict):
     items = [owned(workload(kind, "db"), api_version, owner)]
     if kind == "Deployment":
         items.append(workload(kind := "ReplicaSet", "db", owner="Deployment/db"))
@@ -356,7 +362,7 @@ def test_an_unknown_operator_of_the_workload_makes_the_verdict_conditional(kind,
         (1, True, True, "become ready"),
     ],
 )
-def test_only_its_own_budget_makes_an_unready_replica_prevent_an_outage(minimum, shared, outage, assumed):
+def test_unready_replica_prevents_outage_only_under_own_pdb(minimum, shared, outage, assumed):
     pods = [pod("web-0", "n1", "ReplicaSet/web"), unready(pod("web-1", "n1", "ReplicaSet/web"))]
     others = [pod("api", "n2", "ReplicaSet/api")] * shared
     answer = drain(*pods, *others, *([] if minimum is None else [budget(minAvailable=minimum)]))
@@ -376,8 +382,8 @@ def test_an_unready_predecessor_stays_unready_under_a_budget_too():
 def test_one_pod_of_a_kueue_job_moves_alone():
     labels, annotations = {ecosystem.KUEUE + "podset": "main"}, {ecosystem.KUEUE + "workload": "acme"}
     pods = ecosystem.pods("render", 2, labels, annotations)
-    for item, home in zip(pods, ("a1x", "a1y"), strict=True):
-        item["spec"]["nodeName"] = home
+    for item, node_name in zip(pods, ("a1x", "a1y"), strict=True):
+        item["spec"]["nodeName"] = node_name
     queued = [*ecosystem.queue(), ecosystem.workload(ecosystem.pod_set(2))]
     snapshot = snapshot_of([*ecosystem.nodes(a1x=1, a1y=2), *queued, *pods])
     assert evicted(ks.drain(snapshot, ["a1x"], workers=1).answer) == ["render-0"]

@@ -1,4 +1,4 @@
-"""Drains of tiny clusters: what is possible, in how many moves, and the proof where it is not."""
+"""Drains of tiny clusters: verdicts, move counts and proofs of impossibility."""
 
 from dataclasses import dataclass, field
 
@@ -32,8 +32,8 @@ ONE_WEB = budget("web", allowed=1, app="web")
 
 
 @dataclass(frozen=True)
-class Row:
-    """A cluster, the drain, and what it comes to."""
+class DrainCase:
+    """A cluster, a drain and its expected result."""
 
     objects: tuple
     nodes: str
@@ -46,21 +46,21 @@ class Row:
     options: dict = field(default_factory=dict)
 
 
-ROWS = {
-    "an empty node is drained": Row((node("a"), node("b")), "a", "possible", by_name=True),
-    "two pods move together": Row((node("a"), node("b"), V, W), "a", "possible", 2, by_name=True),
-    "a budget lets one move after the other": Row(
+CASES = {
+    "an empty node is drained": DrainCase((node("a"), node("b")), "a", "possible", by_name=True),
+    "two pods move together": DrainCase((node("a"), node("b"), V, W), "a", "possible", 2, by_name=True),
+    "a budget lets one move after the other": DrainCase(
         (node("a"), node("b"), V, W, ONE_WEB), "a", "possible", 2, by_name=True
     ),
-    "a budget that allows nothing": Row(
+    "a budget that allows nothing": DrainCase(
         (node("a"), node("b"), V, budget("web", allowed=0, app="web")), "a", "impossible", kind="budget"
     ),
-    "no room": Row((node("a"), node("b", cpu="3"), V, W), "a", "impossible", kind="room"),
-    "no node is left": Row((node("a"), V), "a", "impossible", kind="room"),
-    "a pod without controller": Row(
+    "no room": DrainCase((node("a"), node("b", cpu="3"), V, W), "a", "impossible", kind="room"),
+    "no node is left": DrainCase((node("a"), V), "a", "impossible", kind="room"),
+    "a pod without controller": DrainCase(
         (node("a"), node("b"), pod("p").on("a")), "a", "impossible", kind="unmovable"
     ),
-    "a pod without controller is left": Row(
+    "a pod without controller is left": DrainCase(
         (node("a"), node("b"), pod("p").on("a"), V),
         "a",
         "possible",
@@ -68,16 +68,16 @@ ROWS = {
         by_name=True,
         options={"leave_unmovable": True},
     ),
-    "a daemon stays": Row(
+    "a daemon stays": DrainCase(
         (node("a"), node("b"), pod("p").owned("DaemonSet/log").on("a")), "a", "possible", by_name=True
     ),
-    "who makes room goes first, though not by name": Row(
+    "who makes room goes first, though not by name": DrainCase(
         (*ZONES, DB, DB.named("y").on("b").nodes("zone", "In", "3"), budget("db", allowed=1, app="db")),
         "a b",
         "possible",
         2,
     ),
-    "two that have to change places cannot": Row(
+    "two that have to change places cannot": DrainCase(
         (
             *(node("a", zone="1"), node("b", zone="2"), node("c", zone="1"), node("d", zone="2")),
             DB.nodes("zone", "In", "2"),
@@ -88,7 +88,7 @@ ROWS = {
         "impossible",
         kind="order",
     ),
-    "two that have to change places do so together": Row(
+    "two that have to change places do so together": DrainCase(
         (
             *(node("a", zone="1"), node("b", zone="2"), node("c", zone="1"), node("d", zone="2")),
             DB.nodes("zone", "In", "2"),
@@ -100,7 +100,7 @@ ROWS = {
         2,
         by_name=True,
     ),
-    "large pods first, though not by name": Row(
+    "large pods first, though not by name": DrainCase(
         (
             *(node("a"), node("b", cpu="2"), node("c", cpu="3")),
             pod("1").owned().req(cpu="2").on("a"),
@@ -111,10 +111,10 @@ ROWS = {
         2,
         by_name=False,
     ),
-    "rolling through a cluster with one node's room": Row(
+    "rolling through a cluster with one node's room": DrainCase(
         (node("a"), node("b"), V, V.named("w").on("b")), "a b", "possible", 3, rolling=1, by_name=True
     ),
-    "rolling where a pod waits for its node": Row(
+    "rolling where a pod waits for its node": DrainCase(
         (node("a"), node("b"), V.req(cpu="3"), W.req(cpu="3").on("b")),
         "a b",
         "possible",
@@ -123,7 +123,7 @@ ROWS = {
         rolling=1,
         by_name=True,
     ),
-    "rolling where only one may wait": Row(
+    "rolling where only one may wait": DrainCase(
         (
             *(node("a"), node("b"), ONE_WEB),
             *(V.named(f"v{k}").on(where) for k, where in enumerate("aabb")),
@@ -133,7 +133,7 @@ ROWS = {
         rolling=1,
         kind="room",
     ),
-    "rolling over a node that is cordoned": Row(
+    "rolling over a node that is cordoned": DrainCase(
         (node("a").cordoned(), node("b"), V, V.named("w").on("b")),
         "a b",
         "possible",
@@ -141,14 +141,14 @@ ROWS = {
         rolling=1,
         by_name=True,
     ),
-    "who terminates leaves first": Row(
+    "who terminates leaves first": DrainCase(
         (node("a"), node("b"), V.req(cpu="3"), pod("t").req(cpu="3").on("b").terminating()),
         "a",
         "possible",
         1,
         by_name=True,
     ),
-    "who terminates takes nothing from a proof": Row(
+    "who terminates takes nothing from a proof": DrainCase(
         (
             *(node("a", zone="1"), node("b", zone="2"), node("c", zone="1"), node("d", zone="2")),
             DB.nodes("zone", "In", "2"),
@@ -160,7 +160,7 @@ ROWS = {
         "impossible",
         kind="order",
     ),
-    "who terminates may be what another one asks to be beside": Row(
+    "who terminates may be what another one asks to be beside": DrainCase(
         (
             *(node("a", zone="1"), node("b", zone="2")),
             V.affinity("zone", {"app": "t"}),
@@ -169,61 +169,61 @@ ROWS = {
         "a",
         "undecided",
     ),
-    "nodes that are cordoned take no pods": Row(
+    "nodes that are cordoned take no pods": DrainCase(
         (node("a"), node("b").cordoned(), V), "a", "impossible", kind="room"
     ),
 }
 
 
-def answer(row):
-    wanted = DrainOptions(rolling=row.rolling, **row.options)
-    return drain(cluster(*row.objects), row.nodes.split(), wanted, SEARCH)
+def run_drain(case):
+    options = DrainOptions(rolling=case.rolling, **case.options)
+    return drain(cluster(*case.objects), case.nodes.split(), options, SEARCH)
 
 
-@pytest.mark.parametrize("row", ROWS.values(), ids=ROWS)
-def test_what_a_drain_comes_to(row):
-    found = answer(row)
+@pytest.mark.parametrize("row", CASES.values(), ids=CASES)
+def test_drain_gives_expected_verdict_and_moves(row):
+    found = run_drain(row)
     assert (found.verdict, found.moves, found.waits) == (row.verdict, row.moves, row.waits)
     assert {each.kind for each in found.obstacles} == ({row.kind} if row.kind else set())
     assert found.in_name_order.finished == row.by_name
     assert found.stats.verified == (row.verdict == "possible")
 
 
-def test_stages_and_batches_say_what_the_steps_do():
-    found = answer(ROWS["rolling through a cluster with one node's room"])
-    told = [(move.pod, move.target) for s in found.stages for b in s.batches for move in b.moves]
+def test_stages_and_batches_match_steps():
+    found = run_drain(CASES["rolling through a cluster with one node's room"])
+    moves = [(move.pod, move.target) for s in found.stages for b in s.batches for move in b.moves]
     bound = [(step.bind, step.node) for step in found.steps if step.bind]
-    assert [target for _, target in told] == [node for _, node in bound]
+    assert [target for _, target in moves] == [node for _, node in bound]
     assert [stage.nodes for stage in found.stages] == [("a",), ("b",)]
 
 
 def test_a_replacement_that_moves_again_keeps_its_name():
-    found = answer(ROWS["rolling through a cluster with one node's room"])
+    found = run_drain(CASES["rolling through a cluster with one node's room"])
     moved = [(move.pod, move.replacement) for s in found.stages for b in s.batches for move in b.moves]
     assert ("default/v", "default/v-moved") in moved
     assert ("default/v-moved", "default/v-moved") in moved
 
 
-def test_the_sum_of_a_lack_of_room_can_be_added_up():
-    [found] = answer(ROWS["no room"]).obstacles
-    assert (found.needed, found.shortage.resource, found.shortage.asked, found.shortage.free) == (
+def test_capacity_obstacle_reports_shortage():
+    [obstacle] = run_drain(CASES["no room"]).obstacles
+    assert (obstacle.needed, obstacle.shortage.resource, obstacle.shortage.asked, obstacle.shortage.free) == (
         2,
         "pods",
         2,
         1,
     )
-    assert found.shortage.nodes == ("b",)
+    assert obstacle.shortage.nodes == ("b",)
     pods = [pod(f"p{k}").owned().req(cpu=cpu).on("a") for k, cpu in enumerate(["2", "1500m", "1"])]
-    [found] = drain(cluster(node("a", cpu="9"), node("b"), *pods), ["a"], DrainOptions(), SEARCH).obstacles
-    assert found.shortage == Shortage(resource="cpu", asked=4500, free=4000, nodes=("b",))
+    [obstacle] = drain(cluster(node("a", cpu="9"), node("b"), *pods), ["a"], DrainOptions(), SEARCH).obstacles
+    assert obstacle.shortage == Shortage(resource="cpu", asked=4500, free=4000, nodes=("b",))
 
 
-def test_a_lack_of_room_that_no_sum_shows_is_proven_by_the_search():
+def test_fragmented_capacity_is_proven_by_search():
     pods = [pod(f"p{k}").owned().req(cpu=cpu).on("a") for k, cpu in enumerate(["2500m", "2", "1500m"])]
     snapshot = cluster(node("a", cpu="9"), node("b", cpu="3"), node("c", cpu="3"), *pods)
-    found = drain(snapshot, ["a"], DrainOptions(), SEARCH)
-    assert found.verdict == "impossible"
-    assert [(each.kind, each.fit, each.needed, each.shortage) for each in found.obstacles] == [
+    answer = drain(snapshot, ["a"], DrainOptions(), SEARCH)
+    assert answer.verdict == "impossible"
+    assert [(each.kind, each.fit, each.needed, each.shortage) for each in answer.obstacles] == [
         ("room", 2, 3, None)
     ]
 
@@ -235,47 +235,47 @@ def test_a_lack_of_room_that_no_sum_shows_is_proven_by_the_search():
         pytest.param("1", {"budget", "room"}, None, id="there is no room either"),
     ],
 )
-def test_it_is_told_what_the_drain_comes_to_once_its_budgets_are_open(room, kinds, once_open):
+def test_answer_gives_verdict_once_pdbs_allow_disruption(room, kinds, once_open):
     snapshot = cluster(node("a"), node("b", cpu=room), V, W, budget("web", allowed=0, app="web"))
-    found = drain(snapshot, ["a"], DrainOptions(), SEARCH)
-    assert {each.kind for each in found.obstacles} == kinds
-    assert found.once_open == once_open
+    answer = drain(snapshot, ["a"], DrainOptions(), SEARCH)
+    assert {each.kind for each in answer.obstacles} == kinds
+    assert answer.once_open == once_open
 
 
-def test_a_budget_without_a_way_says_what_opens_it():
+def test_blocking_pdb_lists_remedies():
     text = {"minAvailable": 1, "selector": {"matchLabels": {"app": "web"}}}
-    keeper = PodDisruptionBudget.model_validate({"metadata": {"name": "web"}, "spec": text})
-    before = cluster(node("a"), node("b"), V, keeper)
-    [found] = drain(with_recounted_budgets(cluster(), before), ["a"], DrainOptions(), SEARCH).obstacles
-    assert [each.words for each in found.remedies] == ["minAvailable 0", "2 replicas"]
+    pdb = PodDisruptionBudget.model_validate({"metadata": {"name": "web"}, "spec": text})
+    before = cluster(node("a"), node("b"), V, pdb)
+    [obstacle] = drain(with_recounted_budgets(cluster(), before), ["a"], DrainOptions(), SEARCH).obstacles
+    assert [each.words for each in obstacle.remedies] == ["minAvailable 0", "2 replicas"]
 
 
 def test_a_bound_volume_keeps_its_pod_in_the_zone():
     disk = volume("d", zones=["1"], to="data")
-    held = volume_claim("data", to="d", complete=True, phase="Bound")
+    bound_claim = volume_claim("data", to="d", complete=True, phase="Bound")
     keeper = pod("p").owned().claim("data").on("a")
-    near = (node("a", zone="1"), node("b", zone="2"), disk, held, keeper)
+    near = (node("a", zone="1"), node("b", zone="2"), disk, bound_claim, keeper)
     assert drain(cluster(*near), ["a"], DrainOptions(), SEARCH).verdict == "impossible"
     assert drain(cluster(*near, node("c", zone="1")), ["a"], DrainOptions(), SEARCH).verdict == "possible"
 
 
 @pytest.mark.parametrize("where, verdict", [("b", "possible"), ("z", "impossible")])
-def test_devices_are_allocated_anew(where, verdict):
-    mine = claim("p-gpu", owner="p", has=[("r", "a", "g")], at="a", users=["p"])
-    objects = (node("a"), node("b"), device_class(), template("t"), mine, slice_on("a", gpu("g")))
-    there = slice_on(where, gpu("g"))
-    found = drain(
-        cluster(*objects, there, user("p", made=[("e", "p-gpu")]).owned().on("a")),
+def test_devices_are_reallocated_on_target(where, verdict):
+    pod_claim = claim("p-gpu", owner="p", has=[("r", "a", "g")], at="a", users=["p"])
+    objects = (node("a"), node("b"), device_class(), template("t"), pod_claim, slice_on("a", gpu("g")))
+    target_slice = slice_on(where, gpu("g"))
+    answer = drain(
+        cluster(*objects, target_slice, user("p", made=[("e", "p-gpu")]).owned().on("a")),
         ["a"],
         DrainOptions(),
         SEARCH,
     )
-    assert found.verdict == verdict
+    assert answer.verdict == verdict
 
 
-def test_a_search_that_gives_up_decides_nothing():
-    row = ROWS["two that have to change places cannot"]
-    task = task_of(cluster(*row.objects), row.nodes.split(), DrainOptions(), ignore_progress)
+def test_search_at_effort_limit_is_undecided():
+    case = CASES["two that have to change places cannot"]
+    task = task_of(cluster(*case.objects), case.nodes.split(), DrainOptions(), ignore_progress)
     assert EveryOrder(task).run().verdict is Verdict.NONE_EXISTS
     assert EveryOrder(task, effort=1).run().verdict is Verdict.LIMIT_REACHED
 
@@ -301,23 +301,23 @@ TWO = (node("a"), node("b"), node("c"), V)
         pytest.param(1, "c0 m l u0 b0 c1 u1", None, id="a pod waits for its node"),
     ],
 )
-def test_the_check_of_a_drain(rolling, steps, fault):
+def test_drain_check_reports_invalid_steps(rolling, steps, fault):
     nodes = ["a", "b"] if rolling else ["a"]
     task = task_of(cluster(*TWO), nodes, DrainOptions(rolling=rolling), ignore_progress)
     index = task.moving.cluster.pod_index
     v, new = index["default/v"], index["default/v-moved"]
-    made = {
+    constructors = {
         "m": lambda n: Mark(v),
         "l": lambda n: Leave(v),
         "b": lambda n: Bind(new, n),
         "c": Cordon,
         "u": Uncordon,
     }
-    changes = [made[word[0]](int(word[1:] or 0)) for word in steps.split()]
+    changes = [constructors[word[0]](int(word[1:] or 0)) for word in steps.split()]
     if fault is None:
         check_drained(task, changes, ignore_progress)
         return
-    assert any(fault in told for told in drain_errors(task, changes))
+    assert any(fault in message for message in drain_errors(task, changes))
     with pytest.raises(ReplayFailure):
         check_drained(task, changes, ignore_progress)
 

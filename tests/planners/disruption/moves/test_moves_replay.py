@@ -1,4 +1,4 @@
-"""The check of moves: every way in which an order can be wrong is told, and right ones pass."""
+"""The replay of moves accepts valid sequences and reports each kind of error."""
 
 import pytest
 from support.builders.core import budget, group, node, pod
@@ -63,12 +63,12 @@ BAD = {
 
 
 @pytest.mark.parametrize("text", GOOD.values(), ids=GOOD)
-def test_what_holds(text):
+def test_valid_moves_replay(text):
     replay(moving_of(*ROUND), steps(text))
 
 
 @pytest.mark.parametrize("text, fault", BAD.values(), ids=BAD)
-def test_what_does_not(text, fault):
+def test_invalid_moves_fail_replay(text, fault):
     with pytest.raises(ReplayFailure) as caught:
         replay(moving_of(*ROUND), steps(text))
     assert f"the moves fail their replay: {fault}" in str(caught.value)
@@ -83,12 +83,12 @@ def test_what_does_not(text, fault):
         MoveStep(mark="default/v", node="b"),
     ],
 )
-def test_a_step_says_one_thing(step):
+def test_step_needs_exactly_one_action(step):
     with pytest.raises(ReplayFailure, match="step 0 must specify exactly one action"):
         replay(moving_of(*ROUND), [step])
 
 
-def test_the_end_is_where_the_pods_are():
+def test_replay_returns_final_placement():
     moving = moving_of(*ROUND)
     end = replay(moving, steps("mark v, leave v, bind v' b"))
     index = moving.cluster.pod_index
@@ -96,7 +96,7 @@ def test_the_end_is_where_the_pods_are():
     assert end.node_of[index["default/v-moved"]] == moving.cluster.node_index["b"]
 
 
-def test_who_terminates_may_leave_without_a_mark_and_is_not_replaced():
+def test_terminating_pod_leaves_unmarked_and_is_not_replaced():
     full = (node("a"), node("b"), V.req(cpu="3"), pod("t").req(cpu="3").on("b").terminating())
     replay(moving_of(*full), steps("leave t, mark v, leave v, bind v' b"))
     with pytest.raises(ReplayFailure, match="Insufficient cpu"):
@@ -105,12 +105,12 @@ def test_who_terminates_may_leave_without_a_mark_and_is_not_replaced():
         replay(moving_of(*full), steps("leave t, leave t"))
 
 
-def test_a_node_may_be_closed_from_the_start():
+def test_initially_cordoned_node_rejects_binding():
     with pytest.raises(ReplayFailure, match="to b, which is not accepting pods"):
         replay(moving_of(*ROUND), steps("mark v, leave v, bind v' b"), closed=["b"])
 
 
-def test_an_unhealthy_pod_may_leave_without_charge():
+def test_always_allow_evicts_unhealthy_pod_despite_pdb():
     def checked(**spec):
         web = budget("web", allowed=0, app="web").build()
         web = web.model_copy(update={"spec": web.spec.model_copy(update=spec)})
@@ -131,10 +131,10 @@ def test_a_member_stays_in_the_rack_of_its_group():
         replay(moving, steps("mark v, leave v, bind v' c"))
 
 
-def test_devices_move_along():
-    mine = claim("p-gpu", owner="p", has=[("r", "a", "g")], at="a", users=["p"])
+def test_moved_pod_gets_devices_on_target():
+    pod_claim = claim("p-gpu", owner="p", has=[("r", "a", "g")], at="a", users=["p"])
     moving = moving_of(
-        *(node("a"), node("b"), node("c"), device_class(), template("t"), mine),
+        *(node("a"), node("b"), node("c"), device_class(), template("t"), pod_claim),
         *(slice_on("a", gpu("g")), slice_on("b", gpu("g"))),
         user("p", made=[("e", "p-gpu")]).owned().on("a"),
     )

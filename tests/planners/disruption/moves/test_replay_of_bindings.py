@@ -1,4 +1,4 @@
-"""Moves may go with bindings of pods that wait: the replay takes them where it is told to, and no others."""
+"""The replay of moves accepts bindings of pending pods only with `admit`."""
 
 import pytest
 from support.builders.core import group, node, pod
@@ -26,7 +26,7 @@ ROUND = (
         pytest.param("bind m b, bind n b", id="a gang, whole in the end"),
     ],
 )
-def test_pods_that_wait_are_bound(text):
+def test_pending_pods_are_bound_with_admit(text):
     replay(moving_of(*ROUND), steps(text), admit=True)
 
 
@@ -42,7 +42,7 @@ def test_pods_that_wait_are_bound(text):
         pytest.param("bind m b", True, "gang default/g has only 1 of 2 members", id="a part of a gang"),
     ],
 )
-def test_what_does_not_hold(text, admit, fault):
+def test_invalid_binding_fails_replay(text, admit, fault):
     with pytest.raises(ReplayFailure) as caught:
         replay(moving_of(*ROUND), steps(text), admit=admit)
     assert fault in str(caught.value)

@@ -1,4 +1,4 @@
-"""An order of moves whose targets are given."""
+"""Ordering moves whose targets are given."""
 
 import pytest
 from support.builders.core import budget, node, pod
@@ -17,17 +17,17 @@ X = pod("x").label(app="db").owned().anti("zone").on("a")
 Y = X.named("y").on("b")
 
 
-def ordered(moving, effort=2_000, **where):
-    found = sequence(moving, State.initial(moving.cluster), targets(moving, **where), effort=effort)
-    if found.changes is not None:
-        run = follow(moving, found.changes)
+def find_order(moving, effort=2_000, **target_nodes):
+    ordering = sequence(moving, State.initial(moving.cluster), targets(moving, **target_nodes), effort=effort)
+    if ordering.changes is not None:
+        run = follow(moving, ordering.changes)
         assert not run.fault
-        assert (run.end.node_of == found.state.node_of).all()
-    return found
+        assert (run.end.node_of == ordering.state.node_of).all()
+    return ordering
 
 
-def words(moving, found):
-    return None if found.changes is None else ", ".join(format_moves(moving.cluster, found.changes))
+def format_order(moving, ordering):
+    return None if ordering.changes is None else ", ".join(format_moves(moving.cluster, ordering.changes))
 
 
 @pytest.mark.parametrize(
@@ -46,44 +46,50 @@ def words(moving, found):
         pytest.param(0, None, id="none where it allows none, and that is proven"),
     ],
 )
-def test_batches_are_what_budgets_allow(allowed, order):
+def test_batch_size_follows_pdb(allowed, order):
     moving = moving_of(node("a"), node("b"), V, W, budget("web", allowed=allowed, app="web"))
-    found = ordered(moving, v="b", w="b")
-    assert words(moving, found) == order
-    assert found.proven == (order is None)
+    ordering = find_order(moving, v="b", w="b")
+    assert format_order(moving, ordering) == order
+    assert ordering.proven == (order is None)
 
 
-def test_who_makes_room_goes_first():
+def test_pod_that_frees_target_moves_first():
     moving = moving_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
-    found = ordered(moving, x="b", y="c")
-    assert words(moving, found) == "mark y, leave y, bind y-moved c, mark x, leave x, bind x-moved b"
+    ordering = find_order(moving, x="b", y="c")
+    assert (
+        format_order(moving, ordering) == "mark y, leave y, bind y-moved c, mark x, leave x, bind x-moved b"
+    )
 
 
-def test_two_that_change_places_leave_together():
+def test_swapping_pods_leave_together():
     moving = moving_of(*ZONES, X, Y, budget("db", allowed=2, app="db"))
-    found = ordered(moving, x="b", y="a")
-    assert words(moving, found) == "mark x, leave x, mark y, leave y, bind x-moved b, bind y-moved a"
+    ordering = find_order(moving, x="b", y="a")
+    assert (
+        format_order(moving, ordering) == "mark x, leave x, mark y, leave y, bind x-moved b, bind y-moved a"
+    )
 
 
-def test_two_that_change_places_cannot_one_by_one():
+def test_swap_is_impossible_one_pod_at_a_time():
     moving = moving_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
-    assert ordered(moving, x="b", y="a").changes is None
-    assert ordered(moving, x="b", y="a").proven
+    assert find_order(moving, x="b", y="a").changes is None
+    assert find_order(moving, x="b", y="a").proven
 
 
-def test_a_search_that_gives_up_proves_nothing():
+def test_search_at_effort_limit_proves_nothing():
     moving = moving_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
-    found = ordered(moving, x="b", y="a", effort=1)
-    assert found.changes is None
-    assert not found.proven
+    ordering = find_order(moving, x="b", y="a", effort=1)
+    assert ordering.changes is None
+    assert not ordering.proven
 
 
-def test_a_pod_that_needs_another_comes_while_it_is_there():
-    """Two pods that must be beside a third one of the zone, which is moved away: they come first."""
+def test_pod_moves_before_its_affinity_target_leaves():
+    """A pod with affinity to another pod moves before that pod leaves the zone."""
     friend = pod("f").label(app="friend").owned().on("a")
     guest = pod("g").owned().affinity("zone", {"app": "friend"}).req(cpu="1").on("c")
     moving = moving_of(
         node("a", zone="1"), node("b", zone="1"), node("c", zone="1"), node("d"), friend, guest
     )
-    found = ordered(moving, f="d", g="b")
-    assert words(moving, found) == "mark g, leave g, bind g-moved b, mark f, leave f, bind f-moved d"
+    ordering = find_order(moving, f="d", g="b")
+    assert (
+        format_order(moving, ordering) == "mark g, leave g, bind g-moved b, mark f, leave f, bind f-moved d"
+    )

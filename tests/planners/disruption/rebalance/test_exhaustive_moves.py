@@ -1,4 +1,4 @@
-"""The best moves of tiny rounds are those of an exhaustive search, and so is every point of the front."""
+"""Optimal moves and Pareto fronts of tiny rounds match exhaustive search."""
 
 from random import Random
 
@@ -27,50 +27,50 @@ ROUNDS = [
 ]
 
 
-def drawn(seed, goal):
-    """A round with what is asked of it: every third one limits the moves, every other one counts memory."""
-    wishes = MoveRequest(goal=goal, most=None if seed % 3 else 1, memory=seed % 2 == 0)
-    return moves_round(seed, waiting=goal == "admit"), wishes
+def random_case(seed, goal):
+    """Return a round and a request; every third seed limits moves, every second counts memory."""
+    request = MoveRequest(goal=goal, most=None if seed % 3 else 1, memory=seed % 2 == 0)
+    return moves_round(seed, waiting=goal == "admit"), request
 
 
 def costs(tiers):
     return tuple(-tier.value if tier.sense == "max" else tier.value for tier in tiers)
 
 
-def exhaustive(snapshot, wishes, most=None):
-    found = move_round(snapshot, wishes)
-    most = wishes.most if most is None else most
-    successors = found.mobility.successors
-    return best_moves(found.cluster, successors, wishes.goal, most=most, memory=wishes.memory).costs
+def optimal_costs(snapshot, request, max_moves=None):
+    round_ = move_round(snapshot, request)
+    max_moves = request.most if max_moves is None else max_moves
+    successors = round_.mobility.successors
+    return best_moves(round_.cluster, successors, request.goal, most=max_moves, memory=request.memory).costs
 
 
 @pytest.mark.parametrize("goal, seed", ROUNDS)
-def test_the_moves_are_those_of_the_exhaustive_search(goal, seed):
-    snapshot, wishes = drawn(seed, goal)
-    found = rebalance(snapshot, wishes, OPTIONS)
-    assert found.optimal.proven
-    assert costs(found.optimal.tiers) == exhaustive(snapshot, wishes)
-    assert costs(found.optimal.tiers) <= costs(found.heuristic.tiers)
+def test_moves_match_exhaustive_search(goal, seed):
+    snapshot, request = random_case(seed, goal)
+    answer = rebalance(snapshot, request, OPTIONS)
+    assert answer.optimal.proven
+    assert costs(answer.optimal.tiers) == optimal_costs(snapshot, request)
+    assert costs(answer.optimal.tiers) <= costs(answer.heuristic.tiers)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("goal", ["admit", "free-nodes"])
-def test_so_they_are_in_many_rounds(goal):
+def test_moves_match_exhaustive_search_on_many_seeds(goal):
     for seed in range(15, few_or_all(60, 200)):
-        snapshot, wishes = drawn(seed, goal)
-        found = rebalance(snapshot, wishes, OPTIONS).optimal
-        assert found.proven, seed
-        assert costs(found.tiers) == exhaustive(snapshot, wishes), seed
+        snapshot, request = random_case(seed, goal)
+        plan = rebalance(snapshot, request, OPTIONS).optimal
+        assert plan.proven, seed
+        assert costs(plan.tiers) == optimal_costs(snapshot, request), seed
 
 
 @pytest.mark.parametrize("seed", range(1, 3))
 @pytest.mark.parametrize("goal", ["admit", "free-nodes"])
-def test_every_point_of_the_front_is_that_of_the_exhaustive_search(goal, seed):
-    snapshot, wishes = moves_round(seed, waiting=goal == "admit"), MoveRequest(goal=goal)
-    front = rebalance(snapshot, wishes, OPTIONS, frontier=True).front
+def test_front_matches_exhaustive_search(goal, seed):
+    snapshot, request = moves_round(seed, waiting=goal == "admit"), MoveRequest(goal=goal)
+    front = rebalance(snapshot, request, OPTIONS, frontier=True).front
     assert [point.max_moves for point in front] == list(range(len(front)))
     for point in front:
-        best = exhaustive(snapshot, wishes, point.max_moves)
+        best = optimal_costs(snapshot, request, point.max_moves)
         assert point.proven
         assert costs(point.tiers) == best[: len(point.tiers)]
         assert point.moves == best[len(point.tiers)]
@@ -79,16 +79,16 @@ def test_every_point_of_the_front_is_that_of_the_exhaustive_search(goal, seed):
 @pytest.mark.parametrize("seed", range(40, 46))
 @pytest.mark.parametrize("goal", ["admit", "free-nodes"])
 def test_the_front_of_a_large_round_is_bounded(goal, seed):
-    """There rules and relaxation take the place of a search for each number of moves."""
-    snapshot, wishes = moves_round(seed, waiting=goal == "admit"), MoveRequest(goal=goal)
-    found = move_round(snapshot, wishes)
-    problem = build_problem(found.cluster, mobility=found.mobility)
+    """In a large round, heuristics and the relaxation replace the search for each move count."""
+    snapshot, request = moves_round(seed, waiting=goal == "admit"), MoveRequest(goal=goal)
+    round_ = move_round(snapshot, request)
+    problem = build_problem(round_.cluster, mobility=round_.mobility)
     search = MoveSearch(problem, OPTIONS)
     search.run()
     search.state.decisions = search.state.params.small_model + 1
     points = front(problem, search, [search.state.incumbent.best], OPTIONS, Deadline.after(60))
     for point in points:
-        first, best = point.tiers[0], exhaustive(snapshot, wishes, point.max_moves)[0]
+        first, best = point.tiers[0], optimal_costs(snapshot, request, point.max_moves)[0]
         bound = -first.bound if first.sense == "max" else first.bound
         assert bound <= best <= costs(point.tiers)[0]
         assert point.moves <= point.max_moves
@@ -103,22 +103,24 @@ def test_the_front_of_a_large_round_is_bounded(goal, seed):
 )
 def test_the_aggregate_relaxation_bounds_every_plan(goal, seed):
     """The bounds of large rounds, each given the best values of the tiers above."""
-    snapshot, wishes = drawn(seed, goal)
-    found = move_round(snapshot, wishes)
-    problem = build_problem(found.cluster, mobility=found.mobility)
+    snapshot, request = random_case(seed, goal)
+    round_ = move_round(snapshot, request)
+    problem = build_problem(round_.cluster, mobility=round_.mobility)
     search = MoveSearch(problem, OPTIONS)
     search.run()
     best = search.state.incumbent
-    assert best.valuation.costs == exhaustive(snapshot, wishes)
+    assert best.valuation.costs == optimal_costs(snapshot, request)
     relaxation = MoveRelaxation(problem, search.state.names)
-    held, told = [], []
+    fixed_tiers, bounded_tiers = [], []
     for tier in best.valuation.tiers:
-        bound = relaxation.solve(tier.name, held, OPTIONS, NEVER).bound
+        bound = relaxation.solve(tier.name, fixed_tiers, OPTIONS, NEVER).bound
         if bound is not None:
-            best.add_bound(tier.name, bound, best.valuation.costs[: len(held)])  # raises if it is crossed
-            told.append(tier.name)
-        held.append((tier.name, tier.value))
-    assert told
+            best.add_bound(
+                tier.name, bound, best.valuation.costs[: len(fixed_tiers)]
+            )  # raises if it is crossed
+            bounded_tiers.append(tier.name)
+        fixed_tiers.append((tier.name, tier.value))
+    assert bounded_tiers
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(8, 150)))
@@ -134,10 +136,12 @@ def test_spread_floors_exclude_no_plan(seed):
         random.choice([plain, *[spread] * 5]).named(f"p{k}").on(f"n{random.randrange(3)}")
         for k in range(random.randint(3, 4))
     ]
-    snapshot, wishes = cluster(*nodes, *pods), MoveRequest(goal="free-nodes")
-    found = move_round(snapshot, wishes)
-    relaxation = MoveRelaxation(build_problem(found.cluster, mobility=found.mobility), ["freeNodes", "moves"])
-    assert relaxation.solve("freeNodes", (), OPTIONS, NEVER).bound >= -exhaustive(snapshot, wishes)[0]
+    snapshot, request = cluster(*nodes, *pods), MoveRequest(goal="free-nodes")
+    round_ = move_round(snapshot, request)
+    relaxation = MoveRelaxation(
+        build_problem(round_.cluster, mobility=round_.mobility), ["freeNodes", "moves"]
+    )
+    assert relaxation.solve("freeNodes", (), OPTIONS, NEVER).bound >= -optimal_costs(snapshot, request)[0]
 
 
 @pytest.mark.slow
@@ -145,9 +149,9 @@ def test_spread_floors_exclude_no_plan(seed):
 @pytest.mark.parametrize("seed", range(few_or_all(25, 300)))
 def test_the_node_relaxation_and_its_dives_respect_the_exhaustive_optimum(goal, seed):
     compile_all()
-    snapshot, wishes = drawn(seed, goal)
-    found = move_round(snapshot, wishes)
-    problem, best = build_problem(found.cluster, mobility=found.mobility), exhaustive(snapshot, wishes)
+    snapshot, request = random_case(seed, goal)
+    round_ = move_round(snapshot, request)
+    problem, best = build_problem(round_.cluster, mobility=round_.mobility), optimal_costs(snapshot, request)
     exact = MoveSearch(problem, OPTIONS)
     exact.run()
     state = MoveSearch(problem, OPTIONS, params=SearchParams(small_model=-1)).state
@@ -166,9 +170,9 @@ def test_the_node_relaxation_and_its_dives_respect_the_exhaustive_optimum(goal, 
 @pytest.mark.parametrize("seed", range(few_or_all(12, 200)))
 def test_no_bound_excludes_a_plan_with_devices_or_gangs(seed, small_model):
     """Without small models, the aggregate and node relaxations take part."""
-    snapshot, wishes = moves_round_with_devices(seed), MoveRequest(goal="admit")
-    found = move_round(snapshot, wishes)
-    problem, best = build_problem(found.cluster, mobility=found.mobility), exhaustive(snapshot, wishes)
+    snapshot, request = moves_round_with_devices(seed), MoveRequest(goal="admit")
+    round_ = move_round(snapshot, request)
+    problem, best = build_problem(round_.cluster, mobility=round_.mobility), optimal_costs(snapshot, request)
     options = SolveOptions(time_limit=1.5, workers=1)
     search = MoveSearch(problem, options, params=SearchParams(small_model=small_model))
     search.run()

@@ -17,20 +17,24 @@ from kubestow.solver.deadline import Deadline
 from kubestow.solver.options import SolveOptions
 
 
-def search(snapshot, **wishes):
+def search(snapshot, **request_options):
     """Return the free nodes and the moves of a replayed plan, and the bound on free nodes."""
-    round_ = move_round(snapshot, MoveRequest(goal="free-nodes", **wishes))
-    problem, until = build_problem(round_.cluster, mobility=round_.mobility), Deadline.after(600)
+    round_ = move_round(snapshot, MoveRequest(goal="free-nodes", **request_options))
+    problem, deadline = build_problem(round_.cluster, mobility=round_.mobility), Deadline.after(600)
     if not problem.classes:
         pytest.skip("no pod can move")
     relaxation = MoveRelaxation(problem, ["freeNodes", "moves"])
-    found = FreeingSearch(problem, relaxation, 0, until)
-    found.selection.improve(8, until, displace=True)
-    moves = found.plan(until)
+    freeing = FreeingSearch(problem, relaxation, 0, deadline)
+    freeing.selection.improve(8, deadline, displace=True)
+    moves = freeing.plan(deadline)
     assert not replay_error(problem, moves)
     outcome, end = outcome_of(problem, moves)
     free = free_nodes(round_.cluster, round_.mobility, end).sum()
-    return free, len(outcome.victims), relaxation.solve("freeNodes", (), SolveOptions(workers=1), until).bound
+    return (
+        free,
+        len(outcome.victims),
+        relaxation.solve("freeNodes", (), SolveOptions(workers=1), deadline).bound,
+    )
 
 
 def loaded(*loads, template=None):
@@ -83,8 +87,8 @@ def test_the_bound_counts_anti_affinity():
 @pytest.mark.parametrize("skew, free", [(1, 2), (2, 4)])
 def test_the_bound_counts_hostname_spread(skew, free):
     web = pod("p").label(app="x").spread("hostname", select={"app": "x"}, max_skew=skew)
-    found = search(loaded(*"1111", "", "", template=web))
-    assert (found[0], found[2]) == (free, free)
+    counts = search(loaded(*"1111", "", "", template=web))
+    assert (counts[0], counts[2]) == (free, free)
 
 
 def test_pods_follow_their_affinity_target_to_its_new_node():
@@ -102,7 +106,7 @@ def test_many_pods_are_packed_exactly_by_the_compiled_repair():
 
 @pytest.mark.parametrize("seed", range(few_or_all(20, 600)))
 def test_plans_replay_and_respect_the_limit_and_the_bound(seed):
-    most, waiting = 99 if seed % 3 else 1, seed % 2 == 0
-    free, moves, bound = search(moves_round(seed, waiting=waiting), most=most, waiting=waiting)
+    max_moves, waiting = 99 if seed % 3 else 1, seed % 2 == 0
+    free, moves, bound = search(moves_round(seed, waiting=waiting), most=max_moves, waiting=waiting)
     assert free <= bound
-    assert moves <= most
+    assert moves <= max_moves

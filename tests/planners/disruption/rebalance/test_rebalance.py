@@ -1,4 +1,4 @@
-"""What moves gain: who moves, in how many batches, and what keeps a pod or a node."""
+"""Rebalancing: which pods move, in how many batches, and what prevents a move."""
 
 import pytest
 from support.builders.core import budget, cluster, group, node, pod
@@ -16,18 +16,20 @@ BIG = pod("big").req(cpu="4")
 NODES = (node("a", cpu="4"), node("b", cpu="4"), node("c", cpu="4"))
 
 
-def moved(*objects, goal="admit", most=None, memory=False, price="", frontier=False, seconds=60, **options):
-    wishes = MoveRequest(goal=goal, most=most, memory=memory, price=price, options=MoveOptions(**options))
+def run_rebalance(
+    *objects, goal="admit", most=None, memory=False, price="", frontier=False, seconds=60, **options
+):
+    request = MoveRequest(goal=goal, most=most, memory=memory, price=price, options=MoveOptions(**options))
     search = SolveOptions(time_limit=seconds, workers=1)
-    return rebalance(cluster(*objects), wishes, search, frontier=frontier)
+    return rebalance(cluster(*objects), request, search, frontier=frontier)
 
 
-def values(plan):
+def nonzero_tiers(plan):
     return {tier.name: tier.value for tier in plan.tiers if tier.value}
 
 
-def goes(found):
-    return {move.pod.partition("/")[2]: f"{move.source}-{move.target}" for move in found.optimal.moves}
+def routes(answer):
+    return {move.pod.partition("/")[2]: f"{move.source}-{move.target}" for move in answer.optimal.moves}
 
 
 HALF = (*NODES, WEB.on("a"), WEB.named("api").on("b"), WEB.named("db").req(cpu="2").on("c"))
@@ -80,11 +82,11 @@ HALF = (*NODES, WEB.on("a"), WEB.named("api").on("b"), WEB.named("db").req(cpu="
         ),
     ],
 )
-def test_pods_that_wait_get_in(objects, gain, batches):
-    found = moved(*objects)
-    assert found.optimal.proven
-    assert values(found.optimal) == gain
-    assert found.optimal.batches == batches
+def test_moves_admit_pending_pods(objects, gain, batches):
+    answer = run_rebalance(*objects)
+    assert answer.optimal.proven
+    assert nonzero_tiers(answer.optimal) == gain
+    assert answer.optimal.batches == batches
 
 
 FULL = (
@@ -107,13 +109,15 @@ FULL = (
         ),
     ],
 )
-def test_a_plan_has_an_order(extra, moves):
-    """The pod that waits wants p in its zone, on a node with room of another sort."""
-    waits = pod("w").req(cpu="0").affinity("zone", {"app": "p"}).select({"topology.kubernetes.io/zone": "y"})
-    found = moved(*FULL, waits, *extra)
-    assert found.optimal.proven
-    assert len(found.optimal.moves) == moves
-    assert len(found.optimal.bindings) == (moves > 0)
+def test_swap_needs_feasible_order(extra, moves):
+    """The pending pod needs p in its own zone, so p and q must swap nodes."""
+    pending = (
+        pod("w").req(cpu="0").affinity("zone", {"app": "p"}).select({"topology.kubernetes.io/zone": "y"})
+    )
+    answer = run_rebalance(*FULL, pending, *extra)
+    assert answer.optimal.proven
+    assert len(answer.optimal.moves) == moves
+    assert len(answer.optimal.bindings) == (moves > 0)
 
 
 @pytest.mark.parametrize(
@@ -149,29 +153,29 @@ def test_a_plan_has_an_order(extra, moves):
     ],
 )
 def test_nodes_are_emptied(objects, options, freed):
-    found = moved(*NODES, *objects, goal="free-nodes", **options)
-    assert found.optimal.proven
-    assert len(found.optimal.freed) == freed
+    answer = run_rebalance(*NODES, *objects, goal="free-nodes", **options)
+    assert answer.optimal.proven
+    assert len(answer.optimal.freed) == freed
 
 
-def test_one_node_at_a_time_blocks_itself():
+def test_heuristic_frees_fewer_nodes_than_optimum():
     """The first pod goes to the first node that takes it, which then cannot be emptied any more."""
-    found = moved(
+    answer = run_rebalance(
         *NODES, WEB.on("a"), WEB.named("api").on("b"), pod("own").req(cpu="1").on("c"), goal="free-nodes"
     )
-    assert (len(found.optimal.freed), len(found.heuristic.freed)) == (2, 1)
+    assert (len(answer.optimal.freed), len(answer.heuristic.freed)) == (2, 1)
 
 
-def priced(name, price):
+def priced_node(name, price):
     return node(name, cpu="4").label({"example.com/price": price})
 
 
-def test_the_dearest_node_goes_first():
-    nodes = priced("a", "0.10"), priced("b", "0.40"), priced("c", "0.125")
+def test_most_expensive_node_is_freed_first():
+    nodes = priced_node("a", "0.10"), priced_node("b", "0.40"), priced_node("c", "0.125")
     running = WEB.on("a"), WEB.named("api").req(cpu="3").on("b")
-    found = moved(*nodes, *running, goal="cheapest", price="example.com/price")
-    assert (found.price_unit, values(found.optimal)) == ("0.001", {"price": 100, "moves": 1})
-    assert goes(found) == {"api": "b-a"}
+    answer = run_rebalance(*nodes, *running, goal="cheapest", price="example.com/price")
+    assert (answer.price_unit, nonzero_tiers(answer.optimal)) == ("0.001", {"price": 100, "moves": 1})
+    assert routes(answer) == {"api": "b-a"}
 
 
 @pytest.mark.parametrize(
@@ -183,19 +187,19 @@ def test_the_dearest_node_goes_first():
         pytest.param("NaN", "'NaN' is not a price", id="no number"),
     ],
 )
-def test_a_price_is_told_in_one_line(price, words):
+def test_missing_or_invalid_price_raises(price, words):
     labelled = node("a") if price is None else node("a").label({"example.com/price": price})
     with pytest.raises(KubestowError, match=words):
-        moved(labelled, WEB.on("a"), goal="cheapest", price="example.com/price")
+        run_rebalance(labelled, WEB.on("a"), goal="cheapest", price="example.com/price")
 
 
 def test_least_memory_breaks_ties():
     """Either pod may make room; the smaller one does, whichever stands first."""
     nodes = node("a", cpu="2"), node("b", cpu="2"), node("c", cpu="1")
     heavy, light = WEB.req(memory="8Gi"), WEB.named("light").req(memory="1Gi")
-    found = moved(*nodes, heavy.on("a"), light.on("b"), pod("w").req(cpu="2"), memory=True)
-    assert goes(found) == {"light": "b-c"}
-    assert values(found.optimal)["movedMemory"] == 2**30
+    answer = run_rebalance(*nodes, heavy.on("a"), light.on("b"), pod("w").req(cpu="2"), memory=True)
+    assert routes(answer) == {"light": "b-c"}
+    assert nonzero_tiers(answer.optimal)["movedMemory"] == 2**30
 
 
 @pytest.mark.parametrize(
@@ -205,47 +209,47 @@ def test_least_memory_breaks_ties():
         pytest.param("pack", {"pack": 1}, id="all on one node, as they are"),
     ],
 )
-def test_preferences_are_goals(goal, gain):
+def test_spread_and_pack_goals_are_optimised(goal, gain):
     pods = (WEB.named(f"w{k}").on("a") for k in range(3))
-    found = moved(*NODES, *pods, goal=goal)
-    assert found.optimal.proven
-    assert values(found.optimal) == gain
+    answer = run_rebalance(*NODES, *pods, goal=goal)
+    assert answer.optimal.proven
+    assert nonzero_tiers(answer.optimal) == gain
 
 
 @pytest.mark.parametrize("seed", [19, 34])
-def test_claims_that_greedy_takes_devices_back_from_are_replayed(seed):
+def test_heuristic_deallocations_are_replayed(seed):
     """In these rounds kube-scheduler lets a pod in by deallocating a claim."""
-    found = rebalance(tiny_devices(seed), MoveRequest(goal="admit"), SolveOptions(time_limit=60, workers=1))
-    assert any(step.deallocate for step in found.heuristic.steps)
-    assert found.optimal.tiers[0].value >= found.heuristic.tiers[0].value
+    answer = rebalance(tiny_devices(seed), MoveRequest(goal="admit"), SolveOptions(time_limit=60, workers=1))
+    assert any(step.deallocate for step in answer.heuristic.steps)
+    assert answer.optimal.tiers[0].value >= answer.heuristic.tiers[0].value
 
 
-def test_out_of_time_the_plan_is_no_worse_than_the_rule_and_its_bounds_hold():
-    found = moved(*NODES, WEB.on("a"), WEB.named("api").on("b"), goal="free-nodes", seconds=1e-9)
+def test_timeout_is_no_worse_than_heuristic_with_valid_bounds():
+    answer = run_rebalance(*NODES, WEB.on("a"), WEB.named("api").on("b"), goal="free-nodes", seconds=1e-9)
     free, best = (
-        found.optimal.tiers[0],
-        moved(*NODES, WEB.on("a"), WEB.named("api").on("b"), goal="free-nodes"),
+        answer.optimal.tiers[0],
+        run_rebalance(*NODES, WEB.on("a"), WEB.named("api").on("b"), goal="free-nodes"),
     )
-    assert free.value >= found.heuristic.tiers[0].value
+    assert free.value >= answer.heuristic.tiers[0].value
     assert free.bound is None or free.bound >= best.optimal.tiers[0].value
 
 
 def test_the_front_is_monotone_and_ends_in_the_optimum():
-    found = moved(*HALF, BIG, BIG.named("two"), frontier=True)
-    gains = [point.tiers[0].value for point in found.front]
+    answer = run_rebalance(*HALF, BIG, BIG.named("two"), frontier=True)
+    gains = [point.tiers[0].value for point in answer.front]
     assert gains == [0, 1, 2]
-    assert [point.moves for point in found.front] == [0, 1, 2]
-    assert all(point.proven for point in found.front)
-    assert found.front[-1].tiers[0] == found.optimal.tiers[0]
+    assert [point.moves for point in answer.front] == [0, 1, 2]
+    assert all(point.proven for point in answer.front)
+    assert answer.front[-1].tiers[0] == answer.optimal.tiers[0]
 
 
-def test_nothing_to_do_is_an_answer():
-    found = moved(node("a"), goal="admit")
-    assert found.optimal.proven
-    assert not found.optimal.steps
+def test_empty_cluster_gives_proven_empty_plan():
+    answer = run_rebalance(node("a"), goal="admit")
+    assert answer.optimal.proven
+    assert not answer.optimal.steps
 
 
 def test_a_budget_with_an_empty_selector_covers_its_namespace():
     pods = [WEB.named(name).on(name) for name in "abc"]
-    best = moved(*NODES, *pods, budget("all", allowed=1), goal="free-nodes").optimal
-    assert (values(best), best.batches, best.proven) == ({"freeNodes": 2, "moves": 2}, 2, True)
+    best = run_rebalance(*NODES, *pods, budget("all", allowed=1), goal="free-nodes").optimal
+    assert (nonzero_tiers(best), best.batches, best.proven) == ({"freeNodes": 2, "moves": 2}, 2, True)

@@ -16,15 +16,15 @@ from kubestow.solver.options import SolveOptions
 OPTIONS = SolveOptions(time_limit=60, workers=1)
 
 
-def replicas(app, homes, *keys, **rule):
+def replicas(app, node_names, *keys, **rule):
     template = pod(app).label(app=app).owned().req(cpu="1")
     for key in keys:
         template = template.spread(key, select={"app": app}, **rule)
-    return [template.named(f"{app}-{k}").on(home) for k, home in enumerate(homes)]
+    return [template.named(f"{app}-{k}").on(node_name) for k, node_name in enumerate(node_names)]
 
 
-def repaired(*objects, **wishes):
-    answer = rebalance(cluster(*objects), MoveRequest(goal="skew", **wishes), OPTIONS)
+def repaired(*objects, **request_options):
+    answer = rebalance(cluster(*objects), MoveRequest(goal="skew", **request_options), OPTIONS)
     assert answer.optimal.proven
     return answer.heuristic.tiers[0].value, *(tier.value for tier in answer.optimal.tiers)
 
@@ -50,8 +50,8 @@ def test_one_move_serves_zone_and_node_constraints():
 @pytest.mark.slow
 def test_a_large_cluster_is_repaired_and_proven_without_a_model():
     nodes = [node(f"{zone}{k}", zone=zone, cpu="32") for zone in "abc" for k in range(20)]
-    homes = [[f"{zone}{(app + k) % 20}" for zone in "ab" for k in range(3)] for app in range(60)]
-    pods = [each for app in range(60) for each in replicas(f"app{app}", homes[app], "zone", "hostname")]
+    node_names = [[f"{zone}{(app + k) % 20}" for zone in "ab" for k in range(3)] for app in range(60)]
+    pods = [each for app in range(60) for each in replicas(f"app{app}", node_names[app], "zone", "hostname")]
     answer = rebalance(cluster(*nodes, *pods), MoveRequest(goal="skew"), OPTIONS)
     assert [(tier.value, tier.proven) for tier in answer.optimal.tiers] == [(0, True), (120, True)]
     assert answer.stats.variables == 0
@@ -65,14 +65,14 @@ def test_plan_and_bounds_agree_with_the_exhaustive_search(seed):
     pods = []
     for app, count in zip("xy", random.choice([(4, 0), (3, 1), (2, 2)]), strict=True):
         keys = random.choice([["zone"], ["hostname"], ["zone", "hostname"], []])
-        homes = [f"n{random.choice('0001')}" for _ in range(count)]
-        pods += replicas(app, homes, *keys, min_domains=random.choice([None, None, 3]))
+        node_names = [f"n{random.choice('0001')}" for _ in range(count)]
+        pods += replicas(app, node_names, *keys, min_domains=random.choice([None, None, 3]))
     if random.random() < 0.4:
         pods.append(pod("bare").label(app="x").on(f"n{random.randrange(3)}"))
-    snapshot, wishes = cluster(*nodes, *pods), MoveRequest(goal="skew", most=random.choice([None, None, 1]))
-    round_ = move_round(snapshot, wishes)
-    skew, moves = best_moves(round_.cluster, round_.mobility.successors, "skew", most=wishes.most).costs
-    assert repaired(*nodes, *pods, most=wishes.most)[1:] == (skew, moves)
+    snapshot, request = cluster(*nodes, *pods), MoveRequest(goal="skew", most=random.choice([None, None, 1]))
+    round_ = move_round(snapshot, request)
+    skew, moves = best_moves(round_.cluster, round_.mobility.successors, "skew", most=request.most).costs
+    assert repaired(*nodes, *pods, most=request.most)[1:] == (skew, moves)
     bounds = SkewBounds(build_problem(round_.cluster, mobility=round_.mobility))
     assert bounds.min_skew <= skew
     assert bounds.min_moves(skew) <= moves
