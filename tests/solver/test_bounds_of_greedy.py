@@ -1,4 +1,4 @@
-"""Bounds where greedy's outcome, though no plan, is better than every plan that was found."""
+"""Bounds when greedy's inadmissible outcome beats every plan found."""
 
 import pytest
 
@@ -46,7 +46,7 @@ def valuation(*values):
         ),
     ],
 )
-def test_what_is_merged(ours, theirs, bounds, expected):
-    mine = {name: (b, b == v) for (name, _), b, v in zip(NAMES, bounds, ours, strict=True)}
-    merged = _bounds_of_greedy(mine, valuation(*ours), valuation(*theirs))
+def test_bounds_are_relaxed_to_admit_greedy_outcome(ours, theirs, bounds, expected):
+    plan_bounds = {name: (b, b == v) for (name, _), b, v in zip(NAMES, bounds, ours, strict=True)}
+    merged = _bounds_of_greedy(plan_bounds, valuation(*ours), valuation(*theirs))
     assert [merged[name] for name, _ in NAMES] == expected

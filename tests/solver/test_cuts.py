@@ -1,4 +1,4 @@
-"""Lazy cuts exclude what has no order, and nothing that other evictions or newcomers would give one."""
+"""Lazy cuts exclude only solutions without a feasible order."""
 
 import pytest
 from support.assertions.plans import check_optimal
@@ -39,14 +39,14 @@ from support.builders.storage import bound, csi_node
         ),
     ],
 )
-def test_relief(objects, placed, evicted):
+def test_cut_keeps_plan_that_extra_eviction_makes_orderable(objects, placed, evicted):
     plan, _ = check_optimal(cluster(objects))
     assert {key.partition("/")[2] for key in plan.placed()} == placed
     assert {eviction.pod.partition("/")[2] for eviction in plan.evictions} == evicted
 
 
 def test_spread_constraints_that_differ_in_max_skew_need_no_cut(monkeypatch):
-    """Whoever comes third sees three pods; with a count for each maxSkew only a cut could tell the model."""
+    """The third pod counts three pods; separate counts per maxSkew would need a cut."""
 
     def add_nogood(*_):
         raise AssertionError("a solution without an order")

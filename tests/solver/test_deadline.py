@@ -1,4 +1,4 @@
-"""Where the time of a round ends in the middle of a step: a plan, its bounds, and what it says it took."""
+"""A deadline in the middle of a step still gives a plan, valid bounds and correct times."""
 
 from dataclasses import replace
 
@@ -22,7 +22,7 @@ TIGHT = snapshot_of(packing(4, 4, 2, 1.0, 1))
 
 
 def out_of_time_in(phase):
-    """A watch by which the time is up as soon as a phase begins."""
+    """Return a listener that raises OutOfTime when a phase begins."""
 
     def watch(name, done=0, total=0):
         if name.startswith(phase):
@@ -44,12 +44,12 @@ def test_deadlines_follow_the_injected_clock():
     assert monotonic() != now[0]
 
 
-def test_a_watch_ends_a_step_once_its_time_has_come():
-    heard = []
-    NEVER.enforcing(lambda *told: heard.append(told))("classes", 1, 2)
+def test_listener_raises_after_deadline():
+    calls = []
+    NEVER.enforcing(lambda *arguments: calls.append(arguments))("classes", 1, 2)
     with pytest.raises(OutOfTime):
-        Deadline(0.0).enforcing(lambda *told: heard.append(told))("classes", 2, 2)
-    assert heard == [("classes", 1, 2), ("classes", 2, 2)]
+        Deadline(0.0).enforcing(lambda *arguments: calls.append(arguments))("classes", 2, 2)
+    assert calls == [("classes", 1, 2), ("classes", 2, 2)]
 
 
 @pytest.mark.parametrize("prefer", ["none", "scores", "pack", "spread"])
@@ -61,7 +61,7 @@ def test_a_watch_ends_a_step_once_its_time_has_come():
         pytest.param("reading the model", True, id="while the model is read"),
     ],
 )
-def test_greedys_plan_and_honest_bounds_are_left(phase, variables, prefer, monkeypatch):
+def test_timeout_keeps_greedy_plan_and_valid_bounds(phase, variables, prefer, monkeypatch):
     best = solve(TIGHT, replace(OPTIONS, prefer=prefer))
     only_methods(monkeypatch, LinearRelaxation)  # a method without the model would close the round
     options = replace(OPTIONS, prefer=prefer)
@@ -71,14 +71,14 @@ def test_greedys_plan_and_honest_bounds_are_left(phase, variables, prefer, monke
     assert optimal.vector() <= greedy.vector()
     assert bool(optimal.stats.variables) == variables
     assert not optimal.stats.interrupted
-    for mine, known in zip(optimal.tiers, best.tiers, strict=True):
-        assert mine.bound >= known.value if mine.sense == "max" else mine.bound <= known.value
-        if mine.value != known.value:
+    for tier, optimum in zip(optimal.tiers, best.tiers, strict=True):
+        assert tier.bound >= optimum.value if tier.sense == "max" else tier.bound <= optimum.value
+        if tier.value != optimum.value:
             break
 
 
 POOLS = ("x", "y")
-"""Each pool of two nodes of four cores is a part by itself: six pods of two or three wait for it."""
+"""Each pool is a component: two nodes of 4 CPUs and six pending pods of 2 or 3 CPUs."""
 
 
 def pools(number):
@@ -95,50 +95,50 @@ def pools(number):
 @pytest.mark.parametrize("admissible", [True, False], ids=["greedy's plan", "what is repaired of it"])
 @pytest.mark.parametrize("number", [1, 2], ids=["one part", "two parts"])
 @pytest.mark.parametrize("late", [False, True], ids=["when it begins", "once its classes are found"])
-def test_a_round_without_time_has_a_plan_and_the_bound_of_its_classes(monkeypatch, admissible, number, late):
+def test_round_without_time_has_plan_and_class_bound(monkeypatch, admissible, number, late):
     index = build_cluster(pools(number))
     greedy = replace(greedy_outcome(index)[0], admissible=admissible)
     now = [0.0 if late else 1001.0]
     options = replace(OPTIONS, time_limit=1000.0)
 
     def slowly(*arguments):
-        found = build_problem(*arguments)
+        result = build_problem(*arguments)
         now[0] = 1001.0
-        return found
+        return result
 
     if late:
         build_problem = unsearched.build_problem
         monkeypatch.setattr(unsearched, "build_problem", slowly)
     with use_clock(lambda: now[0]):
-        found = search.search_round(index, greedy, options, None, 0.0, min_weight=0)
-    assert len(found.best.placed) == len(greedy.placed) == 3 * number
-    assert found.bounds[tiers.scheduled(0)] == (5 * number, False)
-    assert not found.interrupted
+        result = search.search_round(index, greedy, options, None, 0.0, min_weight=0)
+    assert len(result.best.placed) == len(greedy.placed) == 3 * number
+    assert result.bounds[tiers.scheduled(0)] == (5 * number, False)
+    assert not result.interrupted
 
 
-def test_a_part_without_time_has_a_plan_and_the_bound_of_its_classes(monkeypatch):
+def test_component_without_time_has_plan_and_class_bound(monkeypatch):
     index = build_cluster(pools(1))
-    piece = part_search.PartTask(index.pending, greedy_outcome(index)[0], seconds=-1.0, workers=1)
+    task = part_search.PartTask(index.pending, greedy_outcome(index)[0], seconds=-1.0, workers=1)
     monkeypatch.setattr(part_search, "MIN_SECONDS", 1e-9)
     shared = part_search.SharedRound(index.snapshot, OPTIONS, [index])
-    found = part_search.search_part(shared, piece, lambda _: None)
-    assert found.values[tiers.scheduled(0)] == 3
-    assert found.bounds[tiers.scheduled(0)] == found.trivial_bounds[tiers.scheduled(0)] == 5
+    result = part_search.search_part(shared, task, lambda _: None)
+    assert result.values[tiers.scheduled(0)] == 3
+    assert result.bounds[tiers.scheduled(0)] == result.trivial_bounds[tiers.scheduled(0)] == 5
 
 
-def test_classes_that_take_too_long_are_given_up():
-    """Greedy's plan is left, with bounds that cost nothing."""
+def test_timeout_while_finding_classes_gives_trivial_bounds():
+    """The result is greedy's plan with trivial bounds."""
     index = build_cluster(pools(1))
     greedy = greedy_outcome(index)[0]
-    found = search.search_round(
+    result = search.search_round(
         index, greedy, OPTIONS, None, monotonic(), listener=out_of_time_in("finding classes: classes")
     )
-    assert len(found.best.placed) == 3
-    assert found.bounds[tiers.scheduled(0)] == (6, False)
+    assert len(result.best.placed) == 3
+    assert result.bounds[tiers.scheduled(0)] == (6, False)
 
 
 @pytest.mark.parametrize("spent, grace", [(0.1, 0.25), (80.0, 8.0)])
-def test_classes_may_overrun_the_deadline_by_a_share_of_the_time_spent(spent, grace):
+def test_finding_classes_has_proportional_grace_period(spent, grace):
     index, now = build_cluster(pools(1)), [spent]
 
     def classes_after(seconds):
@@ -154,21 +154,21 @@ def test_classes_may_overrun_the_deadline_by_a_share_of_the_time_spent(spent, gr
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_no_plan_has_more_points_than_the_bound_that_costs_no_model(seed):
+def test_trivial_score_bound_is_valid(seed):
     options = replace(OPTIONS, prefer="scores", time_limit=0.5)
     best = solve(small(seed), options).tiers[-1]
     assert best.name == "scores"
     assert solve(small(seed), options, watch=out_of_time_in("finding classes")).tiers[-1].bound >= best.value
 
 
-def test_seconds_count_what_was_waited_for_before():
+def test_wall_seconds_include_earlier_wait():
     with use_clock(lambda: 0.0):
         plans = [solve_round(TIGHT, OPTIONS, waited=1000).plan, solve_greedy_round(TIGHT, waited=1000).plan]
         plans += solve_both(TIGHT, OPTIONS, waited=1000)
     assert all(plan.stats.wall_seconds == 1000 for plan in plans)
 
 
-def test_time_that_reading_took_is_not_taken_from_the_limit():
+def test_reading_time_does_not_count_against_limit():
     assert solve_round(TIGHT, OPTIONS, waited=1000).plan.status == "OPTIMAL"
 
 
@@ -185,18 +185,18 @@ spec: {containers: [{name: c, resources: {requests: {cpu: "1"}}}]}
 """
 
 
-def test_every_step_from_the_file_to_the_replay_is_told_in_its_order(tmp_path):
-    heard = []
+def test_listener_receives_all_phases_in_order(tmp_path):
+    phases = []
 
     def watch(phase, done=0, total=0):
         assert not total or done <= total
-        if phase not in heard:
-            heard.append(phase)
+        if phase not in phases:
+            phases.append(phase)
 
     file = tmp_path / "round.yaml"
     file.write_text(NODES)
     solve(load_snapshot(file, listener=watch), OPTIONS, watch=watch)
-    assert heard == [
+    assert phases == [
         f"reading {file}: bytes",
         "indexing: pods",
         "classifying: pods",

@@ -11,7 +11,7 @@ from kubestow.instances.manifests import snapshot_of
 from kubestow.solver.api import SolveOptions, solve_both
 from kubestow.solver.search import tier_search as search
 
-# A process of its own: the signal must reach nobody else who runs tests.
+# Use a separate process, so that the signal reaches no other test.
 SCRIPT = """
 import json, os, signal, threading
 from kubestow.instances.generators.generated import deployments
@@ -34,16 +34,16 @@ print(json.dumps({"heard": len(heard), "status": plan.status, **plan.stats.model
 
 
 @pytest.mark.slow
-def test_the_best_plan_so_far_is_the_answer():
+def test_ctrl_c_returns_best_plan_so_far():
     run = subprocess.run([sys.executable, "-c", SCRIPT], capture_output=True, text=True, check=True)
-    told = json.loads(run.stdout)
-    assert told["heard"] == 1
-    assert told["interrupted"]
-    assert told["verified"]
-    assert told["status"] == "FEASIBLE"
+    report = json.loads(run.stdout)
+    assert report["heard"] == 1
+    assert report["interrupted"]
+    assert report["verified"]
+    assert report["status"] == "FEASIBLE"
 
 
-# Pod groups are first placed by a model of their own, of which CP-SAT keeps the signal if it may.
+# Pod groups are first placed by a separate model, whose CP-SAT run could keep the handler.
 AFTERWARDS = """
 import os, signal, time
 from kubestow.instances.manifests import snapshot_of
@@ -60,7 +60,7 @@ except KeyboardInterrupt:
 """
 
 
-def test_ctrl_c_is_heard_after_a_search_as_well():
+def test_ctrl_c_handler_is_restored_after_search():
     run = subprocess.run([sys.executable, "-c", AFTERWARDS], capture_output=True, text=True, check=True)
     assert run.stdout == "heard\n"
 
@@ -102,7 +102,7 @@ def test_sigterm_ends_a_search_with_its_best_plan(interrupts, tmp_path):
     assert json.loads(run.stdout)["stats"]["interrupted"] is True
 
 
-def test_ctrl_c_before_anything_was_searched_leaves_a_plan_no_worse_than_greedys(monkeypatch):
+def test_ctrl_c_before_search_returns_greedy_plan(monkeypatch):
     repair, calls = search.repair, []
 
     def interrupted_once(*args):

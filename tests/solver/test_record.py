@@ -1,4 +1,4 @@
-"""What a search knew when: every point is true of its moment, and the last one is what the plan says."""
+"""The search history: every point was valid at its time, and the last one matches the plan."""
 
 import pytest
 from support.assertions.plans import OPTIONS
@@ -25,7 +25,7 @@ def tier(value, bound, name="t"):
     return Tier(name=name, sense="max", value=value, bound=bound, proven=value == bound)
 
 
-def test_a_point_is_added_where_something_changed():
+def test_point_is_added_only_on_change():
     moments = iter((1.0, 2.0, 3.00049, 4.0, 5.0))
     record = Record(1.0, lambda: next(moments))
     for value, bound in ((3, None), (3, None), (3, 5), (3, 5), (4, 5)):
@@ -52,14 +52,14 @@ def test_a_point_is_added_where_something_changed():
         ),
     ],
 )
-def test_a_tier_has_at_most_so_many_points(points, left):
+def test_thinning_limits_points_per_tier(points, left):
     assert thinned([point(*item) for item in points], 3) == [point(*item) for item in left]
 
 
-def test_however_many_there_were_the_first_and_the_last_are_there():
-    found = thinned([point(k / 1000, k) for k in range(5000)])
-    assert (found[0].value, found[-1].value, len(found)) == (0, 4999, MAX_POINTS)
-    assert [p.seconds for p in found] == sorted(p.seconds for p in found)
+def test_thinning_keeps_first_and_last_point():
+    history = thinned([point(k / 1000, k) for k in range(5000)])
+    assert (history[0].value, history[-1].value, len(history)) == (0, 4999, MAX_POINTS)
+    assert [p.seconds for p in history] == sorted(p.seconds for p in history)
 
 
 @pytest.mark.parametrize(
@@ -74,17 +74,17 @@ def test_however_many_there_were_the_first_and_the_last_are_there():
         pytest.param([point(1, 8)], tier(9, 9), [point(1, 8), point(5, 9)], id="what only the plan has"),
     ],
 )
-def test_a_plan_has_the_points_of_tiers_with_something_to_find(points, plan, told):
+def test_progress_omits_tiers_proven_from_start(points, plan, told):
     assert list(progress_of(points, [plan], 5.0004)) == told
 
 
-def test_points_are_in_the_order_of_time_and_of_tiers():
+def test_points_are_sorted_by_time_and_tier():
     points = [point(1, 1, tier="b"), point(2, 2, tier="b"), point(1, 1, tier="a"), point(3, 2, tier="a")]
-    found = progress_of(points, [tier(2, 9, "a"), tier(2, 9, "b")], 3)
-    assert [(p.seconds, p.tier) for p in found] == [(1, "a"), (1, "b"), (2, "b"), (3, "a"), (3, "b")]
+    history = progress_of(points, [tier(2, 9, "a"), tier(2, 9, "b")], 3)
+    assert [(p.seconds, p.tier) for p in history] == [(1, "a"), (1, "b"), (2, "b"), (3, "a"), (3, "b")]
 
 
-def test_parts_add_up_and_lower_tiers_have_bounds_only_below_proven_ones():
+def test_component_histories_add_up_with_conditional_bounds():
     base = [TierValue("t", "max", 1), TierValue("cost", "min", 0)]
     first = [point(1, 3, 5), point(1, 7, 2, "cost"), point(2, 5, 5)]
     second = [point(3, 4, 4), point(3, 6, 1, "cost")]
@@ -93,7 +93,7 @@ def test_parts_add_up_and_lower_tiers_have_bounds_only_below_proven_ones():
         PartRecord(second, {"t": 2, "cost": 0}, {"t": 9, "cost": 0}),
     ]
     assert added_up(base, parts) == [
-        # 1 is there without any plan, and each part has it: 3 + 2 - 1, at most 5 + 9 - 1
+        # Each component includes the base value 1: the value is 3 + 2 - 1, the bound 5 + 9 - 1.
         *(point(1, 4, 13), point(1, 7, 0, "cost")),
         point(2, 6, 13),
         # both parts have proven the first tier: now their bounds of the second hold together
@@ -102,7 +102,7 @@ def test_parts_add_up_and_lower_tiers_have_bounds_only_below_proven_ones():
 
 
 def packed(rack):
-    """Two nodes of a rack, on which greedy spreads what should stand together."""
+    """Return two nodes of a rack and pods that greedy spreads although they need packing."""
     nodes = [node(f"{rack}{k}", cpu="4").label(rack=rack) for k in range(2)]
     pods = [pod(f"{rack}-p{k}").req(cpu="2").priority(5) for k in range(2)]
     return [*nodes, *(p.select({"rack": rack}) for p in [*pods, pod(f"{rack}-q").req(cpu="4").priority(5)])]
@@ -112,25 +112,25 @@ ROUND = cluster(*packed("r"), *packed("s"))
 
 
 @pytest.mark.parametrize("least", [NEVER_SPLIT, ALWAYS_SPLIT], ids=["as a whole", "by its parts"])
-def test_every_point_is_true_of_its_moment(least):
+def test_every_point_has_valid_value_and_bound(least):
     index = build_cluster(ROUND)
     greedy, _ = greedy_outcome(index, "none")
-    found = search_round(index, greedy, OPTIONS, None, monotonic(), min_weight=least)
-    tiers = found.valuation.tiers
+    result = search_round(index, greedy, OPTIONS, None, monotonic(), min_weight=least)
+    tiers = result.valuation.tiers
     best = {t.name: t.value for t in tiers}
-    known, vectors = {}, []
-    for moment in sorted({p.seconds for p in found.points}):
-        known |= {p.tier: (p.value, p.bound) for p in found.points if p.seconds == moment}
-        vectors.append([replaced(t, known[t.name][0]).cost for t in tiers])
+    latest, vectors = {}, []
+    for moment in sorted({p.seconds for p in result.points}):
+        latest |= {p.tier: (p.value, p.bound) for p in result.points if p.seconds == moment}
+        vectors.append([replaced(t, latest[t.name][0]).cost for t in tiers])
         for t in tiers:
-            value, bound = known[t.name]
+            value, bound = latest[t.name]
             # the bound of a tier holds of the best plan, which has these values in the tiers above
             assert replaced(t, bound).cost <= replaced(t, best[t.name]).cost
             if value != best[t.name]:
                 break
     assert vectors == sorted(vectors, reverse=True)
-    assert {name: known[name] for name in best} == {
-        name: (best[name], found.bounds[name][0]) for name in best
+    assert {name: latest[name] for name in best} == {
+        name: (best[name], result.bounds[name][0]) for name in best
     }
     assert best["scheduled[priority=5]"] == 6
 
@@ -139,7 +139,7 @@ def replaced(tier_value, value):
     return TierValue(tier_value.name, tier_value.sense, value)
 
 
-def test_a_plan_says_how_its_search_went():
+def test_plan_progress_ends_at_final_tiers():
     plan = solve(ROUND, OPTIONS)
     last = {p.tier: (p.value, p.bound) for p in plan.stats.progress}
     assert last == {t.name: (t.value, t.bound) for t in plan.tiers if t.name in last}
@@ -149,6 +149,6 @@ def test_a_plan_says_how_its_search_went():
     assert Plan.model_validate(document) == plan
 
 
-def test_a_plan_without_a_search_to_tell_of_says_nothing():
+def test_plan_without_search_has_no_progress():
     plan = solve(cluster(node("n"), pod("p").req(cpu="1")), OPTIONS)
     assert "progress" not in plan.model_dump(by_alias=True)["stats"]

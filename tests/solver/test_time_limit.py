@@ -63,7 +63,7 @@ class JumpingClock:
 @pytest.mark.parametrize("make", [small, small_groups, small_mixed, small_volumes, overfull])
 @pytest.mark.parametrize("first", ["CP-SAT", "local search"])
 @pytest.mark.parametrize("seed", range(few_or_all(2, 60)))
-def test_a_run_that_is_stopped_at_any_reading_of_the_clock_ends_at_once(make, first, seed, monkeypatch):
+def test_run_stops_promptly_at_any_clock_reading(make, first, seed, monkeypatch):
     """Every checkpoint reads the clock here, so a step that ignored the deadline would read it often."""
     compiled(search), compiled(relaxation)
     monkeypatch.setattr(checkpoints, "_INTERVAL", 1)

@@ -30,7 +30,7 @@ def test_a_planner_refuses_a_work_limit():
         ks.fit("zone-spread-dead-end", "shop/gateway", work_limit=1)
 
 
-def test_the_same_work_limit_and_seed_give_the_same_plan_on_the_array_model(monkeypatch):
+def test_work_limit_and_seed_make_array_search_reproducible(monkeypatch):
     search_with(monkeypatch, small_model=0, huge_model=0)
     snapshot = snapshot_of(deployments(20, 2, demand=1.2))
     first, second = (solve(snapshot, SolveOptions(work_limit=0.8, seed=5, workers=n)) for n in (1, 4))

@@ -29,22 +29,28 @@ def spread_deployments(seed):
 
 
 def random_solutions(model, seed):
-    """Return solutions built or mended from random hints, each with the classes that may not move."""
-    random, found = np.random.default_rng(seed), []
-    homes = model.home[model.item_class]
+    """Return solutions built or repaired from random hints, each with its pinned classes."""
+    random, solutions = np.random.default_rng(seed), []
+    initial_nodes = model.home[model.item_class]
     for attempt in range(4):
         local = LocalSearch(model, compiled(search), seed + attempt)
-        nodes = np.where(homes == OUT, random.integers(OUT, len(model.capacity), len(homes)), homes)
+        nodes = np.where(
+            initial_nodes == OUT, random.integers(OUT, len(model.capacity), len(initial_nodes)), initial_nodes
+        )
         with metering():
             local.construct(Assignment(nodes, np.zeros_like(nodes)), Deadline.after(0.005 * attempt))
-        found += [(local.best, local.pinned)] if local.best else []
-        local.best, rival = None, [2**40] * random.integers(1, len(model.costs.names))
-        nodes[(homes != OUT) & ~local.pinned[model.item_class] & (random.random(len(homes)) < 0.5)] = OUT
+        solutions += [(local.best, local.pinned)] if local.best else []
+        local.best, other_costs = None, [2**40] * random.integers(1, len(model.costs.names))
+        nodes[
+            (initial_nodes != OUT)
+            & ~local.pinned[model.item_class]
+            & (random.random(len(initial_nodes)) < 0.5)
+        ] = OUT
         with metering():
-            local.adopt(Assignment(nodes, np.zeros_like(nodes)), rival, Deadline.after(0.005))
-        found += [(local.best, local.pinned)] if local.best else []
-    assert found
-    return found
+            local.adopt(Assignment(nodes, np.zeros_like(nodes)), other_costs, Deadline.after(0.005))
+        solutions += [(local.best, local.pinned)] if local.best else []
+    assert solutions
+    return solutions
 
 
 def array_costs(model, outcome):

@@ -18,12 +18,12 @@ def test_float_error_never_tightens_a_bound(exact):
 
 @pytest.mark.parametrize("sense, optimum", [("minimize", 11), ("maximize", 32)])
 def test_the_bound_of_a_solved_model_is_its_optimum(sense, optimum):
-    model, seen = cp_model.CpModel(), []
+    model, bounds = cp_model.CpModel(), []
     getattr(model, sense)(3 * model.new_int_var(2, 9, "x") + 5)
     result = cpsat.solve(
-        cpsat.cp_solver(), model, if_infeasible="proof", on_solution=lambda best: seen.append(best.bound)
+        cpsat.cp_solver(), model, if_infeasible="proof", on_solution=lambda best: bounds.append(best.bound)
     )
-    assert (result.optimal, result.bound, seen[-1]) == (True, optimum, optimum)
+    assert (result.optimal, result.bound, bounds[-1]) == (True, optimum, optimum)
 
 
 @pytest.mark.parametrize("meaning", ["proof", "no_solution"])

@@ -1,4 +1,4 @@
-"""Long calls that Ctrl-C ends."""
+"""Long calls that Ctrl-C can interrupt."""
 
 import subprocess
 import sys
@@ -8,11 +8,11 @@ import pytest
 from kubestow.solver.backends.interrupts import run_interruptibly
 
 
-def test_the_result_comes_back():
+def test_uninterrupted_call_returns_result():
     assert run_interruptibly(lambda: 7, lambda: None) == (7, False)
 
 
-def test_an_error_is_raised_where_it_was_called():
+def test_error_is_raised_in_calling_thread():
     def fail():
         raise ValueError("no such thing")
 
@@ -20,7 +20,7 @@ def test_an_error_is_raised_where_it_was_called():
         run_interruptibly(fail, lambda: None)
 
 
-# A process of its own: the signals must reach nobody else who runs tests.
+# Use a separate process, so that the signals reach no other test.
 SCRIPT = """
 import signal, threading
 from kubestow.solver.backends.interrupts import run_interruptibly
@@ -35,7 +35,7 @@ print(run_interruptibly(work, asked.set))
 """
 
 
-def test_an_interrupt_that_another_thread_takes_stops_the_work_and_keeps_its_result():
+def test_interrupt_in_other_thread_stops_work_and_keeps_result():
     run = subprocess.run([sys.executable, "-c", SCRIPT], capture_output=True, text=True, check=True)
     assert run.stdout.strip() == "(True, True)"
 
@@ -90,6 +90,6 @@ except KeyboardInterrupt:
 """
 
 
-def test_short_work_is_done_after_one_interrupt_and_left_at_the_second():
+def test_short_work_survives_first_interrupt_but_not_second():
     run = subprocess.run([sys.executable, "-c", TWICE], capture_output=True, text=True, check=True)
     assert run.stdout == "('done', True)\nleft\n"

@@ -1,4 +1,4 @@
-"""Linear solvers that break down."""
+"""Recovery from internal failures of the LP solver."""
 
 import pytest
 from ortools.math_opt.python import mathopt
@@ -7,42 +7,42 @@ from support.assertions.plans import AMPLE_SECONDS
 from kubestow.solver.backends.lp import LinearProgram
 
 
-def break_down(*args, **kwargs):
+def raise_solver_error(*args, **kwargs):
     raise AttributeError("'StatusNotOk' object has no attribute 'canonical_code'")
 
 
 @pytest.fixture
 def worn_out(monkeypatch):
-    """Have GLOP break down whenever it goes on from an earlier basis; return how often it did."""
-    solve, used, broken = mathopt.IncrementalSolver.solve, set(), []
+    """Make GLOP fail whenever it restarts from an earlier basis; return the list of failures."""
+    solve, used, failures = mathopt.IncrementalSolver.solve, set(), []
 
     def once(self, *args, **kwargs):
         if self in used:
-            broken.append(self)
-            break_down()
+            failures.append(self)
+            raise_solver_error()
         used.add(self)
         return solve(self, *args, **kwargs)
 
     monkeypatch.setattr(mathopt.IncrementalSolver, "solve", once)
-    return broken
+    return failures
 
 
 def small():
-    """The least x that is 2 or more."""
+    """Return the program that minimises x subject to x >= 2, and x."""
     program = LinearProgram()
     return program, program.variables[program.add_variable(1, lower=2)]
 
 
-def test_glop_begins_anew_where_it_breaks_down_on_its_last_basis(worn_out):
+def test_glop_restarts_cold_after_warm_start_failure(worn_out):
     program, x = small()
-    for least in (2.0, 3.0, 4.0):
-        x.lower_bound = least
-        assert program.optimize(AMPLE_SECONDS).objective == pytest.approx(least)
+    for lower_bound in (2.0, 3.0, 4.0):
+        x.lower_bound = lower_bound
+        assert program.optimize(AMPLE_SECONDS).objective == pytest.approx(lower_bound)
     assert len(worn_out) == 2
 
 
-def test_glop_that_breaks_down_from_the_beginning_too_has_no_solution(monkeypatch):
-    monkeypatch.setattr(mathopt.IncrementalSolver, "solve", break_down)
+def test_glop_failure_on_cold_start_gives_no_solution(monkeypatch):
+    monkeypatch.setattr(mathopt.IncrementalSolver, "solve", raise_solver_error)
     assert small()[0].optimize(AMPLE_SECONDS) is None
 
 

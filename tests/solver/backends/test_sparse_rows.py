@@ -1,4 +1,4 @@
-"""A model read as sparse rows says the same as the model."""
+"""The sparse rows of a model are equivalent to the model."""
 
 import numpy as np
 import pytest
@@ -26,7 +26,7 @@ def round_model(make, seed):
 
 
 @pytest.mark.parametrize("make, seed", ROUNDS)
-def test_a_part_with_everything_free_has_the_same_optimum(make, seed):
+def test_submodel_with_all_variables_free_has_same_optimum(make, seed):
     model = round_model(make, seed)
     if model is None:
         return
@@ -36,13 +36,13 @@ def test_a_part_with_everything_free_has_the_same_optimum(make, seed):
         value, solution = best(model.context.model, cost)
         assert holds(rows, solution)
         everything = Submodels(rows, np.zeros_like(cost)).extract(np.arange(len(cost)))
-        found, other = best(everything.model, cost)
-        assert found == value
+        sub_value, other = best(everything.model, cost)
+        assert sub_value == value
         assert holds(rows, other)
 
 
 @pytest.mark.parametrize("make, seed", ROUNDS)
-def test_a_part_keeps_what_is_not_free(make, seed):
+def test_submodel_keeps_fixed_variables(make, seed):
     model = round_model(make, seed)
     if model is None:
         return
@@ -50,14 +50,14 @@ def test_a_part_keeps_what_is_not_free(make, seed):
     cost = model.cost(next(iter(model.goals)))
     value, solution = best(model.context.model, cost)
     free = np.arange(0, len(cost), 2)
-    found, part = best(Submodels(rows, solution).extract(free).model, cost[free])
+    sub_value, part = best(Submodels(rows, solution).extract(free).model, cost[free])
     merged = solution.copy()
     merged[free] = part
     assert holds(rows, merged)
-    assert found + cost[1::2] @ solution[1::2] == value
+    assert sub_value + cost[1::2] @ solution[1::2] == value
 
 
-def test_what_is_added_to_a_model_is_read_too():
+def test_rows_include_constraints_added_later():
     snapshot = cluster(node("a"), pod("p").times(3))
     model = RoundModel(build_problem(build_cluster(snapshot)), SolveOptions(workers=1))
     before = len(model.rows.floor)

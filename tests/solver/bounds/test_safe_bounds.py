@@ -22,20 +22,20 @@ def row_sets(draw, enforced=False):
     variables, rows = draw(sizes), draw(st.integers(0, 5))
     high = np.array(draw(st.lists(st.integers(0, 3), min_size=variables, max_size=variables)))
     start, column, value, floor, ceiling = [0], [], [], [], []
-    whose, wanted, begins = [], [], [0]
+    literal_columns, literal_values, literal_start = [], [], [0]
     for _ in range(rows):
-        inside = sorted(draw(st.sets(st.integers(0, variables - 1), min_size=1)))
-        column += inside
-        value += [draw(st.integers(-(2**31), 2**31)) for _ in inside]
+        row_columns = sorted(draw(st.sets(st.integers(0, variables - 1), min_size=1)))
+        column += row_columns
+        value += [draw(st.integers(-(2**31), 2**31)) for _ in row_columns]
         start.append(len(column))
         ends = sorted(draw(st.integers(-(2**33), 2**33)) for _ in range(2))
         floor.append(draw(st.sampled_from([LOWEST, ends[0]])))
         ceiling.append(draw(st.sampled_from([HIGHEST, ends[1]])))
         if enforced and draw(st.booleans()):
             literals = [v for v in range(variables) if high[v] == 1][: draw(st.integers(0, 2))]
-            whose += literals
-            wanted += [draw(st.integers(0, 1)) for _ in literals]
-        begins.append(len(whose))
+            literal_columns += literals
+            literal_values += [draw(st.integers(0, 1)) for _ in literals]
+        literal_start.append(len(literal_columns))
     ints = lambda xs: np.array(xs, dtype=np.int64)  # noqa: E731
     return Rows(
         np.zeros(variables, dtype=np.int64),
@@ -43,7 +43,7 @@ def row_sets(draw, enforced=False):
         Sparse(ints(start), ints(column), ints(value)),
         ints(floor),
         ints(ceiling),
-        Sparse(ints(begins), ints(whose), ints(wanted)),
+        Sparse(ints(literal_start), ints(literal_columns), ints(literal_values)),
     )
 
 
@@ -56,8 +56,8 @@ def solutions(rows):
 
 
 def _holds(rows, r, x):
-    literals, wanted = rows.literals.of(r)
-    if (x[literals] != wanted).any():
+    literals, literal_values = rows.literals.of(r)
+    if (x[literals] != literal_values).any():
         return True
     columns, values = rows.terms.of(r)
     return rows.floor[r] <= int(values @ x[columns]) <= rows.ceiling[r]
@@ -67,7 +67,7 @@ duals_of = st.one_of(st.floats(-2, 2), st.floats(-1e-8, 1e-8), st.integers(-3, 3
 
 
 @given(rows=row_sets(), data=st.data())
-def test_no_solution_costs_less_than_the_bound_of_any_duals(rows, data):
+def test_safe_bound_is_valid_for_any_duals(rows, data):
     size = len(rows.low)
     cost = np.array(data.draw(st.lists(st.integers(-5, 5), min_size=size, max_size=size)))
     count = len(rows.floor)
@@ -93,7 +93,7 @@ def exact(rows, cost, duals):
 
 
 @given(rows=row_sets(enforced=True), data=st.data())
-def test_rows_without_their_literals_keep_every_solution(rows, data):
+def test_linearised_rows_keep_every_solution(rows, data):
     plain = linear(rows)
     for x in solutions(rows):
         sums = plain.terms.times(x)
@@ -101,7 +101,7 @@ def test_rows_without_their_literals_keep_every_solution(rows, data):
 
 
 @given(rows=row_sets(enforced=True), data=st.data())
-def test_a_relaxation_is_no_more_than_the_best_solution(rows, data):
+def test_relaxation_bound_is_at_most_optimum(rows, data):
     size = len(rows.low)
     cost = np.array(data.draw(st.lists(st.integers(-5, 5), min_size=size, max_size=size)))
     bound = relaxed(rows, cost, 10.0)

@@ -1,4 +1,4 @@
-"""Every part has the tiers of the round, also those that only one part gives a meaning, on every engine."""
+"""Every component has all tiers of the round, even those used by one component, on every engine."""
 
 from dataclasses import replace
 
@@ -16,21 +16,21 @@ PREFERRED = {"topology": [{"key": "rack", "mode": "Preferred"}]}
 
 
 def pool(name):
-    """Two nodes of a pool, each a zone and a rack of its own."""
+    """Return two nodes of a pool, each in its own zone and rack."""
     return [
         node(f"{name}{k}", zone=f"{name}z{k}", cpu="2").label(pool=name, rack=f"{name}r{k}") for k in (1, 2)
     ]
 
 
-def waiting(name, copies=2):
+def pending_pods(name, copies=2):
     return pod(name).req(cpu="1").priority(10).select(pool=name[0]).label(app=name).times(copies)
 
 
-# Each row: what a tier needs in pool a, and the tier; pool b is the same in all of them.
-ROWS = [
+# Each case gives the objects in pool a that create a tier, and that tier. Pool b never changes.
+CASES = [
     pytest.param(
         [
-            waiting("a", 3).member("g"),
+            pending_pods("a", 3).member("g"),
             group("g", gang=3, schedulingConstraints=PREFERRED),
         ],
         PREFERRED_TOPOLOGY,
@@ -39,7 +39,7 @@ ROWS = [
         id="a group that prefers a topology",
     ),
     pytest.param(
-        [waiting("a").member("g"), group("g", "rack", desired=3)],
+        [pending_pods("a").member("g"), group("g", "rack", desired=3)],
         DESIRED_COUNT,
         1,
         "none",
@@ -60,7 +60,7 @@ ROWS = [
     pytest.param(
         [
             pod("va").on("a1").req(cpu="2").priority(50),
-            waiting("a").spread("zone", fallback=["PreemptionFailed"]).unschedulable(),
+            pending_pods("a").spread("zone", fallback=["PreemptionFailed"]).unschedulable(),
         ],
         FALLBACK,
         1,
@@ -96,10 +96,14 @@ ROWS = [
         id="a priority of victims",
     ),
     pytest.param(
-        [waiting("a").prefer_nodes(7, "rack", "In", "ar1")], "scores", 28, "scores", id="a soft criterion"
+        [pending_pods("a").prefer_nodes(7, "rack", "In", "ar1")],
+        "scores",
+        28,
+        "scores",
+        id="a soft criterion",
     ),
-    pytest.param([waiting("a")], "pack", 2, "pack", id="nodes in use"),
-    pytest.param([waiting("a")], "spread", 4, "spread", id="load of nodes"),
+    pytest.param([pending_pods("a")], "pack", 2, "pack", id="nodes in use"),
+    pytest.param([pending_pods("a")], "spread", 4, "spread", id="load of nodes"),
     pytest.param(
         [pod("a").req(cpu="64").priority(10).select(pool="a").member("g"), group("g", gang=1)],
         "spread",
@@ -111,22 +115,22 @@ ROWS = [
 
 
 def round_of(objects):
-    return cluster(*pool("a"), *pool("b"), *objects, waiting("b"))
+    return cluster(*pool("a"), *pool("b"), *objects, pending_pods("b"))
 
 
 def check(objects, tier, value, options):
     snapshot = round_of(objects)
     assert len(components_of(snapshot, options.prefer)) > 1
-    whole, apart = solved(snapshot, NEVER_SPLIT, options), solved(snapshot, ALWAYS_SPLIT, options)
-    assert [t.name for t in whole.tiers] == [t.name for t in apart.tiers]
-    assert whole.status == apart.status == "OPTIMAL"
-    check_same(snapshot, whole, apart)
-    assert {t.name: t.value for t in apart.tiers}[tier] == value
+    whole, split = solved(snapshot, NEVER_SPLIT, options), solved(snapshot, ALWAYS_SPLIT, options)
+    assert [t.name for t in whole.tiers] == [t.name for t in split.tiers]
+    assert whole.status == split.status == "OPTIMAL"
+    check_same(snapshot, whole, split)
+    assert {t.name: t.value for t in split.tiers}[tier] == value
 
 
 @pytest.mark.parametrize("workers", [1, 2], ids=["one after the other", "in processes"])
-@pytest.mark.parametrize("objects, tier, value, prefer", ROWS)
-def test_a_tier_of_one_part_is_a_tier_of_the_round(objects, tier, value, prefer, workers):
+@pytest.mark.parametrize("objects, tier, value, prefer", CASES)
+def test_tier_of_one_component_appears_in_round(objects, tier, value, prefer, workers):
     check(objects, tier, value, replace(OPTIONS, prefer=prefer, workers=workers))
 
 
@@ -146,14 +150,14 @@ def scheduler():
 
 
 @pytest.mark.filterwarnings("ignore")
-@pytest.mark.parametrize("objects, tier, value, prefer", ROWS)
-def test_a_tier_of_one_part_is_a_tier_of_the_round_on_dask(objects, tier, value, prefer, scheduler):
+@pytest.mark.parametrize("objects, tier, value, prefer", CASES)
+def test_tier_of_one_component_appears_in_round_on_dask(objects, tier, value, prefer, scheduler):
     check(objects, tier, value, replace(OPTIONS, prefer=prefer, engine="dask", dask=scheduler))
 
 
-def test_every_optional_tier_has_a_row():
-    """The tiers of the rows are those that any round can have, level by level aside."""
-    named = {row.values[1].partition("[")[0] for row in ROWS}
+def test_every_optional_tier_has_a_case():
+    """The cases cover every kind of tier, ignoring priority levels."""
+    named = {row.values[1].partition("[")[0] for row in CASES}
     assert named == {
         "scheduled",
         "violations",

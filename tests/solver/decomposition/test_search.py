@@ -1,4 +1,4 @@
-"""Parts solved on their own add up to the round solved as a whole, in every tier and on every engine."""
+"""Solving components separately gives the same tier values as solving the whole round."""
 
 from dataclasses import replace
 from types import SimpleNamespace
@@ -24,28 +24,28 @@ from kubestow.solver.plans.replay import replay
     "make, seed",
     [*((tiny, k) for k in range(few_or_all(20, 40))), *((tiny_guards, k) for k in range(few_or_all(10, 20)))],
 )
-def test_two_rounds_side_by_side_have_the_sum_of_their_values(make, seed):
+def test_independent_rounds_have_sum_of_values(make, seed):
     snapshot = side_by_side(make(2 * seed), make(2 * seed + 1), name=f"two-{seed}")
-    whole, apart = solved(snapshot, NEVER_SPLIT), solved(snapshot, ALWAYS_SPLIT)
-    check_same(snapshot, whole, apart)
+    whole, split = solved(snapshot, NEVER_SPLIT), solved(snapshot, ALWAYS_SPLIT)
+    check_same(snapshot, whole, split)
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(10, 25)))
 @pytest.mark.parametrize("prefer", ["scores", "pack", "spread"])
-def test_preferences_add_up_as_well(prefer, seed):
+def test_preference_tiers_add_up_across_components(prefer, seed):
     snapshot = side_by_side(tiny(seed), tiny(seed + 500), name=f"{prefer}-{seed}")
     options = replace(OPTIONS, prefer=prefer)
     check_same(snapshot, solved(snapshot, NEVER_SPLIT, options), solved(snapshot, ALWAYS_SPLIT, options))
 
 
-def test_rounds_side_by_side_do_fall_apart():
+def test_independent_rounds_are_split():
     snapshots = [side_by_side(tiny(2 * seed), tiny(2 * seed + 1)) for seed in range(40)]
     assert sum(len(components_of(snapshot)) > 1 for snapshot in snapshots) > 30
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(20, 60)))
 @pytest.mark.slow
-def test_what_falls_apart_by_itself_adds_up(seed):
+def test_random_round_has_consistent_bounds_when_split(seed):
     snapshot = small(1000 + seed)
     options = replace(OPTIONS, work_limit=2)
     check_bounds_agree(
@@ -55,22 +55,22 @@ def test_what_falls_apart_by_itself_adds_up(seed):
 
 @pytest.mark.parametrize("seed", range(few_or_all(6, 15)))
 @pytest.mark.slow
-def test_bounds_of_parts_that_ran_out_of_time_admit_the_best_plan(seed):
+def test_bounds_of_timed_out_components_admit_optimum(seed):
     """A bound of a tier holds for every plan that has the values of the tiers above."""
     snapshot = side_by_side(small(seed), small(seed + 300), name=f"hurried-{seed}")
     best = solved(snapshot, NEVER_SPLIT, replace(OPTIONS, work_limit=5))
-    hurried = solved(snapshot, ALWAYS_SPLIT, replace(OPTIONS, work_limit=0.001))
-    for tier, reached in zip(hurried.tiers, best.tiers, strict=True):
+    limited = solved(snapshot, ALWAYS_SPLIT, replace(OPTIONS, work_limit=0.001))
+    for tier, reached in zip(limited.tiers, best.tiers, strict=True):
         admits = tier.bound >= reached.value if tier.sense == "max" else tier.bound <= reached.value
-        assert admits, failure_report(snapshot, f"{tier} excludes {reached}", plan=hurried)
+        assert admits, failure_report(snapshot, f"{tier} excludes {reached}", plan=limited)
         if tier.value != reached.value:
             break
 
 
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.slow
-def test_an_interruption_keeps_what_is_known_of_every_part(seed):
-    """The part in work gives its best, those that were not begun give greedy's plan; bounds stay bounds."""
+def test_interrupt_keeps_plans_and_bounds_of_all_components(seed):
+    """The current component gives its incumbent, the rest give greedy's plan, and bounds stay valid."""
     snapshot = side_by_side(small(seed), small(seed + 40), tiny(seed), name=f"interrupted-{seed}")
     best = solved(snapshot, NEVER_SPLIT, replace(OPTIONS, work_limit=5))
     index = build_cluster(snapshot)
@@ -79,11 +79,11 @@ def test_an_interruption_keeps_what_is_known_of_every_part(seed):
     def interrupt(progress):
         raise KeyboardInterrupt
 
-    found = search_round(index, greedy, OPTIONS, interrupt, monotonic(), min_weight=ALWAYS_SPLIT)
-    plan = plan_of(index, found)
+    result = search_round(index, greedy, OPTIONS, interrupt, monotonic(), min_weight=ALWAYS_SPLIT)
+    plan = plan_of(index, result)
     replay(index, plan)
-    assert found.interrupted
-    assert not greedy.admissible or found.valuation.costs <= value.costs
+    assert result.interrupted
+    assert not greedy.admissible or result.valuation.costs <= value.costs
     for tier, reached in zip(plan.tiers, best.tiers, strict=True):
         admits = tier.bound >= reached.value if tier.sense == "max" else tier.bound <= reached.value
         assert admits, failure_report(snapshot, f"{tier} excludes {reached}", plan=plan)
@@ -92,10 +92,10 @@ def test_an_interruption_keeps_what_is_known_of_every_part(seed):
 
 
 def pool(name, *, pods, size="2"):
-    """A pool of two nodes with pods that may stand nowhere else."""
+    """Return a pool of two nodes and pods that select it."""
     nodes = [node(f"{name}{k}", zone="z1", cpu=size).label(pool=name) for k in (1, 2)]
-    waiting = pod(f"{name}-p").req(cpu="1").priority(10).select(pool=name).label(app=name).times(pods)
-    return nodes, waiting
+    pending = pod(f"{name}-p").req(cpu="1").priority(10).select(pool=name).label(app=name).times(pods)
+    return nodes, pending
 
 
 def groups_of(*objects, prefer="none"):
@@ -110,8 +110,8 @@ def groups_of(*objects, prefer="none"):
 NODES_A, A = pool("a", pods=2)
 NODES_B, B = pool("b", pods=2)
 POOLS = (*NODES_A, *NODES_B)
-OWN = [["a"], ["b"]]
-ONE = [["a", "b"]]
+SEPARATE = [["a"], ["b"]]
+COUPLED = [["a", "b"]]
 OLD = [pod("va").on("a1").priority(0).req(cpu="2"), pod("vb").on("b1").priority(0).req(cpu="2")]
 OLD_WEB = [v.label(app="old") for v in OLD]
 
@@ -119,92 +119,94 @@ OLD_WEB = [v.label(app="old") for v in OLD]
 @pytest.mark.parametrize(
     "objects, expected",
     [
-        pytest.param([*POOLS, A, B], OWN, id="pools have nothing to do with each other"),
+        pytest.param([*POOLS, A, B], SEPARATE, id="pools have nothing to do with each other"),
         pytest.param(
             [*POOLS, A, B, pod("c").req(cpu="1").label(app="c")],
             [["a", "b", "c"]],
             id="a pod that may go anywhere ties all nodes",
         ),
         pytest.param(
-            [*POOLS, A.spread("hostname"), B.spread("hostname")], OWN, id="constraints on their own pods"
+            [*POOLS, A.spread("hostname"), B.spread("hostname")], SEPARATE, id="constraints on their own pods"
         ),
         pytest.param(
             [*POOLS, A.spread("hostname", select={"app": "b"}, node_affinity="Ignore"), B],
-            ONE,
+            COUPLED,
             id="a constraint that counts the others",
         ),
         pytest.param(
             [*POOLS, A.spread("zone", when="ScheduleAnyway", select={"app": "b"}), B],
-            OWN,
+            SEPARATE,
             id="a soft constraint matters only to the preference for scores",
         ),
-        pytest.param([*POOLS, A.anti("zone", {"app": "b"}), B], ONE, id="anti-affinity to the others"),
-        pytest.param([*POOLS, A.anti("zone", {"app": "a"}), B], OWN, id="anti-affinity among themselves"),
-        pytest.param([*POOLS, A.affinity("zone", {"app": "b"}), B], ONE, id="affinity to the others"),
+        pytest.param([*POOLS, A.anti("zone", {"app": "b"}), B], COUPLED, id="anti-affinity to the others"),
+        pytest.param(
+            [*POOLS, A.anti("zone", {"app": "a"}), B], SEPARATE, id="anti-affinity among themselves"
+        ),
+        pytest.param([*POOLS, A.affinity("zone", {"app": "b"}), B], COUPLED, id="affinity to the others"),
         pytest.param(
             [*POOLS, A, B, OLD[0].anti("zone", {"app": "b"})],
-            ONE,
+            COUPLED,
             id="a running pod that may leave repels the others",
         ),
         pytest.param(
             [*POOLS, A, B, OLD[0].priority(99).anti("zone", {"app": "b"})],
-            OWN,
+            SEPARATE,
             id="a running pod that stays ties nobody",
         ),
         pytest.param(
             [*POOLS, A, B, *OLD_WEB, budget("x", {"app": "old"}, allowed=1)],
-            ONE,
+            COUPLED,
             id="a budget that both could use up",
         ),
         pytest.param(
             [*POOLS, A, B, *OLD_WEB, budget("x", {"app": "old"}, allowed=2)],
-            OWN,
+            SEPARATE,
             id="a budget that is enough for all",
         ),
         pytest.param(
-            [*POOLS, A.member("g"), B.member("g"), group("g", gang=2)], ONE, id="members of one gang"
+            [*POOLS, A.member("g"), B.member("g"), group("g", gang=2)], COUPLED, id="members of one gang"
         ),
         pytest.param(
             [*POOLS, A.member("g"), B.member("h"), group("g", gang=2), group("h", gang=2)],
-            OWN,
+            SEPARATE,
             id="members of two gangs",
         ),
         pytest.param(
             [*POOLS, A.claim("x"), B.claim("x"), claim("x"), storage_class("wait")],
-            ONE,
+            COUPLED,
             id="users of one claim",
         ),
         pytest.param(
             [*POOLS, A.claim("x"), B.claim("y"), claim("x"), claim("y"), storage_class("wait")],
-            OWN,
+            SEPARATE,
             id="claims of their own, with volumes made for them",
         ),
     ],
 )
-def test_what_ties_pods_together(objects, expected):
+def test_coupling_constraints_merge_components(objects, expected):
     assert groups_of(*objects) == expected
 
 
-def test_soft_criteria_tie_where_they_are_preferred():
+def test_soft_constraints_couple_pods_if_scores_are_preferred():
     objects = [
         *POOLS,
         A.spread("zone", when="ScheduleAnyway", select={"app": "b"}, node_affinity="Ignore"),
         B,
     ]
-    assert groups_of(*objects, prefer="scores") == ONE
+    assert groups_of(*objects, prefer="scores") == COUPLED
 
 
 @pytest.mark.parametrize("pods, split", [(4, False), (5, True)])
 def test_a_round_is_split_only_if_greedy_leaves_something_to_gain(pods, split, monkeypatch):
     calls = []
     monkeypatch.setattr("kubestow.solver.decomposition.search.find_parts", lambda *_: calls.append(1) or ())
-    nodes, waiting = pool("a", pods=pods - 1)
-    plan = solved(cluster(*nodes, waiting, pod("other").req(cpu="1")), ALWAYS_SPLIT)
+    nodes, pending = pool("a", pods=pods - 1)
+    plan = solved(cluster(*nodes, pending, pod("other").req(cpu="1")), ALWAYS_SPLIT)
     assert (plan.status, bool(calls)) == ("OPTIMAL", split)
 
 
 def test_small_rounds_are_searched_as_a_whole():
-    """Every part of a test's size is below what a search of its own is worth."""
+    """Components of this size are too small for a separate search."""
     assert sum(part.weight for part in components_of(cluster(*POOLS, A, B))) < MIN_PART_WEIGHT
 
 
@@ -215,7 +217,7 @@ def test_small_rounds_are_searched_as_a_whole():
         pytest.param((0, 0, 0), [[1, 0], [5, 0], [7, 0]], id="for as long as the other has no cost"),
     ],
 )
-def test_a_part_may_be_worse_where_another_may_be_better(second, expected):
+def test_bound_of_lower_tier_accounts_for_open_components(second, expected):
     def part(values, bounds):
         values, bounds, zeros = (dict(zip("abc", each, strict=True)) for each in (values, bounds, (0, 0, 0)))
         return SimpleNamespace(values=values, bounds=bounds, trivial_bounds=zeros)

@@ -1,4 +1,4 @@
-"""Engines run the same function on the same pieces: here, in processes, on Dask."""
+"""Engines give the same results in-process, in subprocesses and on Dask."""
 
 import os
 import signal
@@ -31,64 +31,64 @@ def study_one(snapshot, options):
     return study([snapshot], options)
 
 
-def doubled(shared, piece, report):
-    report(f"{piece} in work")
-    return shared * piece
+def doubled(shared, task, report):
+    report(f"{task} in work")
+    return shared * task
 
 
-def refusing(shared, piece, report):
-    raise KubestowError(f"{piece} is not to be done")
+def refusing(shared, task, report):
+    raise KubestowError(f"{task} is not to be done")
 
 
-def broken(shared, piece, report):
+def broken(shared, task, report):
     raise ZeroDivisionError("by zero")
 
 
-def vanishing(shared, piece, report):
+def exiting(shared, task, report):
     os._exit(3)
 
 
-def vanishing_first(shared, piece, report):
-    if piece == 1:
-        vanishing(shared, piece, report)
-    return piece
+def exiting_first(shared, task, report):
+    if task == 1:
+        exiting(shared, task, report)
+    return task
 
 
-def failing_to_load(shared, piece, report):
+def failing_to_load(shared, task, report):
     raise ImportError("initialization failed") from KeyboardInterrupt()
 
 
-def waiting(shared, piece, report):
+def sleeping(shared, task, report):
     try:
         report("ready")
         time.sleep(60)
     except KeyboardInterrupt:
-        return f"{piece} was told to stop"
-    return f"{piece} was not told"
+        return f"{task} was told to stop"
+    return f"{task} was not told"
 
 
 @pytest.mark.parametrize("engine", [InProcess(), Processes(2)], ids=["here", "processes"])
 class TestLocalEngines:
     @pytest.mark.slow
-    def test_every_piece_gets_its_result_and_its_news_arrive(self, engine):
-        news = []
-        results = engine.run(doubled, 10, [1, 2, 3], lambda number, item: news.append((number, item)))
+    def test_every_task_returns_result_and_progress(self, engine):
+        messages = []
+        results = engine.run(doubled, 10, [1, 2, 3], lambda number, item: messages.append((number, item)))
         assert sorted(results) == [(0, 10), (1, 20), (2, 30)]
-        assert sorted(news) == [(0, "1 in work"), (1, "2 in work"), (2, "3 in work")]
+        assert sorted(messages) == [(0, "1 in work"), (1, "2 in work"), (2, "3 in work")]
 
     @pytest.mark.slow
-    def test_pieces_are_taken_when_there_is_a_slot(self, engine):
-        taken = []
+    def test_tasks_start_only_when_slot_is_free(self, engine):
+        started = []
 
         def pieces():
             for k in range(4):
-                taken.append(k)
+                started.append(k)
                 yield k
 
         for done, _ in enumerate(engine.run(doubled, 1, pieces(), lambda *_: None)):
-            assert len(taken) <= done + engine.slots
+            assert len(started) <= done + engine.slots
 
-    def test_what_the_user_can_put_right_stays_one_line(self, engine):
+    def test_user_error_keeps_its_message(self, engine):
         with pytest.raises(KubestowError, match="7 is not to be done"):
             list(engine.run(refusing, None, [7], lambda *_: None))
 
@@ -99,33 +99,33 @@ def test_a_bug_in_a_process_keeps_its_traceback():
 
 
 @pytest.mark.slow
-def test_a_process_that_vanishes_is_noticed():
-    results = dict(Processes(1).run(vanishing_first, None, [1, 2], lambda *_: None))
+def test_exited_process_is_reported():
+    results = dict(Processes(1).run(exiting_first, None, [1, 2], lambda *_: None))
     assert "exited with code 3" in str(results[0].error)
     assert results[1] == 2
 
 
 @pytest.mark.slow
-def test_a_search_does_not_go_on_without_a_part(round_of_three, monkeypatch):
-    monkeypatch.setattr("kubestow.solver.decomposition.search.search_part", vanishing)
+def test_search_fails_if_component_process_exits(round_of_three, monkeypatch):
+    monkeypatch.setattr("kubestow.solver.decomposition.search.search_part", exiting)
     with pytest.raises(InternalError, match="exited with code 3"):
-        found(round_of_three, replace(OPTIONS, workers=2))
+        search_result(round_of_three, replace(OPTIONS, workers=2))
 
 
-def test_a_module_that_ctrl_c_keeps_from_loading_is_an_interruption():
+def test_ctrl_c_during_import_counts_as_interrupt():
     assert list(Processes(1).run(failing_to_load, None, [1], lambda *_: None)) == []
 
 
 @pytest.mark.slow
-def test_ctrl_c_is_passed_on_and_no_further_piece_is_taken():
+def test_ctrl_c_reaches_workers_and_starts_no_new_task():
     ready = []
 
-    def watch(number, news):
+    def watch(number, messages):
         ready.append(number)
         if len(ready) == 2:
             os.kill(os.getpid(), signal.SIGINT)
 
-    results = list(Processes(2).run(waiting, None, ["a", "b", "c"], watch))
+    results = list(Processes(2).run(sleeping, None, ["a", "b", "c"], watch))
     assert sorted(results) == [(0, "a was told to stop"), (1, "b was told to stop")]
 
 
@@ -133,12 +133,12 @@ def test_ctrl_c_is_passed_on_and_no_further_piece_is_taken():
     "options, slots",
     [(SolveOptions(workers=1), 1), (SolveOptions(workers=3), 3), (SolveOptions(workers=8), 5)],
 )
-def test_there_are_no_more_slots_than_workers_and_pieces(options, slots):
+def test_slots_are_limited_by_workers_and_tasks(options, slots):
     with engine_for(options, 5) as engine:
         assert engine.slots == slots
 
 
-def found(snapshot, options):
+def search_result(snapshot, options):
     cluster = build_cluster(snapshot)
     greedy, _ = greedy_outcome(cluster)
     result = search_round(cluster, greedy, options, None, monotonic(), min_weight=1)
@@ -153,27 +153,27 @@ def round_of_three():
 
 @pytest.fixture(scope="module")
 def reference(round_of_three):
-    result = found(round_of_three, OPTIONS)
+    result = search_result(round_of_three, OPTIONS)
     assert all(proven for _, proven in result[1].values())
     return result
 
 
 @pytest.mark.slow
-def test_processes_find_what_one_process_finds(round_of_three, reference):
+def test_subprocesses_match_in_process_result(round_of_three, reference):
     """Each of two processes gets one thread of the two workers."""
-    assert found(round_of_three, replace(OPTIONS, workers=2)) == reference
+    assert search_result(round_of_three, replace(OPTIONS, workers=2)) == reference
 
 
 @pytest.mark.filterwarnings("ignore")
 @pytest.mark.slow
-def test_dask_finds_what_one_process_finds(round_of_three, reference):
+def test_dask_matches_in_process_result(round_of_three, reference):
     pytest.importorskip("distributed")
-    assert found(round_of_three, replace(OPTIONS, engine="dask")) == reference
+    assert search_result(round_of_three, replace(OPTIONS, engine="dask")) == reference
 
 
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore")
-def test_a_scheduler_that_runs_already_is_used(round_of_three, reference):
+def test_existing_dask_scheduler_is_used(round_of_three, reference):
     distributed = pytest.importorskip("distributed")
     with distributed.LocalCluster(
         n_workers=1,
@@ -184,15 +184,15 @@ def test_a_scheduler_that_runs_already_is_used(round_of_three, reference):
         dashboard_address=None,
     ) as cluster:
         options = replace(OPTIONS, engine="dask", dask=cluster.scheduler_address)
-        assert found(round_of_three, options) == reference
+        assert search_result(round_of_three, options) == reference
 
 
 @pytest.mark.filterwarnings("ignore")
-def test_a_scheduler_that_is_not_there_is_one_line(round_of_three, monkeypatch):
+def test_unreachable_dask_scheduler_raises(round_of_three, monkeypatch):
     pytest.importorskip("distributed")
     monkeypatch.setattr("kubestow.solver.engines.dask_engine.PATIENCE", 0.2)
     with pytest.raises(KubestowError, match=r"--dask: tcp://127\.0\.0\.1:1: cannot be reached"):
-        found(round_of_three, replace(OPTIONS, engine="dask", dask="tcp://127.0.0.1:1"))
+        search_result(round_of_three, replace(OPTIONS, engine="dask", dask="tcp://127.0.0.1:1"))
 
 
 ADDRESSES = ["", "here", "tcp://127.0.0.1:1", "tcp://127.0.0.1:x", "spark://127.0.0.1:1", "tls://127.0.0.1:1"]
@@ -203,7 +203,7 @@ ADDRESSES = ["", "here", "tcp://127.0.0.1:1", "tcp://127.0.0.1:x", "spark://127.
 @pytest.mark.parametrize(
     "solve_it", [solve, study_one], ids=["a round of one part", "a study of one instance"]
 )
-def test_an_address_of_nobody_is_told_however_little_there_is_to_do(address, solve_it, monkeypatch):
+def test_unreachable_dask_address_raises_even_for_trivial_work(address, solve_it, monkeypatch):
     pytest.importorskip("distributed")
     monkeypatch.setattr("kubestow.solver.engines.dask_engine.PATIENCE", 0.2)
     with pytest.raises(KubestowError, match=f"--dask: {address}: cannot be reached"):
@@ -211,7 +211,7 @@ def test_an_address_of_nobody_is_told_however_little_there_is_to_do(address, sol
 
 
 @pytest.mark.filterwarnings("ignore")
-def test_a_server_that_does_not_answer_is_not_waited_for(monkeypatch):
+def test_silent_dask_server_times_out(monkeypatch):
     pytest.importorskip("distributed")
     monkeypatch.setattr("kubestow.solver.engines.dask_engine.PATIENCE", 0.2)
     with (
@@ -222,7 +222,7 @@ def test_a_server_that_does_not_answer_is_not_waited_for(monkeypatch):
 
 
 @pytest.mark.filterwarnings("ignore")
-def test_a_scheduler_without_workers_and_a_worker_are_no_engines():
+def test_dask_worker_or_scheduler_without_workers_is_refused():
     distributed = pytest.importorskip("distributed")
     with distributed.LocalCluster(
         n_workers=1,
@@ -251,18 +251,18 @@ def test_a_scheduler_without_workers_and_a_worker_are_no_engines():
         ({"dask": "tcp://host:1"}, "--dask requires --engine dask"),
     ],
 )
-def test_engines_that_are_none_are_refused(options, words):
+def test_invalid_engine_options_raise(options, words):
     with pytest.raises(KubestowError, match=words):
         SolveOptions(**options)
 
 
 def test_progress_is_that_of_the_whole_round(round_of_three, monkeypatch):
     monkeypatch.setattr("kubestow.solver.decomposition.search.MIN_PART_WEIGHT", 1)
-    heard = []
-    plan = solve(round_of_three, OPTIONS, heard.append)
+    updates = []
+    plan = solve(round_of_three, OPTIONS, updates.append)
     values = {tier.name: tier for tier in plan.tiers}
-    assert heard
-    for progress in heard:
+    assert updates
+    for progress in updates:
         tier = values[progress.tier]
         if progress.incumbent is not None and tier.sense == "max":
             assert progress.incumbent <= tier.value

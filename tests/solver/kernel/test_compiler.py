@@ -132,7 +132,7 @@ def test_a_run_without_the_compiled_search_says_so(monkeypatch):
 
 @pytest.mark.usefixtures("_array_methods_only")
 @pytest.mark.parametrize("cause", ["no array model", "no time to load it"])
-def test_a_run_that_skips_the_compiled_search_for_another_cause_does_not_ask_to_compile(cause, monkeypatch):
+def test_compile_note_is_absent_if_kernel_is_skipped_otherwise(cause, monkeypatch):
     compiled(search)
     if cause == "no array model":
         monkeypatch.setattr(array_search, "_MAX_AMOUNT", 0)

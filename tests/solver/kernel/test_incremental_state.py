@@ -119,10 +119,10 @@ def test_a_counter_with_colliding_domains_counts_as_a_dictionary_does(seed):
 
 @pytest.mark.parametrize("make", TINY)
 def test_the_compiled_kernel_finds_the_same_solution_as_plain_python(make):
-    model, found = model_of(make(1)), []
+    model, solutions = model_of(make(1)), []
     for kernel in (search.run_task, compiled(search)):
         local = LocalSearch(model, kernel, 0)
         with metering():
             local.construct(None, Deadline.after(0.004))
-        found.append((local.best.costs, local.best.assignment.nodes.tolist(), local.moves))
-    assert found[0] == found[1]
+        solutions.append((local.best.costs, local.best.assignment.nodes.tolist(), local.moves))
+    assert solutions[0] == solutions[1]

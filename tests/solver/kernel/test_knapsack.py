@@ -64,7 +64,7 @@ def kernel(request):
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(20, 300)))
-def test_a_complete_search_finds_the_cheapest_pattern_within_its_tolerance(seed, kernel):
+def test_complete_search_finds_cheapest_pattern_within_tolerance(seed, kernel):
     m, costs = random_knapsack(seed)
     bound, pattern = price(m, kernel, 10**6)
     assert bound <= min(costs.values()) <= costs[pattern] <= bound + m.tolerance + 1e-5
@@ -72,7 +72,7 @@ def test_a_complete_search_finds_the_cheapest_pattern_within_its_tolerance(seed,
 
 @pytest.mark.parametrize("seed", range(few_or_all(20, 300)))
 @pytest.mark.parametrize("work", [1, 12], ids=["linear bound", "table bound"])
-def test_a_search_that_stops_early_gives_a_feasible_pattern_and_a_valid_bound(seed, kernel, work):
+def test_early_stop_gives_feasible_pattern_and_valid_bound(seed, kernel, work):
     m, costs = random_knapsack(seed)
     bound, pattern = price(m, kernel, work)
     assert bound <= min(costs.values()) <= costs[pattern]

@@ -61,7 +61,7 @@ def cost(model, names, solution):
 
 @pytest.mark.parametrize("make", ROUNDS.values(), ids=ROUNDS)
 @pytest.mark.parametrize("workers", [1, 2], ids=["one step after the other", "two at once"])
-def test_every_step_keeps_all_rows_and_no_step_is_worse(make, workers):
+def test_steps_keep_all_rows_and_never_worsen_cost(make, workers):
     problem, model, lns = search_of(make(), workers)
     names = [tiers.scheduled(level) for level in problem.levels]
     begin(problem, lns, names)
@@ -69,24 +69,24 @@ def test_every_step_keeps_all_rows_and_no_step_is_worse(make, workers):
     for gain in steps(lns, 30):
         whole = Submodels(model.rows, lns.point)
         assert whole.broken().tolist() == []
-        now = cost(model, names, lns.solution)
-        assert now <= last
-        assert gain == (now < last)
-        last = now
+        current = cost(model, names, lns.solution)
+        assert current <= last
+        assert gain == (current < last)
+        last = current
 
 
 @pytest.mark.parametrize("make", ROUNDS.values(), ids=ROUNDS)
-def test_a_solution_is_what_the_model_reads_of_the_point(make):
+def test_start_solution_matches_outcome(make):
     problem, _, lns = search_of(make())
     outcome = begin(problem, lns, [tiers.scheduled(problem.levels[0])])
-    counts, leaving = counted(problem, outcome)
+    counts, evictions = counted(problem, outcome)
     assert dict(lns.solution.counts) == counts
-    assert dict(lns.solution.evictions) == leaving
+    assert dict(lns.solution.evictions) == evictions
     assignment = assign(problem, lns.solution)
     assert len(assignment.placed) == len(outcome.placed)
 
 
-def test_what_is_found_is_better_than_the_start():
+def test_search_improves_on_start():
     by_proof = LnsParams(sub_limit=10.0, max_sub_limit=10.0, max_size=4)
     problem, _, lns = search_of(ROUNDS["pods that only need room"](), params=by_proof)
     name = tiers.scheduled(problem.levels[-1])
@@ -98,7 +98,7 @@ def test_what_is_found_is_better_than_the_start():
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_every_family_of_constraints_is_kept(seed):
+def test_steps_keep_rows_of_every_constraint_family(seed):
     problem = build_problem(build_cluster(generate(Random(seed), SMALL, "mixed")))
     model = RoundModel(problem, SolveOptions(workers=1))
     lns = LargeNeighbourhoodSearch(model, model.options)
@@ -107,8 +107,8 @@ def test_every_family_of_constraints_is_kept(seed):
         assert Submodels(model.rows, lns.point).broken().tolist() == []
 
 
-def test_what_hangs_on_a_node_is_free_with_it():
-    """Literals of preemptors and violations on the node, and the lowest counts of spreading."""
+def test_freeing_node_frees_its_dependent_variables():
+    """These are the node's preemptor and violation literals and the spread minima."""
     problem, model, lns = search_of(ROUNDS["spreading, evictions and budgets"]())
     begin(problem, lns, [tiers.scheduled(problem.levels[-1])])
     nodes = np.array([problem.victims[0].node])
@@ -119,8 +119,8 @@ def test_what_hangs_on_a_node_is_free_with_it():
     assert free & decisive == set(lns.variable_index.on(nodes).tolist())
 
 
-def test_who_leaves_with_a_pod_on_the_node_is_free_with_it():
-    """A group that is evicted whole: one node of three is drawn, and a step evicts members on two."""
+def test_freeing_node_frees_victims_of_same_group():
+    """The neighbourhood has one of three nodes, but a step evicts group members on two."""
     problem = build_problem(
         build_cluster(
             cluster(
@@ -141,14 +141,14 @@ def test_who_leaves_with_a_pod_on_the_node_is_free_with_it():
     assert sum(lns.solution.evictions.values()) == 2
 
 
-def test_a_closure_that_grows_too_large_is_the_nodes_alone():
+def test_oversized_closure_frees_only_node_variables():
     problem, _, lns = search_of(ROUNDS["gangs in racks with devices"](), params=LnsParams(max_free=0))
     begin(problem, lns, [tiers.scheduled(problem.levels[-1])])
     nodes = lns.variable_index.nodes[:1]
     assert lns.free(nodes).tolist() == lns.variable_index.on(nodes).tolist()
 
 
-def test_a_search_ends_where_nothing_can_change():
+def test_search_ends_if_nothing_can_change():
     too_large = cluster(node("a", cpu="1"), pod("p").req(cpu="2"))
     problem = build_problem(build_cluster(too_large))
     model = RoundModel(problem, SolveOptions(workers=1))
@@ -157,8 +157,8 @@ def test_a_search_ends_where_nothing_can_change():
     assert list(steps(lns, 5)) == []
 
 
-def test_nodes_that_lack_more_than_64_bits_hold_are_drawn_like_others():
-    """Two pods of 7Ei run on one node: what it has free is below -2^63."""
+def test_free_capacity_below_int64_minimum_is_handled():
+    """Two pods of 7Ei run on one node, so its free memory is below -2^63."""
     crowded = cluster(
         [node(n, cpu="4", memory="64Gi") for n in "abc"],
         [pod(f"huge-{k}").req(memory="7Ei").on("a") for k in range(2)],

@@ -1,4 +1,4 @@
-"""Submodels of rows: exactly what the whole model says where the others keep their values."""
+"""A submodel is equivalent to the whole model with the other variables fixed."""
 
 import itertools
 
@@ -43,20 +43,20 @@ def points(rows, free, start):
 
 def solutions(submodel, start):
     """All points that a submodel admits."""
-    found = set()
+    admitted = set()
 
     class Collect(cp_model.CpSolverSolutionCallback):
         def on_solution_callback(self):
             x = list(start)
             for k, variable in enumerate(submodel.variables.tolist()):
                 x[variable] = self.value(submodel.model.get_int_var_from_proto_index(k))
-            found.add(tuple(x))
+            admitted.add(tuple(x))
 
     solver = cp_model.CpSolver()
     solver.parameters.enumerate_all_solutions = True
     solver.parameters.num_workers = 1
     assert solver.solve(submodel.model, Collect()) in (cp_model.OPTIMAL, cp_model.INFEASIBLE)
-    return found
+    return admitted
 
 
 a_row = st.tuples(
@@ -73,7 +73,7 @@ a_row = st.tuples(
     st.sets(st.integers(0, VARIABLES - 1), min_size=1),
     st.tuples(*(st.integers(0, 1 if k < 2 else 3) for k in range(VARIABLES))),
 )
-def test_a_cut_admits_what_the_rows_admit(rows, free, start):
+def test_submodel_has_same_solutions_as_rows(rows, free, start):
     submodels = Submodels(rows_of(model_of(rows)), np.array(start))
     submodel = submodels.extract(np.array(sorted(free)))
     expected = set(points(rows, free, start))
@@ -94,7 +94,7 @@ def test_a_cut_admits_what_the_rows_admit(rows, free, start):
     st.tuples(*(st.integers(0, 1 if k < 2 else 3) for k in range(VARIABLES))),
     st.tuples(*(st.integers(0, 1 if k < 2 else 3) for k in range(VARIABLES))),
 )
-def test_broken_rows_are_known_after_every_move(rows, start, end):
+def test_violated_rows_are_tracked_after_move(rows, start, end):
     submodels = Submodels(rows_of(model_of(rows)), np.array(start))
     submodels.move(np.arange(VARIABLES), np.array(end))
     broken = [
@@ -114,14 +114,14 @@ def test_broken_rows_are_known_after_every_move(rows, start, end):
         pytest.param([([0, 0, 2, 0, 1], 1, 0)], [(0, 3)], id="a row whose condition fails says nothing"),
     ],
 )
-def test_limits_are_narrowed_before_the_search(rows, limits):
+def test_variable_bounds_are_propagated_before_search(rows, limits):
     submodels = Submodels(rows_of(model_of(rows)), np.array([0, 0, 0, 0, 1]))
     submodel = submodels.extract(np.array([2]))
     assert list(zip(submodel.low.tolist(), submodel.high.tolist(), strict=True)) == limits
     assert len(submodel.model.proto.constraints) == 0
 
 
-def test_a_condition_alone_is_decided_by_its_row():
+def test_violated_row_forces_its_literal_false():
     submodels = Submodels(rows_of(model_of([([0, 0, 1, 0, 0], 1, 0)])), np.array([0, 0, 2, 0, 0]))
     submodel = submodels.extract(np.array([0]))
     assert solutions(submodel, (0, 0, 2, 0, 0)) == {(0, 0, 2, 0, 0)}

@@ -49,7 +49,7 @@ def test_branching_proves_what_the_master_cannot(started):
     assert racks_of_gangs(model, hint) == [(OUT, OUT), (0, 0), (1, 1)]
 
 
-def test_rack_blocks_prove_it_without_branching(started):
+def test_rack_pricing_proves_bound_without_branching(started):
     *_, relaxation = started
     assert relaxation.integer.price_racks((), 6, SOLVER, Deadline.after(5)) == (2, False)
 

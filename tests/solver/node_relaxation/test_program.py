@@ -24,7 +24,7 @@ def bound(*objects):
     return model.costs.value(1, relaxation.bound(()))
 
 
-def test_spare_memory_on_one_node_size_does_not_make_up_for_spare_cpu_on_another():
+def test_spare_memory_does_not_offset_spare_cpu_on_other_nodes():
     wide = [node(f"w{k}", cpu="16", memory="2Gi") for k in range(2)]
     deep = [node(f"d{k}", cpu="2", memory="16Gi") for k in range(2)]
     pods = [pod(f"p{k}").req(cpu=f"{1000 - k}m", memory=f"{1024 - k}Mi").times(2) for k in range(12)]
@@ -60,7 +60,7 @@ def test_half_a_gang_in_each_rack_cannot_take_only_the_small_nodes():
 
 
 @pytest.mark.parametrize("cpu, variables, dimensions", [("8", 1, 1), ("6", 2, 2), ("4", 2, 1)])
-def test_classes_merge_if_they_differ_only_in_a_resource_that_cannot_run_out(cpu, variables, dimensions):
+def test_classes_merge_if_only_slack_resource_differs(cpu, variables, dimensions):
     pods = [pod(f"p{k}").req(cpu=str(k), memory="1Gi").times(4) for k in (1, 2)]
     program = build_program(model_of(cluster(node("a", cpu=cpu, memory="4Gi"), *pods)))
     assert (len(program.classes), len(program.dimensions)) == (variables, dimensions)

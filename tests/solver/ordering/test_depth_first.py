@@ -20,6 +20,8 @@ EDGES = {"a": "bd", "b": "ca", "c": "b", "d": "ce", "e": ""}
         pytest.param("z", 5, Deadline(0), DfsResult(Verdict.LIMIT_REACHED), id="nor does a deadline"),
     ],
 )
-def test_verdicts(goal, limit, deadline, expected):
-    space = SimpleNamespace(is_goal=goal.__eq__, key=str, successors=lambda at: (([n], n) for n in EDGES[at]))
+def test_depth_first_returns_expected_verdict(goal, limit, deadline, expected):
+    space = SimpleNamespace(
+        is_goal=goal.__eq__, key=str, successors=lambda state: (([n], n) for n in EDGES[state])
+    )
     assert depth_first(space, "a", limit, deadline) == expected

@@ -1,4 +1,4 @@
-"""Orders of steps: found, or proven not to exist."""
+"""The sequencer finds an order of steps or proves that none exists."""
 
 import pytest
 from support.builders.core import cluster, group, node, pod
@@ -28,18 +28,18 @@ def sequencer_of(*objects):
     return Sequencer(build_problem(build_cluster(cluster(*objects))))
 
 
-def test_an_order_is_found():
+def test_spread_pods_get_feasible_order():
     assert len(ordered(sequencer_of(*SPREAD), 0, 1, 0).moves) == 3
 
 
-def test_without_an_order_the_related_are_blamed():
+def test_infeasible_order_reports_conflicting_classes():
     result = ordered(sequencer_of(*SPREAD), 0, 0, 0)
     assert result.moves is None
     assert result.conflict.classes == frozenset({0})
 
 
-def test_who_was_thought_to_fit_in_any_order_is_looked_at_once_more():
-    """What relations miss costs time and no proof: all steps are tried together."""
+def test_missing_relation_falls_back_to_joint_search():
+    """A missing relation only costs time, because all steps are then searched together."""
     sequencer = sequencer_of(*SPREAD, pod("q"))
     sequencer.context.relations.components = ()
     sequencer.context.relations.component_of_class = {}
@@ -49,7 +49,7 @@ def test_who_was_thought_to_fit_in_any_order_is_looked_at_once_more():
     assert result.conflict.classes == frozenset(c.index for c in sequencer.context.problem.classes)
 
 
-def test_an_order_that_the_quick_sequence_misses_is_found_by_looking_at_all():
+def test_joint_search_finds_order_that_greedy_order_misses():
     sequencer = sequencer_of(
         node("a", cpu="2"),
         pod("v").label(app="x").req(cpu="1").priority(-10).on("a"),
@@ -82,8 +82,8 @@ def all_leave(sequencer, **placed):
 
 
 @pytest.mark.parametrize("stuck", [False, True], ids=["by the greedy order", "by the search"])
-def test_members_of_a_whole_group_leave_for_a_pod_on_the_node_of_one(monkeypatch, stuck):
-    """Both leave before the pod binds, though nothing comes to the other node."""
+def test_whole_group_leaves_for_preemptor_on_one_node(monkeypatch, stuck):
+    """Both members leave before the pod binds, although the other node gets no pod."""
     if stuck:
         monkeypatch.setattr(GreedyOrder, "run", lambda _: False)
     urgent = pod("u").req(cpu="2").priority(5).anti("hostname", {"app": "x"})
@@ -92,8 +92,8 @@ def test_members_of_a_whole_group_leave_for_a_pod_on_the_node_of_one(monkeypatch
     assert kinds.index(Bind) == len(kinds) - 1
 
 
-def test_the_last_preemptor_of_a_whole_group_waits_for_all_of_it():
-    """It needs no room and could bind beside the members, but would then be the preemptor of neither."""
+def test_last_preemptor_binds_after_whole_group_leaves():
+    """The pod could bind beside the members, but then it would not be their preemptor."""
     sequencer = sequencer_of(*WHOLE, pod("p").req(cpu="0").priority(5))
     moves = all_leave(sequencer, p=0).moves
     assert isinstance(moves[-1], Bind)

@@ -1,4 +1,4 @@
-"""The violating set: the best of all sets, by trying them."""
+"""The set of victims that violate a PDB is optimal, compared with enumeration."""
 
 from itertools import combinations
 from random import Random
@@ -8,11 +8,11 @@ import pytest
 from kubestow.solver.plans.budget_violations import Charge, in_turn, violating_victims
 
 PRICES = ((0, 0, 1), (0, 1, 0), (1, 0, 0), (1, 1, -1), (1, 2, -1))
-"""A violation at each of three levels; a guarded one takes its eviction along to a higher level."""
+"""A violation at each of three levels; a guarded one also moves its eviction to a higher level."""
 
 
-def drawn(rng):
-    """Some victims under some of three budgets, and what these allow."""
+def random_charges(rng):
+    """Return random victims under three PDBs, and the disruptions that each PDB allows."""
     charges = [
         Charge(pod, tuple(sorted(rng.sample(range(3), rng.choice((1, 1, 2))))), rng.choice(PRICES), may)
         for pod, may in enumerate(rng.choices((True, True, True, False), k=rng.randint(1, 8)))
@@ -30,39 +30,39 @@ def price(charges, chosen):
 
 
 @pytest.mark.parametrize("seed", range(300))
-def test_no_set_changes_the_tiers_by_less(seed):
-    charges, allowed = drawn(Random(seed))
+def test_violating_set_has_minimum_cost(seed):
+    charges, allowed = random_charges(Random(seed))
     free = [c.pod for c in charges if c.may_violate]
     sets = [set(s) for k in range(len(free) + 1) for s in combinations(free, k) if fits(charges, allowed, s)]
-    found = violating_victims(charges, allowed)
+    violating = violating_victims(charges, allowed)
     if not sets:
-        assert found is None
+        assert violating is None
         return
-    assert found is not None
-    assert found in sets
-    assert price(charges, found) == min(price(charges, s) for s in sets)
+    assert violating is not None
+    assert violating in sets
+    assert price(charges, violating) == min(price(charges, s) for s in sets)
     refused = {c.pod for c, refusing in in_turn(charges, allowed) if refusing}
-    if refused in sets and price(charges, refused) == price(charges, found):
-        assert found == refused
+    if refused in sets and price(charges, refused) == price(charges, violating):
+        assert violating == refused
 
 
 @pytest.mark.parametrize("seed", range(100))
-def test_behind_the_others_exactly_the_violating_ones_are_refused(seed):
-    charges, allowed = drawn(Random(seed))
-    found = violating_victims(charges, allowed)
-    if found is not None:
-        order = sorted(charges, key=lambda c: c.pod in found)
-        assert {c.pod for c, refusing in in_turn(order, allowed) if refusing} == found
+def test_violating_victims_are_refused_if_evicted_last(seed):
+    charges, allowed = random_charges(Random(seed))
+    violating = violating_victims(charges, allowed)
+    if violating is not None:
+        order = sorted(charges, key=lambda c: c.pod in violating)
+        assert {c.pod for c, refusing in in_turn(order, allowed) if refusing} == violating
 
 
-def test_budgets_that_nothing_ties_are_looked_at_apart():
-    """Two kinds of victims under each of many budgets: trying them all together would never end."""
+def test_independent_pdbs_are_solved_separately():
+    """Each of 60 PDBs has two kinds of victims, too many for a joint search."""
     charges = [Charge(2 * b + k, (b,), PRICES[k], may_violate=True) for b in range(60) for k in (0, 1)]
     assert violating_victims(charges, [1] * 60) == frozenset(range(0, 120, 2))
 
 
-def test_a_chain_of_budgets_is_searched_within_bounds():
-    """Every victim ties two budgets; the dearer half alone would do, with one victim less."""
+def test_chain_of_pdbs_gets_cheapest_violating_set():
+    """Every victim couples two PDBs; the expensive half would need one victim fewer."""
     cheap = [Charge(k, (k, k + 1), PRICES[0], may_violate=True) for k in range(0, 24, 2)]
-    dear = [Charge(k, (k, k + 1), PRICES[2], may_violate=True) for k in range(1, 23, 2)]
-    assert violating_victims([*cheap, *dear], [1] * 24) == {c.pod for c in cheap}
+    expensive = [Charge(k, (k, k + 1), PRICES[2], may_violate=True) for k in range(1, 23, 2)]
+    assert violating_victims([*cheap, *expensive], [1] * 24) == {c.pod for c in cheap}

@@ -1,4 +1,4 @@
-"""A plan names the domains of groups of groups, and the replay holds it to them."""
+"""A plan names the domains of composite pod groups, and the replay validates them."""
 
 import pytest
 from support.assertions.plans import OPTIONS, solve_and_replay
@@ -19,8 +19,8 @@ ROUND = cluster(
 
 def test_both_schedulers_name_the_domain_of_a_composite():
     for plan in solve_and_replay(ROUND):
-        (found,) = plan.composite_placements
-        assert (found.composite_pod_group, found.key, found.domain, found.scheduled) == (
+        (placement,) = plan.composite_placements
+        assert (placement.composite_pod_group, placement.key, placement.domain, placement.scheduled) == (
             "default/root",
             "block",
             "b",
@@ -32,7 +32,7 @@ def test_both_schedulers_name_the_domain_of_a_composite():
 
 
 @pytest.mark.parametrize("change", [{"domain": "a"}, {"scheduled": 1}, {"composite_pod_group": "default/x"}])
-def test_another_domain_contradicts_the_steps(change):
+def test_wrong_composite_placement_fails_replay(change):
     plan, _ = solve_and_replay(ROUND, OPTIONS)
     (placement,) = plan.composite_placements
     other = plan.model_copy(update={"composite_placements": (placement.model_copy(update=change),)})

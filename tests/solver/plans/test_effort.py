@@ -1,4 +1,4 @@
-"""How long words and replay will take, told from a few steps of greedy's."""
+"""Estimating the time to build and replay a plan from a sample of greedy's steps."""
 
 import gc
 
@@ -15,7 +15,7 @@ from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.plans.replay import follow
 
 MANY = (10 + 256) * 600 / 256
-"""Seconds for 600 steps of which 256 are rehearsed, with what is there once."""
+"""Seconds for 600 steps, extrapolated from 256 sampled steps and the fixed cost."""
 
 
 def round_of(snapshot):
@@ -25,10 +25,7 @@ def round_of(snapshot):
 
 @pytest.fixture
 def clock(monkeypatch):
-    """A processor that takes a second for each step of a rehearsal, and ten for what is there once.
-
-    To say why a pod is left out takes it three.
-    """
+    """Fake CPU time: 1 s per sampled step, 10 s of fixed cost and 3 s per diagnosis."""
     now = [0.0]
 
     def rehearse(index, outcome, moves):
@@ -56,14 +53,14 @@ def clock(monkeypatch):
         pytest.param(10, 9, Duration(20, 20), 10 + 9 + 2, id="greedy took less to find out why"),
     ],
 )
-def test_the_estimate(clock, pods, room, greedy, seconds):
+def test_estimate_extrapolates_sampled_steps(clock, pods, room, greedy, seconds):
     nodes = node("a", cpu=str(room), pods="1000")
     index, outcome = round_of(cluster(nodes, pod("p").req(cpu="1").times(pods)))
     assert seconds_to_finish(index, outcome, greedy) == pytest.approx(seconds)
 
 
-def test_pods_for_whom_room_would_be_left_are_taken_to_be_placed(clock):
-    """Half of the pods ask for a node that is not there: their room is free elsewhere."""
+def test_estimate_assumes_free_capacity_is_filled(clock):
+    """Half of the pods select a missing zone, but the cluster has capacity for them."""
     placed = pod("p").req(cpu="1").times(300)
     stuck = pod("q").req(cpu="1").nodes("zone", "In", "z").times(300)
     index, outcome = round_of(cluster(node("a", cpu="600", pods="1000"), placed, stuck))
@@ -72,21 +69,21 @@ def test_pods_for_whom_room_would_be_left_are_taken_to_be_placed(clock):
 
 
 @pytest.mark.parametrize("greedy, asked", [(1e6, 5), (900, 3), (100, 1)])
-def test_kinds_of_pods_are_asked_about_for_a_hundredth_of_greedys_time(clock, greedy, asked, monkeypatch):
-    diagnose, told = effort.diagnose, []
+def test_diagnosis_sampling_uses_one_percent_of_greedy_time(clock, greedy, asked, monkeypatch):
+    diagnose, calls = effort.diagnose, []
 
     def heard(index, end, i):
-        told.append(index.pods[i].key)
+        calls.append(index.pods[i].key)
         diagnose(index, end, i)
 
     monkeypatch.setattr(effort, "diagnose", heard)
-    left_out = [pod(f"p{k}").req(cpu=str(k)).times(2) for k in range(2, 7)]
-    index, outcome = round_of(cluster(node("a", cpu="1"), *left_out))
+    unscheduled = [pod(f"p{k}").req(cpu=str(k)).times(2) for k in range(2, 7)]
+    index, outcome = round_of(cluster(node("a", cpu="1"), *unscheduled))
     assert seconds_to_finish(index, outcome, Duration(greedy, greedy)) == pytest.approx(10 + 5 * 3)
-    assert len(told) == asked
+    assert len(calls) == asked
 
 
-def test_a_machine_that_is_alone_stretches_nothing():
+def test_stretch_is_wall_time_over_cpu_time_and_at_least_one():
     assert [Duration(*each).stretch for each in ((2, 1), (1, 1), (0.9, 1), (0, 0))] == [2, 1, 1, 1]
 
 
@@ -95,24 +92,24 @@ def test_a_machine_that_is_alone_stretches_nothing():
     [small_devices(3), snapshot_of(racks(1, racks=2, nodes=2, devices=2, gangs=4))],
     ids=["claims", "gangs with claims in racks"],
 )
-def test_what_is_rehearsed_holds_its_replay(snapshot, monkeypatch):
-    """Otherwise it would end at the first fault, and tell too little."""
-    faults, index, outcome = [], *round_of(snapshot)
+def test_sampled_steps_pass_replay(snapshot, monkeypatch):
+    """A failing sample would stop early and underestimate the time."""
+    errors, index, outcome = [], *round_of(snapshot)
 
     def heard(*arguments):
-        faults.append(follow(*arguments).error)
+        errors.append(follow(*arguments).error)
 
     monkeypatch.setattr(effort, "follow", heard)
     seconds_to_finish(index, outcome, Duration(1, 1))
     assert outcome.allocations
-    assert faults == ["", ""]
+    assert errors == ["", ""]
 
 
-def test_no_garbage_collection_comes_amid_what_is_measured(monkeypatch):
-    """It would be counted once more for each further sample."""
+def test_garbage_collection_is_disabled_while_sampling(monkeypatch):
+    """Extrapolation would multiply the time of a collection."""
     index, outcome = round_of(cluster(node("a"), pod("p").req(cpu="1")))
-    told = []
-    monkeypatch.setattr(effort, "_cpu_seconds", lambda work: told.append(gc.isenabled()) or 1.0)
+    calls = []
+    monkeypatch.setattr(effort, "_cpu_seconds", lambda work: calls.append(gc.isenabled()) or 1.0)
     seconds_to_finish(index, outcome, Duration(1, 1))
-    assert told == [False, False]
+    assert calls == [False, False]
     assert gc.isenabled()

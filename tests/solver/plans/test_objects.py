@@ -1,4 +1,4 @@
-"""What a plan says of the objects that it touches, and that the replay looks at it."""
+"""The objects that a plan touches, and their validation in the replay."""
 
 import json
 from dataclasses import replace
@@ -71,7 +71,7 @@ def refusals(*parts):
         ),
     ],
 )
-def test_what_the_eviction_api_says_of_a_victim(parts, found):
+def test_victim_lists_its_pdbs_and_eviction_refusal(parts, found):
     assert refusals(node("a", cpu="1"), high.named("p").req(cpu="1"), *parts) == found
 
 
@@ -90,10 +90,10 @@ def step(text):
         pytest.param("bind p, bind q", "bind p, bind q", id="bindings keep their order"),
     ],
 )
-def test_neighbouring_marks_are_asked_in_the_order_of_their_budgets(given, wanted):
+def test_adjacent_marks_put_non_violating_victims_first(given, wanted):
     """v violates its budget."""
-    steps, found = ([step(text) for text in line.split(", ")] for line in (given, wanted))
-    assert in_request_order(steps, {"v"}) == found
+    steps, expected = ([step(text) for text in line.split(", ")] for line in (given, wanted))
+    assert in_request_order(steps, {"v"}) == expected
 
 
 def opaque(driver, **more):
@@ -102,14 +102,14 @@ def opaque(driver, **more):
 
 def configured(item, kind, *config):
     document = json.loads(item.model_dump_json(by_alias=True, exclude_defaults=True))
-    at = document["spec"] if kind is DeviceClass else document["spec"]["devices"]
-    at["config"] = list(config)
+    parent = document["spec"] if kind is DeviceClass else document["spec"]["devices"]
+    parent["config"] = list(config)
     return kind.model_validate(document)
 
 
-def test_an_allocation_is_written_as_the_api_has_it():
-    """Tolerations of the request, the configuration of what is served, and the node of local devices."""
-    wanted = first_of(
+def test_allocation_has_api_shape():
+    """It includes the request's tolerations, the applicable configuration and the node."""
+    device_request = first_of(
         "r",
         alternative("big", 'device.attributes["gpu.example.com"].model == "b"'),
         alternative("any", of="other", tolerate=["x"]),
@@ -120,7 +120,7 @@ def test_an_allocation_is_written_as_the_api_has_it():
         configured(device_class("other"), DeviceClass, opaque("alternative's")),
         slice_on("a", gpu("g0", model="a", taints=[("x", "NoSchedule")])),
         configured(
-            *(claim("c", wanted), ResourceClaim, opaque("all")),
+            *(claim("c", device_request), ResourceClaim, opaque("all")),
             *(opaque("r", requests=["r"]), opaque("no", requests=["r/big"])),
         ),
         user("p", "c"),
@@ -141,7 +141,7 @@ def test_an_allocation_is_written_as_the_api_has_it():
     assert (touched.api_version, touched.allocated, touched.consumers) == ("resource.k8s.io/v1", False, ())
 
 
-def test_configurations_do_not_change_what_is_chosen():
+def test_opaque_config_does_not_change_allocations():
     parts = [
         node("a"),
         device_class(),
@@ -150,18 +150,18 @@ def test_configurations_do_not_change_what_is_chosen():
         user("q", "d"),
     ]
     plain = [claim("c", request("r", count=2)), claim("d")]
-    told = [configured(item, ResourceClaim, opaque(item.name)) for item in plain]
-    (one, _), (other, _) = (solve_both(cluster(*parts, *claims)) for claims in (plain, told))
+    with_config = [configured(item, ResourceClaim, opaque(item.name)) for item in plain]
+    (one, _), (other, _) = (solve_both(cluster(*parts, *claims)) for claims in (plain, with_config))
     assert one.allocations == other.allocations
     assert one.vector() == other.vector()
 
 
-def test_a_plan_whose_objects_are_others_fails_its_replay():
+def test_plan_with_wrong_objects_fails_replay():
     snapshot = cluster(node("a", cpu="1"), web.on("a"), high.named("p").req(cpu="1"))
     plan, _ = solve_both(snapshot)
-    lie = plan.objects.model_copy(
+    tampered = plan.objects.model_copy(
         update={"pods": tuple(p.model_copy(update={"uid": "other"}) for p in plan.objects.pods)}
     )
     with pytest.raises(ReplayFailure, match="objects do not match the steps"):
-        replay(build_cluster(snapshot), plan.model_copy(update={"objects": lie}))
+        replay(build_cluster(snapshot), plan.model_copy(update={"objects": tampered}))
     replay(build_cluster(replace(snapshot)), plan.model_copy(update={"objects": None}))

@@ -1,4 +1,4 @@
-"""An outcome by the names of things, and its value from an end state that is known already."""
+"""Dumping an outcome, and evaluating it from a known end state."""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -15,7 +15,7 @@ from kubestow.solver.plans.objective import evaluate_outcome
 from kubestow.solver.plans.outcome import Outcome, dump
 
 
-def test_the_moves_of_a_dump_are_in_names():
+def test_dump_uses_object_names():
     idle = claim("idle", has=[("r", "n", "g0")], at="n")
     snapshot = cluster(
         node("n"),
@@ -39,8 +39,8 @@ def test_the_moves_of_a_dump_are_in_names():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("prefer", PREFERENCES)
-def test_greedys_own_end_is_worth_what_its_moves_are(prefer):
-    """The run's state has nominations that the moves do not make: no tier looks at them."""
+def test_greedy_end_state_has_same_value_as_its_moves(prefer):
+    """Greedy's end state also has nominations, which no tier reads."""
     for make in (small, tiny_mixed):
         for seed in range(20):
             index = build_cluster(make(seed))

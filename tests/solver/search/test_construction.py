@@ -1,4 +1,4 @@
-"""Plans to start from: admissible, and what each is good for."""
+"""Construction heuristics give admissible starting plans."""
 
 from random import Random
 
@@ -31,18 +31,18 @@ ROUNDS = {
 }
 
 
-def faults(problem, outcome):
+def violations(problem, outcome):
     return list(inadmissible(problem.cluster, outcome.moves))
 
 
 @pytest.mark.parametrize("make", ROUNDS.values(), ids=ROUNDS)
 def test_smallest_first_is_admissible(make):
     problem = build_problem(build_cluster(make()))
-    assert faults(problem, smallest_first(problem, Deadline.after(LATER)).outcome) == []
+    assert violations(problem, smallest_first(problem, Deadline.after(LATER)).outcome) == []
 
 
 @pytest.mark.parametrize("make", ROUNDS.values(), ids=ROUNDS)
-def test_the_end_state_that_is_handed_on_is_the_one_in_which_the_moves_end(make):
+def test_returned_end_state_matches_replayed_moves(make):
     problem = build_problem(build_cluster(make()))
     greedy, _ = greedy_outcome(problem.cluster)
     steps = greedy.moves if greedy.admissible else ()
@@ -55,20 +55,20 @@ def test_the_end_state_that_is_handed_on_is_the_one_in_which_the_moves_end(make)
 
 
 @pytest.mark.parametrize("make", ROUNDS.values(), ids=ROUNDS)
-def test_what_is_left_of_a_broken_outcome_is_admissible(make):
-    """Greedy's outcome without the first half of its placements: preemptors are missing, victims leave."""
+def test_repaired_outcome_is_admissible(make):
+    """Drop half of greedy's placements, so that some victims have no preemptor."""
     problem = build_problem(build_cluster(make()))
     greedy, _ = greedy_outcome(problem.cluster)
-    coming = list(bound_nodes(greedy.moves))
-    missing = set(coming[: len(coming) // 2])
+    placed = list(bound_nodes(greedy.moves))
+    missing = set(placed[: len(placed) // 2])
     broken = Outcome(
         moves=tuple(move for move in greedy.moves if move.pod not in missing), allocations=greedy.allocations
     )
-    kept = admissible_part(problem, broken)
-    assert kept is None or faults(problem, kept) == []
+    repaired = admissible_part(problem, broken)
+    assert repaired is None or violations(problem, repaired) == []
 
 
-def test_a_wasted_eviction_is_taken_back():
+def test_wasted_eviction_is_undone():
     snapshot = cluster(
         node("a", cpu="2"),
         node("b", cpu="2"),
@@ -79,29 +79,29 @@ def test_a_wasted_eviction_is_taken_back():
     keys = {p.key: p.index for p in problem.cluster.pods}
     runs, p = keys["default/runs"], keys["default/p"]
     wasted = Outcome(moves=(Mark(runs), Leave(runs), Bind(p, 1)), admissible=False)
-    kept = admissible_part(problem, wasted)
-    assert kept.placed == {p: 1}
-    assert kept.victims == {}
+    repaired = admissible_part(problem, wasted)
+    assert repaired.placed == {p: 1}
+    assert repaired.victims == {}
 
 
-def test_an_eviction_in_part_of_a_group_that_is_evicted_whole_is_taken_back():
+def test_partial_eviction_of_whole_group_is_undone():
     problem, index = whole_group()
     part = Outcome(moves=(Mark(index["ma"]), Leave(index["ma"]), Bind(index["u"], 0)), admissible=False)
-    kept = admissible_part(problem, part)
-    assert (kept.placed, kept.victims) == ({}, {})
+    repaired = admissible_part(problem, part)
+    assert (repaired.placed, repaired.victims) == ({}, {})
 
 
-def test_a_group_that_is_evicted_gains_nobody():
+def test_evicted_group_gets_no_new_member():
     problem, index = whole_group()
-    gone = [step(index[name]) for name in ("ma", "mb") for step in (Mark, Leave)]
-    found = complete(problem, [*gone, Bind(index["u"], 0)]).outcome
-    assert found.placed == {index["u"]: 0}
-    assert set(found.victims.values()) == {index["u"]}
-    assert faults(problem, found) == []
+    evictions = [step(index[name]) for name in ("ma", "mb") for step in (Mark, Leave)]
+    outcome = complete(problem, [*evictions, Bind(index["u"], 0)]).outcome
+    assert outcome.placed == {index["u"]: 0}
+    assert set(outcome.victims.values()) == {index["u"]}
+    assert violations(problem, outcome) == []
 
 
 def whole_group():
-    """Two full nodes under a group that is evicted whole, with a member that waits, and a pod above it."""
+    """Fill two nodes with a group that is evicted whole; add a pending member and a preemptor."""
     member = pod("m").req(cpu="2").member("g")
     snapshot = cluster(
         [node(n, cpu="2") for n in "ab"],
@@ -114,7 +114,7 @@ def whole_group():
     return problem, {p.pod.name: p.index for p in problem.cluster.pods}
 
 
-def test_small_pods_leave_large_ones_out_where_that_places_more():
+def test_smallest_first_places_more_pods_than_queue_order():
     snapshot = cluster(node("a", cpu="4"), pod("large").req(cpu="4"), pod("small").req(cpu="1").times(4))
     problem = build_problem(build_cluster(snapshot))
     assert len(complete(problem, ()).outcome.placed) == 1
@@ -132,6 +132,6 @@ def test_higher_priorities_come_first_however_large():
     assert values["scheduled[priority=10]"] == 1
 
 
-def test_a_start_ends_when_its_time_is_over():
+def test_construction_stops_at_deadline():
     problem = build_problem(build_cluster(ROUNDS["pods that only need room"]()))
     assert smallest_first(problem, Deadline.after(-1)).outcome.placed == {}

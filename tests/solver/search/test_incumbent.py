@@ -1,4 +1,4 @@
-"""A bound that a known plan disproves is an error, whoever told it and whichever of the two came first."""
+"""A bound that a known plan contradicts is an error, whichever of the two arrives first."""
 
 from dataclasses import replace
 
@@ -41,36 +41,36 @@ def incumbent(*values):
     return Incumbent(EMPTY, Outcome(), valuation(*values))
 
 
-class TestOnePlaceForBoth:
+class TestIncumbent:
     def test_the_better_plan_is_kept(self):
-        known, better = incumbent(3, 1, 0), Outcome(placed={0: 0})
-        known.offer(Outcome(), valuation(3, 2, 0))
-        assert known.valuation == valuation(3, 1, 0)
-        known.offer(better, valuation(4, 9, 9))
-        assert (known.best, known.valuation) == (better, valuation(4, 9, 9))
+        best, better = incumbent(3, 1, 0), Outcome(placed={0: 0})
+        best.offer(Outcome(), valuation(3, 2, 0))
+        assert best.valuation == valuation(3, 1, 0)
+        best.offer(better, valuation(4, 9, 9))
+        assert (best.best, best.valuation) == (better, valuation(4, 9, 9))
 
-    def test_what_breaks_a_guard_is_no_plan(self):
-        known = incumbent(3, 1, 0)
-        known.add_bound("placed", 3)
-        known.offer(Outcome(), valuation(4, 0, 0, guarded=False))
-        assert known.valuation == valuation(3, 1, 0)
+    def test_plan_outside_limits_is_rejected(self):
+        best = incumbent(3, 1, 0)
+        best.add_bound("placed", 3)
+        best.offer(Outcome(), valuation(4, 0, 0, guarded=False))
+        assert best.valuation == valuation(3, 1, 0)
 
     def test_the_tightest_bound_counts(self):
-        known = incumbent(3, 1, 0)
-        assert known.bounds() == {}
+        best = incumbent(3, 1, 0)
+        assert best.bounds() == {}
         for bound in (7, 5, 6):
-            known.add_bound("placed", bound)
+            best.add_bound("placed", bound)
         for bound in (-2, 0, -1):
-            known.add_bound("evicted", bound, (-3,))
-        assert known.bounds() == {"placed": 5, "evicted": 0}
+            best.add_bound("evicted", bound, (-3,))
+        assert best.bounds() == {"placed": 5, "evicted": 0}
 
-    def test_a_bound_given_what_the_best_plan_does_not_keep_says_nothing_about_it(self):
-        known = incumbent(3, 1, 2)
-        known.add_bound("used", 0)
-        known.add_bound("used", 2, (-3, 1))
-        assert known.bound("used") == 2
-        known.offer(Outcome(), valuation(4, 5, 1))
-        assert known.bound("used") == 0
+    def test_conditional_bound_lapses_if_higher_tiers_change(self):
+        best = incumbent(3, 1, 2)
+        best.add_bound("used", 0)
+        best.add_bound("used", 2, (-3, 1))
+        assert best.bound("used") == 2
+        best.offer(Outcome(), valuation(4, 5, 1))
+        assert best.bound("used") == 0
 
     @pytest.mark.parametrize(
         "name, bound, given",
@@ -80,17 +80,17 @@ class TestOnePlaceForBoth:
             pytest.param("evicted", 2, (-3,), id="more than it evicts, given what it places"),
         ],
     )
-    def test_a_bound_that_the_best_plan_disproves(self, name, bound, given):
-        known = incumbent(3, 1, 0)
+    def test_bound_beaten_by_best_plan_raises(self, name, bound, given):
+        best = incumbent(3, 1, 0)
         with pytest.raises(BoundContradiction, match=f"{name}: the plan attains .*, the bound is {bound}"):
-            known.add_bound(name, bound, given)
+            best.add_bound(name, bound, given)
 
-    def test_a_bound_of_every_plan_that_a_worse_plan_disproves(self):
-        known = incumbent(3, 1, 5)
-        known.offer(Outcome(), valuation(2, 0, 1))
-        known.add_bound("used", 3, (-3, 1))
+    def test_unconditional_bound_beaten_by_worse_plan_raises(self):
+        best = incumbent(3, 1, 5)
+        best.offer(Outcome(), valuation(2, 0, 1))
+        best.add_bound("used", 3, (-3, 1))
         with pytest.raises(BoundContradiction, match="used: the plan attains 1, the bound is 2"):
-            known.add_bound("used", 2)
+            best.add_bound("used", 2)
 
     @pytest.mark.parametrize(
         "values",
@@ -99,20 +99,20 @@ class TestOnePlaceForBoth:
             pytest.param((3, 3, 1), id="a plan no better, as good in the tiers above"),
         ],
     )
-    def test_a_plan_that_disproves_a_bound(self, values):
-        known = incumbent(3, 3, 3)
-        known.add_bound("placed", 4)
-        known.add_bound("used", 2, (-3, 3))
+    def test_plan_that_beats_bound_raises(self, values):
+        best = incumbent(3, 3, 3)
+        best.add_bound("placed", 4)
+        best.add_bound("used", 2, (-3, 3))
         with pytest.raises(BoundContradiction) as caught:
-            known.offer(Outcome(), valuation(*values))
+            best.offer(Outcome(), valuation(*values))
         assert caught.value.dump["tiers"] == {"placed": 3, "evicted": 3, "used": 3}
         assert caught.value.dump["bounds"] == {"placed": 4, "used": 2}
 
-    def test_a_plan_of_which_the_bound_does_not_speak(self):
-        known = incumbent(3, 3, 3)
-        known.add_bound("used", 2, (-3, 3))
-        known.offer(Outcome(), valuation(2, 0, 0))
-        assert known.bound("used") == 2
+    def test_conditional_bound_ignores_plan_outside_its_condition(self):
+        best = incumbent(3, 3, 3)
+        best.add_bound("used", 2, (-3, 3))
+        best.offer(Outcome(), valuation(2, 0, 0))
+        assert best.bound("used") == 2
 
 
 CROWDED = cluster(
@@ -120,7 +120,7 @@ CROWDED = cluster(
     pod("large").req(cpu="2").created(9).times(2),
     pod("small").req(cpu="1").created(1).times(4),
 )
-"""Six pods wait, kube-scheduler's order places four of them, and five is best."""
+"""Six pods are pending, queue order places four of them, and five is best."""
 
 ROOMY = cluster([node(name) for name in "ab"], pod("p").req(cpu="1").times(3))
 """All pods are placed, and that is proven without a search."""
@@ -128,15 +128,17 @@ ROOMY = cluster([node(name) for name in "ab"], pod("p").req(cpu="1").times(3))
 SCHEDULED = "scheduled[priority=0]"
 
 
-def less(bound):
-    """A bound of what is placed that the plan known beats."""
+def too_tight(bound):
+    """Tighten a placement bound until the known plan beats it."""
     return None if bound is None else bound - 3
 
 
 def wrong_trivial_bound(monkeypatch):
-    right = SearchState.trivial_bound
+    original = SearchState.trivial_bound
     monkeypatch.setattr(
-        SearchState, "trivial_bound", lambda self, name: right(self, name) - (3 if name == SCHEDULED else 0)
+        SearchState,
+        "trivial_bound",
+        lambda self, name: original(self, name) - (3 if name == SCHEDULED else 0),
     )
 
 
@@ -144,40 +146,40 @@ def wrong_domains(monkeypatch):
     only_methods(monkeypatch, GroupDomains)
     monkeypatch.setattr(GroupDomains, "applies", lambda self, tier: True)
     monkeypatch.setattr(GroupDomains, "is_urgent", lambda self, tier: True)
-    monkeypatch.setattr(DomainRelaxation, "plan", lambda self, until: None)
+    monkeypatch.setattr(DomainRelaxation, "plan", lambda self, deadline: None)
     monkeypatch.setattr(
-        DomainRelaxation, "bounds", lambda self, values, until: {SCHEDULED: values[SCHEDULED] - 1}
+        DomainRelaxation, "bounds", lambda self, values, deadline: {SCHEDULED: values[SCHEDULED] - 1}
     )
 
 
 def wrong_node_relaxation(monkeypatch):
     only_methods(monkeypatch, LocalSearchMethod, ColumnGeneration)
-    right = NodeRelaxation.bound
-    monkeypatch.setattr(NodeRelaxation, "bound", lambda self, given: right(self, given) + 3 * (not given))
+    original = NodeRelaxation.bound
+    monkeypatch.setattr(NodeRelaxation, "bound", lambda self, given: original(self, given) + 3 * (not given))
 
 
 def wrong_relaxation(monkeypatch):
     only_methods(monkeypatch, exact.LinearRelaxation)
-    right = exact.relaxed
-    monkeypatch.setattr(exact, "relaxed", lambda *given: right(*given) + 2)
+    original = exact.relaxed
+    monkeypatch.setattr(exact, "relaxed", lambda *given: original(*given) + 2)
 
 
 def wrong_search(monkeypatch):
-    right = RoundModel.search
+    original = RoundModel.search
 
     def search_(self, names, *arguments):
-        result = right(self, names, *arguments)
-        return result if names[0] != SCHEDULED else replace(result, bound=less(result.bound))
+        result = original(self, names, *arguments)
+        return result if names[0] != SCHEDULED else replace(result, bound=too_tight(result.bound))
 
     monkeypatch.setattr(RoundModel, "search", search_)
 
 
 def wrong_optimum(monkeypatch):
-    """CP-SAT calls a solution the best one which is not."""
-    right = RoundModel.search
+    """Make CP-SAT report a suboptimal solution as optimal."""
+    original = RoundModel.search
 
     def search_(self, names, *arguments):
-        result = right(self, names, *arguments)
+        result = original(self, names, *arguments)
         if names[0] != SCHEDULED:
             return result
         goals = {**result.solution.goals, SCHEDULED: result.solution.goals[SCHEDULED] - 1}
@@ -187,10 +189,10 @@ def wrong_optimum(monkeypatch):
 
 
 def wrong_goal(monkeypatch):
-    right = RoundModel.__post_init__
+    original = RoundModel.__post_init__
 
     def made(self):
-        right(self)
+        original(self)
         self.goals["pack"] = replace(self.goals["pack"], low=5)
 
     monkeypatch.setattr(RoundModel, "__post_init__", made)
@@ -211,38 +213,38 @@ def wrong_goal(monkeypatch):
         pytest.param(ROOMY, wrong_goal, "pack", id="the trivial bound of a preference"),
     ],
 )
-def test_a_wrong_bound_is_not_overwritten(snapshot, inject, prefer, monkeypatch):
+def test_wrong_bound_from_any_method_raises(snapshot, inject, prefer, monkeypatch):
     options = replace(OPTIONS, prefer=prefer, work_limit=20)
-    right = solve(snapshot, options)
-    assert right.status == "OPTIMAL"
+    plan = solve(snapshot, options)
+    assert plan.status == "OPTIMAL"
     inject(monkeypatch)
     with pytest.raises(BoundContradiction, match="the plan attains") as caught:
         solve(snapshot, options)
     assert {"tiers", "bounds", "moves"} <= caught.value.dump.keys()
 
 
-BESIDE = side_by_side(CROWDED, ROOMY, name="beside")
+TWO_COMPONENTS = side_by_side(CROWDED, ROOMY, name="beside")
 
 
 @pytest.mark.parametrize(
     "above", [True, False], ids=["bound given the tiers above", "trivial bound of a tier"]
 )
-def test_a_wrong_bound_of_a_part_is_no_bound_of_the_round(above, monkeypatch):
+def test_wrong_component_bound_raises(above, monkeypatch):
     def wrong(*arguments):
         answer = search_part(*arguments)
         if above:
             return replace(answer, bounds={**answer.bounds, SCHEDULED: answer.values[SCHEDULED] - 1})
-        # the first tier is open, so that of the second only what holds of every plan adds up
+        # The first tier is open, so only trivial bounds of the second tier add up.
         bounds = {**answer.bounds, SCHEDULED: answer.values[SCHEDULED] + 1}
         return replace(answer, bounds=bounds, trivial_bounds=dict.fromkeys(answer.trivial_bounds, 1))
 
     monkeypatch.setattr(decomposition, "search_part", wrong)
     with pytest.raises(BoundContradiction, match="the plan attains"):
-        solved(BESIDE, ALWAYS_SPLIT)
-    assert solved(BESIDE, NEVER_SPLIT).status == "OPTIMAL"
+        solved(TWO_COMPONENTS, ALWAYS_SPLIT)
+    assert solved(TWO_COMPONENTS, NEVER_SPLIT).status == "OPTIMAL"
 
 
-FALLING = cluster(
+WITH_FALLBACK = cluster(
     [node(f"{zone}{k}", zone=zone, cpu="2") for zone in "ab" for k in (1, 2)],
     [pod(f"old{k}").on(f"b{k}").req(cpu="2").priority(50) for k in (1, 2)],
     pod("p")
@@ -263,19 +265,19 @@ class SkipsFirstTier(exact.WholeModel):
         return tier > 0 or bool(self.state.tally(self.name).turns)
 
 
-class Hurried(RoundSearch):
+class LowerTiersFirst(RoundSearch):
     """Has no plan to start from, and begins with the lower tiers."""
 
     def methods(self):
         return [SkipsFirstTier(self.state)]
 
 
-def test_a_better_plan_that_breaks_what_is_held_opens_the_tiers_below_again():
-    """A search below a tier that was left open may come by a plan that is better there and worse between."""
+def test_improving_higher_tier_reopens_lower_tiers():
+    """A search of a lower tier may improve an open tier above and worsen those in between."""
     options = replace(OPTIONS, prefer="scores")
-    best = {tier.name: (tier.value, True) for tier in solve(FALLING, options).tiers}
+    best = {tier.name: (tier.value, True) for tier in solve(WITH_FALLBACK, options).tiers}
     assert best[SCHEDULED][0] == 4
     assert best["fallback"][0] > 0
-    hurried = Hurried(build_problem(build_cluster(FALLING)), options)
-    hurried.run([])
-    assert hurried.proven() == best
+    lower_first = LowerTiersFirst(build_problem(build_cluster(WITH_FALLBACK)), options)
+    lower_first.run([])
+    assert lower_first.proven() == best

@@ -100,7 +100,7 @@ class Late(Idle):
         raise OutOfTime
 
 
-def test_every_method_has_a_turn_on_every_tier_in_the_first_quarter_of_the_time():
+def test_every_method_tries_every_tier_in_first_quarter():
     search = FakeSearch(500, 500, 500).run(Gaining, Idle)
     early = {(name, tier) for start, name, tier, _ in search.turns if start < LIMIT / 4}
     assert early == {(name, tier) for name in ("gaining", "idle") for tier in range(3)}

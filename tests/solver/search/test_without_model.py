@@ -23,7 +23,7 @@ OBJECTS = (
     budget("db", app="db", allowed=2),
 )
 WASTEFUL = cluster(*OBJECTS)
-"""Eight cores are wanted: two of the large victims must leave, and one disruption of them is allowed."""
+"""Eight cores are needed, so two large victims must leave, but their PDB allows only one."""
 
 
 def test_no_model_is_built_if_local_search_attains_every_bound(monkeypatch):
