@@ -20,7 +20,7 @@ GUARDED = priority_class(
 DEFAULT = priority_class("usual", 7, globalDefault=True, preemptionPolicy="Never")
 GUARD = "allow_disruption_by_priority_greater_than_or_equal"
 
-ROWS = [
+CASES = [
     ("no class at all means 0", [], {}, (0, "PreemptLowerPriority", None, None)),
     ("the global default", [DEFAULT], {}, (7, "Never", None, "usual")),
     (
@@ -73,20 +73,25 @@ ROWS = [
 ]
 
 
-@pytest.mark.parametrize("classes, spec, expected", [row[1:] for row in ROWS], ids=[row[0] for row in ROWS])
-def test_what_a_pod_gets_from_its_class(classes, spec, expected):
-    made = admit(pod(**spec), PriorityClasses(classes)).spec
-    assert (made.priority, made.preemption_policy, getattr(made, GUARD), made.priority_class_name) == expected
+@pytest.mark.parametrize("classes, spec, expected", [row[1:] for row in CASES], ids=[row[0] for row in CASES])
+def test_pod_gets_priority_fields_from_class(classes, spec, expected):
+    admitted = admit(pod(**spec), PriorityClasses(classes)).spec
+    assert (
+        admitted.priority,
+        admitted.preemption_policy,
+        getattr(admitted, GUARD),
+        admitted.priority_class_name,
+    ) == expected
 
 
-def test_a_missing_class_is_an_error_in_the_input():
+def test_missing_priority_class_raises():
     with pytest.raises(InputError, match=r"f.yaml: Pod default/p: spec.priorityClassName: there is no"):
         admit(pod(priorityClassName="gone"), PriorityClasses([]), "f.yaml")
 
 
-def test_a_pod_that_has_everything_stays_the_same_object():
-    whole = pod(priority=1, preemptionPolicy="Never")
-    assert admit(whole, PriorityClasses([DEFAULT])) is whole
+def test_complete_pod_is_returned_unchanged():
+    complete = pod(priority=1, preemptionPolicy="Never")
+    assert admit(complete, PriorityClasses([DEFAULT])) is complete
 
 
 @pytest.mark.parametrize(
@@ -97,12 +102,12 @@ def test_a_pod_that_has_everything_stays_the_same_object():
         pytest.param([DEFAULT], {"priority": 0}, 0, id="0 is stated"),
     ],
 )
-def test_what_a_pod_group_has_without_a_class(classes, spec, priority):
+def test_pod_group_without_class_gets_default_priority(classes, spec, priority):
     group = PodGroup.model_validate({"metadata": {"name": "g"}, "spec": spec})
     assert admit(group, PriorityClasses(classes)).spec.priority == priority
 
 
-def test_a_pod_group_gets_its_priority_too():
+def test_pod_group_gets_priority_from_class():
     group = PodGroup.model_validate({"metadata": {"name": "g"}, "spec": {"priorityClassName": "guarded"}})
-    made = admit(group, PriorityClasses([GUARDED])).spec
-    assert (made.priority, made.preemption_policy) == (100, "Never")
+    admitted = admit(group, PriorityClasses([GUARDED])).spec
+    assert (admitted.priority, admitted.preemption_policy) == (100, "Never")

@@ -43,8 +43,8 @@ def budget(*, status=None, selector=None, **spec):
 
 
 def filled(item, items, **controllers):
-    (made,) = fill_status([item], items, Scales(**controllers), NOW)
-    return made.status
+    (with_status,) = fill_status([item], items, Scales(**controllers), NOW)
+    return with_status.status
 
 
 RS = ("ReplicaSet", "r")
@@ -130,7 +130,7 @@ ALLOWED = [
 @pytest.mark.parametrize(
     "spec, items, controllers, allowed", [row[1:] for row in ALLOWED], ids=[row[0] for row in ALLOWED]
 )
-def test_how_many_disruptions_are_allowed(spec, items, controllers, allowed):
+def test_disruptions_allowed_is_computed_from_pods(spec, items, controllers, allowed):
     assert filled(budget(**spec), items, **controllers).disruptions_allowed == allowed
 
 
@@ -139,16 +139,16 @@ def test_a_missing_selector_selects_nothing():
     assert filled(item, pods(2)).expected_pods == 0
 
 
-def test_a_pod_whose_eviction_is_under_way_is_unavailable_for_two_minutes():
+def test_disrupted_pod_is_unavailable_for_two_minutes():
     fresh = {"disruptedPods": {"p0": "2026-03-01T11:58:30Z"}}
     stale = {"disruptedPods": {"p0": "2026-03-01T11:57:30Z"}}
     assert filled(budget(minAvailable=1, status=fresh), pods(2)).disruptions_allowed == 0
     assert filled(budget(minAvailable=1, status=stale), pods(2)).disruptions_allowed == 1
 
 
-def test_a_status_that_is_there_stays():
-    known = budget(minAvailable=1, status={"disruptionsAllowed": 7})
+def test_existing_status_is_kept():
+    reported = budget(minAvailable=1, status={"disruptionsAllowed": 7})
     computed = budget(minAvailable=1)
-    first, second = fill_status([known, computed], pods(2), Scales(), NOW)
-    assert first is known
+    first, second = fill_status([reported, computed], pods(2), Scales(), NOW)
+    assert first is reported
     assert second.status.disruptions_allowed == 1

@@ -13,8 +13,8 @@ def container(requests=None, limits=None, **fields):
 
 
 def requests_of(spec):
-    made = default_pod(pod(spec)).spec
-    return [item.resources.requests for item in (*made.init_containers, *made.containers)]
+    defaulted = default_pod(pod(spec)).spec
+    return [item.resources.requests for item in (*defaulted.init_containers, *defaulted.containers)]
 
 
 def test_a_limit_without_a_request_becomes_the_request():
@@ -36,29 +36,29 @@ POD_LEVEL = [
 @pytest.mark.parametrize(
     "resources, expected", [row[1:] for row in POD_LEVEL], ids=[row[0] for row in POD_LEVEL]
 )
-def test_pod_level_requests(resources, expected):
+def test_pod_level_requests_are_defaulted(resources, expected):
     two = [container({"cpu": "1"}), {**container(limits={"cpu": "2"}), "name": "b"}]
-    made = default_pod(pod({"containers": two, "resources": resources}))
-    assert made.spec.resources.requests == expected
+    defaulted = default_pod(pod({"containers": two, "resources": resources}))
+    assert defaulted.spec.resources.requests == expected
 
 
-def test_ports_of_a_pod_in_the_nodes_network_are_ports_of_the_node():
+def test_host_network_defaults_host_ports():
     ports = [{"containerPort": 80}, {"containerPort": 81, "hostPort": 8081}]
     spec = {"containers": [container(ports=ports)], "hostNetwork": True}
-    (made,) = default_pod(pod(spec)).spec.containers
-    assert [port.host_port for port in made.ports] == [80, 8081]
-    (made,) = default_pod(pod({**spec, "hostNetwork": False})).spec.containers
-    assert [port.host_port for port in made.ports] == [0, 8081]
+    (defaulted,) = default_pod(pod(spec)).spec.containers
+    assert [port.host_port for port in defaulted.ports] == [80, 8081]
+    (defaulted,) = default_pod(pod({**spec, "hostNetwork": False})).spec.containers
+    assert [port.host_port for port in defaulted.ports] == [0, 8081]
 
 
 def anti_affinity(**term):
-    whole = {"topologyKey": "zone", "labelSelector": {"matchLabels": {"app": "web"}}, **term}
-    required = {"requiredDuringSchedulingIgnoredDuringExecution": [whole]}
+    complete = {"topologyKey": "zone", "labelSelector": {"matchLabels": {"app": "web"}}, **term}
+    required = {"requiredDuringSchedulingIgnoredDuringExecution": [complete]}
     return {"containers": [container()], "affinity": {"podAntiAffinity": required}}
 
 
-def selector_of(made):
-    return made.spec.affinity.pod_anti_affinity.required[0].label_selector
+def selector_of(defaulted):
+    return defaulted.spec.affinity.pod_anti_affinity.required[0].label_selector
 
 
 LABELS = {"app": "web", "rev": "2"}
@@ -75,7 +75,7 @@ def test_label_keys_of_affinity_terms_are_merged_into_the_selector():
     assert selector.matches({"app": "web", "rev": "1"})
 
 
-def test_preferred_terms_are_merged_too():
+def test_label_keys_of_preferred_terms_are_merged():
     term = {"topologyKey": "zone", "labelSelector": {}, "matchLabelKeys": ["rev"]}
     preferred = {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 1, "podAffinityTerm": term}]}
     spec = {"containers": [container()], "affinity": {"podAffinity": preferred}}
@@ -94,6 +94,6 @@ def test_a_stored_pod_keeps_its_selectors():
     assert default_pod(stored) is stored
 
 
-def test_a_pod_that_lacks_nothing_stays_the_same_object():
-    whole = pod({"containers": [container({"cpu": "1"}, {"cpu": "1"})], "affinity": {"nodeAffinity": {}}})
-    assert default_pod(whole) is whole
+def test_complete_pod_is_returned_unchanged():
+    complete = pod({"containers": [container({"cpu": "1"}, {"cpu": "1"})], "affinity": {"nodeAffinity": {}}})
+    assert default_pod(complete) is complete

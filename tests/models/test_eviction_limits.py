@@ -1,4 +1,4 @@
-"""Which pods a limit on evictions names."""
+"""Pod selectors in eviction limits."""
 
 import pytest
 
@@ -19,7 +19,7 @@ from kubestow.models.eviction_limits import EvictionLimits, PodSelector
         pytest.param(" app=web ", True, id="blanks around it"),
     ],
 )
-def test_a_selector_names_pods(text, holds):
+def test_selector_matches_namespace_and_labels(text, holds):
     selector = PodSelector.parse(text)
     assert selector.matches("shop", {"app": "web"}) is holds
     assert PodSelector.parse(str(selector)) == selector
@@ -35,7 +35,7 @@ def test_a_selector_names_pods(text, holds):
         pytest.param("app=web,", "found the end but", id="a comma at the end"),
     ],
 )
-def test_what_is_no_selector_is_told(text, words):
+def test_invalid_selector_raises(text, words):
     with pytest.raises(ValueError, match=words):
         PodSelector.parse(text)
 
@@ -51,6 +51,6 @@ def test_what_is_no_selector_is_told(text, words):
         pytest.param(EvictionLimits(never=(PodSelector("app=db"),)), True, False, id="others are named"),
     ],
 )
-def test_limits_spare_pods(limits, limited, spared):
+def test_only_zero_evictions_or_matching_selector_protects_pod(limits, limited, spared):
     assert bool(limits) is limited
     assert limits.spares("shop", {"app": "web"}) is spared

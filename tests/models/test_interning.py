@@ -1,4 +1,4 @@
-"""What a reading makes once and shares is what each object would have had by itself."""
+"""Sharing parsed parts between objects gives the same result as parsing each alone."""
 
 import pytest
 
@@ -28,10 +28,10 @@ def pod(name="p", **spec):
     return {"kind": "Pod", "metadata": META | {"name": name}, "spec": SPEC | spec}
 
 
-def both(first, second):
-    """Read two pods in one reading, and the second by itself."""
-    kept = ParseCache()
-    return read(Pod, first, "f", kept), read(Pod, second, "f", kept), read(Pod, second, "f")
+def parse_pair(first, second):
+    """Parse two pods with a shared cache, and the second one without it."""
+    cache = ParseCache()
+    return read(Pod, first, "f", cache), read(Pod, second, "f", cache), read(Pod, second, "f")
 
 
 @pytest.mark.parametrize(
@@ -45,23 +45,23 @@ def both(first, second):
         "topology_spread_constraints",
     ],
 )
-def test_an_equal_part_of_another_pod_is_the_same_object(name):
-    first, second, alone = both(pod("p"), pod("q"))
+def test_equal_parts_are_shared_between_pods(name):
+    first, second, alone = parse_pair(pod("p"), pod("q"))
     assert second == alone
     assert getattr(second.spec, name) is getattr(first.spec, name)
     assert getattr(alone.spec, name) is not getattr(first.spec, name)
 
 
 def test_labels_and_owners_are_shared_and_names_are_not():
-    first, second, alone = both(pod("p"), pod("q"))
+    first, second, alone = parse_pair(pod("p"), pod("q"))
     assert second.metadata == alone.metadata
     assert second.metadata.labels is first.metadata.labels
     assert second.metadata.owner_references is first.metadata.owner_references
     assert (first.name, second.name) == ("p", "q")
 
 
-def test_containers_that_differ_in_what_is_not_read_are_shared():
-    first, second, alone = both(
+def test_containers_differing_in_ignored_fields_are_shared():
+    first, second, alone = parse_pair(
         pod(containers=[CONTAINER | {"volumeMounts": [{"name": "token-1"}]}]),
         pod(containers=[CONTAINER | {"volumeMounts": [{"name": "token-2"}]}]),
     )
@@ -87,7 +87,7 @@ def test_containers_that_differ_in_what_is_not_read_are_shared():
     ],
 )
 def test_parts_that_differ_are_not_confused(earlier, later):
-    first, second, alone = both(pod(**earlier), pod(**later))
+    first, second, alone = parse_pair(pod(**earlier), pod(**later))
     assert second == alone
     assert second.spec != first.spec
 
@@ -114,11 +114,11 @@ def test_parts_that_differ_are_not_confused(earlier, later):
         ),
     ],
 )
-def test_a_wrong_part_is_refused_in_the_same_words_after_a_right_one(right, wrong):
-    kept = ParseCache()
-    read(Pod, pod(**right), "f", kept)
+def test_invalid_part_gives_same_error_with_warm_cache(right, wrong):
+    cache = ParseCache()
+    read(Pod, pod(**right), "f", cache)
     with pytest.raises(InputError) as among_others:
-        read(Pod, pod(**wrong), "f", kept)
+        read(Pod, pod(**wrong), "f", cache)
     with pytest.raises(InputError) as alone:
         read(Pod, pod(**wrong), "f")
     assert str(among_others.value) == str(alone.value)

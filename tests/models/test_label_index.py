@@ -37,5 +37,5 @@ def test_both_indexes_find_exactly_the_matching_pairs(seed):
     by_label = LabelIndex(objects)
     by_selector = SelectorIndex((*entry, s) for s, entry in enumerate(selectors))
     assert [(s, o) for s, entry in enumerate(selectors) for o in by_label.select(*entry)] == expected
-    found = [(s, o) for o, item in enumerate(objects) for s in by_selector.matching(*item)]
-    assert found == sorted(expected, key=lambda pair: pair[::-1])
+    pairs = [(s, o) for o, item in enumerate(objects) for s in by_selector.matching(*item)]
+    assert pairs == sorted(expected, key=lambda pair: pair[::-1])

@@ -5,30 +5,30 @@ import pytest
 from kubestow.models.memory import bulk_allocation, collection_paused
 
 
-def is_in(objects, wanted):
-    return any(item is wanted for item in objects)
+def is_in(objects, target):
+    return any(item is target for item in objects)
 
 
 @pytest.mark.slow
-def test_what_is_made_without_collection_is_old_afterwards():
+def test_bulk_allocation_moves_objects_to_oldest_generation():
     with bulk_allocation():
         assert not gc.isenabled()
-        made = [{}]
+        allocated = [{}]
     assert gc.isenabled()
-    assert is_in(gc.get_objects(generation=2), made)
+    assert is_in(gc.get_objects(generation=2), allocated)
 
 
 @pytest.mark.slow
-def test_what_is_made_while_collection_is_paused_is_young_afterwards():
+def test_paused_collection_keeps_objects_young():
     with collection_paused():
         assert not gc.isenabled()
-        made = [{}]
+        allocated = [{}]
     assert gc.isenabled()
-    assert not is_in(gc.get_objects(generation=2), made)
+    assert not is_in(gc.get_objects(generation=2), allocated)
 
 
 @pytest.mark.slow
-def test_what_is_frozen_stays_so():
+def test_bulk_allocation_keeps_frozen_objects():
     gc.freeze()
     try:
         with bulk_allocation():
@@ -46,7 +46,7 @@ def _without_collection():
 
 
 @pytest.mark.usefixtures("_without_collection")
-def test_collection_that_was_off_stays_off():
+def test_bulk_allocation_keeps_collection_disabled():
     with bulk_allocation():
         pass
     assert not gc.isenabled()

@@ -78,18 +78,18 @@ def test_every_legal_spelling_is_read_exactly(text, number):
         "1Mii",
     ],
 )
-def test_what_is_no_quantity_is_refused_by_its_text(text):
+def test_malformed_quantity_raises(text):
     with pytest.raises(ValueError, match="is not a quantity"):
         parse_quantity(text)
 
 
 @pytest.mark.parametrize("value", [True, None, [], {}], ids=repr)
-def test_only_texts_and_numbers_are_quantities(value):
+def test_only_strings_and_numbers_are_quantities(value):
     with pytest.raises(ValueError, match="is not a quantity"):
         parse_quantity(value)
 
 
-def test_a_monstrous_exponent_is_refused_instead_of_filling_the_memory():
+def test_huge_exponent_raises():
     with pytest.raises(ValueError, match="exponent is out of range"):
         parse_quantity("1e1000000000")
 
@@ -126,7 +126,7 @@ def test_a_number_without_a_finite_decimal_spelling_cannot_be_written():
 
 @pytest.mark.slow
 @given(st.fractions(max_denominator=10**9).map(lambda f: Fraction(round(f * 10**9), 10**9)))
-def test_writing_and_reading_gives_the_same_number(number):
+def test_format_and_parse_round_trip(number):
     assert parse_quantity(format_quantity(number)) == number
 
 
@@ -147,7 +147,7 @@ def test_binary_spellings_agree_with_shifts(number, suffix):
 
 
 @pytest.mark.parametrize("text", ["1 ", " 1", "\u00a01\u3000"])
-def test_spaces_around_a_quantity_do_not_count(text):
+def test_surrounding_spaces_are_ignored(text):
     assert parse_quantity(text) == 1
 
 

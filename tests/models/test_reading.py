@@ -54,7 +54,7 @@ from kubestow.models.kubernetes.storage import CSINode, PersistentVolume
         ),
     ],
 )
-def test_attributes_have_upstreams_names(name, spelled):
+def test_attribute_names_convert_to_api_spelling(name, spelled):
     assert to_kube_case(name) == spelled
 
 
@@ -81,7 +81,7 @@ def test_null_is_absent():
     assert pod.status.phase is None
 
 
-def test_null_in_a_map_is_the_empty_text_or_zero():
+def test_null_map_value_is_empty_string_or_zero():
     pod = Pod.model_validate(
         {
             "metadata": {"annotations": {"note": None}},
@@ -92,7 +92,7 @@ def test_null_in_a_map_is_the_empty_text_or_zero():
     assert pod.spec.containers[0].resources.limits == {"cpu": 0}
 
 
-def test_an_empty_text_is_absent_where_the_api_server_fills_in_a_default():
+def test_empty_string_gets_api_default():
     assert ContainerPort.model_validate({"containerPort": 1, "protocol": ""}).protocol == "TCP"
     assert Toleration.model_validate({"key": "a", "operator": ""}).operator == "Equal"
     assert PodSpec.model_validate({"schedulerName": ""}).scheduler_name == "default-scheduler"
@@ -114,7 +114,7 @@ def test_an_empty_text_is_absent_where_the_api_server_fills_in_a_default():
     ],
     ids=repr,
 )
-def test_types_are_the_apis_own(model, raw):
+def test_wrong_json_type_raises(model, raw):
     with pytest.raises(ValidationError):
         model.model_validate(raw)
 
@@ -124,13 +124,13 @@ def test_objects_are_frozen():
         Pod().spec = PodSpec()
 
 
-def test_namespaced_objects_live_in_default_and_others_nowhere():
+def test_only_namespaced_objects_get_default_namespace():
     assert Pod(metadata=ObjectMeta(name="p")).key == "default/p"
     assert Pod(metadata=ObjectMeta(name="p", namespace="web")).key == "web/p"
     assert Node(metadata=ObjectMeta(name="n", namespace="web")).key == "n"
 
 
-def test_allocatable_is_the_capacity_where_it_is_absent():
+def test_allocatable_defaults_to_capacity():
     capacity = {"cpu": "2"}
     assert Node.model_validate({"status": {"capacity": capacity}}).status.allocatable == {"cpu": 2}
     both = Node.model_validate({"status": {"capacity": capacity, "allocatable": {}}})
@@ -221,8 +221,8 @@ def test_every_spelling_of_a_topology_constraint_is_read(constraints):
     ids=["v1beta1", "v1alpha2", "draft"],
 )
 def test_every_spelling_of_a_groups_workload_is_read(reference):
-    found = group(**reference).workload_ref
-    assert (found.workload_name, found.template_name) == ("w", "t")
+    workload_ref = group(**reference).workload_ref
+    assert (workload_ref.workload_name, workload_ref.template_name) == ("w", "t")
 
 
 @pytest.mark.parametrize(
@@ -316,7 +316,7 @@ NULLS = [
 
 
 @pytest.mark.parametrize("model, null, empty", [row[1:] for row in NULLS], ids=[row[0] for row in NULLS])
-def test_a_null_is_what_the_api_server_makes_of_it(model, null, empty):
+def test_null_is_read_as_empty_value(model, null, empty):
     assert model.model_validate(null) == model.model_validate(empty)
 
 
@@ -334,7 +334,7 @@ def test_an_attribute_with_a_list_has_no_single_value():
         (CapacityRequestPolicy, "default", {"default": "-1"}),
     ],
 )
-def test_negative_amounts_of_devices_count_as_none(model, field, raw):
+def test_negative_device_amounts_become_zero(model, field, raw):
     assert getattr(model.model_validate(raw), field) == 0
 
 
@@ -378,7 +378,7 @@ def test_arguments_are_typed_by_the_plugins_name():
     assert profile.args("Homemade") == PluginArgs()
 
 
-def test_volumes_that_no_plugin_looks_at_have_no_source():
+def test_irrelevant_volume_sources_are_dropped():
     spec = PodSpec.model_validate(
         {
             "volumes": [
@@ -393,7 +393,7 @@ def test_volumes_that_no_plugin_looks_at_have_no_source():
     assert spec.volumes[2].azure_disk.disk_uri == "u"
 
 
-def test_volumes_that_hold_data_on_the_node_are_told_from_others():
+def test_empty_dir_and_host_path_are_recognised():
     volumes = [{"name": "a", "emptyDir": {"medium": "Memory"}}, {"name": "b", "hostPath": {"path": "/d"}}]
     scratch, path = PodSpec.model_validate({"volumes": volumes}).volumes
     assert (scratch.empty_dir is None, scratch.host_path is None) == (False, True)
@@ -433,7 +433,7 @@ def test_kinds_are_told_apart_by_their_api_group(kind, version, built_in):
     assert (find_kind(kind, version) in KINDS.values()) is built_in
 
 
-def test_what_was_written_is_what_was_read():
+def test_dump_and_parse_round_trip():
     raw = {
         "apiVersion": "v1",
         "kind": "Pod",
@@ -444,7 +444,7 @@ def test_what_was_written_is_what_was_read():
     assert Pod.model_validate(pod.model_dump(mode="json", by_alias=True)) == pod
 
 
-def test_what_counts_as_absent_in_a_configuration_gets_the_default():
+def test_zero_weight_and_empty_lists_get_config_defaults():
     resources = [{"name": "cpu", "weight": 0}, {"name": "x.com/y", "weight": 3}]
     strategy = {"scoringStrategy": {"resources": resources}}
     args = NodeResourcesFitArgs.model_validate(strategy)
@@ -455,7 +455,7 @@ def test_what_counts_as_absent_in_a_configuration_gets_the_default():
     assert KubeSchedulerConfiguration.model_validate({"profiles": []}) == KubeSchedulerConfiguration()
 
 
-def test_a_device_count_of_zero_is_an_absent_one():
+def test_device_count_zero_defaults_to_one():
     request = {"name": "r", "exactly": {"deviceClassName": "c", "count": 0}}
     claim = ResourceClaim.model_validate({"spec": {"devices": {"requests": [request]}}})
     assert claim.spec.devices.requests[0].exactly.count == 1

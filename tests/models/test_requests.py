@@ -123,7 +123,7 @@ REQUESTS = [
 
 
 @pytest.mark.parametrize("item, expected", [row[1:] for row in REQUESTS], ids=[row[0] for row in REQUESTS])
-def test_what_a_pending_pod_asks_for(item, expected):
+def test_pending_pod_requests_follow_upstream_rules(item, expected):
     assert pod_requests(item) == expected
 
 
@@ -187,7 +187,7 @@ RUNNING = [
 
 
 @pytest.mark.parametrize("item, expected", [row[1:] for row in RUNNING], ids=[row[0] for row in RUNNING])
-def test_what_a_pod_on_a_node_takes(item, expected):
+def test_running_pod_requests_account_for_resize(item, expected):
     assert running_pod_requests(item) == expected
 
 
@@ -231,7 +231,7 @@ SCORING = [
 @pytest.mark.parametrize(
     "item, pending, running", [row[1:] for row in SCORING], ids=[row[0] for row in SCORING]
 )
-def test_what_counts_in_scores(item, pending, running):
+def test_scoring_requests_use_defaults(item, pending, running):
     assert scoring_requests(item) == pending
     assert running_scoring_requests(item) == running
 
@@ -253,10 +253,10 @@ def test_what_counts_in_scores(item, pending, running):
         ("gpu", False),
     ],
 )
-def test_which_resources_count(name, counts):
+def test_only_schedulable_resources_are_counted(name, counts):
     assert counted_resource(name) is counts
 
 
-def test_allocatable_in_units_drops_what_does_not_count():
+def test_in_units_drops_uncounted_resources():
     amounts = {name: parse_quantity("1.5") for name in ("cpu", "memory", "storage")}
     assert in_units(amounts) == {"cpu": 1500, "memory": 2}

@@ -1,4 +1,4 @@
-"""Schemas of documents: what commands print is what the schemas say, and nothing beyond."""
+"""Command output matches its JSON schema and has no extra fields."""
 
 import json
 
@@ -71,7 +71,7 @@ PRINTED = [
 
 
 def strict(node):
-    """Return the schema with no field taken beyond those it names."""
+    """Return the schema with additional properties forbidden."""
     if isinstance(node, dict):
         closed = {name: strict(value) for name, value in node.items()}
         if "properties" in closed and "additionalProperties" not in closed:
@@ -88,38 +88,38 @@ def printed(line):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name, command", [row[1:] for row in PRINTED], ids=[row[0] for row in PRINTED])
-def test_a_document_is_as_its_schema_says(name, command):
+def test_command_output_matches_schema(name, command):
     jsonschema.validate(printed(command), strict(schema(name)))
 
 
-def test_answers_of_the_queue_are_as_their_schemas_say(tmp_path):
+def test_hint_and_queue_output_match_schemas(tmp_path):
     (tmp_path / "case.jsonl").write_text(json.dumps(CASE) + "\n")
     jsonschema.validate(printed(f"hints {tmp_path / 'case.jsonl'}"), strict(schema("hint")))
     (tmp_path / "script.json").write_text(json.dumps([SCRIPT]))
     for replayed in printed(f"queue {tmp_path / 'script.json'}"):
-        jsonschema.validate(replayed, schema("queue"))  # a script's own fields are its author's
+        jsonschema.validate(replayed, schema("queue"))  # a script may have extra fields
 
 
 @pytest.mark.slow
-def test_a_study_into_a_folder_and_its_statistics_are_as_their_schemas_say(tmp_path):
+def test_study_session_and_report_match_schemas(tmp_path):
     (tmp_path / "study.yaml").write_text("{instances: [guard-service], variants: [{name: a}, {name: b}]}")
     session = f"study {tmp_path / 'study.yaml'} --into {tmp_path / 'out'} --rows csv -q"
     jsonschema.validate(printed(session), strict(schema("study-session")))
     jsonschema.validate(printed(f"study-report {tmp_path / 'out'}"), strict(schema("study-report")))
 
 
-def test_what_a_check_finds_is_as_its_schema_says(tmp_path):
+def test_check_output_matches_schema(tmp_path):
     (tmp_path / "why.json").write_text(json.dumps(printed("explain why-four-wait render --why")))
-    found = printed(f"check {tmp_path / 'why.json'} why-four-wait")
-    jsonschema.validate(found, strict(schema("check")))
+    findings = printed(f"check {tmp_path / 'why.json'} why-four-wait")
+    jsonschema.validate(findings, strict(schema("check")))
 
 
 @pytest.mark.parametrize("name", DOCUMENTS)
-def test_every_schema_has_a_row(name):
-    apart = {"check", "hint", "queue", "study-session", "study-report"}
-    assert name in {row[1] for row in PRINTED} | apart
+def test_every_schema_is_tested(name):
+    tested_separately = {"check", "hint", "queue", "study-session", "study-report"}
+    assert name in {row[1] for row in PRINTED} | tested_separately
 
 
 @pytest.mark.parametrize("name", DOCUMENTS)
-def test_a_schema_is_one(name):
+def test_schema_is_valid_json_schema(name):
     jsonschema.Draft202012Validator.check_schema(schema(name))

@@ -49,7 +49,7 @@ LABELS = {"app": "web", "tier": "front", "cores": "16", "empty": "", "in": "noti
         pytest.param("\tapp\r\n=web", True, id="tabs and ends of lines are blanks"),
     ],
 )
-def test_what_a_text_selects(text, holds):
+def test_parsed_selector_matches_labels(text, holds):
     assert parse_selector(text).matches(LABELS) is holds
 
 
@@ -74,7 +74,7 @@ def test_what_a_text_selects(text, holds):
         pytest.param("x=a||y=b", "a label value must be empty", id="what is no grammar at all"),
     ],
 )
-def test_what_is_no_selector(text, message):
+def test_malformed_selector_raises(text, message):
     with pytest.raises(ValueError, match=re.escape(message)):
         parse_selector(text)
 
@@ -86,7 +86,7 @@ BLANKS = st.sampled_from(["", " ", "\t "])
 
 @st.composite
 def written(draw):
-    """A requirement, and one of the ways to write it."""
+    """Draw a requirement and one of its spellings."""
     key, blank = draw(KEYS), draw(BLANKS)
     match draw(st.sampled_from(["In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt", "=", "!="])):
         case "Exists":
@@ -109,14 +109,14 @@ def written(draw):
 
 @pytest.mark.slow
 @given(st.lists(written(), max_size=4), st.dictionaries(KEYS, VALUES))
-def test_what_is_written_is_read(parts, labels):
-    """Requirements are values, so that equal ones select the same; each is asked about labels as well."""
+def test_formatted_requirements_parse_back(parts, labels):
+    """Compare both the parsed requirements and their matches."""
     selector = parse_selector(",".join(text for _, text in parts))
     assert selector == compile_requirements(tuple(item for item, _ in parts))
     assert selector.matches(labels) == all(item.matches(labels) for item, _ in parts)
 
 
 @given(st.text(alphabet="ab=!<>(), in", max_size=12))
-def test_any_text_is_a_selector_or_a_message(text):
+def test_arbitrary_text_parses_or_raises_value_error(text):
     with suppress(ValueError):
         assert isinstance(parse_selector(text), CompiledSelector)

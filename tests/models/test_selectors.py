@@ -36,7 +36,7 @@ CONDITIONS = [
 @pytest.mark.parametrize(
     "key, operator, values, holds", [row[1:] for row in CONDITIONS], ids=[row[0] for row in CONDITIONS]
 )
-def test_conditions(key, operator, values, holds):
+def test_requirement_operators_match_labels(key, operator, values, holds):
     assert requirement(key, operator, values).matches(LABELS) is holds
 
 
@@ -58,7 +58,7 @@ def test_all_parts_of_a_label_selector_must_hold():
     assert not selector.matches({"disk": "ssd"})
 
 
-def test_selectors_that_ask_for_the_same_are_equal_keys():
+def test_equivalent_selectors_are_equal_and_hash_equal():
     first = select(
         matchLabels={"app": "web"}, matchExpressions=[{"key": "disk", "operator": "In", "values": ["a", "b"]}]
     )
@@ -78,7 +78,7 @@ def test_further_requirements_narrow_a_compiled_selector():
     assert narrowed.matches({"app": "web", "disk": "hdd"})
 
 
-def test_a_copy_with_other_labels_does_not_keep_the_old_compiled_form():
+def test_modified_copy_is_recompiled():
     selector = select(matchLabels={"app": "web"})
     assert selector.matches({"app": "web"})
     assert not selector.model_copy(update={"match_labels": {"app": "api"}}).matches({"app": "web"})
@@ -88,50 +88,58 @@ def term(*expressions, fields=()):
     return {"matchExpressions": list(expressions), "matchFields": list(fields)}
 
 
-def ask(key, operator, *values):
+def expression(key, operator, *values):
     return {"key": key, "operator": operator, "values": list(values)}
 
 
 NODES = [
     ("no terms match no node", [], False),
     ("an empty term matches no node", [term()], False),
-    ("one term holds", [term(ask("disk", "In", "hdd")), term(ask("disk", "In", "ssd"))], True),
-    ("conditions of a term are all needed", [term(ask("disk", "In", "ssd"), ask("zone", "Exists"))], False),
-    ("a field names the node", [term(fields=[ask("metadata.name", "In", "n1")])], True),
-    ("a field names another node", [term(fields=[ask("metadata.name", "In", "n2")])], False),
-    ("a field excludes another node", [term(fields=[ask("metadata.name", "NotIn", "n2")])], True),
+    ("one term holds", [term(expression("disk", "In", "hdd")), term(expression("disk", "In", "ssd"))], True),
+    (
+        "conditions of a term are all needed",
+        [term(expression("disk", "In", "ssd"), expression("zone", "Exists"))],
+        False,
+    ),
+    ("a field names the node", [term(fields=[expression("metadata.name", "In", "n1")])], True),
+    ("a field names another node", [term(fields=[expression("metadata.name", "In", "n2")])], False),
+    ("a field excludes another node", [term(fields=[expression("metadata.name", "NotIn", "n2")])], True),
     (
         "labels and fields are both needed",
-        [term(ask("disk", "In", "hdd"), fields=[ask("metadata.name", "In", "n1")])],
+        [term(expression("disk", "In", "hdd"), fields=[expression("metadata.name", "In", "n1")])],
         False,
     ),
     (
         "a field with two values does not parse",
-        [term(fields=[ask("metadata.name", "In", "n1", "n2")])],
+        [term(fields=[expression("metadata.name", "In", "n1", "n2")])],
         False,
     ),
-    ("unknown field does not parse", [term(fields=[ask("spec.x", "NotIn", "y")])], False),
-    ("Gt with text does not parse", [term(ask("cores", "Gt", "many"))], False),
-    ("NotIn with an illegal label value does not parse", [term(ask("disk", "NotIn", "no blanks"))], False),
-    ("In without values does not parse", [term(ask("disk", "NotIn"))], False),
+    ("unknown field does not parse", [term(fields=[expression("spec.x", "NotIn", "y")])], False),
+    ("Gt with text does not parse", [term(expression("cores", "Gt", "many"))], False),
+    (
+        "NotIn with an illegal label value does not parse",
+        [term(expression("disk", "NotIn", "no blanks"))],
+        False,
+    ),
+    ("In without values does not parse", [term(expression("disk", "NotIn"))], False),
     (
         "a term that does not parse leaves the others alone",
-        [term(ask("cores", "Gt", "many")), term(ask("disk", "Exists"))],
+        [term(expression("cores", "Gt", "many")), term(expression("disk", "Exists"))],
         True,
     ),
 ]
 
 
 @pytest.mark.parametrize("terms, holds", [row[1:] for row in NODES], ids=[row[0] for row in NODES])
-def test_node_selectors(terms, holds):
+def test_node_selector_terms_match_labels_and_fields(terms, holds):
     selector = NodeSelector.model_validate({"nodeSelectorTerms": terms})
     assert selector.matches(LABELS, "n1") is holds
 
 
-def test_a_term_tells_whether_upstream_could_parse_it():
-    assert NodeSelectorTerm.model_validate(term(ask("cores", "Lt", "x"))).compiled.unparsable
-    assert not NodeSelectorTerm.model_validate(term(ask("cores", "Lt", "3"))).compiled.unparsable
+def test_term_that_upstream_cannot_parse_is_flagged():
+    assert NodeSelectorTerm.model_validate(term(expression("cores", "Lt", "x"))).compiled.unparsable
+    assert not NodeSelectorTerm.model_validate(term(expression("cores", "Lt", "3"))).compiled.unparsable
     assert NodeSelectorTerm.model_validate(
-        term(ask("cores", "Lt", "-3"))
+        term(expression("cores", "Lt", "-3"))
     ).compiled.unparsable  # no label value
     assert not NodeSelectorTerm.model_validate(term()).compiled.unparsable

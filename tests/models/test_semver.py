@@ -21,7 +21,7 @@ ORDER = [
 ]
 
 
-def test_order():
+def test_versions_sort_by_semver_precedence():
     assert sorted(reversed(ORDER), key=parse_version) == ORDER
 
 
@@ -46,7 +46,7 @@ def test_order():
         )
     ],
 )
-def test_no_version(text):
+def test_invalid_version_raises(text):
     with pytest.raises(ValueError, match="semantic version"):
         parse_version(text)
 
@@ -61,11 +61,11 @@ def test_no_version(text):
         ("1.2.3", "1.2.3"),
     ],
 )
-def test_put_right(text, version):
+def test_normalize_accepts_loose_spellings(text, version):
     assert parse_version(text, normalize=True) == parse_version(version)
 
 
-def test_build_metadata_count_for_nothing():
+def test_build_metadata_is_ignored():
     assert parse_version("1.2.3+a") == parse_version("1.2.3+b")
     assert hash(parse_version("1.2.3+a")) == hash(parse_version("1.2.3"))
     assert str(parse_version("1.2.3-rc.1+a")) == "1.2.3-rc.1"

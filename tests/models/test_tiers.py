@@ -1,4 +1,4 @@
-"""Which way a tier is better: as the plans of every kind of round have it."""
+"""`sense_of` says whether each tier is maximised or minimised."""
 
 import pytest
 from support.generators.devices import tiny_mixed
@@ -15,12 +15,12 @@ from kubestow.solver.plans.outcome import Outcome
 
 @pytest.mark.parametrize("make", [tiny, tiny_groups, tiny_guards, tiny_mixed])
 @pytest.mark.parametrize("prefer", PREFERENCE_VALUES)
-def test_tiers_of_rounds_have_the_sense_of_their_values(make, prefer):
+def test_sense_matches_evaluated_tiers(make, prefer):
     for seed in range(5):
-        found = evaluate_outcome(build_cluster(make(seed)), Outcome(), prefer).tiers
-        assert {tier.name: sense_of(tier.name) for tier in found} == {t.name: t.sense for t in found}
+        tiers = evaluate_outcome(build_cluster(make(seed)), Outcome(), prefer).tiers
+        assert {tier.name: sense_of(tier.name) for tier in tiers} == {t.name: t.sense for t in tiers}
 
 
-def test_tiers_of_moves_and_unknown_ones():
+def test_move_tiers_have_sense_and_unknown_tiers_have_none():
     assert [sense_of(n) for n in (FREE_NODES, PRICE, MOVES, MOVED_MEMORY)] == ["max", "min", "min", "min"]
     assert sense_of("scheduled") is None

@@ -1,4 +1,4 @@
-"""What is accepted although it looks odd; what is refused is in tests/instances/broken."""
+"""Unusual but valid objects. Invalid ones are in tests/instances/broken."""
 
 import pytest
 
@@ -462,22 +462,22 @@ ACCEPTED = [
 
 
 @pytest.mark.parametrize("row", ACCEPTED, ids=[row[0] for row in ACCEPTED])
-def test_accepted(row):
+def test_unusual_valid_object_has_no_errors(row):
     _, kind, spec, *fields = row
     new = item(kind, spec, **(fields[0] if fields else {}))
     assert [*creation_errors(new), *object_errors(new)] == []
 
 
-def test_all_faults_of_an_object_can_be_listed():
+def test_all_errors_of_object_are_listed():
     pod = item("Pod", spread(maxSkew=0, minDomains=-1, whenUnsatisfiable="ScheduleAnyway"))
-    assert [fault.field for fault in object_errors(pod)] == [
+    assert [error.field for error in object_errors(pod)] == [
         "spec.topologySpreadConstraints[0].maxSkew",
         "spec.topologySpreadConstraints[0].minDomains",
         "spec.topologySpreadConstraints[0].minDomains",
     ]
 
 
-def test_the_first_fault_is_raised_with_its_parts():
+def test_first_error_is_raised_with_file_object_and_field():
     with pytest.raises(InputError) as caught:
         check(item("PriorityClass", value=1_000_000_001), "f.yaml")
     error = caught.value
@@ -486,6 +486,6 @@ def test_the_first_fault_is_raised_with_its_parts():
     assert error.exit_code == 2
 
 
-def test_rules_are_for_kinds_that_exist():
+def test_validation_rules_name_known_kinds():
     custom = {f"{kind}.{group}" for kind, group in CUSTOM_KINDS}
     assert RULES.keys() | NEW_RULES.keys() <= KINDS.keys() | custom
