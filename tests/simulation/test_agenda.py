@@ -1,4 +1,4 @@
-"""Callbacks run in the order of their times, ranks and entries, however far away they are."""
+"""Callbacks run in order of time, rank and insertion, however distant the time."""
 
 import pytest
 from hypothesis import given
@@ -17,50 +17,50 @@ times = st.one_of(st.integers(0, 3), st.integers(0, 40 * SECOND), st.sampled_fro
 entries = st.lists(st.tuples(times, st.sampled_from([EARLY, NORMAL, LATE])), max_size=12)
 
 
-def run(agenda, clock, seen):
-    """Let the clock go from callback to callback; return when each was called."""
+def run(agenda, clock, calls):
+    """Advance the clock through all callbacks and return the recorded calls."""
     while (time := agenda.next_time) is not None:
         clock.now = time
         agenda.run_due()
-    return seen
+    return calls
 
 
 @pytest.mark.slow
 @given(entries, entries)
-def test_order_is_that_of_times_ranks_and_entries(first, more):
-    # The first callback enters the others: what is due by then comes next, whatever has passed.
+def test_callbacks_run_by_time_rank_and_insertion_order(first, more):
+    # The first callback schedules the others; overdue ones run next.
     clock = VirtualClock()
     agenda = Agenda(clock)
-    seen = []
+    calls = []
 
     def note(number):
-        seen.append((clock.now, number))
+        calls.append((clock.now, number))
 
     def enter():
         for number, (time, rank) in enumerate(more, len(first)):
             agenda.at(time, note, rank, number)
-            wanted.append((max(time, clock.now), rank, number))
+            expected.append((max(time, clock.now), rank, number))
 
-    wanted = [(time, rank, number) for number, (time, rank) in enumerate(first)]
+    expected = [(time, rank, number) for number, (time, rank) in enumerate(first)]
     for number, (time, rank) in enumerate(first):
         agenda.at(time, note, rank, number)
     agenda.at(min((time for time, _ in first), default=5), enter, EARLY - 1)
-    run(agenda, clock, seen)
-    assert seen == [(time, number) for time, _, number in sorted(wanted)]
+    run(agenda, clock, calls)
+    assert calls == [(time, number) for time, _, number in sorted(expected)]
 
 
 @pytest.mark.parametrize("delay", [-5, 0])
-def test_no_delay_is_at_once(delay):
+def test_non_positive_delay_runs_immediately(delay):
     clock = VirtualClock(20 * SECOND)
     agenda = Agenda(clock)
-    seen = []
-    agenda.after(delay, seen.append, NORMAL, "called")
+    calls = []
+    agenda.after(delay, calls.append, NORMAL, "called")
     agenda.run_due()
-    assert seen == ["called"]
+    assert calls == ["called"]
     assert agenda.next_time is None
 
 
-def test_a_listener_that_wakes_is_called_in_its_old_place():
+def test_woken_listener_keeps_its_position():
     listeners = Listeners()
     listeners.add(one := lambda old, new: None, "Pod")
     interest = listeners.add(two := lambda old, new: None, "Pod", asleep=True)

@@ -67,6 +67,6 @@ VOLUME = "volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]"
         pytest.param(STORAGE % ELSEWHERE + WORK % (0, 2, VOLUME), 0, id="a volume that is made elsewhere"),
     ],
 )
-def test_a_node_is_ordered_where_it_helps(tmp_path, objects, ordered):
-    done = Run(scenario(tmp_path, HEAD + objects))
-    assert sum(event["nodes"] for event in done.of("ScaleUp")) == ordered
+def test_node_is_ordered_only_if_claims_can_be_met(tmp_path, objects, ordered):
+    result = Run(scenario(tmp_path, HEAD + objects))
+    assert sum(event["nodes"] for event in result.of("ScaleUp")) == ordered

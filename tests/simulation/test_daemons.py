@@ -1,4 +1,4 @@
-"""DaemonSets put a pod on every node that takes it."""
+"""DaemonSets put a pod on every eligible node."""
 
 import pytest
 from support.runners.simulation import Run, scenario
@@ -30,9 +30,9 @@ def run(tmp_path, objects, events="", spec="", more="", duration="2m"):
     return Run(scenario(tmp_path, text + (f"events:\n{events}" if events else "")))
 
 
-def places(done):
+def nodes_with_agent(result):
     """Return the nodes that have an agent at the end."""
-    pods = done.simulation.world.objects.pods_on
+    pods = result.simulation.world.objects.pods_on
     nodes = ("n-1", "n-2", "big-0")
     return [name for name in nodes if any("agent" in pod.name for pod in pods(name).values())]
 
@@ -77,13 +77,13 @@ TAINTED = "spec: {taints: [{key: role, value: db, effect: %s}]}, "
         ),
     ],
 )
-def test_which_nodes_take_it(tmp_path, second, spec, expected):
-    assert places(run(tmp_path, node("n-1") + second, spec=spec)) == expected
+def test_daemon_runs_on_eligible_nodes(tmp_path, second, spec, expected):
+    assert nodes_with_agent(run(tmp_path, node("n-1") + second, spec=spec)) == expected
 
 
-def test_a_daemon_asks_for_its_node_by_name_and_tolerates_what_all_daemons_do(tmp_path):
-    done = run(tmp_path, node("n-1"))
-    pod = done.simulation.world.pod("default/agent-0")
+def test_daemon_pod_has_node_affinity_and_default_tolerations(tmp_path):
+    result = run(tmp_path, node("n-1"))
+    pod = result.simulation.world.pod("default/agent-0")
     [term] = pod.spec.affinity.node_affinity.required.node_selector_terms
     [field] = term.match_fields
     assert (field.key, field.operator, field.values) == ("metadata.name", "In", ("n-1",))
@@ -100,32 +100,32 @@ def test_a_daemon_asks_for_its_node_by_name_and_tolerates_what_all_daemons_do(tm
     assert pod.metadata.controller.uid == "agent-1"
 
 
-def test_a_new_node_gets_one_and_a_node_that_goes_takes_it_along(tmp_path):
+def test_daemon_pods_follow_added_and_deleted_nodes(tmp_path):
     events = f"- at: 10s\n  add:\n{node('n-2')}- {{at: 20s, delete: Node n-1}}\n"
-    done = run(tmp_path, node("n-1"), events)
-    assert done.bound("agent-1") == (10.001, "n-2")
-    assert done.times("PodGone", pod="default/agent-0") == [20.0]
-    assert places(done) == ["n-2"]
+    result = run(tmp_path, node("n-1"), events)
+    assert result.bound("agent-1") == (10.001, "n-2")
+    assert result.times("PodGone", pod="default/agent-0") == [20.0]
+    assert nodes_with_agent(result) == ["n-2"]
 
 
-def test_one_that_waits_for_a_node_that_goes_is_deleted(tmp_path):
+def test_pending_daemon_pod_is_deleted_with_its_node(tmp_path):
     objects = node("n-1") + WORK.replace("name: work}, spec: {", "name: work}, spec: {nodeName: n-1, ") % 4
-    done = run(tmp_path, objects, "- {at: 20s, delete: Node n-1}\n")
-    assert done.of("PodBound") == []
-    assert done.times("PodGone", pod="default/agent-0") == [20.0]
+    result = run(tmp_path, objects, "- {at: 20s, delete: Node n-1}\n")
+    assert result.of("PodBound") == []
+    assert result.times("PodGone", pod="default/agent-0") == [20.0]
 
 
-def test_a_taint_that_comes_later_evicts_by_its_effect(tmp_path):
+def test_new_taint_evicts_daemon_only_with_no_execute(tmp_path):
     later = f"- at: 10s\n  add:\n{node('n-1', TAINTED)}"
-    assert places(run(tmp_path, node("n-1"), later % "NoSchedule")) == ["n-1"]
-    assert places(run(tmp_path, node("n-1"), later % "NoExecute")) == []
+    assert nodes_with_agent(run(tmp_path, node("n-1"), later % "NoSchedule")) == ["n-1"]
+    assert nodes_with_agent(run(tmp_path, node("n-1"), later % "NoExecute")) == []
 
 
-def test_one_that_is_deleted_comes_again_and_a_set_that_is_deleted_takes_all_along(tmp_path):
+def test_daemon_pod_is_recreated_until_daemon_set_is_deleted(tmp_path):
     events = "- {at: 10s, delete: Pod default/agent-0}\n- {at: 1m, delete: DaemonSet default/agent}\n"
-    done = run(tmp_path, node("n-1"), events)
-    assert done.bound("agent-1") == (40.001, "n-1")
-    assert places(done) == []
+    result = run(tmp_path, node("n-1"), events)
+    assert result.bound("agent-1") == (40.001, "n-1")
+    assert nodes_with_agent(result) == []
 
 
 @pytest.mark.parametrize(
@@ -137,17 +137,17 @@ def test_one_that_is_deleted_comes_again_and_a_set_that_is_deleted_takes_all_alo
         pytest.param("", ["work"], id="one of no priority waits"),
     ],
 )
-def test_priority_decides_who_has_the_room(tmp_path, cls, bound):
+def test_daemon_preempts_only_with_higher_priority(tmp_path, cls, bound):
     events = f"- at: 10s\n  add:\n{AGENT % cls}"
     text = f"kind: Scenario\nduration: 2m\ncluster:\n  objects:\n{node('n-1')}{WORK % 4}events:\n{events}"
-    done = Run(scenario(tmp_path, text))
-    assert [pod.name for pod in done.simulation.world.objects.pods_on("n-1").values()] == bound
+    result = Run(scenario(tmp_path, text))
+    assert [pod.name for pod in result.simulation.world.objects.pods_on("n-1").values()] == bound
 
 
-def test_a_drain_leaves_it(tmp_path):
-    done = run(tmp_path, node("n-1") + WORK % 1, "- {at: 10s, drain: n-1}\n")
-    assert [e["pod"] for e in done.of("PodEvicted")] == ["default/work"]
-    assert places(done) == ["n-1"]
+def test_drain_does_not_evict_daemon(tmp_path):
+    result = run(tmp_path, node("n-1") + WORK % 1, "- {at: 10s, drain: n-1}\n")
+    assert [e["pod"] for e in result.of("PodEvicted")] == ["default/work"]
+    assert nodes_with_agent(result) == ["n-1"]
 
 
 GROUP = """
@@ -166,10 +166,10 @@ autoscaler:
         pytest.param("4", 0, id="a node that is full of daemons helps nobody"),
     ],
 )
-def test_the_autoscaler_reckons_with_daemons(tmp_path, cpu, ordered):
-    done = run(tmp_path, node("n-1", TAINTED % "NoSchedule") + WORK % cpu, more=GROUP)
-    assert sum(e["nodes"] for e in done.of("ScaleUp")) == ordered
-    assert places(done) == ["big-0"][:ordered]
+def test_autoscaler_accounts_for_daemon_requests(tmp_path, cpu, ordered):
+    result = run(tmp_path, node("n-1", TAINTED % "NoSchedule") + WORK % cpu, more=GROUP)
+    assert sum(e["nodes"] for e in result.of("ScaleUp")) == ordered
+    assert nodes_with_agent(result) == ["big-0"][:ordered]
 
 
 def test_no_node_is_kept_or_ordered_for_daemons(tmp_path):
@@ -177,5 +177,5 @@ def test_no_node_is_kept_or_ordered_for_daemons(tmp_path):
     assert run(tmp_path, node("n-1") + blocker, more=GROUP).of("ScaleUp") == []
     events = "- {at: 30s, delete: Pod default/work}\n"
     objects = node("n-1", TAINTED % "NoSchedule") + WORK % 3
-    done = run(tmp_path, objects, events, more=GROUP, duration="5m")
-    assert [e["node"] for e in done.of("ScaleDown")] == ["big-0"]
+    result = run(tmp_path, objects, events, more=GROUP, duration="5m")
+    assert [e["node"] for e in result.of("ScaleDown")] == ["big-0"]

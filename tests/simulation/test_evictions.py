@@ -1,4 +1,4 @@
-"""KEP-4664 in time: what the eviction API answers, and what the scheduler makes of it."""
+"""KEP-4664 in simulation: eviction API responses and the scheduler's reaction."""
 
 import pytest
 from support.runners.simulation import Run, scenario
@@ -48,11 +48,11 @@ def test_a_refused_eviction_leads_to_another_candidate(tmp_path):
         + pod("p", "p", "high")
         + "- {at: 11s, drain: n-2}\n"
     )
-    done = Run(scenario(tmp_path, text))
-    assert [e["node"] for e in done.of("PodNominated")] == ["n-1", "n-3"]
-    assert [e["code"] for e in done.of("EvictionRefused", preemptor="default/p")] == [429]
-    assert [e["pod"] for e in done.of("PodEvicted", preemptor="default/p")] == ["default/w"]
-    assert done.bound("p") == (42.002, "n-3")
+    result = Run(scenario(tmp_path, text))
+    assert [e["node"] for e in result.of("PodNominated")] == ["n-1", "n-3"]
+    assert [e["code"] for e in result.of("EvictionRefused", preemptor="default/p")] == [429]
+    assert [e["pod"] for e in result.of("PodEvicted", preemptor="default/p")] == ["default/w"]
+    assert result.bound("p") == (42.002, "n-3")
 
 
 def test_a_refused_eviction_without_another_candidate_deletes_nothing(tmp_path):
@@ -66,16 +66,16 @@ def test_a_refused_eviction_without_another_candidate_deletes_nothing(tmp_path):
         + pod("p", "p", "high")
         + "- {at: 11s, drain: n-2}\n"
     )
-    done = Run(scenario(tmp_path, text))
-    assert done.of("Attempt", result="nominated")[0]["node"] == "n-1"
-    assert [e["code"] for e in done.of("EvictionRefused", preemptor="default/p")] == [429]
-    assert done.times("PreemptionGivenUp") == [12.001]
-    assert [e["by"] for e in done.of("PodEvicted")] == ["drain"]
-    assert done.simulation.world.pod("default/v-1") is not None
-    assert done.record.waiting == 1
+    result = Run(scenario(tmp_path, text))
+    assert result.of("Attempt", result="nominated")[0]["node"] == "n-1"
+    assert [e["code"] for e in result.of("EvictionRefused", preemptor="default/p")] == [429]
+    assert result.times("PreemptionGivenUp") == [12.001]
+    assert [e["by"] for e in result.of("PodEvicted")] == ["drain"]
+    assert result.simulation.world.pod("default/v-1") is not None
+    assert result.record.waiting == 1
 
 
-def test_a_drain_asks_again_until_the_budget_allows_it(tmp_path):
+def test_drain_retries_until_pdb_allows_eviction(tmp_path):
     text = (
         HEAD
         + node("n-1")
@@ -84,36 +84,34 @@ def test_a_drain_asks_again_until_the_budget_allows_it(tmp_path):
         + node("n-2")
         + pod("v-2", "low", "low", "n-2")
     )
-    done = Run(scenario(tmp_path, text))
-    assert done.times("EvictionRefused") == [10, 15, 20]
-    assert done.times("PodEvicted", pod="default/v-1") == [25]
-    assert done.times("PodGone", pod="default/v-1") == [55]
+    result = Run(scenario(tmp_path, text))
+    assert result.times("EvictionRefused") == [10, 15, 20]
+    assert result.times("PodEvicted", pod="default/v-1") == [25]
+    assert result.times("PodGone", pod="default/v-1") == [55]
 
 
-def test_two_budgets_are_an_error_of_the_api(tmp_path):
+def test_two_pdbs_make_eviction_fail_with_500(tmp_path):
     second = HEAD.splitlines()[-1].replace("name: keep", "name: keep-too")
     text = HEAD + second + "\n" + node("n-1") + pod("v", "low", "low", "n-1")
-    done = Run(scenario(tmp_path, text + "events:\n- {at: 10s, drain: n-1}\n"))
-    assert {e["code"] for e in done.of("EvictionRefused")} == {500}
+    result = Run(scenario(tmp_path, text + "events:\n- {at: 10s, drain: n-1}\n"))
+    assert {e["code"] for e in result.of("EvictionRefused")} == {500}
 
 
 @pytest.mark.parametrize(
     "where, phase, victims", [("n-1", "Succeeded", ["default/v-1"]), ("gone", "Running", [])]
 )
-def test_a_pod_that_ended_after_its_eviction_is_no_victim_of_the_next_preemptor(
-    where, phase, victims, tmp_path
-):
-    """Its budget still has its name: it ended, or is on a node that is no more."""
-    paid = "status: {disruptedPods: {v-0: '2026-01-01T00:00:00Z'}}"
+def test_finished_disrupted_pod_is_not_evicted_again(where, phase, victims, tmp_path):
+    """The PDB still lists the pod, which has finished or whose node no longer exists."""
+    disrupted_status = "status: {disruptedPods: {v-0: '2026-01-01T00:00:00Z'}}"
     text = (
         HEAD.replace("scheduler:", "start: '2026-01-01T00:00:10Z'\nscheduler:")
         .replace("minAvailable: 1", "maxUnavailable: 1")
-        .replace("{app: low}}}}", "{app: low}}}, " + paid + "}")
+        .replace("{app: low}}}}", "{app: low}}}, " + disrupted_status + "}")
         + node("n-1")
         + pod("v-0", "low", "low", where).replace("Running", phase)
         + pod("v-1", "low", "low", "n-1")
         + "events:\n- at: 10s\n  add:\n"
         + pod("p", "p", "high")
     )
-    done = Run(scenario(tmp_path, text))
-    assert [e["pod"] for e in done.of("PodEvicted", preemptor="default/p")] == victims
+    result = Run(scenario(tmp_path, text))
+    assert [e["pod"] for e in result.of("PodEvicted", preemptor="default/p")] == victims

@@ -1,4 +1,4 @@
-"""KEP-3990 in time, at the second: the five worked timelines."""
+"""Exact timelines of topology spread fallback (KEP-3990)."""
 
 import pytest
 from support.runners.simulation import Run, bundled, scenario
@@ -60,33 +60,33 @@ def run(tmp_path, criteria, *, extra="", room="1", at="0s"):
         pytest.param("PreemptionFailed, NodeProvisioningFailed", id="c: in whatever order"),
     ],
 )
-def test_a_stock_out_is_known_after_fifty_seconds(tmp_path, criteria):
-    done = run(tmp_path, criteria, extra=SOLD_OUT)
-    assert done.times("ScaleUp") == [10]
-    assert done.times("StockOut") == [40]
-    assert done.times("PodCondition", type="NodeProvisioningInProgress", status="True") == [10]
-    assert done.times("PodCondition", type="NodeProvisioningInProgress", status="False") == [50]
-    when, node = done.bound("second")
-    assert (int(when), node) == (50, "a-0")
-    assert [int(t) for t in done.times("Attempt")] == [0, 50]
-    assert done.record.fallbacks == 1
+def test_stock_out_triggers_fallback_after_fifty_seconds(tmp_path, criteria):
+    result = run(tmp_path, criteria, extra=SOLD_OUT)
+    assert result.times("ScaleUp") == [10]
+    assert result.times("StockOut") == [40]
+    assert result.times("PodCondition", type="NodeProvisioningInProgress", status="True") == [10]
+    assert result.times("PodCondition", type="NodeProvisioningInProgress", status="False") == [50]
+    bound_at, node = result.bound("second")
+    assert (int(bound_at), node) == (50, "a-0")
+    assert [int(t) for t in result.times("Attempt")] == [0, 50]
+    assert result.record.fallbacks == 1
 
 
-def test_b_failed_preemption_falls_back_on_the_second_attempt(tmp_path):
-    done = run(tmp_path, "PreemptionFailed")
-    assert done.bound("second") == (0.002, "a-0")  # nobody else waits, so it need not back off
-    assert done.record.fallbacks == 1
+def test_failed_preemption_falls_back_on_second_attempt(tmp_path):
+    result = run(tmp_path, "PreemptionFailed")
+    assert result.bound("second") == (0.002, "a-0")  # no other pod is pending, so it skips its backoff
+    assert result.record.fallbacks == 1
 
 
-def test_b_without_early_pops_the_second_attempt_waits_for_the_backoff(tmp_path):
+def test_fallback_waits_for_backoff_without_early_pops(tmp_path):
     gates = "scheduler: {featureGates: SchedulerPopFromBackoffQ=false}"
     assert 1 <= run(tmp_path, "PreemptionFailed", extra=gates).bound("second")[0] <= 2.001
 
 
-def test_b_a_victim_means_no_fallback():
-    done = Run(bundled("balloons-make-room"))
-    assert done.bound("mart-1") == (10.002, "b-1")
-    assert done.times("Fallback", pod="default/mart-1") == []
+def test_successful_preemption_prevents_fallback():
+    result = Run(bundled("balloons-make-room"))
+    assert result.bound("mart-1") == (10.002, "b-1")
+    assert result.times("Fallback", pod="default/mart-1") == []
 
 
 @pytest.mark.parametrize(
@@ -96,33 +96,33 @@ def test_b_a_victim_means_no_fallback():
         pytest.param("5m", 330, id="d: five minutes at 330 s, as the flush of leftovers"),
     ],
 )
-def test_d_the_timeout_is_noticed_on_a_grid_of_thirty_seconds(tmp_path, timeout, second):
-    done = run(tmp_path, "NodeProvisioningFailed", extra=TIMEOUT.format(timeout=timeout))
-    when, node = done.bound("second")
-    assert (int(when), node) == (second, "a-0")
-    assert len(done.of("Attempt")) == 2
+def test_timeout_is_checked_every_thirty_seconds(tmp_path, timeout, second):
+    result = run(tmp_path, "NodeProvisioningFailed", extra=TIMEOUT.format(timeout=timeout))
+    bound_at, node = result.bound("second")
+    assert (int(bound_at), node) == (second, "a-0")
+    assert len(result.of("Attempt")) == 2
 
 
-def test_d_without_a_timeout_nothing_falls_back(tmp_path):
-    done = run(tmp_path, "NodeProvisioningFailed")
-    assert done.record.waiting == 1
-    assert done.record.fallbacks == 0
+def test_no_fallback_without_provisioning_timeout(tmp_path):
+    result = run(tmp_path, "NodeProvisioningFailed")
+    assert result.record.waiting == 1
+    assert result.record.fallbacks == 0
 
 
-def test_e_a_node_that_comes_leaves_the_constraint_hard(tmp_path):
-    coming = SOLD_OUT.replace("soldOut: true, refusal: 30s", "provisioning: 70s")
-    done = run(tmp_path, "NodeProvisioningFailed", extra=coming, at="11s")
-    assert done.times("PodCondition", type="NodeProvisioningInProgress", status="True") == [20]
-    assert done.times("NodeAdded", node="b-0") == [0]
-    when, node = done.bound("second")
-    assert int(when) == 90
+def test_provisioned_node_prevents_fallback(tmp_path):
+    autoscaler = SOLD_OUT.replace("soldOut: true, refusal: 30s", "provisioning: 70s")
+    result = run(tmp_path, "NodeProvisioningFailed", extra=autoscaler, at="11s")
+    assert result.times("PodCondition", type="NodeProvisioningInProgress", status="True") == [20]
+    assert result.times("NodeAdded", node="b-0") == [0]
+    bound_at, node = result.bound("second")
+    assert int(bound_at) == 90
     assert node.startswith("b")
-    assert done.record.fallbacks == 0
+    assert result.record.fallbacks == 0
 
 
-def test_the_gate_off_means_hard_for_ever():
-    done = Run(bundled("stockout-falls-back", "PodTopologySpreadFallbackMode=false"))
-    assert done.record.waiting == 1
+def test_no_fallback_without_feature_gate():
+    result = Run(bundled("stockout-falls-back", "PodTopologySpreadFallbackMode=false"))
+    assert result.record.waiting == 1
 
 
 DEFAULT_CONSTRAINT = """
@@ -148,14 +148,14 @@ def test_a_default_constraint_falls_back_as_well(tmp_path):
         criteria="", extra=DEFAULT_CONSTRAINT.format(criteria="PreemptionFailed"), room="1", at="0s"
     )
     text = text[: text.index("      topologySpreadConstraints:")].replace("events:", SERVICE)
-    done = Run(scenario(tmp_path, text))
-    when, node = done.bound("second")
-    assert (int(when), node) == (0, "a-0")
-    assert len(done.of("Attempt", pod="default/second")) == 2
-    assert done.of("Fallback")[0]["topologyKeys"] == ["topology.kubernetes.io/zone"]
+    result = Run(scenario(tmp_path, text))
+    bound_at, node = result.bound("second")
+    assert (int(bound_at), node) == (0, "a-0")
+    assert len(result.of("Attempt", pod="default/second")) == 2
+    assert result.of("Fallback")[0]["topologyKeys"] == ["topology.kubernetes.io/zone"]
 
 
-def test_the_timeout_counts_from_the_rejection_and_not_from_the_gate(tmp_path):
+def test_timeout_starts_at_rejection_not_at_scheduling_gate(tmp_path):
     gated = """status:
       conditions:
       - {type: PodScheduled, status: "False", reason: SchedulingGated,
@@ -168,7 +168,7 @@ def test_the_timeout_counts_from_the_rejection_and_not_from_the_gate(tmp_path):
     )
     first = text.partition("events:\n")[2]
     text = text.replace("    spec:\n      containers", f"    {gated}      containers")
-    done = Run(scenario(tmp_path, text + first.replace("at: 0s", "at: 2m")))
-    when, node = done.bound("second")
+    result = Run(scenario(tmp_path, text + first.replace("at: 0s", "at: 2m")))
+    bound_at, node = result.bound("second")
     # Two minutes behind its gate, one after its rejection, and the next time event after that.
-    assert (int(when), node) == (210, "a-0")
+    assert (int(bound_at), node) == (210, "a-0")

@@ -1,4 +1,4 @@
-"""What is known of a change beforehand is what everyone would find out: runs are the same either way."""
+"""Shortcuts for known kinds of pod change give the same run as the general path."""
 
 import random
 from contextlib import ExitStack, contextmanager
@@ -25,20 +25,22 @@ from kubestow.simulation.world import World
 
 
 @contextmanager
-def all_found_out():
-    """Let handlers, index and components find out what a change means."""
+def without_shortcuts():
+    """Disable the shortcuts, so that every change takes the general path."""
 
     def finish(world, item):
         world.remove_pod(world.edit(item, phase="Succeeded"))
 
-    noted = IndexUpdater.record_pod_change
+    record_change = IndexUpdater.record_pod_change
     patches = (
         patch.object(EventHandlers, "came", lambda self, new: self.change(None, new)),
         patch.object(EventHandlers, "bound", EventHandlers.change),
         patch.object(EventHandlers, "ran", EventHandlers.change),
         patch.object(EventHandlers, "gone", lambda self, old: self.change(old, None)),
         patch.object(
-            IndexUpdater, "record_pod_change", lambda self, key, step: noted(self, key, PodChange.OTHER)
+            IndexUpdater,
+            "record_pod_change",
+            lambda self, key, step: record_change(self, key, PodChange.OTHER),
         ),
         patch.object(World, "finish", finish),
     )
@@ -54,8 +56,8 @@ def outcome(scenario):
 
 
 def crowded(seed):
-    """Half a minute in which more pods of several kinds come than there is room for, and nodes change."""
-    chance = random.Random(seed)
+    """Return 30 seconds of node changes and more arriving pods than fit."""
+    rng = random.Random(seed)
     spread = pod("s").req(cpu="1").label(app="s").spread("zone", max_skew=1)
     kinds = (
         pod("a").req(cpu="1"),
@@ -63,12 +65,12 @@ def crowded(seed):
         spread,
         pod("here").req(cpu="1").on("n0"),
     )
-    arriving = tuple(ArrivalType(kind.build(), 1.0, chance.choice((2, 9)) * SECOND) for kind in kinds)
+    arriving = tuple(ArrivalType(kind.build(), 1.0, rng.choice((2, 9)) * SECOND) for kind in kinds)
     events = [TimedEvent(0, Arrivals(1.5, 30 * SECOND, arriving))]
     for _ in range(6):
-        name = f"n{chance.randrange(3)}"
-        change = chance.choice((Cordon(name, on=True), Cordon(name, on=False), Delete("Node", name)))
-        events.append(TimedEvent(chance.randrange(30 * SECOND), change))
+        name = f"n{rng.randrange(3)}"
+        change = rng.choice((Cordon(name, on=True), Cordon(name, on=False), Delete("Node", name)))
+        events.append(TimedEvent(rng.randrange(30 * SECOND), change))
     nodes = tuple(node(f"n{k}", zone=f"z{k % 2}", cpu="4").build() for k in range(4))
     ordered = tuple(sorted(events, key=lambda event: event.at))
     return Scenario(
@@ -77,17 +79,17 @@ def crowded(seed):
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_runs_are_the_same_when_all_is_found_out(seed):
+def test_random_run_is_identical_without_shortcuts(seed):
     scenario = crowded(seed)
-    known = outcome(scenario)
-    with all_found_out():
-        assert outcome(scenario) == known
-    events = {entry["event"] for entry in known[0]}
+    with_shortcuts = outcome(scenario)
+    with without_shortcuts():
+        assert outcome(scenario) == with_shortcuts
+    events = {entry["event"] for entry in with_shortcuts[0]}
     assert {"PodCreated", "PodBound", "PodFinished", "PodCondition"} <= events
 
 
-def test_a_group_is_bound_alike():
+def test_group_run_is_identical_without_shortcuts():
     scenario = bundled("guarded-training-job")
-    known = outcome(scenario)
-    with all_found_out():
-        assert outcome(scenario) == known
+    with_shortcuts = outcome(scenario)
+    with without_shortcuts():
+        assert outcome(scenario) == with_shortcuts

@@ -1,4 +1,4 @@
-"""Whose pods are whose: by group, kind, name and uid; pods of unknown owners stay."""
+"""Pods are matched to owners by group, kind, name and UID; pods of unknown owners stay."""
 
 import pytest
 from support.runners.simulation import Run, scenario
@@ -29,8 +29,8 @@ def run(tmp_path, objects, events=""):
     return Run(scenario(tmp_path, text + (f"events:\n{events}" if events else "")))
 
 
-def pods(done):
-    return sorted(pod.name for pod in done.simulation.world.objects.pods_on("n-1").values())
+def pods(result):
+    return sorted(pod.name for pod in result.simulation.world.objects.pods_on("n-1").values())
 
 
 OF_SET = "apiVersion: apps/v1, kind: StatefulSet, name: web, uid: %s"
@@ -77,19 +77,19 @@ OF_SET = "apiVersion: apps/v1, kind: StatefulSet, name: web, uid: %s"
         ),
     ],
 )
-def test_which_pods_stay(tmp_path, objects, expected):
+def test_controller_deletes_only_its_own_pods(tmp_path, objects, expected):
     assert pods(run(tmp_path, objects)) == expected
 
 
-def test_a_workload_that_is_not_in_the_input_is_told_of_once(tmp_path):
-    done = run(tmp_path, owned("a", OF_SET % "u-1") + owned("b", OF_SET % "u-1"))
+def test_missing_workload_is_noted_once(tmp_path):
+    result = run(tmp_path, owned("a", OF_SET % "u-1") + owned("b", OF_SET % "u-1"))
     text = "StatefulSet default/web is not in the input: its pods stay, but are not replaced"
-    assert done.record.notes == [text]
-    assert [e["what"] for e in done.of("Note")] == [text]
+    assert result.record.notes == [text]
+    assert [e["what"] for e in result.of("Note")] == [text]
 
 
-def test_a_workload_that_is_deleted_takes_its_pods_along(tmp_path):
+def test_deleting_workload_deletes_its_pods(tmp_path):
     objects = owned("web-0", OF_SET % "u-1") + workload("StatefulSet", 1)
-    done = run(tmp_path, objects, "- {at: 10s, delete: StatefulSet default/web}\n")
-    assert pods(done) == []
-    assert done.record.notes == []
+    result = run(tmp_path, objects, "- {at: 10s, delete: StatefulSet default/web}\n")
+    assert pods(result) == []
+    assert result.record.notes == []

@@ -1,4 +1,4 @@
-"""Profiles with plugins off, through time."""
+"""Simulation of profiles with disabled plugins."""
 
 import pytest
 from support.runners.simulation import Run, scenario
@@ -56,9 +56,9 @@ cluster:
         ),
     ],
 )
-def test_who_is_bound_and_what_becomes_of_the_claim(tmp_path, plugins, bound):
-    done = Run(scenario(tmp_path, TEXT % plugins))
-    assert [entry["pod"] for entry in done.of("PodBound")] == bound
-    left = done.simulation.world.objects.get(ResourceClaim, "default/c")
-    assert left.status.reserved_for == ()
-    assert left.status.allocation is None
+def test_disabled_plugins_decide_binding_and_leave_claim_alone(tmp_path, plugins, bound):
+    result = Run(scenario(tmp_path, TEXT % plugins))
+    assert [entry["pod"] for entry in result.of("PodBound")] == bound
+    claim = result.simulation.world.objects.get(ResourceClaim, "default/c")
+    assert claim.status.reserved_for == ()
+    assert claim.status.allocation is None

@@ -29,9 +29,9 @@ events:
 """  # noqa: E501
 
 
-def test_the_deletion_leads_to_an_early_attempt_and_the_node_to_the_last(tmp_path):
-    done = Run(scenario(tmp_path, TEXT))
-    assert [(e["t"], e["result"]) for e in done.of("Attempt")] == [
+def test_pod_deletion_and_new_node_each_trigger_attempt(tmp_path):
+    result = Run(scenario(tmp_path, TEXT))
+    assert [(e["t"], e["result"]) for e in result.of("Attempt")] == [
         (0.0, "unschedulable"),
         (0.4, "unschedulable"),
         (3.2, "scheduled"),

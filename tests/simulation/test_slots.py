@@ -1,4 +1,4 @@
-"""Equal pods take the same slots of the index one after another; forks of it stay as they are."""
+"""Equal pods reuse index slots, and forks of the index are unaffected by later changes."""
 
 import pytest
 from support.builders.core import NOW, node, pod
@@ -18,27 +18,27 @@ from kubestow.models.snapshot import Snapshot
 from kubestow.simulation.slots import Slots
 
 
-def test_a_slot_that_was_left_is_taken_by_the_next_pod_of_its_shape():
-    seats = Slots([("a", "1", "x"), ("b", "2", "y")], spare=["x"])
-    x, y = seats.of_shape("x"), seats.of_shape("y")
+def test_released_slot_is_reused_by_same_shape():
+    slots = Slots([("a", "1", "x"), ("b", "2", "y")], spare=["x"])
+    x, y = slots.of_shape("x"), slots.of_shape("y")
     assert (x.slots, x.free, y.slots, y.free) == ([0, 2], [2], [1], [])
-    assert seats.acquire("c", "3", x).index == 2
-    seats.release("a")
-    assert (len(seats), x.free) == (2, [0])
-    assert seats.acquire("d", "4", x).index == 0
-    assert [seat.index for seat in seats.by_pod.values()] == [1, 2, 0]
+    assert slots.acquire("c", "3", x).index == 2
+    slots.release("a")
+    assert (len(slots), x.free) == (2, [0])
+    assert slots.acquire("d", "4", x).index == 0
+    assert [slot.index for slot in slots.by_pod.values()] == [1, 2, 0]
 
 
-def test_a_shape_without_a_free_slot_gets_more_of_them():
-    seats = Slots([(f"p{k}", str(k), "x") for k in range(20)])
-    x = seats.of_shape("x")
-    assert (Slots.growth(x), seats.of_shape("y")) == (20, None)
+def test_full_shape_gets_more_slots():
+    slots = Slots([(f"p{k}", str(k), "x") for k in range(20)])
+    x = slots.of_shape("x")
+    assert (Slots.growth(x), slots.of_shape("y")) == (20, None)
     Slots.add(x, range(20, 40))
-    assert seats.acquire("new", "20", x).index == 39
+    assert slots.acquire("new", "20", x).index == 39
     assert len(x.slots) == 40
 
 
-def test_a_fork_of_the_index_keeps_its_nodes_while_they_are_cordoned():
+def test_fork_is_unaffected_by_later_cordons():
     nodes = tuple(node(name, cpu="4").build() for name in "ab")
     arrivals = Arrivals(1.0, 10 * SECOND, (ArrivalType(pod("p").req(cpu="1").build(), 1.0, 2 * SECOND),))
     events = (TimedEvent(0, arrivals), TimedEvent(5 * SECOND, Cordon("a", on=True)))
@@ -64,11 +64,11 @@ def running(cpu, **labels):
 
 
 @pytest.mark.parametrize("late", [running("1", app="y"), running("4", app="x")], ids=["labels", "requests"])
-def test_a_running_pod_that_gets_other_labels_or_requests_counts_as_what_it_is(late):
+def test_index_follows_changed_labels_and_requests(late):
     def picky(name):
         return pod(name).req(cpu="1").anti("hostname", {"app": "y"}).build()
 
-    # Pods of its shape have come and gone before, so that the index need not be made anew for the last one.
+    # Earlier pods of this shape left free slots, so the last one needs no rebuild of the index.
     nodes = (node("n1", cpu="4").build(), node("n2", cpu="2").build())
     snapshot = Snapshot(name="s", now=NOW, nodes=nodes, pods=(running("1", app="x"),))
     actions = [Put((picky("p1"), picky("p2"))), Delete("Pod", "default/p1"), Delete("Pod", "default/p2")]

@@ -1,4 +1,4 @@
-"""Nothing in a simulation runs without virtual time passing, and an interrupt ends a run."""
+"""Virtual time always advances, and an interrupt ends a run."""
 
 from types import SimpleNamespace
 
@@ -9,7 +9,7 @@ from kubestow.models.inputs.scenario import SECOND
 from kubestow.planners.comparison import simulate
 from kubestow.planners.comparison.simulate import OptimalScheduler
 
-# Two budgets cover the victim, with room: the eviction API answers 500, and its guard forbids to delete it.
+# Two PDBs cover the victim, so the eviction API returns 500, and its guard forbids deletion.
 TWO_BUDGETS = """
 kind: Scenario
 duration: 60s
@@ -37,32 +37,32 @@ events:
 
 
 def test_a_refused_preemptor_backs_off(tmp_path):
-    done = Run(scenario(tmp_path, TWO_BUDGETS))
-    assert {e["code"] for e in done.of("EvictionRefused")} == {500}
+    result = Run(scenario(tmp_path, TWO_BUDGETS))
+    assert {e["code"] for e in result.of("EvictionRefused")} == {500}
     # 1, 2, 4, 8, 10, ... seconds, each to the end of its second; nobody else is tried meanwhile
-    times = done.times("Attempt", pod="default/p")
+    times = result.times("Attempt", pod="default/p")
     assert times == [10.001, 12.001, 15.001, 20.001, 29.001, 40.001, 51.001]
-    assert done.of("PodEvicted") == []
+    assert result.of("PodEvicted") == []
 
 
 def test_optimal_rounds_go_on_while_evictions_are_refused(tmp_path):
-    done = Run(scenario(tmp_path, TWO_BUDGETS), OptimalScheduler)
-    times = done.times("Attempt", pod="default/p")
+    result = Run(scenario(tmp_path, TWO_BUDGETS), OptimalScheduler)
+    times = result.times("Attempt", pod="default/p")
     assert times == sorted(set(times))
-    assert done.simulation.world.clock.now == 60 * SECOND
+    assert result.simulation.world.clock.now == 60 * SECOND
 
 
 @pytest.mark.slow
-def test_rounds_that_wake_their_own_pods_let_the_clock_go_on(tmp_path):
+def test_clock_advances_if_rounds_wake_their_own_pods(tmp_path):
     class Restless(OptimalScheduler):
         def _apply(self, solved, items):
             for item in items.values():
                 self._world.queue.fail(item, ("NodeName",))
                 self._world.queue.activate([item.pod])
 
-    done = Run(scenario(tmp_path, TWO_BUDGETS), Restless)
-    assert done.simulation.world.clock.now == 60 * SECOND
-    assert done.record.rounds == 10 * 13  # every five seconds, from the start to the end
+    result = Run(scenario(tmp_path, TWO_BUDGETS), Restless)
+    assert result.simulation.world.clock.now == 60 * SECOND
+    assert result.record.rounds == 10 * 13  # every five seconds, from the start to the end
 
 
 def test_an_interrupt_ends_the_run_and_not_a_round(tmp_path, monkeypatch):
@@ -72,9 +72,9 @@ def test_an_interrupt_ends_the_run_and_not_a_round(tmp_path, monkeypatch):
         Run(scenario(tmp_path, TWO_BUDGETS), OptimalScheduler)
 
 
-def test_a_driver_takes_its_time_in_optimal_rounds_too():
-    done = Run(bundled("a-driver-prepares-a-claim"), OptimalScheduler)
-    first, second = done.of("Attempt")
+def test_driver_delay_applies_to_optimal_rounds():
+    result = Run(bundled("a-driver-prepares-a-claim"), OptimalScheduler)
+    first, second = result.of("Attempt")
     assert (first["result"], first["plugins"]) == ("unschedulable", ["DynamicResources"])
     assert second["result"] == "scheduled"
-    assert second["t"] - first["t"] >= done.simulation.world.delays.driver / SECOND > 0
+    assert second["t"] - first["t"] >= result.simulation.world.delays.driver / SECOND > 0
