@@ -145,7 +145,7 @@ class NodeExchange(_PurchaseMethod):
         return 0.2 + 2e-4 * len(self.state.supply.pod_class)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Pack the starting purchases, or improve the best."""
+        """Pack the starting purchases, or place more pods in the best and lower its price."""
         state, local, budget = self.state, self.state.local, deadline.remaining
         assert local is not None
         state.begin("local search")
@@ -155,8 +155,11 @@ class NodeExchange(_PurchaseMethod):
         if self._starts:
             local.start_from(self._starts.pop(), Deadline.after(min(budget, self.first_budget(tier))))
         else:
+            deadline = min(Deadline.after(budget), state.deadline)
+            if not state.is_complete:
+                local.start_from(local.best, deadline.fraction(0.6))
             floor = [state.bound(name, state.costs) for name in (PRICE, NODES)]
-            if not local.improve(floor, min(Deadline.after(budget), state.deadline)):
+            if not local.improve(floor, deadline):
                 self._stalled_at = min(local.costs, state.costs)
         state.credit_plan(local.costs < before)
         return True

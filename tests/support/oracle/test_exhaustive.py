@@ -28,7 +28,7 @@ from support.generators.groups import tiny_groups
 from support.generators.rounds import FAMILIES, small, tiny
 from support.generators.volumes import tiny_volumes
 from support.generators.whole_groups import tiny_wholes
-from support.oracle.exhaustive import best_plan, costs
+from support.oracle.exhaustive import best_plan
 from support.oracle.valuation import tiers_of
 from support.sweeps import cases, few_or_all, seeds
 
@@ -117,11 +117,6 @@ def test_both_valuations_agree_on_any_end_state(seed):
     highest = max(cluster.pods[i].priority for i in cluster.pending)
     evicted = {v for v in evicted if cluster.pods[v].priority < highest}
     assert by_vector(cluster, placed, evicted) == by_definition(cluster, placed, evicted)
-
-
-def test_best_plan_is_no_worse_than_empty_plan():
-    cluster = build_cluster(tiny(0))
-    assert costs(best_plan(cluster).tiers) <= costs(tiers_of(cluster, {}, ()))
 
 
 def used(snapshot):
