@@ -1,4 +1,4 @@
-"""What a real API server takes and keeps must load; what it refuses is refused, but for what is listed."""
+"""Validation agrees with a real API server, except for the listed leniencies."""
 
 import gzip
 import json
@@ -44,13 +44,13 @@ def load(item):
 
 
 @pytest.mark.parametrize("row", ACCEPTED, ids=[row["id"] for row in ACCEPTED])
-def test_what_is_accepted_loads_as_posted_and_as_stored(row):
+def test_accepted_object_loads_as_posted_and_as_stored(row):
     load(row["object"])
     load(row["stored"])
 
 
 @pytest.mark.parametrize("row", REFUSED, ids=[row["id"] for row in REFUSED])
-def test_what_is_refused_is_refused_unless_leniency_is_listed(row):
+def test_rejected_object_raises_unless_listed_as_lenient(row):
     if row["id"] in LENIENT:
         load(row["object"])
     else:
@@ -58,5 +58,5 @@ def test_what_is_refused_is_refused_unless_leniency_is_listed(row):
             load(row["object"])
 
 
-def test_every_leniency_is_held_by_an_object():
+def test_every_leniency_has_a_rejected_object():
     assert LENIENT.keys() <= {row["id"] for row in REFUSED}

@@ -1,4 +1,4 @@
-"""One broken file for each mistake, beside the line that it must give."""
+"""Each broken file gives the error message stored beside it."""
 
 from pathlib import Path
 
@@ -12,7 +12,7 @@ FILES = sorted(path for path in FOLDER.iterdir() if path.suffix != ".txt")
 
 
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.name.split(".")[0])
-def test_a_mistake_is_told_in_one_line(path, monkeypatch):
+def test_broken_file_gives_expected_error(path, monkeypatch):
     monkeypatch.chdir(FOLDER)
     with pytest.raises(InputError) as caught:
         load_snapshot([path.name])
@@ -21,5 +21,5 @@ def test_a_mistake_is_told_in_one_line(path, monkeypatch):
     assert caught.value.exit_code == 2
 
 
-def test_every_line_belongs_to_a_file():
+def test_every_expected_error_has_a_broken_file():
     assert {path.stem for path in FOLDER.glob("*.txt")} == {path.name.split(".")[0] for path in FILES}

@@ -69,14 +69,14 @@ def pack(folder, form):
 @pytest.mark.parametrize("form", [None, "gztar", "tar", "zip"])
 def test_bundle_loads_with_one_note(bundle, form):
     path = pack(bundle, form) if form else bundle
-    found = load_snapshot(path)
-    assert contents(found) == contents(snapshot_of(raw_objects(path))) == CLEAN
-    [note] = found.notes
+    snapshot = load_snapshot(path)
+    assert contents(snapshot) == contents(snapshot_of(raw_objects(path))) == CLEAN
+    [note] = snapshot.notes
     assert "Chart.yaml" in note
     assert note.endswith("and 1 more")
 
 
-def test_archive_on_standard_input(bundle, monkeypatch):
+def test_archive_loads_from_standard_input(bundle, monkeypatch):
     monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(pack(bundle, "gztar").read_bytes())))
     assert contents(load_snapshot("-")) == CLEAN
 
@@ -120,13 +120,13 @@ def test_newest_copy_in_a_folder_wins(tmp_path, versions, cpu):
     for k, version in enumerate(versions, 1):
         node = {"metadata": {"name": "a", "resourceVersion": version}, "status": {"allocatable": {"cpu": k}}}
         (tmp_path / f"{k}.json").write_text(json.dumps(node))
-    for found in (load_snapshot(tmp_path), snapshot_of(raw_objects(tmp_path))):
-        assert [node.status.allocatable["cpu"] for node in found.nodes] == [cpu]
+    for snapshot in (load_snapshot(tmp_path), snapshot_of(raw_objects(tmp_path))):
+        assert [node.status.allocatable["cpu"] for node in snapshot.nodes] == [cpu]
 
 
 @pytest.mark.parametrize("write", [json.dumps, lambda item: yaml.safe_dump(item, explicit_start=True)])
 @pytest.mark.parametrize("encoding, newline", [("latin-1", "\n"), ("utf-16", "\r\n")])
-def test_cluster_info_dump(write, encoding, newline):
+def test_cluster_info_dump_loads_unless_truncated(write, encoding, newline):
     text = write(typed("NodeList", items=[NODE])) + LOG + LOG[1:] + write(typed("PodList", items=[POD])) + LOG
     assert parse(text.replace("\n", newline).encode(encoding)) == CLEAN
     with pytest.raises(InputError, match="cut off"):
@@ -134,7 +134,7 @@ def test_cluster_info_dump(write, encoding, newline):
 
 
 @pytest.mark.parametrize("document", [[typed("Node", NODE), POD], typed("List", items=[NODE, POD])])
-def test_arrays_and_items_without_kind(document):
+def test_items_without_kind_load_from_array_or_list(document):
     assert parse(json.dumps(document).encode()) == CLEAN
 
 
@@ -165,8 +165,8 @@ def workload(kind, replicas=2, spec=POD["spec"]):
 
 
 def test_stored_stateful_set_with_an_invalid_template_has_no_pods():
-    found = snapshot_of([workload("StatefulSet", spec={"containers": []})], expand=True)
-    assert (len(found.stateful_sets), found.pods) == (1, ())
+    snapshot = snapshot_of([workload("StatefulSet", spec={"containers": []})], expand=True)
+    assert (len(snapshot.stateful_sets), snapshot.pods) == (1, ())
 
 
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "ReplicaSet"])

@@ -43,7 +43,7 @@ def pending(*objects):
 
 
 RS = ("ReplicaSet", "web-5d")
-GONE = {"deletionTimestamp": "2026-01-01T00:00:00Z"}
+TERMINATING = {"deletionTimestamp": "2026-01-01T00:00:00Z"}
 
 
 def replica_set(*args, **spec):
@@ -68,7 +68,7 @@ BY_DEPLOYMENT = ("Deployment", "web")
 INDEX = "batch.kubernetes.io/job-completion-index"
 COMPLETE = {"conditions": [{"type": "Complete", "status": "True"}]}
 
-ROWS = [
+CASES = [
     ("a Deployment without pods", [deployment(replicas=2)], ["web-0", "web-1"]),
     ("one replica by default", [deployment()], ["web-0"]),
     ("no replicas", [replica_set(replicas=0)], []),
@@ -77,7 +77,7 @@ ROWS = [
     ("a pod without an owner is adopted", [replica_set(replicas=2), pod("x")], ["web-0"]),
     ("a pod of another owner is not", [replica_set(), pod("x", ("ReplicaSet", "api"))], ["web-0"]),
     ("a finished pod is replaced", [replica_set(), pod("x", OWN, phase="Failed")], ["web-0"]),
-    ("a terminating pod is replaced", [replica_set(), pod("x", OWN, **GONE)], ["web-0"]),
+    ("a terminating pod is replaced", [replica_set(), pod("x", OWN, **TERMINATING)], ["web-0"]),
     ("a name that is taken is passed over", [replica_set(replicas=2), pod("web-0", OWN)], ["web-1"]),
     (
         "pods of a Deployment's ReplicaSet count",
@@ -140,12 +140,12 @@ ROWS = [
 ]
 
 
-@pytest.mark.parametrize("objects, made", [row[1:] for row in ROWS], ids=[row[0] for row in ROWS])
-def test_which_pods_are_made(objects, made):
+@pytest.mark.parametrize("objects, made", [row[1:] for row in CASES], ids=[row[0] for row in CASES])
+def test_expand_creates_missing_pods(objects, made):
     assert pending(*objects) == made
 
 
-def test_nothing_is_made_unless_asked_for():
+def test_no_pods_are_created_without_expand():
     assert snapshot_of([controller("Deployment")]).pods == ()
 
 
@@ -173,21 +173,23 @@ def test_missing_pods_come_from_the_newest_revision():
         replica_set("web-new", owner=BY_DEPLOYMENT, template=newer, meta=revision("10")),
         replica_set("web-old", owner=BY_DEPLOYMENT, meta=revision("9")),
     )
-    (made,) = snapshot.pods
-    assert made.metadata.controller.name == "web-new"
-    assert made.metadata.labels["pod-template-hash"] == "new"
+    (created,) = snapshot.pods
+    assert created.metadata.controller.name == "web-new"
+    assert created.metadata.labels["pod-template-hash"] == "new"
 
 
 def test_a_stateful_sets_pods_get_their_own_claims():
     claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
     template = {"metadata": {"name": "data"}, "spec": claim}
-    there = {
+    existing_claim = {
         "apiVersion": "v1",
         "kind": "PersistentVolumeClaim",
         "metadata": {"name": "data-web-0"},
         "spec": claim | {"volumeName": "pv"},
     }
-    snapshot = expanded(controller("StatefulSet", replicas=2, volumeClaimTemplates=[template]), there)
+    snapshot = expanded(
+        controller("StatefulSet", replicas=2, volumeClaimTemplates=[template]), existing_claim
+    )
     assert [item.spec.volumes[0].persistent_volume_claim.claim_name for item in snapshot.pods] == [
         "data-web-0",
         "data-web-1",
@@ -198,12 +200,12 @@ def test_a_stateful_sets_pods_get_their_own_claims():
 
 
 def test_an_indexed_jobs_pods_know_their_index():
-    (made,) = expanded(controller("Job", completions=1, completionMode="Indexed")).pods
-    assert made.metadata.annotations["batch.kubernetes.io/job-completion-index"] == "0"
-    assert made.metadata.labels["batch.kubernetes.io/job-name"] == "web"
+    (created,) = expanded(controller("Job", completions=1, completionMode="Indexed")).pods
+    assert created.metadata.annotations["batch.kubernetes.io/job-completion-index"] == "0"
+    assert created.metadata.labels["batch.kubernetes.io/job-name"] == "web"
 
 
-def test_made_pods_are_admitted_and_defaulted_as_any_new_pod():
+def test_expanded_pods_are_admitted_and_defaulted():
     spec = {
         "containers": [{"name": "main", "resources": {"limits": {"cpu": "1"}}}],
         "priorityClassName": "system-cluster-critical",
@@ -215,8 +217,8 @@ def test_made_pods_are_admitted_and_defaulted_as_any_new_pod():
             }
         },
     }
-    (made,) = expanded(controller("ReplicaSet", template={**TEMPLATE, "spec": spec})).pods
-    assert made.spec.priority == 2_000_000_000
-    assert made.spec.containers[0].resources.requests == {"cpu": 1}
-    (term,) = made.spec.affinity.pod_anti_affinity.required
+    (created,) = expanded(controller("ReplicaSet", template={**TEMPLATE, "spec": spec})).pods
+    assert created.spec.priority == 2_000_000_000
+    assert created.spec.containers[0].resources.requests == {"cpu": 1}
+    (term,) = created.spec.affinity.pod_anti_affinity.required
     assert not term.label_selector.matches({"app": "api"})

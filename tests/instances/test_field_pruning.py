@@ -1,4 +1,4 @@
-"""Dropping what no model reads changes nothing that one reads."""
+"""Pruning unread fields does not change the parsed objects."""
 
 import json
 
@@ -18,13 +18,13 @@ META = {"name": "p", "namespace": "n"}
 
 
 @pytest.mark.parametrize("name", catalogue.names())
-def test_what_is_read_of_a_bundled_instance_stays(name):
+def test_pruned_instance_parses_to_same_objects(name):
     for file, content in read_files([catalogue.path(name)]):
         for raw in read_documents(file, content):
             model = find_kind(raw["kind"], raw["apiVersion"])
             before = json.dumps(raw, default=str)
-            left = pruned(model, raw)
-            assert read(model, left, file) == read(model, raw, file)
+            remaining = pruned(model, raw)
+            assert read(model, remaining, file) == read(model, raw, file)
             assert json.dumps(raw, default=str) == before
 
 
@@ -33,7 +33,7 @@ def pod(**spec):
     return {"apiVersion": "v1", "kind": "Pod", "metadata": META, "spec": spec}
 
 
-ROWS = [
+CASES = [
     pytest.param(
         {**pod(), "metadata": {**META, "managedFields": [{"manager": "m"}], "finalizers": ["f"]}},
         {**pod(), "metadata": {**META, "resourceVersion": "0"}},
@@ -64,13 +64,13 @@ ROWS = [
 ]
 
 
-@pytest.mark.parametrize("raw, left", ROWS)
-def test_what_is_left(raw, left):
+@pytest.mark.parametrize("raw, left", CASES)
+def test_pruning_keeps_only_read_fields(raw, left):
     assert pruned(Pod, raw) == left
     assert list(unknown_fields(Pod, left)) == list(unknown_fields(Pod, raw))
 
 
-def test_annotations_that_rules_read_are_all_of_other_parties():
+def test_read_annotations_have_prefix_except_known_ones():
     assert {key for key in READ_ANNOTATIONS if "/" not in key} - UNMODELLED_MARKS == {
         "vpaUpdates",
         "pod-group-name",

@@ -50,16 +50,16 @@ def coscheduling(count, minimum):
 
 
 def volcano(tasks, **spec):
-    found = [obj("scheduling.volcano.sh/v1beta1", "PodGroup", "acme", **spec)]
+    objects = [obj("scheduling.volcano.sh/v1beta1", "PodGroup", "acme", **spec)]
     for name, count in tasks.items():
-        found += pods(
+        objects += pods(
             name,
             count,
             {"volcano.sh/task-spec": name},
             {"scheduling.k8s.io/group-name": "acme"},
             schedulerName="volcano",
         )
-    return found
+    return objects
 
 
 def volcano_job(replicas, size):
@@ -70,16 +70,16 @@ def volcano_job(replicas, size):
 
 def kai(sizes, **spec):
     subgroups = [{"name": name, "minMember": n, "topologyConstraint": KAI_RACK} for name, n in sizes.items()]
-    found = [obj("scheduling.run.ai/v2alpha2", "PodGroup", "acme", **{"subGroups": subgroups, **spec})]
+    objects = [obj("scheduling.run.ai/v2alpha2", "PodGroup", "acme", **{"subGroups": subgroups, **spec})]
     for name, count in sizes.items():
-        found += pods(
+        objects += pods(
             name,
             count,
             {"kai.scheduler/subgroup-name": name},
             {"pod-group-name": "acme"},
             schedulerName="kai-scheduler",
         )
-    return found
+    return objects
 
 
 def plain_pods(count, total):
@@ -149,12 +149,12 @@ CASES = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
-def test_placed_pods_are_the_same_after_anonymising_and_rewriting(case):
+def test_gang_places_same_pods_after_anonymising_or_rewriting(case):
     gang, expected = CASES[case]
     objects = [*NODES, *SETTINGS, *gang]
-    hidden = list(anonymous(without_secrets(objects), Anonymiser()))
-    assert "acme" not in json.dumps(hidden)
-    for variant in (objects, hidden, [json.loads(snapshot_json(snapshot_of(objects)))]):
+    anonymised = list(anonymous(without_secrets(objects), Anonymiser()))
+    assert "acme" not in json.dumps(anonymised)
+    for variant in (objects, anonymised, [json.loads(snapshot_json(snapshot_of(objects)))]):
         solution = solve(variant)
         assert (len(solution.placed), solution.proven) == (expected, True)
 

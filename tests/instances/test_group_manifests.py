@@ -35,7 +35,7 @@ def pod(name, **spec):
     }
 
 
-def written(version, kind, name, spec):
+def manifest(version, kind, name, spec):
     return {
         "apiVersion": f"scheduling.k8s.io/{version}",
         "kind": kind,
@@ -45,14 +45,14 @@ def written(version, kind, name, spec):
 
 
 def workload(version, **spec):
-    return written(version, "Workload", "w", spec)
+    return manifest(version, "Workload", "w", spec)
 
 
 def group(version, **spec):
-    return written(version, "PodGroup", "g", spec)
+    return manifest(version, "PodGroup", "g", spec)
 
 
-def early(**constraints):
+def v1alpha1_workload(**constraints):
     """A Workload of v1alpha1 with one gang."""
     controller = {"apiGroup": "batch", "kind": "Job", "name": "j"}
     entry = {"name": "g", "policy": GANG, **({"schedulingConstraints": constraints} if constraints else {})}
@@ -70,14 +70,18 @@ def members(*references):
 
 # Two pods of 2 cpu fit, but not into one rack: a gang of two starts without a constraint only.
 SPELLINGS = {
-    "v1alpha1, a gang": ([early()], BY_WORKLOAD, True),
-    "v1alpha1, the proposal's level": ([early(topologyConstraints=[{"level": "rack"}])], BY_WORKLOAD, False),
-    "v1alpha1, a draft's topologyKey": (
-        [early(topologyConstraints=[{"topologyKey": "rack"}])],
+    "v1alpha1, a gang": ([v1alpha1_workload()], BY_WORKLOAD, True),
+    "v1alpha1, the proposal's level": (
+        [v1alpha1_workload(topologyConstraints=[{"level": "rack"}])],
         BY_WORKLOAD,
         False,
     ),
-    "v1alpha1, the later key": ([early(**RACK)], BY_WORKLOAD, False),
+    "v1alpha1, a draft's topologyKey": (
+        [v1alpha1_workload(topologyConstraints=[{"topologyKey": "rack"}])],
+        BY_WORKLOAD,
+        False,
+    ),
+    "v1alpha1, the later key": ([v1alpha1_workload(**RACK)], BY_WORKLOAD, False),
     "v1alpha2, a gang": ([group("v1alpha2", schedulingPolicy=GANG)], BY_GROUP, True),
     "v1alpha2, from a template": (
         [
@@ -133,7 +137,7 @@ SPELLINGS = {
 
 
 @pytest.mark.parametrize("name", SPELLINGS)
-def test_every_spelling_means_the_same(name):
+def test_every_group_spelling_schedules_equivalently(name):
     objects, reference, starts = SPELLINGS[name]
     snapshot = read(*objects, *members(reference, reference))
     for plan in solve_both(snapshot, SolveOptions(workers=1)):
@@ -141,11 +145,11 @@ def test_every_spelling_means_the_same(name):
 
 
 # name -> (objects, pods' references, the text of each pod left out)
-WAITING = {
+PENDING = {
     "no PodGroup": ([], [BY_GROUP], 'waiting for pod\'s pod group "g" to appear in scheduling queue'),
     "no Workload": ([], [BY_WORKLOAD], 'waiting for pods\'s workload "w" to appear in scheduling queue'),
     "no such group in the Workload": (
-        [early()],
+        [v1alpha1_workload()],
         [{"workloadRef": {"name": "w", "podGroup": "h"}}],
         'pod group "h" doesn\'t exist for a workload "w"',
     ),
@@ -155,7 +159,7 @@ WAITING = {
         "waiting for minCount pods from a gang to appear in scheduling queue",
     ),
     "too few of each replica": (
-        [early()],
+        [v1alpha1_workload()],
         [BY_WORKLOAD, {"workloadRef": {"name": "w", "podGroup": "g", "podGroupReplicaKey": "1"}}],
         "waiting for minCount pods from a gang to appear in scheduling queue",
     ),
@@ -190,10 +194,10 @@ WAITING = {
 }
 
 
-@pytest.mark.parametrize("name", WAITING)
-def test_members_wait_with_upstreams_text(name):
-    """In the words of the proposal, whose rules are those of all versions of the API."""
-    objects, references, message = WAITING[name]
+@pytest.mark.parametrize("name", PENDING)
+def test_pending_members_get_upstream_message(name):
+    """The messages are those of the KEP, whose rules cover all API versions."""
+    objects, references, message = PENDING[name]
     snapshot = replace(read(*objects, *members(*references)), kube_version=KubeVersion.V1_34)
     for plan in solve_both(snapshot, SolveOptions(workers=1)):
         assert not plan.placed()
@@ -203,7 +207,7 @@ def test_members_wait_with_upstreams_text(name):
 
 
 def test_members_of_two_priorities_start_in_1_36():
-    objects, references, _ = WAITING["two priorities"]
+    objects, references, _ = PENDING["two priorities"]
     snapshot = replace(read(*objects, *members(*references)), kube_version=KubeVersion.V1_36)
     for plan in solve_both(snapshot, SolveOptions(workers=1)):
         assert len(plan.placed()) == len(references)
@@ -236,7 +240,7 @@ WHOLE = {
 
 @pytest.mark.parametrize("name", WHOLE)
 def test_every_spelling_of_evicted_whole_is_honoured(name):
-    """kube-scheduler evicts one of two members for an urgent pod, and that is no plan."""
+    """kube-scheduler evicts one of two members, which is inadmissible."""
     rules, reference = WHOLE[name]
     running = [pod(f"r{k}", **reference, nodeName=n) for k, n in enumerate("ab")]
     _, greedy = solve_both(read(rules, *running, URGENT), SolveOptions(workers=1))
@@ -244,17 +248,23 @@ def test_every_spelling_of_evicted_whole_is_honoured(name):
     assert not greedy.stats.admissible
 
 
-def test_a_group_of_groups_is_evicted_whole_from_text():
-    """An urgent pod needs the room of one group's member; the other group of the tree leaves with it."""
-    below = {"workloadRef": {"workloadName": "w", "templateName": "t"}}
+def test_composite_group_manifest_is_evicted_whole():
+    """An urgent pod evicts one group's member, and the tree's other group leaves too."""
+    workload_ref = {"workloadRef": {"workloadName": "w", "templateName": "t"}}
     policy = {"schedulingPolicy": {"gang": {"minGroupCount": 1}}}
-    tree = written("v1alpha3", "CompositePodGroup", "c", {**policy, "disruptionMode": {"all": {}}, **below})
+    tree = manifest(
+        "v1alpha3", "CompositePodGroup", "c", {**policy, "disruptionMode": {"all": {}}, **workload_ref}
+    )
     parts = [
-        written(
+        manifest(
             "v1alpha3",
             "PodGroup",
             name,
-            {"schedulingPolicy": {"gang": {"minCount": 1}}, "parentCompositePodGroupName": "c", **below},
+            {
+                "schedulingPolicy": {"gang": {"minCount": 1}},
+                "parentCompositePodGroupName": "c",
+                **workload_ref,
+            },
         )
         for name in "gh"
     ]
@@ -262,12 +272,12 @@ def test_a_group_of_groups_is_evicted_whole_from_text():
         pod(f"r{name}", schedulingGroup={"podGroupName": name}, nodeName=n, priority=0)
         for name, n in zip("gh", "ab", strict=True)
     ]
-    read_ = replace(read(tree, *parts, *running, URGENT), kube_version=KubeVersion.V1_37)
-    for plan in solve_both(read_, SolveOptions(workers=1)):
+    snapshot = replace(read(tree, *parts, *running, URGENT), kube_version=KubeVersion.V1_37)
+    for plan in solve_both(snapshot, SolveOptions(workers=1)):
         assert {eviction.pod for eviction in plan.evictions} == {"default/rg", "default/rh"}
 
 
-FAULTS = {
+INVALID = {
     "two policies": (
         {"schedulingPolicy": {**GANG, "basic": {}}},
         "spec.schedulingPolicy: must have exactly one of basic and gang",
@@ -296,24 +306,24 @@ FAULTS = {
 }
 
 
-@pytest.mark.parametrize("name", FAULTS)
-def test_a_faulty_group_is_one_line(name):
-    spec, fault = FAULTS[name]
-    with pytest.raises(KubestowError) as refusal:
+@pytest.mark.parametrize("name", INVALID)
+def test_invalid_group_gives_one_line_error(name):
+    spec, message = INVALID[name]
+    with pytest.raises(KubestowError) as error:
         read(group("v1beta1", **spec))
-    assert str(refusal.value) == f"f.yaml: PodGroup default/g: {fault}"
+    assert str(error.value) == f"f.yaml: PodGroup default/g: {message}"
 
 
 @pytest.mark.parametrize("mode", ["PodGroup", "Pod", {}, {"all": {}, "single": {}}], ids=str)
-def test_a_group_of_groups_takes_no_words_of_a_version_that_has_none(mode):
+def test_composite_group_rejects_invalid_disruption_mode(mode):
     spec = {"schedulingPolicy": {"gang": {"minGroupCount": 1}}, "disruptionMode": mode}
-    below = {"workloadRef": {"workloadName": "w", "templateName": "t"}}
+    workload_ref = {"workloadRef": {"workloadName": "w", "templateName": "t"}}
     leaf = {"name": "g", "schedulingPolicy": GANG}
     tree = {"compositePodGroupTemplates": [{"name": "c", **spec, "podGroupTemplates": [leaf]}]}
     for item, field in (
-        (written("v1alpha3", "CompositePodGroup", "c", {**spec, **below}), "spec.disruptionMode"),
-        (written("v1alpha3", "Workload", "w", tree), "spec.compositePodGroupTemplates[0].disruptionMode"),
+        (manifest("v1alpha3", "CompositePodGroup", "c", {**spec, **workload_ref}), "spec.disruptionMode"),
+        (manifest("v1alpha3", "Workload", "w", tree), "spec.compositePodGroupTemplates[0].disruptionMode"),
     ):
-        with pytest.raises(KubestowError) as refusal:
+        with pytest.raises(KubestowError) as error:
             read(item)
-        assert f"{field}: must be single or all, not " in str(refusal.value)
+        assert f"{field}: must be single or all, not " in str(error.value)

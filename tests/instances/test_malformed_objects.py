@@ -1,4 +1,4 @@
-"""Whatever stands in an object, the answer is a snapshot or one line."""
+"""Any malformed input gives a snapshot or a one-line error."""
 
 import copy
 import gzip
@@ -141,15 +141,15 @@ OBJECTS = [
 ]
 
 
-def places(value, path=()):
+def paths(value, path=()):
     """List the path of every part of a value."""
     yield path
     if isinstance(value, dict):
         for key, item in value.items():
-            yield from places(item, (*path, key))
+            yield from paths(item, (*path, key))
     elif isinstance(value, list):
         for index, item in enumerate(value):
-            yield from places(item, (*path, index))
+            yield from paths(item, (*path, index))
 
 
 def replaced(whole, path, new):
@@ -164,7 +164,7 @@ def replaced(whole, path, new):
     return whole
 
 
-PLACES = list(places(OBJECTS))
+PATHS = list(paths(OBJECTS))
 JUNK = st.sampled_from(
     [
         *(None, True, -1, 0, 2**31, 2**63, 1e300, "", "x", "1Gi", "-1", "100%", "2026-01-01T00:00:00Z"),
@@ -175,8 +175,8 @@ JUNK = st.sampled_from(
 )
 
 
-def complaint(read, *args, **options):
-    """Return the line that an input gives, empty for none; any other exception is a failure."""
+def error_message(read, *args, **options):
+    """Return the InputError message, or an empty string; other exceptions propagate."""
     try:
         read(*args, **options)
     except InputError as error:
@@ -184,34 +184,34 @@ def complaint(read, *args, **options):
     return ""
 
 
-def ask(objects):
-    assert "\n" not in complaint(snapshot_of, objects, expand=True)
+def assert_loads_or_fails_cleanly(objects):
+    assert "\n" not in error_message(snapshot_of, objects, expand=True)
 
 
-def test_the_objects_themselves_are_a_snapshot():
+def test_unmodified_objects_load():
     snapshot = snapshot_of(OBJECTS, expand=True)
     assert sorted(pod.name for pod in snapshot.pods) == ["x", *(f"x-{number}" for number in range(6))]
 
 
 @pytest.mark.slow
 @settings(max_examples=600)
-@given(st.sampled_from(PLACES), JUNK)
-def test_any_part_may_be_junk(path, junk):
+@given(st.sampled_from(PATHS), JUNK)
+def test_junk_in_one_field_loads_or_gives_one_line_error(path, junk):
     changed = replaced(OBJECTS, path, junk)
-    ask(changed if isinstance(changed, list) else [changed])
+    assert_loads_or_fails_cleanly(changed if isinstance(changed, list) else [changed])
 
 
 @pytest.mark.slow
 @settings(max_examples=200)
-@given(st.lists(st.tuples(st.sampled_from(PLACES), JUNK), min_size=2, max_size=5))
-def test_several_parts_may_be_junk(changes):
+@given(st.lists(st.tuples(st.sampled_from(PATHS), JUNK), min_size=2, max_size=5))
+def test_junk_in_several_fields_loads_or_gives_one_line_error(changes):
     changed = OBJECTS
     for path, junk in changes:
         try:
             changed = replaced(changed, path, junk)
         except (KeyError, IndexError, TypeError):
             continue
-    ask(changed if isinstance(changed, list) else [changed])
+    assert_loads_or_fails_cleanly(changed if isinstance(changed, list) else [changed])
 
 
 @pytest.mark.slow
@@ -220,7 +220,7 @@ def test_several_parts_may_be_junk(changes):
     st.one_of(st.binary(max_size=60), st.text(max_size=60).map(str.encode)), st.sampled_from(["yaml", "json"])
 )
 def test_any_file_content_is_read_or_refused(content, suffix):
-    assert "\n" not in complaint(parse_snapshot, [(f"f.{suffix}", content)], name="f")
+    assert "\n" not in error_message(parse_snapshot, [(f"f.{suffix}", content)], name="f")
 
 
 TEXTS = [
@@ -281,7 +281,7 @@ SNIPPETS = st.one_of(
 
 @st.composite
 def damaged(draw):
-    """A file with pieces cut out, put in or changed, perhaps cut off, perhaps packed and then damaged."""
+    """Draw a file, possibly gzipped, with random edits and truncation."""
     content = bytearray(draw(st.sampled_from(TEXTS)))
     if draw(st.booleans()):
         content = bytearray(gzip.compress(bytes(content)))
@@ -300,7 +300,7 @@ def test_a_damaged_file_is_read_or_refused(content, name):
     def read():
         parse_snapshot([(name, unpack(name, content))], name="f", expand=True)
 
-    line = complaint(read)
+    line = error_message(read)
     assert "\n" not in line
     assert len(line) < 2100
 
@@ -318,6 +318,6 @@ def file(tmp_path_factory):
     [read_timelines, load_scenario, lambda file: list(read_cases([file], ("NodeAffinity",)))],
     ids=["a queue's script", "a scenario", "cases"],
 )
-def test_a_damaged_file_of_another_kind_is_refused(read, file, content):
+def test_damaged_script_or_scenario_gives_no_multiline_error(read, file, content):
     file.write_bytes(content)
-    assert "\n" not in complaint(read, file)
+    assert "\n" not in error_message(read, file)

@@ -82,13 +82,13 @@ def files(*objects):
     return [(f"{name}.yaml", json.dumps(item).encode()) for name, item in zip("abc", objects, strict=False)]
 
 
-def test_copies_of_one_object_are_one_object():
+def test_identical_duplicates_are_merged():
     items = {"apiVersion": "v1", "kind": "List", "items": [node(), pod("q"), pod()]}
     snapshot = parse_snapshot(files(pod(), items, pod()), name="x")
     assert [item.name for item in snapshot.pods] == ["p", "q"]
 
 
-def test_two_objects_of_one_name_are_refused_with_both_places():
+def test_conflicting_duplicates_raise_with_both_locations():
     items = {"apiVersion": "v1", "kind": "List", "items": [node(), pod(nodeName="n")]}
     with pytest.raises(InputError) as caught:
         parse_snapshot(files(pod(), items), name="x")
@@ -115,7 +115,7 @@ def test_an_explicit_default_namespace_is_the_default_namespace():
     assert len(snapshot_of([pod(), bare]).pods) == 1
 
 
-def test_objects_that_leave_their_names_to_the_api_server_get_names_of_their_own():
+def test_generate_name_gives_unique_repeatable_names():
     nameless = {
         "apiVersion": "v1",
         "kind": "Pod",
@@ -138,13 +138,13 @@ def test_a_generated_name_keeps_room_for_its_suffix():
     assert len(snapshot_of([nameless]).pods[0].name) == 63
 
 
-def test_an_object_with_neither_name_nor_base_is_refused():
+def test_object_without_name_or_generate_name_raises():
     nameless = {"apiVersion": "v1", "kind": "Pod", "metadata": {"generateName": ""}, "spec": pod()["spec"]}
     with pytest.raises(InputError, match=r"metadata\.name: required"):
         snapshot_of([nameless])
 
 
-def test_what_has_been_stored_keeps_the_rules_of_its_time():
+def test_stored_object_skips_creation_rules():
     new = pod()
     new["spec"]["nodeSelector"] = {"disk": "a b"}
     stored = {**new, "metadata": {**new["metadata"], "uid": "5f2c"}}
@@ -153,7 +153,7 @@ def test_what_has_been_stored_keeps_the_rules_of_its_time():
         snapshot_of([new])
 
 
-def test_label_keys_that_are_merged_already_do_not_stand_twice():
+def test_merged_label_keys_are_accepted_in_admitted_pod():
     term = {
         "topologyKey": "zone",
         "maxSkew": 1,
@@ -181,7 +181,7 @@ def test_quantities_are_exact_in_json_and_yaml():
         assert (amounts["memory"], amounts["ephemeral-storage"], amounts["x.com/y"]) == (2**54 + 1, 1000, 2)
 
 
-def test_what_the_api_server_would_do_is_done():
+def test_loading_applies_admission_defaults_and_pdb_status():
     classes = [
         {
             "apiVersion": "scheduling.k8s.io/v1",
@@ -206,7 +206,7 @@ def test_what_the_api_server_would_do_is_done():
     assert snapshot.pod_disruption_budgets[0].status.disruptions_allowed == 1
 
 
-def test_the_gates_are_handed_on():
+def test_feature_gates_are_passed_to_snapshot():
     gates = FeatureGates.parse("PodLevelResources=false")
     assert snapshot_of([], feature_gates=gates).feature_gates is gates
     assert snapshot_of([]).feature_gates.enabled("PodLevelResources")
@@ -254,13 +254,13 @@ TIMES = [
 
 
 @pytest.mark.parametrize("meta, status, now", [row[1:] for row in TIMES], ids=[row[0] for row in TIMES])
-def test_the_time_of_the_round(meta, status, now):
+def test_snapshot_time_is_latest_timestamp(meta, status, now):
     raw = pod() | {"status": status}
     raw["metadata"] |= meta
     assert snapshot_of([raw]).now == now
 
 
-def test_a_given_time_goes_before_the_inputs():
+def test_explicit_time_overrides_input_timestamps():
     raw = pod()
     raw["metadata"]["creationTimestamp"] = "2026-01-01T00:00:00Z"
     assert snapshot_of([raw], now=datetime(2020, 1, 1)).now == datetime(2020, 1, 1, tzinfo=UTC)
@@ -283,7 +283,7 @@ def write(path, *objects):
     path.write_text("---\n".join(yaml.safe_dump(item) for item in objects))
 
 
-def test_folders_are_read_with_all_below_them_in_sorted_order(tmp_path):
+def test_folders_are_read_recursively_in_sorted_order(tmp_path):
     write(tmp_path / "b.yaml", pod("b"))
     write(tmp_path / "a" / "z.yml", pod("z"))
     (tmp_path / "a" / "list.json").write_text(json.dumps(listed(node(), pod("j"))))
@@ -330,7 +330,7 @@ def test_a_folder_without_manifests_is_named(tmp_path):
         load_snapshot([tmp_path])
 
 
-def test_the_file_of_a_fault_in_a_folder_is_named(tmp_path):
+def test_error_in_folder_names_its_file(tmp_path):
     write(tmp_path / "good.yaml", pod("a"))
     write(tmp_path / "sub" / "bad.yaml", pod("b", priority="high"))
     with pytest.raises(InputError, match=r"bad.yaml: Pod default/b: spec.priority: must be an integer"):
@@ -343,7 +343,7 @@ def test_deep_nesting_is_an_error_and_no_crash():
         read(deep, "f.json")
 
 
-def test_deep_nesting_in_a_list_is_told_with_its_place():
+def test_deep_nesting_error_names_list_item():
     items = [pod("a"), pod("b") | {"status": {"x": "here"}}]
     text = json.dumps({"apiVersion": "v1", "kind": "List", "items": items})
     with pytest.raises(InputError, match=r"^f.json: document 1 items\[1\]: is nested too deeply$"):

@@ -61,7 +61,7 @@ def test_plain_pod_with_a_claim_template_is_placed_with_expand(spec):
 
 
 @pytest.mark.parametrize("spec", GENERATED.values(), ids=GENERATED)
-def test_plain_pod_stays_pending_without_expand_and_a_note_names_the_option(spec):
+def test_pod_without_expand_stays_pending_with_note(spec):
     snapshot = load(pod(**spec), expand=False)
     assert placed(snapshot) == 0
     [note] = snapshot.notes
@@ -112,7 +112,7 @@ def test_owned_claim_that_the_status_lacks_is_reused():
     assert placed(snapshot) == 1
 
 
-def test_claims_beyond_a_quota_are_not_created_and_a_note_names_the_quota():
+def test_claims_beyond_quota_are_skipped_with_note():
     hard = {"gpu.deviceclass.resource.k8s.io/devices": "1"}
     quota = manifest("v1", "ResourceQuota", "gpus", spec={"hard": hard})
     snapshot = load(quota, *(pod(name, resourceClaims=ENTRIES) for name in "xy"))

@@ -1,4 +1,4 @@
-"""What the reader tells about an input that would make the answer another one."""
+"""Notes on missing kinds and unknown fields that could change an answer."""
 
 import gzip
 import json
@@ -23,15 +23,15 @@ DATA = DATA
 
 def make(kind, name, spec=None, **top):
     version = KINDS[kind].model_fields["api_version"].default
-    found = {"apiVersion": version, "kind": kind, "metadata": {"name": name}, **top}
-    return found if spec is None else {**found, "spec": spec}
+    manifest = {"apiVersion": version, "kind": kind, "metadata": {"name": name}, **top}
+    return manifest if spec is None else {**manifest, "spec": spec}
 
 
 def pod(name="p", owner=None, status=None, **spec):
-    found = make("Pod", name, {"containers": [{"name": "c", "image": "i"}], **spec}, status=status or {})
+    manifest = make("Pod", name, {"containers": [{"name": "c", "image": "i"}], **spec}, status=status or {})
     if owner is not None:
-        found["metadata"]["ownerReferences"] = [{"kind": owner, "name": "w", "controller": True}]
-    return found
+        manifest["metadata"]["ownerReferences"] = [{"kind": owner, "name": "w", "controller": True}]
+    return manifest
 
 
 def of_claim(**more):
@@ -39,8 +39,8 @@ def of_claim(**more):
 
 
 def claim(**spec):
-    asked = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
-    return make("PersistentVolumeClaim", "data", {**asked, **spec})
+    defaults = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    return make("PersistentVolumeClaim", "data", {**defaults, **spec})
 
 
 def of_devices(**entry):
@@ -120,7 +120,7 @@ def plural(kind):
 
 
 @pytest.mark.parametrize("objects, missing", [row[1:] for row in MISSING], ids=[row[0] for row in MISSING])
-def test_a_kind_that_pods_depend_on_and_the_input_lacks_is_noted(objects, missing):
+def test_missing_kind_that_pods_need_is_noted(objects, missing):
     lines = missing_kinds(snapshot_of(objects))
     assert kinds(lines) == [plural(kind) for kind in missing]
     for kind, line in zip(missing, lines, strict=True):
@@ -129,7 +129,7 @@ def test_a_kind_that_pods_depend_on_and_the_input_lacks_is_noted(objects, missin
 
 
 @pytest.mark.parametrize("objects, missing", [row[1:] for row in MISSING], ids=[row[0] for row in MISSING])
-def test_what_comes_later_is_not_missing(objects, missing):
+def test_kinds_supplied_later_are_not_noted(objects, missing):
     assert missing_kinds(snapshot_of(objects), missing) == []
 
 
@@ -171,11 +171,9 @@ PARENTS = [
 @pytest.mark.parametrize(
     "objects, release, gates, missing", [row[1:] for row in PARENTS], ids=[row[0] for row in PARENTS]
 )
-def test_a_parent_that_the_input_lacks_is_noted_where_the_scheduler_knows_parents(
-    objects, release, gates, missing
-):
-    found = replace(snapshot_of(objects, feature_gates=gates), kube_version=KubeVersion(release))
-    lines = missing_kinds(found)
+def test_missing_parent_group_is_noted_if_release_supports_it(objects, release, gates, missing):
+    snapshot = replace(snapshot_of(objects, feature_gates=gates), kube_version=KubeVersion(release))
+    lines = missing_kinds(snapshot)
     assert kinds(lines) == [plural(kind) for kind in missing]
     assert all("compositepodgroups.scheduling.k8s.io" in line for line in lines)
 
@@ -189,7 +187,7 @@ def test_a_note_counts_pods():
     )
 
 
-def test_workloads_of_pods_in_a_cluster_that_goes_on():
+def test_missing_owner_kinds_are_noted():
     owned = [
         pod(f"p-{kind.lower()}", kind, nodeName="n") for kind in ("ReplicaSet", "Job", "Node", "DaemonSet")
     ]
@@ -261,9 +259,9 @@ UNKNOWN = [
 
 
 @pytest.mark.parametrize("raw, path, nearest", [row[1:] for row in UNKNOWN], ids=[row[0] for row in UNKNOWN])
-def test_an_unknown_field_is_found_where_it_stands(raw, path, nearest):
-    (found,) = unknown_fields(KINDS[raw["kind"]], raw)
-    assert found == (path, nearest)
+def test_unknown_field_is_reported_with_path_and_suggestion(raw, path, nearest):
+    (unknown,) = unknown_fields(KINDS[raw["kind"]], raw)
+    assert unknown == (path, nearest)
 
 
 KNOWN = [
@@ -300,17 +298,17 @@ KNOWN = [
 
 
 @pytest.mark.parametrize("raw", [row[1] for row in KNOWN], ids=[row[0] for row in KNOWN])
-def test_what_the_api_has_is_known(raw):
+def test_valid_api_fields_are_not_reported(raw):
     assert list(unknown_fields(KINDS[raw["kind"]], raw)) == []
 
 
 def test_recorded_objects_have_no_unknown_field():
-    seen = 0
+    n_objects = 0
     for file in sorted((DATA / "conformance").glob("*/*.instance.json.gz")):
         for raw in json.loads(gzip.decompress(file.read_bytes()))["items"]:
-            seen += 1
+            n_objects += 1
             assert list(unknown_fields(find_kind(raw["kind"], raw["apiVersion"]), raw)) == []
-    assert seen > 1000
+    assert n_objects > 1000
 
 
 def models(base=KubeModel):
@@ -319,14 +317,14 @@ def models(base=KubeModel):
         yield from models(model)
 
 
-def test_the_table_of_fields_speaks_of_models_and_of_what_they_leave_out():
+def test_unread_fields_table_lists_only_unmodelled_fields():
     by_name = {model.__name__: model for model in models()}
     assert set(UNREAD_FIELDS) <= set(by_name)
     for name, fields in UNREAD_FIELDS.items():
         assert not fields & {field.alias for field in by_name[name].model_fields.values()}, name
 
 
-def test_notes_count_what_is_alike_and_name_the_first():
+def test_repeated_unknown_fields_share_one_note():
     pods = [pod(f"p{n}", tolerationz=[]) for n in range(3)] + [pod("q", nodSelector={})]
     assert snapshot_of(pods, name="f").notes == (
         "f: Pod default/p0: spec.tolerationz: unknown field ignored (and 2 more like it);"
@@ -335,7 +333,7 @@ def test_notes_count_what_is_alike_and_name_the_first():
     )
 
 
-def test_notes_are_a_few_lines():
+def test_unknown_field_notes_are_limited():
     notes = snapshot_of([pod(**{f"colour{n}": "blue" for n in range(30)})]).notes
     assert len(notes) == 6
     assert notes[-1] == "25 other unknown fields are ignored, too"

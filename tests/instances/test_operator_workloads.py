@@ -152,7 +152,7 @@ def workflow(**main):
         ([workflow(steps=[[{"template": "work"}]])], 0),
     ],
 )
-def test_cron_jobs_and_workflows_are_read_as_what_they_submit_first(objects, pods):
+def test_cron_jobs_and_workflows_give_their_first_pods(objects, pods):
     snapshot = snapshot_of(objects, expand=True)
     assert len(snapshot.pods) == pods
     assert bool(snapshot.ignored) == (not pods)

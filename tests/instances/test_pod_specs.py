@@ -49,7 +49,7 @@ def test_pods_read_together_equal_pods_read_alone():
         (pod("b", nodeName=1), "spec.nodeName"),
     ],
 )
-def test_fault_in_a_pod_with_a_known_spec_is_reported(second, field):
+def test_error_in_pod_with_cached_spec_is_reported(second, field):
     with pytest.raises(InputError) as error:
         snapshot_of([pod("a", nodeName="n"), pod("stored", {"uid": "u"}, nodeName="n"), second])
     assert error.value.field.startswith(field)

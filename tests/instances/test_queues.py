@@ -180,7 +180,7 @@ CASES = {
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_queues_decide_who_starts_and_who_leaves(case):
+def test_queues_decide_admissions_and_evictions(case):
     objects, started, evicted = CASES[case]
     solution = solve([*ROOMY, *objects])
     assert (jobs_of(solution.placed), jobs_of(solution.evicted), solution.proven) == (started, evicted, True)
@@ -292,7 +292,7 @@ def test_provision_names_the_quota_that_a_whole_gang_exceeds():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("flavors", ["a", "ab"])
-def test_suggest_keeps_a_job_on_its_flavors_and_patches_no_translated_group(flavors):
+def test_suggest_keeps_flavors_and_patches_no_translated_group(flavors):
     objects = [item for pool in "abc" for item in nodes({"pool": pool}, **{f"{pool}1x": 9})]
     objects += [kueue("ResourceFlavor", pool, nodeLabels={"pool": pool}) for pool in flavors]
     objects += cluster_queue("p", groups=resource_groups(**dict.fromkeys(flavors, (2,))))
@@ -457,7 +457,7 @@ def test_preferring_preemption_to_another_flavor_is_a_condition():
     "objects, annotations, placed",
     [([], None, 0), ([volcano_queue("default", 9)], None, 1), ([], {"volcano.sh/preemptable": "true"}, 1)],
 )
-def test_bare_volcano_pod_is_scheduled_only_if_the_input_shows_volcano(objects, annotations, placed):
+def test_bare_volcano_pod_needs_volcano_in_input(objects, annotations, placed):
     pod = obj("v1", "Pod", "bare", {"annotations": annotations}, **template(schedulerName="volcano")["spec"])
     assert len(kubestow.solve(snapshot_of([*nodes(a1x=4), *objects, pod]), workers=1).placed) == placed
 

@@ -58,7 +58,7 @@ def test_the_release_is_detected_unless_chosen(tmp_path, server, kubelets, expec
 
 
 @pytest.mark.parametrize("version, text", [("1.33", "No preemption victims"), ("1.34", "not helpful")])
-def test_preemption_for_an_oversized_pod(version, text):
+def test_oversized_pod_preemption_message_depends_on_release(version, text):
     assert text in greedy([*nodes(a1x="500m"), *pods("p", 1)], version).plan.unschedulable[0].message
 
 
@@ -81,7 +81,7 @@ def test_a_profile_may_name_group_plugins():
 
 
 @pytest.mark.parametrize("version, placed", [("1.36", 0), ("1.37", 1)])
-def test_containers_that_swap_sizes(version, placed):
+def test_swapped_container_resizes_count_by_release(version, placed):
     containers = [{"name": name, "image": "i", "resources": cpu(n)} for name, n in (("p", 1), ("q", 3))]
     [pod] = pods("resizing", 1, nodeName="a1x", containers=containers)
     pod["status"] = {

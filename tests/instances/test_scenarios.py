@@ -1,4 +1,4 @@
-"""Scenarios are read strictly: one line tells what is wrong where."""
+"""Scenarios are validated strictly, and errors name the field in one line."""
 
 import pytest
 
@@ -11,7 +11,7 @@ duration: 1m
 cluster: {nodes: [{count: 2, name: n, allocatable: {cpu: "4"}}]}
 """
 
-CROWD = (
+HUGE_DEPLOYMENT = (
     "{apiVersion: apps/v1, kind: Deployment, metadata: {name: d}, spec: {replicas: 1000000000, "
     "selector: {matchLabels: {a: b}}, "
     "template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c}]}}}}"
@@ -36,13 +36,13 @@ CROWD = (
             id="a billion replicas on the way",
         ),
         pytest.param(
-            GOOD + f"events: [{{at: 1s, add: [{CROWD}]}}]",
+            GOOD + f"events: [{{at: 1s, add: [{HUGE_DEPLOYMENT}]}}]",
             "events[0].add[0]",
             "the limit is 150000",
             id="a billion replicas that come",
         ),
         pytest.param(
-            GOOD.replace("nodes:", f"objects: [{CROWD}], nodes:"),
+            GOOD.replace("nodes:", f"objects: [{HUGE_DEPLOYMENT}], nodes:"),
             "spec",
             "the limit is 150000",
             id="a billion replicas",
@@ -155,7 +155,7 @@ CROWD = (
         ),
     ],
 )
-def test_a_fault_is_told_in_one_line(tmp_path, text, field, words):
+def test_invalid_scenario_gives_one_line_error(tmp_path, text, field, words):
     path = tmp_path / "s.yaml"
     path.write_text(text if text.startswith("kind") or text.startswith("\n") else "kind: Scenario\n")
     with pytest.raises(InputError) as caught:
@@ -205,15 +205,15 @@ STARTS = {
 
 
 @pytest.mark.parametrize("text, start", STARTS.values(), ids=STARTS)
-def test_a_scenario_starts_at(tmp_path, text, start):
+def test_start_time_is_explicit_or_latest_timestamp(tmp_path, text, start):
     (tmp_path / "pod.yaml").write_text(POD_OF_MARCH)
     (tmp_path / "node.yaml").write_text(
         "{apiVersion: v1, kind: Node, metadata: {name: n}, status: {allocatable: {cpu: 1}}}"
     )
     path = tmp_path / "s.yaml"
     path.write_text(f"duration: 1m\n{text}")
-    found = load_scenario(path, lambda name: str(tmp_path / name))
-    assert found.snapshot.now.isoformat() == f"{start}+00:00"
+    scenario = load_scenario(path, lambda name: str(tmp_path / name))
+    assert scenario.snapshot.now.isoformat() == f"{start}+00:00"
 
 
 NODE = "{apiVersion: v1, kind: Node, metadata: {name: %s}, status: {allocatable: {cpu: 1, pods: 9}}}"
@@ -238,7 +238,7 @@ def test_an_event_may_name_a_node_that_can_exist(tmp_path, text):
     assert load_scenario(path).events
 
 
-def test_a_fault_in_a_manifest_of_the_cluster_names_the_manifest(tmp_path):
+def test_error_in_cluster_file_names_that_file(tmp_path):
     (tmp_path / "dump.yaml").write_text(FAULTY)
     path = tmp_path / "s.yaml"
     path.write_text("kind: Scenario\nduration: 1m\ncluster: {files: [dump.yaml]}\n")
@@ -247,7 +247,7 @@ def test_a_fault_in_a_manifest_of_the_cluster_names_the_manifest(tmp_path):
     assert caught.value.file == str(tmp_path / "dump.yaml")
 
 
-def test_a_fault_in_an_object_of_the_scenario_names_the_scenario(tmp_path):
+def test_error_in_inline_object_names_scenario_file(tmp_path):
     (tmp_path / "dump.yaml").write_text(NODE % "n")
     path = tmp_path / "s.yaml"
     path.write_text(f"kind: Scenario\nduration: 1m\ncluster: {{files: [dump.yaml], objects: [{FAULTY}]}}\n")

@@ -1,4 +1,4 @@
-"""What kube-scheduler-simulator exports is an instance; what only looks like it is refused as before."""
+"""Exports of kube-scheduler-simulator load as instances; similar documents are refused."""
 
 import json
 
@@ -55,22 +55,22 @@ def load(document):
 
 
 def test_every_kind_is_read():
-    found = load(EXPORT)
+    snapshot = load(EXPORT)
     kinds = (
-        *(found.pods, found.nodes, found.persistent_volumes, found.persistent_volume_claims),
-        *(found.storage_classes, found.priority_classes, found.namespaces),
+        *(snapshot.pods, snapshot.nodes, snapshot.persistent_volumes, snapshot.persistent_volume_claims),
+        *(snapshot.storage_classes, snapshot.priority_classes, snapshot.namespaces),
     )
     assert [[item.name for item in items] for items in kinds] == [
         ["web"], ["n"], ["disk"], ["data"], ["slow"], ["high"], ["shop"],
     ]  # fmt: skip
-    assert found.pods[0].spec.priority == 100
-    assert found.configuration is not None
-    assert not found.notes
+    assert snapshot.pods[0].spec.priority == 100
+    assert snapshot.configuration is not None
+    assert not snapshot.notes
 
 
-def test_what_is_null_is_empty():
-    found = load(dict.fromkeys(EXPORT) | {"nodes": EXPORT["nodes"]})
-    assert (len(found.nodes), found.pods, found.configuration) == (1, (), None)
+def test_null_sections_are_empty():
+    snapshot = load(dict.fromkeys(EXPORT) | {"nodes": EXPORT["nodes"]})
+    assert (len(snapshot.nodes), snapshot.pods, snapshot.configuration) == (1, (), None)
 
 
 BARE = {"metadata": {"name": "a"}, "spec": {}}
@@ -83,8 +83,8 @@ REFUSED = {
 
 
 @pytest.mark.parametrize("document, field, words", REFUSED.values(), ids=REFUSED)
-def test_what_is_wrong_is_told_in_one_line(document, field, words):
-    with pytest.raises(InputError) as refused:
+def test_invalid_export_raises(document, field, words):
+    with pytest.raises(InputError) as error:
         load(document)
-    assert field in str(refused.value)
-    assert words in str(refused.value)
+    assert field in str(error.value)
+    assert words in str(error.value)

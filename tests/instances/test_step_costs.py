@@ -1,4 +1,4 @@
-"""Costs of steps from a file: what it leaves out stays as it is, and what is wrong is told by its path."""
+"""Step cost files: omitted values keep their defaults, and errors name the field."""
 
 from fractions import Fraction
 
@@ -19,16 +19,16 @@ def load(tmp_path):
     return load
 
 
-def test_what_is_left_out_stays_as_it_is(load):
+def test_omitted_values_keep_defaults(load):
     assert load("kind: StepCosts") == StepCosts()
 
 
 def test_costs_and_limits_are_read(load):
-    found = load("{costs: {addNode: 3, request: never}, limits: {maxSkew: 5, priority: 9, request: 80%}}")
-    assert found.of("addNode") == 3
-    assert found.of("request") is None
-    assert found.of("uncordon") == DEFAULT_COSTS["uncordon"]
-    assert (found.max_skew, found.budget, found.priority, found.request) == (5, 2, 9, Fraction(4, 5))
+    costs = load("{costs: {addNode: 3, request: never}, limits: {maxSkew: 5, priority: 9, request: 80%}}")
+    assert costs.of("addNode") == 3
+    assert costs.of("request") is None
+    assert costs.of("uncordon") == DEFAULT_COSTS["uncordon"]
+    assert (costs.max_skew, costs.budget, costs.priority, costs.request) == (5, 2, 9, Fraction(4, 5))
 
 
 @pytest.mark.parametrize(
@@ -44,7 +44,7 @@ def test_costs_and_limits_are_read(load):
         ("[]", "must be a map"),
     ],
 )
-def test_what_is_wrong_is_told(text, message, load):
-    with pytest.raises(InputError, match=r"costs\.yaml") as told:
+def test_invalid_costs_error_names_field(text, message, load):
+    with pytest.raises(InputError, match=r"costs\.yaml") as error:
         load(text)
-    assert message in str(told.value)
+    assert message in str(error.value)

@@ -1,4 +1,4 @@
-"""Rounds of a trace of SimKube: what there is at one time, and the whole of it."""
+"""Rounds from a SimKube trace, at one instant or for the whole trace."""
 
 import hashlib
 import tracemalloc
@@ -26,7 +26,7 @@ THREE = {**DEPLOYMENT, "spec": {**DEPLOYMENT["spec"], "replicas": 3}}
 @pytest.fixture
 def trace(tmp_path):
     """a runs from 5s to 35s, b for ever, web has two pods, then three, then none."""
-    lives = {
+    lifecycles = {
         ("v1.Pod", "shop/a"): [{"Finished": [START + 5, START + 35]}],
         ("v1.Pod", "shop/b"): [{"Running": START + 25}],
     }
@@ -36,14 +36,14 @@ def trace(tmp_path):
         event(20, pod("b")),
         event(40, THREE),
         event(60, deleted=[THREE]),
-        lifecycles=lives,
+        lifecycles=lifecycles,
     )
 
 
 def pods_at(trace, seconds):
-    at = None if seconds is None else seconds * SECOND
+    time = None if seconds is None else seconds * SECOND
     cluster = ClusterSource((), (NODE,))
-    return round_of(objects_at(trace, at), cluster, [], str(trace), FeatureGates())
+    return round_of(objects_at(trace, time), cluster, [], str(trace), FeatureGates())
 
 
 AT = {
@@ -58,17 +58,17 @@ AT = {
 
 
 @pytest.mark.parametrize("seconds, names", AT.values(), ids=AT)
-def test_a_trace_has_these_pods(trace, seconds, names):
-    found = pods_at(trace, seconds)
-    assert sorted(item.name for item in found.pods) == names
-    assert not any(item.spec.node_name for item in found.pods)
-    assert [item.name for item in found.nodes] == ["n"]
-    assert found.now.timestamp() == START + (60 if seconds is None else seconds)
-    assert found.notes[-1:] == ("the trace has kinds that play no part: 1 CronJob",)
+def test_round_has_pods_that_exist_at_given_time(trace, seconds, names):
+    snapshot = pods_at(trace, seconds)
+    assert sorted(item.name for item in snapshot.pods) == names
+    assert not any(item.spec.node_name for item in snapshot.pods)
+    assert [item.name for item in snapshot.nodes] == ["n"]
+    assert snapshot.now.timestamp() == START + (60 if seconds is None else seconds)
+    assert snapshot.notes[-1:] == ("the trace has kinds that play no part: 1 CronJob",)
 
 
-def test_a_pod_that_comes_again_under_its_name_is_not_over(tmp_path):
-    """Its first life ended before it came the second time."""
+def test_recreated_pod_is_not_treated_as_finished(tmp_path):
+    """The first pod finished before the second was created."""
     trace = write_simkube_trace(
         tmp_path / "t.sktrace",
         event(0, pod("a")),
@@ -79,14 +79,14 @@ def test_a_pod_that_comes_again_under_its_name_is_not_over(tmp_path):
     assert [[item.name for item in pods_at(trace, time).pods] for time in (5, 10, 40)] == [["a"], [], ["a"]]
 
 
-def test_the_hash_is_that_of_the_whole_file_whatever_is_asked_for(trace):
+def test_digest_covers_whole_file_at_any_time(trace):
     whole = hashlib.sha256(trace.read_bytes()).digest()
     assert scan(trace) == (whole, 60 * SECOND)
     assert objects_at(trace, 0).digest == objects_at(trace, None).digest == whole
 
 
 def test_a_long_trace_is_read_event_by_event(tmp_path):
-    """What is in memory is what is there at a time, not the file."""
+    """Memory holds only the objects that exist at one time."""
     heavy = pod("a")
     heavy["metadata"]["annotations"]["of/ballast"] = "x" * 100_000
     trace = write_simkube_trace(tmp_path / "t.sktrace", *(event(k, heavy) for k in range(100)))
@@ -107,12 +107,12 @@ REFUSED = {
 
 
 @pytest.mark.parametrize("what, words", REFUSED.values(), ids=REFUSED)
-def test_what_cannot_be_in_a_round_is_told_in_one_line(tmp_path, what, words):
+def test_invalid_trace_object_raises(tmp_path, what, words):
     trace = write_simkube_trace(tmp_path / "t.sktrace", what)
-    with pytest.raises(InputError) as refused:
+    with pytest.raises(InputError) as error:
         pods_at(trace, 0)
-    assert str(refused.value).startswith(str(trace))
-    assert words in str(refused.value)
+    assert str(error.value).startswith(str(trace))
+    assert words in str(error.value)
 
 
 @pytest.mark.parametrize(

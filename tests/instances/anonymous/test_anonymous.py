@@ -1,4 +1,4 @@
-"""An anonymous snapshot is the same round under other names."""
+"""An anonymised snapshot is the same round with different names."""
 
 import json
 import re
@@ -62,7 +62,7 @@ MAPPED = {"labels", "matchLabels", "nodeSelector", "selector"}
 LISTED = {"values", "namespaces", "names", "strings"}
 
 
-def made_anonymous(objects):
+def anonymised(objects):
     return list(anonymous(objects, Anonymiser()))
 
 
@@ -84,14 +84,14 @@ def originals(value, key=""):
             yield from originals(item, key)
 
 
-def texts(value):
+def all_strings(value):
     if isinstance(value, dict):
         for name, item in value.items():
             yield name
-            yield from texts(item)
+            yield from all_strings(item)
     elif isinstance(value, list):
         for item in value:
-            yield from texts(item)
+            yield from all_strings(item)
     elif isinstance(value, str):
         yield value
 
@@ -101,30 +101,30 @@ def bindings(snapshot):
     plan = solve_greedy_round(snapshot).plan
     pods = {pod.key: number for number, pod in enumerate(snapshot.pods)}
     nodes = {node.name: number for number, node in enumerate(snapshot.nodes)}
-    found = [(pods[item.pod], nodes[item.node]) for item in plan.bindings if item.pod in pods]
-    return [(tier.name, tier.value) for tier in plan.tiers], found, len(plan.evictions)
+    pairs = [(pods[item.pod], nodes[item.node]) for item in plan.bindings if item.pod in pods]
+    return [(tier.name, tier.value) for tier in plan.tiers], pairs, len(plan.evictions)
 
 
 @pytest.mark.parametrize("name", catalogue.names())
-def test_a_bundled_instance_is_the_same_round_for_greedy(name):
+def test_anonymised_instance_has_same_greedy_plan(name):
     before = load_snapshot(catalogue.path(name))
-    after = snapshot_of(made_anonymous(raw_objects(catalogue.path(name))))
+    after = snapshot_of(anonymised(raw_objects(catalogue.path(name))))
     assert after.now == before.now
     assert after.notes == before.notes
     assert bindings(after) == bindings(before)
 
 
 @pytest.mark.parametrize("name", catalogue.names())
-def test_no_original_name_is_left_of_a_bundled_instance(name):
+def test_anonymised_instance_contains_no_original_name(name):
     raw = raw_objects(catalogue.path(name))
     names = {text for text in originals(raw) if text not in PUBLIC and not text.startswith("system-")}
     names -= {text for text in names if text.endswith(".io/no-provisioner")}
-    left = set(texts(made_anonymous(raw)))
+    remaining = set(all_strings(anonymised(raw)))
     assert names
-    assert not names & left
+    assert not names & remaining
     long = {text for text in names if len(text) > 5}
     assert not [
-        (text, other) for text in long for other in left if re.search(rf"\b{re.escape(text)}\b", other)
+        (text, other) for text in long for other in remaining if re.search(rf"\b{re.escape(text)}\b", other)
     ]
 
 
@@ -135,9 +135,9 @@ FEW = ["zone-spread-dead-end", "guard-service", "tree-two-blocks"]
     "name",
     [pytest.param(name, marks=() if name in FEW else pytest.mark.slow) for name in catalogue.names()],
 )
-def test_a_bundled_instance_has_the_same_optimum(name):
+def test_anonymised_instance_has_same_optimum(name):
     before = load_snapshot(catalogue.path(name))
-    after = snapshot_of(made_anonymous(raw_objects(catalogue.path(name))))
+    after = snapshot_of(anonymised(raw_objects(catalogue.path(name))))
     check_same(before, solve(before, OPTIONS), solve(after, OPTIONS))
 
 
@@ -147,50 +147,52 @@ MAKERS = [tiny, small, tiny_groups, tiny_devices, tiny_mixed, tiny_volumes, tiny
 @pytest.mark.slow
 @settings(max_examples=12)
 @given(st.sampled_from(MAKERS), st.integers(min_value=0, max_value=10_000))
-def test_a_random_round_is_the_same_for_greedy(make, seed):
-    made = make(seed)
-    raw = to_documents(made)
-    given = {"feature_gates": made.feature_gates}
-    before, after = snapshot_of(raw, **given), snapshot_of(made_anonymous(raw), **given)
-    release = {"kube_version": made.kube_version}
+def test_anonymised_random_round_has_same_greedy_plan(make, seed):
+    original = make(seed)
+    raw = to_documents(original)
+    given = {"feature_gates": original.feature_gates}
+    before, after = snapshot_of(raw, **given), snapshot_of(anonymised(raw), **given)
+    release = {"kube_version": original.kube_version}
     assert bindings(replace(after, **release)) == bindings(replace(before, **release))
 
 
 @pytest.mark.slow
 @settings(max_examples=5)
 @given(st.sampled_from(MAKERS), st.integers(min_value=0, max_value=10_000))
-def test_a_random_round_has_the_same_optimum(make, seed):
-    made = make(seed)
-    raw = to_documents(made)
-    given = {"feature_gates": made.feature_gates}
-    release = {"kube_version": made.kube_version}
+def test_anonymised_random_round_has_same_optimum(make, seed):
+    original = make(seed)
+    raw = to_documents(original)
+    given = {"feature_gates": original.feature_gates}
+    release = {"kube_version": original.kube_version}
     before = replace(snapshot_of(raw, **given), **release)
-    after = replace(snapshot_of(made_anonymous(raw), **given), **release)
+    after = replace(snapshot_of(anonymised(raw), **given), **release)
     check_same(before, solve(before, OPTIONS), solve(after, OPTIONS))
 
 
 @pytest.mark.slow
 @settings(max_examples=40)
 @given(st.dictionaries(st.text(min_size=1, max_size=8), st.sampled_from(sorted(CATEGORIES)), max_size=40))
-def test_words_are_one_for_each_text_and_sort_as_the_texts_do(category_of):
-    words = Pseudonyms()
+def test_pseudonyms_are_unique_and_preserve_order(category_of):
+    pseudonyms = Pseudonyms()
     for text, category in category_of.items():
-        words.get(category, text)
-    words.assign()
-    found = {text: words.get(category, text) for text, category in category_of.items()}
-    assert len(set(found.values())) == len(found)
+        pseudonyms.get(category, text)
+    pseudonyms.assign()
+    by_text = {text: pseudonyms.get(category, text) for text, category in category_of.items()}
+    assert len(set(by_text.values())) == len(by_text)
     for category in CATEGORIES:
-        own = [text for text in sorted(category_of) if category_of[text] == category and found[text] != text]
-        assert [found[text] for text in own] == sorted(found[text] for text in own)
+        renamed_texts = [
+            text for text in sorted(category_of) if category_of[text] == category and by_text[text] != text
+        ]
+        assert [by_text[text] for text in renamed_texts] == sorted(by_text[text] for text in renamed_texts)
 
 
 def pod(name="web-0", labels=None, **spec):
     meta = {"name": name, "namespace": "shop", "labels": labels or {}}
-    found = {"apiVersion": "v1", "kind": "Pod", "metadata": meta}
-    return {**found, "spec": {"containers": [{"name": "c", "image": "registry.acme.com/web"}], **spec}}
+    manifest = {"apiVersion": "v1", "kind": "Pod", "metadata": meta}
+    return {**manifest, "spec": {"containers": [{"name": "c", "image": "registry.acme.com/web"}], **spec}}
 
 
-def needs(*terms):
+def node_affinity(*terms):
     """Node affinity with these terms."""
     return {"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": list(terms)}}}
 
@@ -202,28 +204,26 @@ def of_kind(kind, name, version="v1", **fields):
 def test_an_ephemeral_claim_keeps_its_pod():
     volumes = [{"name": "scratch", "ephemeral": {"volumeClaimTemplate": {"spec": {}}}}]
     claim = of_kind("PersistentVolumeClaim", "web-0-scratch")
-    one, other = made_anonymous([pod(volumes=volumes), claim])
+    one, other = anonymised([pod(volumes=volumes), claim])
     expected = f"{one['metadata']['name']}-{one['spec']['volumes'][0]['name']}"
     assert other["metadata"]["name"] == expected
 
 
-def test_a_claim_that_can_be_of_two_pods_keeps_all_names_and_says_so():
+def test_ambiguous_ephemeral_claim_keeps_names_with_note():
     volumes = [[{"name": name, "ephemeral": {"volumeClaimTemplate": {"spec": {}}}}] for name in ("c", "b-c")]
     pods = [pod("a-b", volumes=volumes[0]), pod("a", volumes=volumes[1]), pod("d")]
     claim = of_kind("PersistentVolumeClaim", "a-b-c")
     anonymiser = Anonymiser()
-    found = list(anonymous([*pods, claim], anonymiser))
-    assert [item["metadata"]["name"] for item in found] == ["a-b", "a", ANY, "a-b-c"]
-    assert found[2]["metadata"]["name"] != "d"
+    renamed = list(anonymous([*pods, claim], anonymiser))
+    assert [item["metadata"]["name"] for item in renamed] == ["a-b", "a", ANY, "a-b-c"]
+    assert renamed[2]["metadata"]["name"] != "d"
     assert anonymiser.notes[0].endswith("are ambiguous: a-b-c")
 
 
 def test_pods_and_claims_of_a_stateful_set_keep_their_numbers():
     spec = {"volumeClaimTemplates": [{"metadata": {"name": "data"}}]}
     claim = of_kind("PersistentVolumeClaim", "data-web-1")
-    owner, one, other = made_anonymous(
-        [of_kind("StatefulSet", "web", "apps/v1", spec=spec), pod("web-1"), claim]
-    )
+    owner, one, other = anonymised([of_kind("StatefulSet", "web", "apps/v1", spec=spec), pod("web-1"), claim])
     name = owner["metadata"]["name"]
     template = owner["spec"]["volumeClaimTemplates"][0]["metadata"]["name"]
     assert one["metadata"]["name"] == f"{name}-1"
@@ -234,11 +234,11 @@ def test_a_replica_set_keeps_its_deployment():
     owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web-5d8f9", "controller": True}
     member = pod("web-5d8f9-abcde", {"pod-template-hash": "5d8f9"})
     member["metadata"]["ownerReferences"] = [owner]
-    deployment, found = made_anonymous([of_kind("Deployment", "web", "apps/v1"), member])
-    name = found["metadata"]["ownerReferences"][0]["name"]
+    deployment, renamed = anonymised([of_kind("Deployment", "web", "apps/v1"), member])
+    name = renamed["metadata"]["ownerReferences"][0]["name"]
     head, _, last = name.rpartition("-")
     assert head == deployment["metadata"]["name"]
-    assert found["metadata"]["labels"] == {"pod-template-hash": last}
+    assert renamed["metadata"]["labels"] == {"pod-template-hash": last}
 
 
 WORKLOADS = """
@@ -288,39 +288,39 @@ spec:
 """
 
 
-def test_workloads_lack_as_many_pods_as_before():
+def test_expand_creates_same_pods_after_anonymising():
     raw = list(yaml.safe_load_all(WORKLOADS))
-    before, after = (snapshot_of(items, expand=True) for items in (raw, made_anonymous(raw)))
+    before, after = (snapshot_of(items, expand=True) for items in (raw, anonymised(raw)))
     for snapshot in (before, after):
-        made = (snapshot.pods, snapshot.persistent_volume_claims, snapshot.replica_sets)
-        assert [len(objects) for objects in made] == [2 + 6, 1 + 2, 1]
+        collections = (snapshot.pods, snapshot.persistent_volume_claims, snapshot.replica_sets)
+        assert [len(objects) for objects in collections] == [2 + 6, 1 + 2, 1]
     assert bindings(after) == bindings(before)
 
 
 def test_a_node_has_one_name_everywhere():
     field = {"key": "metadata.name", "operator": "In", "values": ["worker-7"]}
     label = {"key": "kubernetes.io/hostname", "operator": "In", "values": ["worker-7"]}
-    affinity = needs({"matchFields": [field], "matchExpressions": [label]})
+    affinity = node_affinity({"matchFields": [field], "matchExpressions": [label]})
     node = of_kind("Node", "worker-7")
     node["metadata"]["labels"] = {"kubernetes.io/hostname": "worker-7"}
-    found = made_anonymous(
+    renamed = anonymised(
         [
             node,
             pod(nodeName="worker-7", affinity=affinity),
             of_kind("CSINode", "worker-7", "storage.k8s.io/v1"),
         ]
     )
-    assert "worker-7" not in json.dumps(found)
-    assert json.dumps(found).count("node-001") == 6
+    assert "worker-7" not in json.dumps(renamed)
+    assert json.dumps(renamed).count("node-001") == 6
 
 
-def test_numbers_that_are_compared_stay():
+def test_label_values_compared_as_numbers_are_kept():
     taint = {"key": "cores", "operator": "Gt", "values": ["15"]}
-    affinity = needs({"matchExpressions": [taint]})
+    affinity = node_affinity({"matchExpressions": [taint]})
     node = of_kind("Node", "a")
     node["metadata"]["labels"] = {"cores": "16", "customer": "4711"}
-    found, _ = made_anonymous([node, pod(affinity=affinity)])
-    assert sorted(found["metadata"]["labels"].values()) == ["16", "value-002"]
+    renamed, _ = anonymised([node, pod(affinity=affinity)])
+    assert sorted(renamed["metadata"]["labels"].values()) == ["16", "value-002"]
 
 
 @pytest.mark.parametrize(
@@ -332,22 +332,22 @@ def test_a_volume_in_several_zones_stays_in_them(zones):
     nodes = [of_kind("Node", name) for name in ("n", "m")]
     for node, zone in zip(nodes, zones.split("__"), strict=True):
         node["metadata"]["labels"] = {"topology.kubernetes.io/zone": zone}
-    found = made_anonymous([volume, *nodes])
+    renamed = anonymised([volume, *nodes])
     key = "topology.kubernetes.io/zone"
-    new = [item["metadata"]["labels"][key] for item in found]
+    new = [item["metadata"]["labels"][key] for item in renamed]
     assert new[0] == f"{new[1]}__{new[2]}"
     assert [new[1].count("-") == 2] == [zones.split("__")[0].count("-") == 2]
 
 
-def test_images_are_the_same_with_and_without_their_default_tag():
+def test_image_with_default_tag_gets_same_pseudonym():
     node = of_kind(
         "Node", "n", status={"images": [{"names": ["registry.acme.com/web:latest"], "sizeBytes": 9}]}
     )
-    found, one = made_anonymous([node, pod()])
-    assert found["status"]["images"][0]["names"] == [one["spec"]["containers"][0]["image"]]
+    renamed, one = anonymised([node, pod()])
+    assert renamed["status"]["images"][0]["names"] == [one["spec"]["containers"][0]["image"]]
 
 
-def test_what_is_not_read_is_not_there():
+def test_unread_fields_are_dropped():
     node = of_kind(
         "Node", "n", spec={"providerID": "aws:///acme"}, status={"nodeInfo": {"machineID": "acme"}}
     )
@@ -356,18 +356,18 @@ def test_what_is_not_read_is_not_there():
     condition = {"type": "acme.com/Ready", "status": "True", "reason": "AcmeSays", "message": "acme"}
     member = {**pod(acme="acme"), "status": {"conditions": [condition]}}
     member["spec"]["containers"][0]["env"] = [{"name": "acme", "value": "acme"}]
-    assert "acme" not in json.dumps(made_anonymous([node, secret, member])).lower()
+    assert "acme" not in json.dumps(anonymised([node, secret, member])).lower()
 
 
-def test_a_mirror_of_a_static_pod_stays_one_under_another_hash():
+def test_mirror_pod_stays_mirror_with_new_hash():
     mirror = pod()
     mirror["metadata"]["annotations"] = {"kubernetes.io/config.mirror": "9f86d081884c7d65"}
-    [found] = made_anonymous([mirror])
-    assert is_mirror(snapshot_of([found], name="s").pods[0])
-    assert "9f86d081" not in json.dumps(found)
+    [renamed] = anonymised([mirror])
+    assert is_mirror(snapshot_of([renamed], name="s").pods[0])
+    assert "9f86d081" not in json.dumps(renamed)
 
 
-def test_a_selector_that_looks_into_texts_keeps_them_and_says_so():
+def test_opaque_selector_keeps_its_strings_with_note():
     slices = of_kind("ResourceSlice", "s", "resource.k8s.io/v1")
     attributes = {"model": {"string": "A100"}}
     pool = {"name": "n", "resourceSliceCount": 1}
@@ -377,13 +377,13 @@ def test_a_selector_that_looks_into_texts_keeps_them_and_says_so():
         "devices": [{"name": "d", "attributes": attributes}],
     }
     expression = 'device.attributes["gpu.acme.com"].model.startsWith("A1")'
-    kind = of_kind("DeviceClass", "A100", "resource.k8s.io/v1")  # what is named as a value is keeps it, too
+    kind = of_kind("DeviceClass", "A100", "resource.k8s.io/v1")  # a name that equals a kept value is kept too
     kind["spec"] = {"selectors": [{"cel": {"expression": expression}}]}
     anonymiser = Anonymiser()
-    found = list(anonymous([slices, kind], anonymiser))
-    assert found[0]["spec"]["driver"] == "gpu.acme.com"
-    assert found[0]["spec"]["devices"][0]["attributes"] == attributes
-    assert found[1]["spec"] == kind["spec"]
+    renamed = list(anonymous([slices, kind], anonymiser))
+    assert renamed[0]["spec"]["driver"] == "gpu.acme.com"
+    assert renamed[0]["spec"]["devices"][0]["attributes"] == attributes
+    assert renamed[1]["spec"] == kind["spec"]
     assert anonymiser.notes[0].startswith("2 driver names and attribute values are not anonymised")
 
 
@@ -398,7 +398,7 @@ def test_a_selector_that_looks_into_texts_keeps_them_and_says_so():
         pytest.param("resource.kubernetes.io", id="The domain of standard attributes"),
     ],
 )
-def test_a_driver_is_one_word_where_it_is_named_compared_and_a_domain(driver):
+def test_driver_has_same_pseudonym_in_slices_and_selectors(driver):
     device = {"name": "d", "attributes": {f"{driver}/model": {"string": "A100"}}}
     slices = of_kind("ResourceSlice", "s", "resource.k8s.io/v1")
     slices["spec"] = {"driver": driver, "pool": {"name": "n", "resourceSliceCount": 1}, "devices": [device]}
@@ -410,13 +410,13 @@ def test_a_driver_is_one_word_where_it_is_named_compared_and_a_domain(driver):
             {"cel": {"expression": f'"{driver}" in device.attributes'}},
         ]
     }
-    found, other = made_anonymous([slices, kind])
-    word = found["spec"]["driver"]
-    assert list(found["spec"]["devices"][0]["attributes"]) == [f"{word}/model"]
+    renamed, other = anonymised([slices, kind])
+    pseudonym = renamed["spec"]["driver"]
+    assert list(renamed["spec"]["devices"][0]["attributes"]) == [f"{pseudonym}/model"]
     assert [item["cel"]["expression"] for item in other["spec"]["selectors"]] == [
-        f'device.driver == "{word}"',
-        f'"model" in device.attributes["{word}"]',
-        f'"{word}" in device.attributes',
+        f'device.driver == "{pseudonym}"',
+        f'"model" in device.attributes["{pseudonym}"]',
+        f'"{pseudonym}" in device.attributes',
     ]
 
 
@@ -425,15 +425,15 @@ def test_the_domain_of_standard_attributes_stays():
     attributes = {"resource.kubernetes.io/pcieRoot": {"string": "pci0000:00"}}
     device = {"name": "d", "attributes": attributes}
     slices["spec"] = {"driver": "gpu.k8s.io", "pool": {"name": "n"}, "devices": [device]}
-    [found] = made_anonymous([slices])
-    assert list(found["spec"]["devices"][0]["attributes"]) == list(attributes)
+    [renamed] = anonymised([slices])
+    assert list(renamed["spec"]["devices"][0]["attributes"]) == list(attributes)
 
 
-def test_a_claim_of_an_early_version_becomes_one_of_the_current():
+def test_v1beta1_claim_is_converted_to_v1():
     claim = of_kind("ResourceClaim", "c", "resource.k8s.io/v1beta1")
     claim["spec"] = {"devices": {"requests": [{"name": "r", "deviceClassName": "acme"}]}}
-    [found] = made_anonymous([claim])
-    assert found["apiVersion"] == "resource.k8s.io/v1"
-    [request] = found["spec"]["devices"]["requests"]
+    [renamed] = anonymised([claim])
+    assert renamed["apiVersion"] == "resource.k8s.io/v1"
+    [request] = renamed["spec"]["devices"]["requests"]
     assert set(request["exactly"]) == {"deviceClassName"}
-    assert "acme" not in json.dumps(found)
+    assert "acme" not in json.dumps(renamed)

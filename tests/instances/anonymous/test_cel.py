@@ -1,4 +1,4 @@
-"""Selectors of devices with other names in them."""
+"""Rewriting the string literals of CEL device selectors."""
 
 import pytest
 
@@ -10,7 +10,7 @@ def rewritten(expression):
     return None if selector.opaque else selector.rewritten(lambda text: f"D:{text}", lambda text: f"V:{text}")
 
 
-ROWS = [
+CASES = [
     pytest.param('device.driver == "d"', 'device.driver == "V:d"', id="A driver"),
     pytest.param("'d' == device.driver", '"V:d" == device.driver', id="A driver, the other way round"),
     pytest.param(
@@ -75,11 +75,11 @@ ROWS = [
 ]
 
 
-@pytest.mark.parametrize("expression, expected", ROWS)
-def test_other_texts_in_a_selector(expression, expected):
+@pytest.mark.parametrize("expression, expected", CASES)
+def test_string_literals_are_rewritten_unless_opaque(expression, expected):
     assert rewritten(expression) == expected
 
 
-def test_an_opaque_selector_stays_but_for_its_comments():
+def test_opaque_selector_loses_only_its_comments():
     selector = CelSelector('device.driver.startsWith("a") // acme')
     assert selector.rewritten(str.upper, str.upper) == 'device.driver.startsWith("a") '

@@ -63,10 +63,10 @@ def test_anonymous_snapshot_keeps_only_documented_strings(form):
 
 
 def test_plain_snapshot_drops_unread_fields_and_driver_settings():
-    found = markers(saved("%s"))
-    assert "ObjectMeta_name" in found
+    surviving = markers(saved("%s"))
+    assert "ObjectMeta_name" in surviving
     assert not [
-        name for name in found if re.search("unread|_(parameters|volumeAttributes|config|message)$", name)
+        name for name in surviving if re.search("unread|_(parameters|volumeAttributes|config|message)$", name)
     ]
 
 

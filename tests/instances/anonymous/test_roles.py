@@ -1,4 +1,4 @@
-"""Every text of every object has a role, so that none is told, or left out, by accident."""
+"""Every string field has a role, so that none is leaked or dropped by accident."""
 
 import pytest
 from pydantic import BaseModel
@@ -20,33 +20,33 @@ def parts_of(annotation):
 
 
 def all_models():
-    found = set()
-    waiting = [*KINDS.values(), *CUSTOM_KINDS.values(), CustomWorkload, *ARGUMENTS.values()]
-    while waiting:
-        model = waiting.pop()
-        if model not in found:
-            found.add(model)
+    models = set()
+    pending = [*KINDS.values(), *CUSTOM_KINDS.values(), CustomWorkload, *ARGUMENTS.values()]
+    while pending:
+        model = pending.pop()
+        if model not in models:
+            models.add(model)
             for _, annotation in fields_of(model):
-                waiting += parts_of(annotation)
-    return sorted(found, key=lambda model: model.__name__)
+                pending += parts_of(annotation)
+    return sorted(models, key=lambda model: model.__name__)
 
 
 MODELS = all_models()
 
 
 @pytest.mark.parametrize("model", MODELS, ids=lambda model: model.__name__)
-def test_every_field_that_holds_text_has_a_role_and_no_other_has_one(model):
+def test_exactly_the_string_fields_have_roles(model):
     for names, annotation in fields_of(model):
-        has = role_of(model, names[0]) is not None
-        assert has == holds_text(annotation), f"{model.__name__}.{names[0]}: see anonymous/roles.py"
+        has_role = role_of(model, names[0]) is not None
+        assert has_role == holds_text(annotation), f"{model.__name__}.{names[0]}: see anonymous/roles.py"
 
 
-def test_no_role_is_of_a_model_that_is_not_there():
+def test_roles_name_only_existing_models():
     bases = {base.__name__ for model in MODELS for base in model.__mro__}
     assert bases.issuperset(_ROLES)
 
 
-def test_what_rules_know_by_name_keeps_it():
+def test_names_used_by_csi_migration_are_kept():
     assert {plugin.driver for plugin in migration.PLUGINS.values()} == KNOWN_DRIVERS
     keys = {plugin.zone_key for plugin in migration.PLUGINS.values()} - {""}
     keys |= {migration.ZONE, migration.REGION, migration.OLD_ZONE, migration.OLD_REGION}
@@ -68,5 +68,5 @@ def test_what_rules_know_by_name_keeps_it():
         ("node-role.kubernetes.io/control-plane", True),
     ],
 )
-def test_keys_of_kubernetes_stay_and_others_do_not(key, stays):
+def test_only_kubernetes_label_keys_are_well_known(key, stays):
     assert well_known(key) == stays

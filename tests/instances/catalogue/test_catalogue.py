@@ -33,30 +33,30 @@ def test_the_file_holds_nodes_and_pods_and_starts_with_its_name(name):
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_the_entry_tells_its_story_and_source(name):
+def test_entry_has_story_and_source(name):
     entry = catalogue.describe(name)
     assert all([entry.title, entry.story, entry.source, entry.greedy, entry.optimal])
     assert not entry.title.endswith(".")
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_needs_are_those_of_the_objects(name):
+def test_entry_needs_match_object_kinds(name):
     kinds = {o["kind"] for o in documents(name)}
     text = catalogue.path(name).read_text()
-    wanted = set()
+    expected = set()
     if kinds & {"PodGroup", "Workload"}:
-        wanted.add("PodGroup")
+        expected.add("PodGroup")
     if "CompositePodGroup" in kinds:
-        wanted.add("CompositePodGroup")
+        expected.add("CompositePodGroup")
     if "ResourceClaim" in kinds:
-        wanted.add("DRA")
+        expected.add("DRA")
     if "persistentVolumeClaim" in text:
-        wanted.add("PersistentVolumeClaim")
-    assert set(catalogue.describe(name).needs) == wanted
+        expected.add("PersistentVolumeClaim")
+    assert set(catalogue.describe(name).needs) == expected
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_expectations_are_possible(name):
+def test_expected_outcomes_are_consistent(name):
     entry = catalogue.describe(name)
     pending = sum(not pod.spec.node_name for pod in load_snapshot(catalogue.path(name)).pods)
     for outcomes in filter(None, [entry.expect, entry.without]):
@@ -71,17 +71,17 @@ def test_the_gates_that_are_switched_off_exist():
 
 
 @pytest.mark.parametrize("kep", ["KEP-3022", "KEP-3990", "KEP-4247", "KEP-4664", "KEP-5732"])
-def test_every_proposal_has_its_examples(kep):
+def test_every_kep_has_at_least_four_examples(kep):
     assert sum(kep in catalogue.describe(n).source for n in NAMES) >= 4
 
 
-def test_the_first_instance_shows_the_point_of_it_all():
+def test_first_instance_beats_greedy_in_placements_and_evictions():
     expect = catalogue.describe(NAMES[0]).expect
     assert expect.optimal.scheduled > expect.greedy.scheduled
     assert expect.optimal.evictions < expect.greedy.evictions
 
 
-def test_an_unknown_name_is_one_line_with_the_nearest_name():
+def test_unknown_name_raises_with_suggestion():
     with pytest.raises(KubestowError, match=r"no bundled .*'guard-servise'; did you mean 'guard-service'"):
         catalogue.path("guard-servise")
 

@@ -1,4 +1,4 @@
-"""Both schedulers do with every bundled instance what its story says."""
+"""Both schedulers give the documented outcome on every bundled instance."""
 
 from dataclasses import replace
 
@@ -29,7 +29,7 @@ def solved(name: str, gates: FeatureGates) -> tuple[Plan, Plan]:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_the_story_is_true(name):
+def test_outcomes_match_catalogue_entry(name):
     optimal, greedy = solved(name, FeatureGates())
     expect = catalogue.describe(name).expect
     assert outcome(greedy) == expect.greedy
@@ -40,28 +40,28 @@ def test_the_story_is_true(name):
 
 
 @pytest.mark.parametrize("name", [n for n in NAMES if catalogue.describe(n).without])
-def test_the_story_without_the_proposal_is_true(name):
+def test_outcomes_without_feature_gates_match_entry(name):
     without = catalogue.describe(name).without
     optimal, greedy = solved(name, FeatureGates(frozenset(without.feature_gates)))
     assert outcome(greedy) == without.greedy
     assert outcome(optimal) == without.optimal
 
 
-def test_the_budget_story_differs_in_who_is_evicted():
-    """Its counts are equal, so the victims are told apart here."""
+def test_pdb_instance_has_different_victims():
+    """The counts are equal, so compare the victims."""
     optimal, greedy = solved("budget-hits-the-wrong-pod", FeatureGates())
     assert [e.pod for e in greedy.evictions] == ["shop/trio-0"]
     assert [e.pod for e in optimal.evictions] == ["shop/trio-2"]
 
 
-def test_the_gang_story_differs_in_who_is_evicted():
-    """The job's last pod alone is no plan; the batch pod is."""
+def test_gang_instance_has_different_victims():
+    """Evicting only the job's last pod is inadmissible; evicting the batch pod is not."""
     optimal, greedy = solved("group-evicted-whole", FeatureGates())
     assert [e.pod for e in greedy.evictions] == ["shop/train-2"]
     assert [e.pod for e in optimal.evictions] == ["shop/batch-0"]
     assert (greedy.stats.admissible, optimal.stats.admissible) == (False, True)
 
 
-def test_two_rejectors_are_both_named():
+def test_both_rejecting_plugins_are_named():
     optimal, _ = solved("hints-two-rejectors", FeatureGates())
     assert set(optimal.unschedulable[0].blocked_by) == {"NodeResourcesFit", "NodeAffinity"}

@@ -63,7 +63,7 @@ def test_running_pods_pass_the_filters_on_their_nodes(shape, nodes, monkeypatch)
     assert len(ks.greedy(ks.Cluster(snapshot_of([*others, *running]))).placed) == len(running)
 
 
-def test_saas_loses_one_zone_and_has_a_different_request_for_nearly_every_workload():
+def test_saas_loses_one_zone_and_has_distinct_requests():
     objects = generate("fleet", nodes=12, shape="saas")
     tainted = {node["metadata"]["labels"][ZONE] for node in of_kind(objects, "Node") if node["spec"]}
     assert tainted == {"zone-c"}

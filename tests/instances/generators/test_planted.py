@@ -39,7 +39,7 @@ def test_total_requests_match_the_utilisation_in_every_resource(requests, utilis
     assert totals == pytest.approx([utilisation * packing.node_count] * 4, rel=0.01)
 
 
-def test_distinct_requests_differ_for_nearly_every_app_and_rounded_ones_repeat():
+def test_requests_are_mostly_unique_only_in_distinct_mode():
     def distinct_share(requests):
         apps = planted(requests=requests, apps=300).apps
         return len({tuple(app.requests) for app in apps}) / len(apps)

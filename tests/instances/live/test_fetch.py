@@ -1,4 +1,4 @@
-"""A cluster is fetched whole, page by page, whatever goes wrong on the way."""
+"""Fetching a live cluster gives complete lists despite pagination and failures."""
 
 import re
 from datetime import UTC, datetime
@@ -35,13 +35,13 @@ PODS = "pods"
 
 
 class Fetched:
-    """One fetch from a fake cluster: its objects by kind and name, what was said, how long was waited."""
+    """One fetch from a fake cluster: its objects, progress reports and waits."""
 
     def __init__(self, cluster, namespace=""):
         self.waits = []
         self.progress = []
         client = Client(cluster.connect, self.waits.append)
-        self.fetch = ClusterReader(client, namespace, lambda *told: self.progress.append(told))
+        self.fetch = ClusterReader(client, namespace, lambda *report: self.progress.append(report))
         try:
             self.objects = list(self.fetch.objects())
         finally:
@@ -71,30 +71,30 @@ BUILT_IN_ONLY = [name for name in catalogue.names() if name not in ("kueue-free-
 
 
 @pytest.mark.parametrize("name", BUILT_IN_ONLY[::5])
-def test_a_cluster_is_read_as_the_file_that_it_was_made_from(name):
+def test_fetched_cluster_equals_its_source_file(name):
     with serving(bundled(name)) as cluster:
         objects = Fetched(cluster).objects
     live, file = snapshot_of(objects), load_snapshot(catalogue.path(name))
     for field, value in fields_of(file).items():
-        found = getattr(live, field)
+        actual = getattr(live, field)
         if isinstance(value, tuple) and value and hasattr(value[0], "key"):
-            found, value = ({item.key: plain(item) for item in side} for side in (found, value))
-        if field not in ("configuration", "ignored"):  # what no API server has
-            assert found == value
+            actual, value = ({item.key: plain(item) for item in side} for side in (actual, value))
+        if field not in ("configuration", "ignored"):  # an API server has neither
+            assert actual == value
 
 
 def plain(item):
     return item.model_copy(update={"metadata": item.metadata.model_copy(update={"annotations": {}})})
 
 
-def test_what_plays_no_part_is_not_kept():
+def test_irrelevant_fields_are_dropped():
     with serving(bundled()) as cluster:
         text = str(Fetched(cluster).objects)
     assert "noise" not in text
     assert "managedFields" not in text
 
 
-def test_every_page_is_told():
+def test_progress_is_reported_for_every_page():
     with serving(bundled()) as cluster:
         fetched = Fetched(cluster)
     lists = [
@@ -102,21 +102,21 @@ def test_every_page_is_told():
         for item in REQUESTED_KINDS
         if item.model in KINDS.values()
     ]
-    assert [told[:1] for told in fetched.progress] == [("discovering API resources",), *lists]
-    assert sum(told[1] for told in fetched.progress[1:]) == len(fetched.names)
+    assert [report[:1] for report in fetched.progress] == [("discovering API resources",), *lists]
+    assert sum(report[1] for report in fetched.progress[1:]) == len(fetched.names)
 
 
 def test_a_list_comes_in_pages(small_pages):
     with serving(bundled()) as cluster:
         fetched = Fetched(cluster)
-        asked = cluster.lists(PODS)
+        paths = cluster.lists(PODS)
     pods = sum(kind == "Pod" for kind, _ in fetched.names)
-    assert len(asked) == -(-pods // 3) > 2
-    assert all("limit=3" in path for path in asked)
-    assert all("continue=" in path for path in asked[1:])
+    assert len(paths) == -(-pods // 3) > 2
+    assert all("limit=3" in path for path in paths)
+    assert all("continue=" in path for path in paths[1:])
 
 
-def test_nothing_is_asked_but_discovery_and_lists_of_what_is_read():
+def test_only_discovery_and_list_requests_are_sent():
     with serving(bundled()) as cluster:
         Fetched(cluster)
         requests = cluster.requests
@@ -132,7 +132,7 @@ def test_nothing_is_asked_but_discovery_and_lists_of_what_is_read():
     )
 
 
-WHOLE = [
+RECOVERABLE = [
     pytest.param(
         [too_many_requests("7")], [7.0], "", id="A busy server is asked again after as long as it says"
     ),
@@ -163,8 +163,8 @@ WHOLE = [
 ]
 
 
-@pytest.mark.parametrize("faults, waits, note", WHOLE)
-def test_the_list_is_whole(small_pages, faults, waits, note):
+@pytest.mark.parametrize("faults, waits, note", RECOVERABLE)
+def test_list_is_complete_after_recoverable_failure(small_pages, faults, waits, note):
     with serving(bundled()) as cluster:
         expected = Fetched(cluster).names
         cluster.faults[PODS] += faults
@@ -175,8 +175,8 @@ def test_the_list_is_whole(small_pages, faults, waits, note):
     assert [note in line for line in fetched.fetch.notes] == ([True] if note else [])
 
 
-def lost(handler):
-    """A list that was begun is forgotten altogether."""
+def always_expired(handler):
+    """Expire the token of every continued list."""
     return "continue=" in handler.path and expired()(handler)
 
 
@@ -184,24 +184,25 @@ def lost(handler):
 @settings(max_examples=8)
 @given(
     st.lists(
-        st.sampled_from([no_fault, cut_connection, too_many_requests(), expired_with_token, lost]), max_size=8
+        st.sampled_from([no_fault, cut_connection, too_many_requests(), expired_with_token, always_expired]),
+        max_size=8,
     )
 )
-def test_whatever_goes_wrong_a_list_is_whole_or_an_error(faults):
+def test_any_failure_gives_complete_list_or_error(faults):
     with pytest.MonkeyPatch.context() as patch, serving(bundled()) as cluster:
         patch.setattr(pages, "LIMIT", 3)
         expected = Fetched(cluster).names
         cluster.faults[PODS] += faults
         try:
-            found = Fetched(cluster).names
+            actual = Fetched(cluster).names
         except KubestowError:
             assert len(faults) > 4
         else:
-            assert found == expected
+            assert actual == expected
 
 
 def sending(items, token=""):
-    """What is sent as the items of a page, and the token for the next one."""
+    """Return a handler that sends these items and this continue token."""
 
     def fault(handler):
         handler.answer({"metadata": {"continue": token}, "items": items})
@@ -210,13 +211,13 @@ def sending(items, token=""):
     return fault
 
 
-def counting(handler):
+def endless_pages(handler):
     """A server that always has one more page, and nothing in it."""
-    place = int(handler.path.partition("continue=")[2] or 0)
-    return sending([], str(place + 1))(handler)
+    page = int(handler.path.partition("continue=")[2] or 0)
+    return sending([], str(page + 1))(handler)
 
 
-HOPELESS = [
+UNRECOVERABLE = [
     pytest.param(
         [too_many_requests("1")] * MAX_ATTEMPTS,
         "does not answer .* after 6 tries: too many",
@@ -244,16 +245,16 @@ HOPELESS = [
         "/pods: pagination loops: page 2 leads back",
         id="A server repeats a token",
     ),
-    pytest.param([counting] * 500, "/pods: pagination loops", id="A server counts for ever"),
+    pytest.param([endless_pages] * 500, "/pods: pagination loops", id="A server counts for ever"),
     pytest.param([invalid_json], "is not a JSON object; check the API", id="What answers is something else"),
 ]
 
 
-@pytest.mark.parametrize("faults, words", HOPELESS)
-def test_the_end_is_one_clear_line(small_pages, monkeypatch, faults, words):
+@pytest.mark.parametrize("faults, words", UNRECOVERABLE)
+def test_unrecoverable_failure_raises_clear_error(small_pages, monkeypatch, faults, words):
     monkeypatch.setattr(pages, "_MAX_RESTARTS", 5)
     cluster = bundled()
-    if "expired" in words:  # every beginning gets a first page
+    if "expired" in words:  # every restart gets a first page
         faults = [no_fault, expired()] * 5
     cluster.faults[PODS] += faults
     with serving(cluster), pytest.raises(KubestowError, match=words):
@@ -270,14 +271,14 @@ def test_a_kind_that_is_not_served_is_left_out():
 
 
 @pytest.mark.parametrize("kind", ["Node", "Pod"])
-def test_what_serves_no_nodes_or_pods_is_no_cluster(kind):
+def test_server_without_nodes_or_pods_raises(kind):
     cluster = bundled()
     cluster.unserved.add(kind)
     with serving(cluster), pytest.raises(KubestowError, match="does not list both nodes and pods"):
         Fetched(cluster)
 
 
-def test_an_early_version_is_asked_for_where_there_is_no_other():
+def test_alpha_version_is_used_if_no_other_is_served():
     cluster = bundled()
     cluster.versions["PodGroup"] = "scheduling.k8s.io/v1alpha2"
     with serving(cluster):
@@ -290,7 +291,7 @@ ROLE = yaml.safe_load(
 )
 
 
-def test_the_role_of_the_docs_is_what_is_asked_for():
+def test_documented_cluster_role_matches_requested_kinds():
     granted = [
         (group, name) for rule in ROLE["rules"] for group in rule["apiGroups"] for name in rule["resources"]
     ]
@@ -298,7 +299,7 @@ def test_the_role_of_the_docs_is_what_is_asked_for():
     assert all(rule["verbs"] == ["list"] for rule in ROLE["rules"])
 
 
-def test_the_role_of_the_docs_is_enough():
+def test_documented_cluster_role_is_sufficient():
     with serving(bundled(rules=ROLE["rules"])) as cluster:
         fetched = Fetched(cluster)
     assert fetched.fetch.notes == []
@@ -309,7 +310,7 @@ def without(resource):
     return [{**rule, "resources": [r for r in rule["resources"] if r != resource]} for rule in ROLE["rules"]]
 
 
-def test_a_kind_that_may_not_be_listed_is_noted_and_the_note_stays_with_the_snapshot():
+def test_forbidden_kind_is_noted_in_snapshot():
     with serving(bundled(rules=without("poddisruptionbudgets"))) as cluster:
         fetched = Fetched(cluster)
     [note] = snapshot_of(fetched.objects).notes
@@ -321,9 +322,9 @@ def test_a_kind_that_may_not_be_listed_is_noted_and_the_note_stays_with_the_snap
 
 
 @pytest.mark.parametrize("resource", ["nodes", "pods"])
-def test_there_is_no_snapshot_without_nodes_or_pods(resource):
-    words = f"may not list {resource}: grant the list verb on {resource} .docs/live.md has the ClusterRole"
-    with serving(bundled(rules=without(resource))) as cluster, pytest.raises(KubestowError, match=words):
+def test_forbidden_nodes_or_pods_raise(resource):
+    message = f"may not list {resource}: grant the list verb on {resource} .docs/live.md has the ClusterRole"
+    with serving(bundled(rules=without(resource))) as cluster, pytest.raises(KubestowError, match=message):
         Fetched(cluster)
 
 
@@ -335,14 +336,14 @@ def test_one_namespace_alone_is_noted():
     assert "only one namespace was listed" in fetched.fetch.notes[0]
 
 
-def test_the_time_of_the_round_is_that_of_the_server():
+def test_snapshot_time_is_server_time():
     with serving(bundled()) as cluster:
         before = datetime.now(UTC).replace(microsecond=0)
         fetched = Fetched(cluster)
     assert before <= snapshot_of(fetched.objects).now <= datetime.now(UTC)
 
 
-def test_wrong_credentials_are_told():
+def test_wrong_credentials_raise():
     with serving(bundled(token="right")) as cluster, pytest.raises(KubestowError, match="does not accept"):
         Fetched(cluster)
 
@@ -365,7 +366,7 @@ SECRET = "eyJhbGciOi.J9-_x/y+z="
     ],
 )
 @pytest.mark.parametrize("status", [401, 403, 503])
-def test_credentials_that_a_server_repeats_are_left_out(words, told, status):
+def test_credentials_in_server_error_are_redacted(words, told, status):
     def repeating(handler):
         handler.refuse(status, "Refused", words)
         return True
@@ -393,7 +394,7 @@ def test_credentials_that_a_server_repeats_are_left_out(words, told, status):
         pytest.param("please look at your browser", False, id="A plugin that asks"),
     ],
 )
-def test_what_kubectl_says_of_itself_is_not_passed_on(line, own):
+def test_kubectl_log_lines_are_recognised(line, own):
     assert bool(proxy._KUBECTL_MESSAGE.match(line)) == own  # noqa: SLF001
 
 

@@ -1,4 +1,4 @@
-"""Node groups from files: what is read of each format, and faults in one line."""
+"""Reading node groups in each file format, and one-line errors."""
 
 import gzip
 import json
@@ -35,35 +35,35 @@ def nodes(catalogue):
 
 
 def test_each_zone_is_an_offer_with_a_node_of_its_own():
-    found = read(zones=["a", "b"], price=0.25, stock={"b": 3}, max=5)
-    assert [(o.name, o.group, o.zone, o.price, o.stock) for o in found.offers] == [
+    catalogue = read(zones=["a", "b"], price=0.25, stock={"b": 3}, max=5)
+    assert [(o.name, o.group, o.zone, o.price, o.stock) for o in catalogue.offers] == [
         ("n-a", "n", "a", 250_000, None),
         ("n-b", "n", "b", 250_000, 3),
     ]
-    assert found.limits[0].maximum == 5
-    assert [node.metadata.labels["topology.kubernetes.io/zone"] for node in nodes(found)] == ["a", "b"]
+    assert catalogue.limits[0].maximum == 5
+    assert [node.metadata.labels["topology.kubernetes.io/zone"] for node in nodes(catalogue)] == ["a", "b"]
 
 
 def test_devices_are_those_of_each_node():
-    found = read(zones=["a", "b"], devices=[SLICE])
-    slices = [snapshot_of(offer.objects, name="test").resource_slices[0] for offer in found.offers]
+    catalogue = read(zones=["a", "b"], devices=[SLICE])
+    slices = [snapshot_of(offer.objects, name="test").resource_slices[0] for offer in catalogue.offers]
     names = [item.spec.node_name for item in slices]
     assert names == ["n-a", "n-b"]
 
 
-def test_groups_of_a_scenario_are_read_and_one_that_is_sold_out_has_no_stock():
+def test_sold_out_scenario_group_has_no_stock():
     group = {"name": "n", "template": {"zone": "a", **TEMPLATE}, "soldOut": True, "provisioning": "2m"}
-    found = read_catalogue("s.yaml", {"name": "s", "autoscaler": {"groups": [group]}})
-    assert [(offer.name, offer.zone, offer.stock) for offer in found.offers] == [("n", "a", 0)]
+    catalogue = read_catalogue("s.yaml", {"name": "s", "autoscaler": {"groups": [group]}})
+    assert [(offer.name, offer.zone, offer.stock) for offer in catalogue.offers] == [("n", "a", 0)]
 
 
-def test_karpenters_catalogue_has_an_offer_for_each_offering_that_is_available():
-    found = load_catalogue([DATA / "instance_types.json"])
-    assert [(o.name, o.group, o.zone, o.price) for o in found.offers] == [
+def test_karpenter_catalogue_offers_each_available_offering():
+    catalogue = load_catalogue([DATA / "instance_types.json"])
+    assert [(o.name, o.group, o.zone, o.price) for o in catalogue.offers] == [
         ("two-spot-a", "two-spot", "a", 500_000),
         ("two-on-demand-b", "two-on-demand", "b", 700_000),
     ]
-    labels = nodes(found)[0].metadata.labels
+    labels = nodes(catalogue)[0].metadata.labels
     assert labels["kubernetes.io/arch"] == "amd64"
     assert labels["karpenter.sh/capacity-type"] == "spot"
 
@@ -109,19 +109,19 @@ def test_bundled_groups_are_read_by_their_name(name):
         ),
     ],
 )
-def test_a_fault_is_told_with_its_field(group, words):
+def test_invalid_group_error_names_field(group, words):
     with pytest.raises(InputError) as error:
         read(**group)
     assert f"nodeGroups[0].{words}" in str(error.value)
 
 
-def test_names_are_given_once():
+def test_duplicate_group_name_raises():
     groups = [{"name": "n", "template": TEMPLATE}] * 2
     with pytest.raises(InputError, match="two node groups are called 'n'"):
         read_catalogue("g.yaml", {"nodeGroups": groups})
 
 
-def test_names_are_given_once_in_all_files(tmp_path):
+def test_duplicate_group_name_across_files_raises(tmp_path):
     for name in ("one", "two"):
         text = yaml.safe_dump({"nodeGroups": [{"name": "n", "template": TEMPLATE}]})
         (tmp_path / name).write_text(text)
@@ -130,7 +130,7 @@ def test_names_are_given_once_in_all_files(tmp_path):
 
 
 @pytest.mark.parametrize("price, shown", [("0.100", "0.1"), (3, "3"), ("1.2345678", "1.234568"), (0, "0")])
-def test_a_price_counts_to_the_sixth_decimal(price, shown):
+def test_price_is_rounded_to_six_decimals(price, shown):
     assert format_price(in_millionths(price)) == shown
 
 
@@ -158,9 +158,9 @@ TYPE = '[{"name": "t", "resources": {"cpu": "2"}, "offerings": [{"Price": 1, "Av
 )
 def test_templates_are_read_from_every_format(tmp_path, content, names):
     (tmp_path / "groups.yaml").write_text(content)
-    found = load_templates(str(tmp_path / "groups.yaml"))
-    assert [item["metadata"]["name"] for item in found] == names
-    assert {item["kind"] for item in found} == {"Node"}
+    templates = load_templates(str(tmp_path / "groups.yaml"))
+    assert [item["metadata"]["name"] for item in templates] == names
+    assert {item["kind"] for item in templates} == {"Node"}
 
 
 def test_templates_are_also_bundled():

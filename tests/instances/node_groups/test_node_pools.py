@@ -105,7 +105,7 @@ def test_limits_hold_in_a_consolidation(tmp_path, limit, price):
     assert float(answer.optimal.price) == price
 
 
-def test_what_if_and_suggest_say_that_they_ignore_pools():
+def test_what_if_and_suggest_note_that_they_ignore_pools():
     cluster = snapshot_of([pool(), *nodes(a1x=1), *pods("web", 2)])
     for result in (
         kubestow.what_if(cluster, workers=1),
@@ -114,7 +114,7 @@ def test_what_if_and_suggest_say_that_they_ignore_pools():
         assert any("limits of NodePools" in note for note in result.notes)
 
 
-def test_a_catalogue_with_short_offerings_and_no_pod_limit(tmp_path):
+def test_short_offerings_without_pod_limit_are_read(tmp_path):
     offerings = [
         {"capacityType": "spot", "zone": zone, "price": price} for zone, price in (("a", 1), ("b", 3))
     ]

@@ -13,21 +13,21 @@ from kubestow.models.kubernetes.quantity import SpelledFloat, parse_quantity
 
 
 def pairs(values):
-    """Maps as lists of pairs, so that a key may stand twice."""
+    """Draw maps as tuples of pairs, so that keys can repeat."""
     return st.lists(st.tuples(st.sampled_from(["a", "b", '"', "\\", "a:", "{"]), values), max_size=4).map(
         tuple
     )
 
 
-def written(value):
+def to_json(value):
     if isinstance(value, tuple):
-        return "{" + ", ".join(f"{json.dumps(k)} : {written(v)}" for k, v in value) + "}"
+        return "{" + ", ".join(f"{json.dumps(k)} : {to_json(v)}" for k, v in value) + "}"
     if isinstance(value, list):
-        return "[" + ",".join(map(written, value)) + "]"
+        return "[" + ",".join(map(to_json, value)) + "]"
     return json.dumps(value)
 
 
-def once(items):
+def reject_duplicates(items):
     if len(dict(items)) < len(items):
         raise KeyError
     return dict(items)
@@ -37,12 +37,12 @@ def documents(text, file="f.yaml"):
     return list(read_documents(file, text if isinstance(text, bytes) else text.encode()))
 
 
-def test_quotation_marks_blocks_and_tags_make_text():
+def test_quoted_block_and_tagged_scalars_are_strings():
     text = "a: '12'\nb: \"yes\"\nc: !!str 12\nd: ! 12\ne: |-\n  12\nf: 12\n"
     assert documents(text) == [{**dict.fromkeys("abcde", "12"), "b": "yes", "f": 12}]
 
 
-def test_numbers_and_truth_values_as_keys_are_their_texts():
+def test_numeric_and_boolean_keys_become_strings():
     assert documents("1.20: a\n0x10: b\non: c\n'yes': d\n") == [
         {"1.2": "a", "16": "b", "true": "c", "yes": "d"}
     ]
@@ -64,7 +64,7 @@ def test_anchors_and_merge_keys_are_followed():
     assert document["same"] is document["base"]
 
 
-def test_documents_come_in_order_and_empty_ones_are_nothing():
+def test_documents_keep_order_and_empty_ones_are_none():
     assert documents("# a\n---\n---\na: 1\n---\n# b\n---\nnull\n---\nb: 2\n...\n") == [
         None,
         {"a": 1},
@@ -79,7 +79,7 @@ def test_a_file_without_content_has_no_document(text):
     assert documents(text) == []
 
 
-MARKS = [
+ENCODINGS = [
     ("utf-8 with a mark", b"\xef\xbb\xbf" + "a: é".encode()),
     ("utf-16, little end first", b"\xff\xfe" + "a: é".encode("utf-16-le")),
     ("utf-16, big end first", b"\xfe\xff" + "a: é".encode("utf-16-be")),
@@ -87,7 +87,7 @@ MARKS = [
 ]
 
 
-@pytest.mark.parametrize("content", [row[1] for row in MARKS], ids=[row[0] for row in MARKS])
+@pytest.mark.parametrize("content", [row[1] for row in ENCODINGS], ids=[row[0] for row in ENCODINGS])
 def test_byte_order_marks_are_understood(content):
     assert documents(content) == [{"a": "é"}]
 
@@ -114,7 +114,7 @@ def test_json_documents_may_follow_each_other(text, read, file):
 
 
 @pytest.mark.parametrize("file", ["a.json", "a.json.gz", "a.yaml"])
-def test_json_documents_may_stand_between_separators_of_yaml(file):
+def test_json_documents_may_use_yaml_separators(file):
     assert list(read_documents(file, b'{"a": 1}\n---\n{"b": 2}\n')) == [{"a": 1}, {"b": 2}]
 
 
@@ -161,14 +161,14 @@ BROKEN = [
 
 
 @pytest.mark.parametrize("text, complaint", [row[1:] for row in BROKEN], ids=[row[0] for row in BROKEN])
-def test_a_fault_in_json_says_where_and_what(text, complaint):
+def test_json_error_gives_position_and_reason(text, complaint):
     with pytest.raises(InputError, match=f"f.json: .*{complaint}") as caught:
         documents(text, file="f.json")
     assert len(str(caught.value)) < 200
 
 
 @pytest.mark.parametrize("text, words", [('{"a": [1', "JSON"), (DEEP, "JSON"), ("{a: [1, b: }", "YAML")])
-def test_what_is_neither_json_nor_yaml_is_told_as_what_it_looks_like(text, words):
+def test_syntax_error_names_likely_format(text, words):
     with pytest.raises(InputError, match=f"-: line 1.*: is not {words}: "):
         documents(text, file="-")
 
@@ -188,17 +188,17 @@ def test_what_is_neither_json_nor_yaml_is_told_as_what_it_looks_like(text, words
         "deep, but not too deep",
     ],
 )
-def test_what_only_looks_like_a_key_twice_is_none(text):
+def test_text_resembling_duplicate_keys_is_accepted(text):
     assert documents(text, file="f.json") == [json.loads(text)]
 
 
 @pytest.mark.slow
 @settings(max_examples=200)
 @given(st.recursive(st.text(max_size=4) | st.integers(-9, 9), lambda inner: st.lists(inner) | pairs(inner)))
-def test_a_key_is_told_to_stand_twice_where_it_does(value):
-    text = written(value)
+def test_duplicate_json_key_raises(value):
+    text = to_json(value)
     try:
-        json.loads(text, object_pairs_hook=once)
+        json.loads(text, object_pairs_hook=reject_duplicates)
     except KeyError:
         with pytest.raises(InputError, match="appears twice in its map"):
             read_json("f", text.encode())
@@ -226,7 +226,7 @@ def test_a_yaml_file_may_begin_like_json():
     ],
     ids=lambda text: repr(text[:12]),
 )
-def test_what_is_not_yaml_is_one_line_that_names_the_file(text):
+def test_invalid_yaml_is_one_line_error_with_file_name(text):
     with pytest.raises(InputError) as caught:
         documents(text)
     message = str(caught.value)
@@ -240,23 +240,23 @@ def test_deep_nesting_is_an_error_and_no_crash():
         documents("a: " + "[" * 900 + "]" * 900)
 
 
-def test_gzip_is_not_this_modules_business():
+def test_gzip_data_is_not_unpacked_by_read_documents():
     with pytest.raises(InputError, match="is not valid UTF-8"):
         documents(gzip.compress(b"a: 1"))
 
 
 @pytest.mark.parametrize("piece", [1, 2, 3, 5, 1 << 20])
-def test_text_is_looked_at_in_pieces_of_any_length(piece, monkeypatch):
+def test_utf8_is_validated_with_any_chunk_size(piece, monkeypatch):
     monkeypatch.setattr(documents_room, "_CHUNK", piece)
-    words = "zoë – 日本 🚀"
-    assert documents(json.dumps({"a": words}, ensure_ascii=False)) == [{"a": words}]
+    text = "zoë – 日本 🚀"
+    assert documents(json.dumps({"a": text}, ensure_ascii=False)) == [{"a": text}]
 
 
 @pytest.mark.parametrize("piece", [1, 2, 3, 5, 1 << 20])
 @pytest.mark.parametrize(
     "end", [b"\xff", b"\xc3", b"\xf0\x9f\x9a"], ids=["no letter", "half of one", "most of one"]
 )
-def test_what_is_no_text_is_told_with_its_place(end, piece, monkeypatch):
+def test_invalid_utf8_error_gives_byte_offset(end, piece, monkeypatch):
     monkeypatch.setattr(documents_room, "_CHUNK", piece)
     with pytest.raises(InputError, match=r"^f\.yaml: is not valid UTF-8: byte 10 cannot be decoded$"):
         documents("a: zoë 🚀".encode()[:-4] + b"##" + end)

@@ -1,4 +1,4 @@
-"""What is read of a folder, and how much of a file."""
+"""Which files of a folder are read, and limits on their size."""
 
 import gzip
 import json
@@ -30,7 +30,7 @@ def test_hidden_files_and_folders_are_left_out_of_a_folder(tmp_path):
     assert names(tmp_path / ".git") == ["c.yaml"]
 
 
-def test_links_are_followed_and_a_folder_that_links_to_itself_is_read_once(tmp_path):
+def test_symlinks_are_followed_without_looping(tmp_path):
     real = tmp_path / ".data"
     real.mkdir()
     (real / "a.yaml").write_bytes(POD)
@@ -52,7 +52,7 @@ def test_a_dangling_link_in_a_folder_is_named(tmp_path, name):
     assert caught.value.file == str(tmp_path / name)
 
 
-def test_a_folder_that_cannot_be_looked_into_is_named(tmp_path, monkeypatch):
+def test_unreadable_folder_is_named(tmp_path, monkeypatch):
     (tmp_path / "a.yaml").write_bytes(POD)
     (tmp_path / "shut").mkdir()
     scan = os.scandir
@@ -108,13 +108,13 @@ def test_gzip_data_that_ends_early_is_refused(data):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("content", [b"\0", b" ", b"a: b\n"], ids=["zeros", "blanks", "maps"])
-def test_a_small_file_that_unpacks_to_very_much_is_refused(tmp_path, content):
+def test_gzip_bomb_is_refused(tmp_path, content):
     (tmp_path / "f.yaml.gz").write_bytes(gzip.compress(content * (70 * 2**20 // len(content))))
     with pytest.raises(InputError, match=r"gzip data is too large: it unpacks to at least .* MiB"):
         load_snapshot([tmp_path / "f.yaml.gz"])
 
 
-def test_a_large_file_may_unpack_to_much(monkeypatch):
+def test_large_gzip_file_is_accepted_up_to_limit(monkeypatch):
     monkeypatch.setattr(compression, "_ALWAYS_ALLOWED", 1000)
     text = "".join(f"{number} is {number**9}\n" for number in range(5000)).encode()
     assert len(text) > 100 * 1000
@@ -127,18 +127,18 @@ def test_a_large_file_may_unpack_to_much(monkeypatch):
 # Aliases.
 
 
-def laughs(levels, kind="[{}]"):
+def nested_aliases(levels, kind="[{}]"):
     rows = ["a0: &a0 [x, x, x, x, x, x, x, x, x, x]"]
     rows += [f"a{n}: &a{n} {kind.format(', '.join([f'*a{n - 1}'] * 10))}" for n in range(1, levels)]
     return "\n".join(rows).encode()
 
 
-def test_a_document_that_is_all_aliases_is_refused_before_it_grows():
+def test_yaml_alias_bomb_is_refused():
     with pytest.raises(InputError, match=r"^f: line \d: excessive alias expansion: \d+ values from"):
-        list(read_documents("f", laughs(9)))
+        list(read_documents("f", nested_aliases(9)))
 
 
-def test_lists_within_lists_by_aliases_are_refused_before_they_are_unrolled():
+def test_alias_bomb_of_nested_lists_is_refused():
     rows = ["i0: &i0 {apiVersion: v1, kind: List, items: [{apiVersion: v1, kind: ConfigMap}]}"]
     for n in range(1, 9):
         items = ", ".join([f"*i{n - 1}"] * 10)
@@ -148,7 +148,7 @@ def test_lists_within_lists_by_aliases_are_refused_before_they_are_unrolled():
 
 
 def test_aliases_in_moderation_are_read():
-    (small,) = read_documents("f", laughs(3))
+    (small,) = read_documents("f", nested_aliases(3))
     assert small["a2"][9][9] == ["x"] * 10
     text = "spec: &s {a: [1, 2, 3], b: {c: d}}\nitems:\n" + "- {name: x, spec: *s}\n" * 3000
     (document,) = read_documents("f", text.encode())
@@ -170,7 +170,7 @@ def workload(kind, **spec):
 
 
 BILLION = 10**9
-CROWDS = [
+OVERSIZED = [
     ("a Deployment", [workload("Deployment", replicas=BILLION)], "Deployment default/w: spec.replicas"),
     ("a ReplicaSet", [workload("ReplicaSet", replicas=BILLION)], "ReplicaSet default/w: spec.replicas"),
     ("a StatefulSet", [workload("StatefulSet", replicas=BILLION)], "StatefulSet default/w: spec.replicas"),
@@ -187,19 +187,19 @@ CROWDS = [
 ]
 
 
-@pytest.mark.parametrize("objects, where", [row[1:] for row in CROWDS], ids=[row[0] for row in CROWDS])
-def test_more_pods_than_a_cluster_can_hold_are_not_made(objects, where):
+@pytest.mark.parametrize("objects, where", [row[1:] for row in OVERSIZED], ids=[row[0] for row in OVERSIZED])
+def test_expand_refuses_more_pods_than_limit(objects, where):
     with pytest.raises(InputError, match=f"^objects: {where}: would bring --expand to .* pods; the limit is"):
         snapshot_of(objects, expand=True)
     assert snapshot_of(objects).pods == ()
 
 
-def test_a_job_of_very_many_completions_gets_those_that_run_now():
+def test_job_with_many_completions_expands_to_parallelism():
     job = workload("Job", parallelism=2, completions=BILLION, completionMode="Indexed")
     assert [pod.name for pod in snapshot_of([job], expand=True).pods] == ["w-0", "w-1"]
 
 
-def test_pods_that_are_there_do_not_count(monkeypatch):
+def test_existing_pods_do_not_count_against_expand_limit(monkeypatch):
     monkeypatch.setattr(expand, "MAX_PODS", 2)
     pods = [
         {
@@ -211,7 +211,7 @@ def test_pods_that_are_there_do_not_count(monkeypatch):
         for number in range(3)
     ]
     for kind in ("StatefulSet", "ReplicaSet"):
-        made = snapshot_of([workload(kind, replicas=5), *pods], expand=True)
-        assert len(made.pods) == 5
+        snapshot = snapshot_of([workload(kind, replicas=5), *pods], expand=True)
+        assert len(snapshot.pods) == 5
         with pytest.raises(InputError, match="the limit is 2"):
             snapshot_of([workload(kind, replicas=6), *pods], expand=True)

@@ -1,4 +1,4 @@
-"""Long lists read in slices are what they are read whole, and their faults are told as ever."""
+"""Reading a long JSON list in slices gives the same items and errors as reading it whole."""
 
 import json
 
@@ -40,12 +40,12 @@ def sliced(text):
     return {**document, "items": items}
 
 
-def test_a_watch_hears_how_many_objects_there_are(monkeypatch):
+def test_listener_receives_object_count(monkeypatch):
     monkeypatch.setattr(objects, "PROGRESS_INTERVAL", 16)
-    heard = []
+    steps = []
     content = json.dumps(DUMP).encode()
-    parse_snapshot([("f.json", content)], name="f.json", listener=lambda *step: heard.append(step))
-    assert [step for step in heard if step[0] == "validating: objects"][:2] == [
+    parse_snapshot([("f.json", content)], name="f.json", listener=lambda *step: steps.append(step))
+    assert [step for step in steps if step[0] == "validating: objects"][:2] == [
         ("validating: objects", 16, 40),
         ("validating: objects", 32, 40),
     ]
@@ -63,7 +63,7 @@ def test_a_watch_hears_how_many_objects_there_are(monkeypatch):
         pytest.param({"separators": (" , ", " : "), "ensure_ascii": False}, False, id="blanks everywhere"),
     ],
 )
-def test_a_list_in_slices_is_the_list(dump, layout, several):
+def test_sliced_list_equals_original_in_any_layout(dump, layout, several):
     content = json.dumps(dump, **layout).encode()
     document = read_long_list(content, 0, len(content))
     assert {**document, "items": list(document["items"])} == dump
@@ -94,7 +94,7 @@ def test_a_list_in_slices_is_the_list(dump, layout, several):
         pytest.param('[{"a": 1}]', id="a bare list"),
     ],
 )
-def test_what_is_no_such_list_is_left_to_the_reader_of_documents(text):
+def test_unsupported_text_falls_back_to_document_reader(text):
     assert sliced(text) is None
 
 
@@ -121,7 +121,7 @@ def test_what_is_no_such_list_is_left_to_the_reader_of_documents(text):
     step=st.integers(1, 60),
 )
 @example(items=[{"kind": [{"kind": 1}, {"kind": 2}]}, {"kind": 3}], indent=None, step=1)
-def test_any_list_in_slices_is_the_list(items, indent, step):
+def test_sliced_random_list_equals_original(items, indent, step):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(json_lists, "_SLICE", step)
         assert sliced(json.dumps({"kind": "List", "items": items}, indent=indent)) == {
@@ -176,7 +176,7 @@ def test_several_dumps_in_one_file_are_read_in_slices(monkeypatch):
         ),
     ],
 )
-def test_faults_in_a_long_list(text, words):
-    with pytest.raises(InputError) as told:
+def test_error_in_long_list_gives_location(text, words):
+    with pytest.raises(InputError) as error:
         pods(text)
-    assert words in str(told.value)
+    assert words in str(error.value)

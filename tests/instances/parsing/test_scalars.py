@@ -1,4 +1,4 @@
-"""Plain scalars mean what kubectl's YAML library takes them for."""
+"""Plain scalars are parsed as by kubectl's YAML library."""
 
 import json
 import math
@@ -18,12 +18,12 @@ TEXTS = json.loads((DATA / "scalars.json").read_text())
 WRITTEN = (DATA / "scalars.yaml").read_bytes()
 
 
-def test_what_kubectl_printed_is_what_the_api_server_holds():
+def test_kubectl_yaml_parses_to_stored_strings():
     (pod,) = read_documents("scalars.yaml", WRITTEN)
     assert pod["metadata"]["annotations"] == TEXTS
 
 
-def test_what_kubectl_quoted_is_no_text_without_its_quotes_and_all_else_is():
+def test_kubectl_quotes_exactly_the_ambiguous_strings():
     (pod,) = yaml.compose_all(WRITTEN, Loader=yaml.CSafeLoader)
     ((_, annotations),) = (
         pair
@@ -32,7 +32,7 @@ def test_what_kubectl_quoted_is_no_text_without_its_quotes_and_all_else_is():
         for pair in metadata.value
         if pair[0].value == "annotations"
     )
-    unlike = []
+    mismatches = []
     for name, value in annotations.value:
         text = TEXTS[name.value]
         # A number with colons is quoted for the sake of other libraries, and so is what cannot be printed.
@@ -43,19 +43,19 @@ def test_what_kubectl_quoted_is_no_text_without_its_quotes_and_all_else_is():
             and text not in [*"yYnN"]
             and is_text(text) == (value.style == '"')
         ):
-            unlike.append(text)
-    assert unlike == []
+            mismatches.append(text)
+    assert mismatches == []
 
 
 def is_text(text):
-    """Whether a text without quotation marks stays text for a library that has times."""
+    """Whether an unquoted scalar is a string in a library that supports timestamps."""
     try:
         return plain(text) == text and re.fullmatch(r"[0-9]{4}(-[0-9]{1,2}){2}", text) is None
     except ValueError:
         return False
 
 
-MOST = 2**64 - 1
+MAX_UINT64 = 2**64 - 1
 VALUES = [
     ("a time is text", "2026-03-01T08:00:00Z", "2026-03-01T08:00:00Z"),
     ("a date is text", "2026-03-01", "2026-03-01"),
@@ -79,12 +79,12 @@ VALUES = [
     ("a binary number with its sign inside", "0b-101", -5),
     ("a prefix alone is text", "0x", "0x"),
     ("a prefix and underscores are text", "0x_", "0x_"),
-    ("the largest number of 64 bits", str(MOST), MOST),
+    ("the largest number of 64 bits", str(MAX_UINT64), MAX_UINT64),
     ("the largest one with a plus is text in hexadecimal", "+0xffffffffffffffff", "+0xffffffffffffffff"),
     ("one more in hexadecimal is text", "0x10000000000000000", "0x10000000000000000"),
     ("one more in octal with the new prefix is text", f"0o2{'0' * 21}", f"0o2{'0' * 21}"),
     ("one more in octal with the old prefix is a decimal float", f"02{'0' * 21}", f"2{'0' * 21}"),
-    ("one more in decimal is a float", str(MOST + 1), str(MOST + 1)),
+    ("one more in decimal is a float", str(MAX_UINT64 + 1), str(MAX_UINT64 + 1)),
     ("a float that is whole", "1.0", 1),
     ("a point at the end", "1.", 1),
     ("an exponent without a point is a number", "1e3", 1000),
@@ -113,7 +113,7 @@ VALUES = [
 
 
 @pytest.mark.parametrize("text, value", [row[1:] for row in VALUES], ids=[row[0] for row in VALUES])
-def test_plain_values_mean_what_kubectl_takes_them_for(text, value):
+def test_plain_scalars_match_kubectl(text, value):
     read = plain(text)
     if isinstance(read, float):
         assert float(read) == float(value)
@@ -123,13 +123,13 @@ def test_plain_values_mean_what_kubectl_takes_them_for(text, value):
 
 
 @pytest.mark.parametrize("text", [".inf", "-.Inf", "+.INF", ".nan"])
-def test_what_json_cannot_say_is_an_error(text):
+def test_infinity_and_nan_raise(text):
     with pytest.raises(ValueError, match="not a JSON number"):
         plain(text)
 
 
 @given(st.text("0123456789_.+-eExXoObB", max_size=12))
-def test_whatever_is_made_of_digits_is_a_finite_number_or_the_text_itself(text):
+def test_number_like_scalar_is_finite_number_or_string(text):
     value = plain(text)
     if isinstance(value, str):
         assert value == text
@@ -154,20 +154,20 @@ TAGGED = [
 
 
 @pytest.mark.parametrize("tag, text, value", [row[1:] for row in TAGGED], ids=[row[0] for row in TAGGED])
-def test_a_tag_says_what_a_scalar_is(tag, text, value):
+def test_tag_sets_scalar_type(tag, text, value):
     assert tagged(f"tag:yaml.org,2002:{tag}", text) == value
 
 
 @pytest.mark.parametrize(
     "tag, text", [("int", "x"), ("int", "yes"), ("int", "1.5"), ("float", "x"), ("bool", "1"), ("null", "x")]
 )
-def test_a_tag_that_does_not_fit_is_an_error(tag, text):
+def test_mismatched_tag_raises(tag, text):
     with pytest.raises(ValueError, match=f"which !!{tag} requires"):
         tagged(f"tag:yaml.org,2002:{tag}", text)
 
 
 @pytest.mark.parametrize("text", ["?", "gIGC", "w6k"])
-def test_bytes_that_are_no_text_are_an_error(text):
+def test_invalid_binary_scalar_raises(text):
     with pytest.raises(ValueError, match="base64"):
         tagged("tag:yaml.org,2002:binary", text)
 
@@ -193,11 +193,11 @@ KEYS = [
 
 
 @pytest.mark.parametrize("text, name", [row[1:] for row in KEYS], ids=[row[0] for row in KEYS])
-def test_a_key_is_the_text_that_kubectl_makes_of_it(text, name):
+def test_keys_are_converted_to_strings_as_by_kubectl(text, name):
     assert key(text) == name
 
 
 @pytest.mark.parametrize("text", ["~", "", str(2**63)])
-def test_what_kubectl_takes_for_no_key_is_an_error(text):
+def test_null_or_oversized_key_raises(text):
     with pytest.raises(ValueError, match="must be a string"):
         key(text)

@@ -1,4 +1,4 @@
-"""Suites are read from their files, and what is wrong with one is told in one line."""
+"""Reading suite files, and one-line errors for invalid ones."""
 
 import gzip
 
@@ -20,13 +20,13 @@ def suite_of(text, file="rounds/suite.yaml"):
     return read_suite(file, "rounds/best-known.yaml", yaml.safe_load(text))
 
 
-def test_paths_are_from_the_file_and_bundled_instances_by_name():
+def test_sources_resolve_to_relative_paths_or_bundled_names():
     monday, guard = suite_of("instances: [monday.yaml, guard-service]").instances
     assert (monday.name, monday.source) == ("monday.yaml", "rounds/monday.yaml")
     assert (guard.name, guard.source) == ("guard-service", str(catalogue.path("guard-service")))
 
 
-def test_an_instance_has_the_options_of_the_suite_where_it_has_none_of_its_own():
+def test_instance_inherits_suite_options():
     first, second = suite_of(
         """
         kubeVersion: 1.34
@@ -40,7 +40,7 @@ def test_an_instance_has_the_options_of_the_suite_where_it_has_none_of_its_own()
     assert (second.name, second.kube_version, second.gates) == ("b", "1.37", "SidecarContainers=false")
 
 
-def test_a_bundled_instance_is_solved_by_the_release_that_it_is_about():
+def test_bundled_instance_defaults_to_its_own_release():
     of_1_37 = next(n for n in catalogue.names() if catalogue.describe(n).kube_version == "1.37")
     usual, other = suite_of(
         f"instances: [{of_1_37}, {{name: b, source: {of_1_37}, kubeVersion: '1.36'}}]"
@@ -69,7 +69,7 @@ def test_the_suite_of_the_catalogue_has_every_bundled_instance():
         ),
     ],
 )
-def test_which_files_a_suite_has(made, argument, files, tmp_path, monkeypatch):
+def test_argument_resolves_to_suite_and_best_known_files(made, argument, files, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     if made:
         (tmp_path / made).parent.mkdir()
@@ -97,14 +97,14 @@ WRONG = [
 
 
 @pytest.mark.parametrize("text, words", [row[1:] for row in WRONG], ids=[row[0] for row in WRONG])
-def test_a_bad_suite_is_told_with_file_and_field(text, words):
+def test_invalid_suite_error_names_file_and_field(text, words):
     with pytest.raises(InputError) as error:
         suite_of(text)
     assert str(error.value).startswith("rounds/suite.yaml: ")
     assert words in str(error.value)
 
 
-def test_where_there_is_no_suite_it_is_told_how_to_make_one(tmp_path):
+def test_missing_suite_error_suggests_regress_init(tmp_path):
     with pytest.raises(InputError, match=r"there is no .*suite.yaml; `kubestow regress init "):
         load_suite(str(tmp_path))
 
@@ -145,17 +145,17 @@ KNOWN = st.dictionaries(
 
 @settings(max_examples=15)
 @given(KNOWN)
-def test_what_is_known_is_read_as_it_was_written(tmp_path_factory, known):
+def test_best_known_file_round_trips(tmp_path_factory, known):
     path = tmp_path_factory.getbasetemp() / "best-known.yaml"
     path.write_text(known_text(known))
     assert load_known(str(path)) == known
 
 
-def test_without_a_file_nothing_is_known(tmp_path):
+def test_missing_best_known_file_is_empty(tmp_path):
     assert load_known(str(tmp_path / "best-known.yaml")) == {}
 
 
-def test_a_tier_is_a_line_and_instances_are_sorted():
+def test_best_known_text_has_sorted_instances_and_one_line_per_tier():
     tier = KnownTier(name="scheduled[priority=0]", sense="max", value=2, by="1.0", bound=3, bound_by="2.0")
     greedy = KnownTier(name="fallback", sense="min", value=0, by="1.0")
     item = KnownInstance(input="sha256:00", rules="r", tiers={"optimal": (tier,), "greedy": (greedy,)})
@@ -178,7 +178,7 @@ def test_a_tier_is_a_line_and_instances_are_sorted():
         ("{tier: t, sense: max, value: 1, by: v, bond: 2}", "bond: unknown field"),
     ],
 )
-def test_a_line_that_is_wrong_is_told_with_its_place(tier, words, tmp_path):
+def test_invalid_best_known_tier_error_gives_path(tier, words, tmp_path):
     path = tmp_path / "best-known.yaml"
     path.write_text(f"instances: {{a: {{input: h, rules: r, greedy: [], optimal: [{tier}]}}}}")
     with pytest.raises(InputError) as error:
@@ -186,7 +186,7 @@ def test_a_line_that_is_wrong_is_told_with_its_place(tier, words, tmp_path):
     assert str(error.value).startswith(f"{path}: instances.a.optimal[0].{words}")
 
 
-def test_an_instance_without_one_of_the_schedulers_is_told(tmp_path):
+def test_best_known_entry_without_optimal_raises(tmp_path):
     path = tmp_path / "best-known.yaml"
     path.write_text("instances: {a: {input: h, rules: r, greedy: []}}")
     with pytest.raises(InputError, match=r"instances\.a\.optimal: required"):
@@ -198,7 +198,7 @@ def hash_of(source, folder):
     return load_round(suite, suite.instances[0]).input
 
 
-def test_the_hash_is_of_what_files_hold_and_of_their_names_below_a_folder(tmp_path):
+def test_input_hash_covers_content_and_names_within_folder(tmp_path):
     node = "apiVersion: v1\nkind: Node\nmetadata: {name: n}\nstatus: {allocatable: {cpu: '1'}}\n"
     (tmp_path / "a.yaml").write_text(node)
     (tmp_path / "other.yaml").write_text(node)
@@ -207,8 +207,8 @@ def test_the_hash_is_of_what_files_hold_and_of_their_names_below_a_folder(tmp_pa
     for folder, file in (("one", "a.yaml"), ("two", "b.yaml")):
         (tmp_path / folder).mkdir()
         (tmp_path / folder / file).write_text(node)
-    of = {name: hash_of(name, tmp_path) for name in (
+    hashes = {name: hash_of(name, tmp_path) for name in (
         "a.yaml", "other.yaml", "packed.yaml.gz", "changed.yaml", "one", "two",
     )}  # fmt: skip
-    assert of["a.yaml"] == of["other.yaml"] == of["packed.yaml.gz"]
-    assert len({of["a.yaml"], of["changed.yaml"], of["one"], of["two"]}) == 4
+    assert hashes["a.yaml"] == hashes["other.yaml"] == hashes["packed.yaml.gz"]
+    assert len({hashes["a.yaml"], hashes["changed.yaml"], hashes["one"], hashes["two"]}) == 4

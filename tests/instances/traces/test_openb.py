@@ -1,4 +1,4 @@
-"""The openb trace as a snapshot: two CSV files of our own in its shape, and the real one where it is."""
+"""Loading the openb trace: small CSV files in its format, and the real trace if available."""
 
 from collections import Counter
 
@@ -54,7 +54,7 @@ def test_summed_gpus_are_an_extended_resource():
 
 
 def test_a_pod_that_names_models_goes_only_to_their_nodes():
-    """`whole` may stand on T4 and P100 nodes, `half-b` on T4 only, whatever the others' room."""
+    """`whole` accepts T4 and P100 nodes, and `half-b` only T4 nodes."""
     masks = {
         cluster.pods[cls.pod].pod.name: [cluster.node_names[n] for n in np.flatnonzero(cls.mask)]
         for cluster in [build_cluster(load(gpus="summed"))]
@@ -91,11 +91,11 @@ def test_gpus_are_devices_that_are_shared_by_capacity():
 @pytest.mark.parametrize(
     "qos, expected", [(True, [1000, 0, 0, 1000]), (False, [0, 0, 0, 0])], ids=["on", "off"]
 )
-def test_qos_becomes_a_priority_where_asked_for(qos, expected):
+def test_qos_sets_priority_only_with_option(qos, expected):
     assert [pod.priority for pod in load(qos=qos).pods] == expected
 
 
-def test_the_first_nodes_and_pods_are_taken_and_the_list_is_repeated_where_it_ends():
+def test_counts_take_first_rows_and_repeat_pods():
     snapshot = load(nodes=1, pods=9)
     assert [node.name for node in snapshot.nodes] == ["plain"]
     assert names(snapshot) == [
@@ -107,7 +107,7 @@ def test_the_first_nodes_and_pods_are_taken_and_the_list_is_repeated_where_it_en
     assert names(load(pods=2)) == ["web", "half-a"]
 
 
-def test_a_shuffle_is_the_same_for_the_same_seed_and_comes_before_anything_is_taken():
+def test_shuffle_is_seeded_and_precedes_truncation():
     orders = {tuple(names(load(shuffle=seed))) for seed in range(8)}
     assert len(orders) > 1
     assert all(sorted(order) == sorted(names(load())) for order in orders)
@@ -116,7 +116,7 @@ def test_a_shuffle_is_the_same_for_the_same_seed_and_comes_before_anything_is_ta
     assert {names(load(shuffle=seed, pods=1))[0] for seed in range(20)} == set(names(load()))
 
 
-def test_columns_that_some_lists_lack_may_be_absent(tmp_path):
+def test_optional_columns_may_be_absent(tmp_path):
     pods = tmp_path / "pods.csv"
     pods.write_text("gpu_milli,name,cpu_milli,num_gpu,memory_mib\n1000,p,1000,1,1024\n\n")
     snapshot = load_openb(NODES, pods, OpenbOptions(gpus="summed", qos=True))
@@ -148,7 +148,7 @@ def test_columns_that_some_lists_lack_may_be_absent(tmp_path):
         pytest.param('"a,1,1,0,5', "row 3: is not CSV: unexpected end of data", id="an open quotation"),
     ],
 )
-def test_a_row_that_is_wrong_is_named(row, complaint, tmp_path):
+def test_invalid_pod_row_is_named(row, complaint, tmp_path):
     pods = tmp_path / "pods.csv"
     pods.write_text(f"name,cpu_milli,memory_mib,num_gpu,gpu_milli\nweb,1,1,0,0\n{row}\n")
     with pytest.raises(InputError) as caught:
@@ -169,7 +169,7 @@ def test_a_row_that_is_wrong_is_named(row, complaint, tmp_path):
         ),
     ],
 )
-def test_a_file_that_is_no_list_of_nodes_is_named(nodes, complaint, tmp_path):
+def test_invalid_node_file_is_named(nodes, complaint, tmp_path):
     file = tmp_path / "nodes.csv"
     file.write_bytes(nodes)
     with pytest.raises(InputError) as caught:
@@ -177,7 +177,7 @@ def test_a_file_that_is_no_list_of_nodes_is_named(nodes, complaint, tmp_path):
     assert str(caught.value) == f"{file}: {complaint}"
 
 
-def test_a_qos_class_that_nobody_knows_is_refused(tmp_path):
+def test_unknown_qos_class_raises(tmp_path):
     pods = tmp_path / "pods.csv"
     pods.write_text("name,cpu_milli,memory_mib,num_gpu,gpu_milli,qos\na,1,1,0,0,Best\n")
     with pytest.raises(
@@ -186,7 +186,7 @@ def test_a_qos_class_that_nobody_knows_is_refused(tmp_path):
         load_openb(NODES, pods)
 
 
-def test_more_nodes_than_there_are_cannot_be_taken():
+def test_requesting_too_many_nodes_raises():
     with pytest.raises(InputError, match="has 3 nodes, not the 4 requested"):
         load(nodes=4)
 
@@ -213,7 +213,7 @@ def test_options_are_read(text, expected):
         ("qos=yes", "qos=yes: the value must be true or false"),
     ],
 )
-def test_options_that_are_wrong_are_refused(text, complaint):
+def test_invalid_options_raise(text, complaint):
     with pytest.raises(KubestowError) as caught:
         OpenbOptions.parse(text)
     assert str(caught.value).startswith(f"--format-options: {complaint}")
@@ -228,7 +228,7 @@ def test_options_that_are_wrong_are_refused(text, complaint):
         (["solve", "--format", "openb", str(NODES), "no-such.csv"], "no-such.csv: no such file or folder"),
     ],
 )
-def test_bad_usage_is_2_and_writes_nothing(arguments, words):
+def test_bad_usage_exits_with_2_and_no_output(arguments, words):
     result = CliRunner().invoke(main, arguments)
     assert result.exit_code == 2
     assert words in result.stderr
@@ -245,7 +245,7 @@ def test_the_commands_read_the_trace(command):
 
 @pytest.mark.skipif(not TRACE.is_dir(), reason="the openb trace is not here: docs/openb.md")
 class TestTheTraceItself:
-    def test_shapes(self):
+    def test_full_trace_has_expected_sizes(self):
         snapshot = load_openb(
             TRACE / "openb_node_list_all_node.csv",
             TRACE / "openb_pod_list_default.csv",

@@ -1,4 +1,4 @@
-"""Traces of SimKube in scenarios: what is applied, deleted and run, and what is refused."""
+"""SimKube traces as scenarios: events, pod lifetimes and errors."""
 
 import os
 import sys
@@ -22,26 +22,26 @@ def trace(tmp_path):
     return tmp_path / "shop.sktrace"
 
 
-def test_events_are_at_their_times_from_the_first_one_on(trace):
+def test_event_times_are_relative_to_first_event(trace):
     write_simkube_trace(
         trace, event(0), event(0, DEPLOYMENT, pod("a")), event(90, pod("b"), deleted=[DEPLOYMENT])
     )
-    found = load_sktrace(trace)
-    told = [
-        (item.at // SECOND, [(made.kind, made.key) for made in item.action.objects])
+    loaded = load_sktrace(trace)
+    events = [
+        (item.at // SECOND, [(applied.kind, applied.key) for applied in item.action.objects])
         if isinstance(item.action, Put)
         else (item.at // SECOND, item.action)
-        for item in found.events
+        for item in loaded.events
     ]
-    assert told == [
+    assert events == [
         (0, [("Deployment", "shop/web"), ("Pod", "shop/a")]),
         (90, [("Pod", "shop/b")]),
         (90, Delete("Deployment", "shop/web")),
     ]
 
 
-def test_a_pod_that_finished_runs_as_long_again(trace):
-    lives = {
+def test_finished_pod_keeps_its_duration(trace):
+    lifecycles = {
         ("v1.Pod", "shop/a"): [{"Finished": [START + 5, START + 35]}],
         ("v1.Pod", "shop/b"): [{"Running": START + 5}],
         ("apps/v1.Deployment", "shop/web"): [{"Finished": [START, START + 1]}],
@@ -49,29 +49,29 @@ def test_a_pod_that_finished_runs_as_long_again(trace):
         ("v1.Pod", 7): [{"Finished": [START, START + 1]}],
         ("v1.Pod",): None,
     }
-    write_simkube_trace(trace, event(0, pod("a"), pod("b"), DEPLOYMENT), lifecycles=lives)
+    write_simkube_trace(trace, event(0, pod("a"), pod("b"), DEPLOYMENT), lifecycles=lifecycles)
     [put] = load_sktrace(trace).events
     times = {item.key: item.metadata.annotations.get(RUNS_FOR) for item in put.action.objects}
     assert times == {"shop/a": str(30 * SECOND), "shop/b": None, "shop/web": None}
 
 
-def test_where_a_pod_ran_is_left_out(trace):
+def test_recorded_node_and_phase_are_dropped(trace):
     write_simkube_trace(trace, event(0, {**pod("a", nodeName="gone"), "status": {"phase": "Running"}}))
     [put] = load_sktrace(trace).events
     assert not put.action.objects[0].spec.node_name
     assert put.action.objects[0].status.phase == "Pending"
 
 
-def test_kinds_that_play_no_part_are_noted_and_time_goes_on(trace):
+def test_ignored_kinds_are_noted_and_extend_trace(trace):
     write_simkube_trace(trace, event(0, CRON_JOB), event(60, deleted=[CRON_JOB]))
-    found = load_sktrace(trace)
-    assert found.notes == ("the trace has kinds that play no part: 1 CronJob",)
-    assert (found.events, found.end) == ((), 60 * SECOND)
+    loaded = load_sktrace(trace)
+    assert loaded.notes == ("the trace has kinds that play no part: 1 CronJob",)
+    assert (loaded.events, loaded.end) == ((), 60 * SECOND)
 
 
 def test_a_scenario_runs_a_trace_to_a_minute_after_its_end(trace):
-    lives = {("v1.Pod", "shop/a"): [{"Finished": [START, START + 20]}]}
-    write_simkube_trace(trace, event(0, pod("a")), event(30, DEPLOYMENT, CRON_JOB), lifecycles=lives)
+    lifecycles = {("v1.Pod", "shop/a"): [{"Finished": [START, START + 20]}]}
+    write_simkube_trace(trace, event(0, pod("a")), event(30, DEPLOYMENT, CRON_JOB), lifecycles=lifecycles)
     scenario = trace.with_name("s.yaml")
     cluster = 'cluster: {nodes: [{count: 1, allocatable: {cpu: "2"}}]}'
     scaled = "events: [{at: 40s, scale: Deployment shop/web, replicas: 3}]"
@@ -99,16 +99,16 @@ def test_a_trace_without_any_node_to_run_on_is_refused(trace, cluster):
     assert not load_scenario(scenario).snapshot.nodes
 
 
-def cut(path):
+def write_truncated(path):
     path.write_bytes(write_simkube_trace(path, event(0, DEPLOYMENT)).read_bytes()[:200])
 
 
-def glued(path):
+def write_doubled(path):
     path.write_bytes(write_simkube_trace(path, event(0, DEPLOYMENT)).read_bytes() * 2)
 
 
 EMPTY = pod("a", containers=[])
-CROWD = {**DEPLOYMENT, "spec": {**DEPLOYMENT["spec"], "replicas": 10**6}}
+HUGE_DEPLOYMENT = {**DEPLOYMENT, "spec": {**DEPLOYMENT["spec"], "replicas": 10**6}}
 NO_KEY = b"\x82\xa7version\x02\xa6events\x91\x81\x80\x01"  # {version: 2, events: [{{}: 1}]}
 REFUSED = {
     "another version": (
@@ -141,9 +141,13 @@ REFUSED = {
         "Pod shop/a",
         "spec.containers",
     ),
-    "a crowd": (lambda path: write_simkube_trace(path, event(0, CROWD)), "spec", "the limit is 150000"),
-    "a file that ends too early": (cut, "", "ends too early"),
-    "two traces in one file": (glued, "", "it has trailing data"),
+    "a crowd": (
+        lambda path: write_simkube_trace(path, event(0, HUGE_DEPLOYMENT)),
+        "spec",
+        "the limit is 150000",
+    ),
+    "a file that ends too early": (write_truncated, "", "ends too early"),
+    "two traces in one file": (write_doubled, "", "it has trailing data"),
     "a text": (lambda path: path.write_text("kind: Scenario"), "", "is not MessagePack"),
     "a map as a key": (lambda path: path.write_bytes(NO_KEY), "", "is not MessagePack"),
     "no file": (lambda path: None, "", os.strerror(2)),
@@ -151,17 +155,17 @@ REFUSED = {
 
 
 @pytest.mark.parametrize("make, field, words", REFUSED.values(), ids=REFUSED)
-def test_what_is_no_trace_is_told_in_one_line(make, field, words, trace):
+def test_invalid_trace_gives_one_line_error(make, field, words, trace):
     make(trace)
-    with pytest.raises(InputError) as refused:
+    with pytest.raises(InputError) as error:
         load_sktrace(trace)
-    assert str(refused.value).startswith(str(trace))
-    assert field in str(refused.value)
-    assert words in str(refused.value)
-    assert "\n" not in str(refused.value)
+    assert str(error.value).startswith(str(trace))
+    assert field in str(error.value)
+    assert words in str(error.value)
+    assert "\n" not in str(error.value)
 
 
-def test_the_extra_that_is_missing_is_named(trace, monkeypatch):
+def test_missing_msgpack_error_names_extra(trace, monkeypatch):
     write_simkube_trace(trace, event(0))
     monkeypatch.setitem(sys.modules, "msgpack", None)
     with pytest.raises(KubestowError, match=r"pip install 'kubestow\[traces\]'"):
@@ -175,6 +179,6 @@ def test_a_published_trace_is_read(name, puts, seconds):
     file = PUBLISHED / f"{name}.sktrace"
     if not file.exists():
         pytest.skip(f"there are no traces of SimKube in {PUBLISHED}")
-    found = load_sktrace(file)
-    assert sum(isinstance(item.action, Put) for item in found.events) == puts
-    assert found.end == seconds * SECOND
+    loaded = load_sktrace(file)
+    assert sum(isinstance(item.action, Put) for item in loaded.events) == puts
+    assert loaded.end == seconds * SECOND

@@ -1,4 +1,4 @@
-"""Claims of pods whose node is gone."""
+"""Claims of pods whose node is removed."""
 
 import pytest
 from support.builders.what_if import changed, cluster, meta, node, pod
@@ -8,8 +8,8 @@ ALLOCATION = {"devices": {"results": [{"request": "r", "driver": "d", "pool": "p
 
 def device_claim(name, *users, owner=""):
     metadata = meta(name, owner)
-    for each in metadata["ownerReferences"]:
-        each["uid"] = f"uid-{each['name']}"
+    for reference in metadata["ownerReferences"]:
+        reference["uid"] = f"uid-{reference['name']}"
     return {
         "apiVersion": "resource.k8s.io/v1", "kind": "ResourceClaim", "metadata": metadata,
         "spec": {"devices": {"requests": [{"name": "r", "exactly": {"deviceClassName": "c"}}]}},
@@ -36,21 +36,21 @@ def with_uid(item):
         pytest.param("Job/j", device_claim("c"), ("x", 0), id="and so is one that is idle"),
     ],
 )
-def test_claims_of_devices(owner, claim, left):
+def test_node_removal_releases_resource_claims(owner, claim, left):
     before = cluster(node("n1"), node("n2"), with_uid(pod("p", "n1", owner)), with_uid(pod("q", "n2")), claim)
-    found = changed(before, {"remove": "n1"}).snapshot.resource_claims
+    claims = changed(before, {"remove": "n1"}).snapshot.resource_claims
     if left is None:
-        assert found == ()
+        assert claims == ()
         return
-    [status] = [item.status for item in found]
+    [status] = [item.status for item in claims]
     device = status.allocation and status.allocation.devices.results[0].device
     assert (device, len(status.reserved_for)) == left
 
 
 def volume_claim(name, owner=""):
     metadata = meta(name, owner, annotations={"pv.kubernetes.io/bind-completed": "yes"})
-    for each in metadata["ownerReferences"]:
-        each["uid"] = "uid-p"
+    for reference in metadata["ownerReferences"]:
+        reference["uid"] = "uid-p"
     return {
         "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata,
         "spec": {
@@ -75,8 +75,8 @@ VOLUME = {
         pytest.param("Job/j", volume_claim("data"), ["pv"], 1, id="any other keeps its volume"),
     ],
 )
-def test_claims_of_volumes(owner, claim, claims, volumes):
+def test_node_removal_deletes_only_ephemeral_volumes(owner, claim, claims, volumes):
     before = cluster(node("n1"), node("n2"), with_uid(pod("p", "n1", owner)), claim, VOLUME)
-    found = changed(before, {"remove": "n1"}).snapshot
-    assert [item.spec.volume_name for item in found.persistent_volume_claims] == claims
-    assert len(found.persistent_volumes) == volumes
+    after = changed(before, {"remove": "n1"}).snapshot
+    assert [item.spec.volume_name for item in after.persistent_volume_claims] == claims
+    assert len(after.persistent_volumes) == volumes

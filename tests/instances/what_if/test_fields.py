@@ -1,4 +1,4 @@
-"""Objects with other fields, and names of objects."""
+"""Setting and patching fields, and resolving object references."""
 
 from dataclasses import replace
 
@@ -22,7 +22,7 @@ CLUSTER = cluster(
 
 
 def test_a_field_of_every_object_of_a_round_can_be_set():
-    """Quantities below one and others that are no whole numbers stay what they are."""
+    """Fractional quantities must survive the edit."""
     snapshot = load_snapshot(catalogue.path("what-if-web"))
     for kind, item in (
         ("node", snapshot.nodes[0]),
@@ -48,12 +48,12 @@ def test_a_field_of_every_object_of_a_round_can_be_set():
         ("a[0][12]", ["a", 0, 12]),
     ],
 )
-def test_paths(text, path):
+def test_field_path_is_parsed(text, path):
     assert path_of(text) == path
 
 
 @pytest.mark.parametrize("text", ["", ".", "a.", ".a", "a..b", "a[", "a[x]", "[0]", "a[0]b"])
-def test_what_is_no_path(text):
+def test_invalid_field_path_raises(text):
     with pytest.raises(KubestowError):
         path_of(text)
 
@@ -111,14 +111,14 @@ def set_to(target, field, value):
         ),
     ],
 )  # fmt: skip
-def test_what_changes(change, found):
+def test_set_and_patch_change_field(change, found):
     after = changed(CLUSTER, change)
     assert found(after.snapshot)
     assert after.snapshot != CLUSTER
     assert not after.notes
 
 
-def test_all_else_stays():
+def test_other_fields_are_unchanged():
     after = changed(CLUSTER, set_to("pod/p", "spec.priority", 5)).snapshot
     assert replace(after, pods=CLUSTER.pods) == CLUSTER
     spec = after.pods[0].spec
@@ -138,7 +138,7 @@ def test_all_else_stays():
         ),
     ],
 )
-def test_notes(change, note):
+def test_ineffective_change_adds_note(change, note):
     assert changed(CLUSTER, change).notes == (note,)
 
 
@@ -160,17 +160,17 @@ def test_notes(change, note):
         ({"profile": {"kind": "KubeSchedulerConfiguration", "profiles": 3}}, "profiles: must be a list"),
     ],
 )
-def test_what_is_refused(change, words):
-    with pytest.raises(KubestowError) as told:
+def test_invalid_change_raises(change, words):
+    with pytest.raises(KubestowError) as error:
         changed(CLUSTER, change)
-    assert words in str(told.value)
+    assert words in str(error.value)
 
 
 def elsewhere(item, namespace):
     return {**item, "metadata": {**item["metadata"], "namespace": namespace}}
 
 
-def test_of_several_namespaces_the_default_one_is_meant_and_without_it_none():
+def test_ambiguous_name_resolves_to_default_namespace_or_raises():
     two = [elsewhere(pod("p"), "a"), elsewhere(pod("p"), "b")]
     with pytest.raises(KubestowError, match="'pod/p' is ambiguous: Pod a/p or Pod b/p"):
         changed(cluster(*two), set_to("pod/p", "spec.priority", 1))

@@ -1,4 +1,4 @@
-"""Nodes that go, come and are cordoned."""
+"""Removing, adding and cordoning nodes."""
 
 import pytest
 from support.builders.what_if import changed, cluster, node, pod, workload
@@ -47,48 +47,48 @@ ON_N1 = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms":
     ],
 )
 @pytest.mark.parametrize("change", [{"remove": "n1"}, {"zoneDown": "a"}], ids=["removed", "zone down"])
-def test_what_becomes_of_a_pod_whose_node_is_gone(change, item, fate):
-    found = changed(cluster(node("n1"), node("n2", "b"), STAYS, item), change)
-    assert [each.name for each in found.snapshot.nodes] == ["n2"]
-    assert found.lost_nodes == ("n1",)
-    assert found.recreated == ({"shop/p": "n1"} if fate == "made again" else {})
-    assert found.lost == (("shop/p",) if fate == "lost" else ())
-    assert found.removed == (("shop/p",) if fate == "removed" else ())
-    left = {each.name: each for each in found.snapshot.pods}
-    assert ("p" in left) == (fate in ("made again", "stays"))
-    assert left["far"].spec.node_name == "n2"
+def test_pod_on_removed_node_is_recreated_lost_or_removed(change, item, fate):
+    after = changed(cluster(node("n1"), node("n2", "b"), STAYS, item), change)
+    assert [each.name for each in after.snapshot.nodes] == ["n2"]
+    assert after.lost_nodes == ("n1",)
+    assert after.recreated == ({"shop/p": "n1"} if fate == "made again" else {})
+    assert after.lost == (("shop/p",) if fate == "lost" else ())
+    assert after.removed == (("shop/p",) if fate == "removed" else ())
+    remaining = {each.name: each for each in after.snapshot.pods}
+    assert ("p" in remaining) == (fate in ("made again", "stays"))
+    assert remaining["far"].spec.node_name == "n2"
 
 
-def test_a_pod_that_is_made_again_is_pending_since_now_and_otherwise_the_same():
+def test_recreated_pod_is_pending_and_otherwise_unchanged():
     before = cluster(node("n1"), pod("p", "n1", "ReplicaSet/web", created="2026-01-01T00:00:00Z"), STAYS)
-    [again] = [each for each in changed(before, {"remove": "n1"}).snapshot.pods if each.name == "p"]
-    was = before.pods[0]
-    assert (again.spec.node_name, again.status.phase) == (None, "Pending")
-    assert again.metadata.creation_timestamp == before.now
-    assert again.spec == was.spec.model_copy(update={"node_name": None})
-    assert again.metadata.labels == was.metadata.labels
+    [recreated] = [each for each in changed(before, {"remove": "n1"}).snapshot.pods if each.name == "p"]
+    original = before.pods[0]
+    assert (recreated.spec.node_name, recreated.status.phase) == (None, "Pending")
+    assert recreated.metadata.creation_timestamp == before.now
+    assert recreated.spec == original.spec.model_copy(update={"node_name": None})
+    assert recreated.metadata.labels == original.metadata.labels
 
 
-def test_a_nomination_to_a_node_that_is_gone_is_forgotten():
-    waits = pod("p")
-    waits["status"]["nominatedNodeName"] = "n1"
-    found = changed(cluster(node("n1"), node("n2"), waits), {"remove": "n1"})
-    assert found.snapshot.pods[0].status.nominated_node_name is None
+def test_nomination_to_removed_node_is_cleared():
+    nominated = pod("p")
+    nominated["status"]["nominatedNodeName"] = "n1"
+    after = changed(cluster(node("n1"), node("n2"), nominated), {"remove": "n1"})
+    assert after.snapshot.pods[0].status.nominated_node_name is None
 
 
-def test_a_zone_may_be_another_label():
+def test_zone_down_accepts_custom_label_key():
     before = cluster(node("n1"), node("n2"))
-    found = changed(before, {"zoneDown": "n2", "key": "kubernetes.io/hostname"})
-    assert [each.name for each in found.snapshot.nodes] == ["n1"]
+    after = changed(before, {"zoneDown": "n2", "key": "kubernetes.io/hostname"})
+    assert [each.name for each in after.snapshot.nodes] == ["n1"]
 
 
-def test_a_cordon_and_its_end():
+def test_cordon_and_uncordon_change_only_nodes():
     taint = {"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}
     before = cluster(node("n1"), node("n2", unschedulable=True, taints=[taint]), pod("p", "n1"))
-    found = changed(before, {"cordon": "n1"}, {"uncordon": "n2"})
-    assert [each.spec.unschedulable for each in found.snapshot.nodes] == [True, False]
-    assert found.snapshot.nodes[1].spec.taints == ()
-    assert found.snapshot.pods == before.pods
+    after = changed(before, {"cordon": "n1"}, {"uncordon": "n2"})
+    assert [each.spec.unschedulable for each in after.snapshot.nodes] == [True, False]
+    assert after.snapshot.nodes[1].spec.taints == ()
+    assert after.snapshot.pods == before.pods
 
 
 # -- nodes that come ------------------------------------------------------------
@@ -106,18 +106,18 @@ LIMITS = {
 
 
 @pytest.mark.parametrize("source", ["like:n1", "n1"], ids=["a node of the input", "a node group"])
-def test_a_copy_has_all_but_pods_and_what_passes(source):
+def test_node_copy_omits_pods_and_transient_state(source):
     taints = [
         {"key": "team", "value": "x", "effect": "NoSchedule"},
         {"key": "node.kubernetes.io/not-ready", "effect": "NoExecute"},
     ]
     template = [node("n1", unschedulable=True, taints=taints), SLICE, LIMITS]
     if source == "n1":
-        found = changed(cluster(node("n0")), {"addNodes": source, "count": 2}, groups=template)
+        after = changed(cluster(node("n0")), {"addNodes": source, "count": 2}, groups=template)
     else:
-        found = changed(cluster(*template, pod("p", "n1")), {"addNodes": source, "count": 2})
-    assert found.new_nodes == ("n1-new-1", "n1-new-2")
-    first = found.snapshot.nodes[-2]
+        after = changed(cluster(*template, pod("p", "n1")), {"addNodes": source, "count": 2})
+    assert after.new_nodes == ("n1-new-1", "n1-new-2")
+    first = after.snapshot.nodes[-2]
     assert first.metadata.labels == {
         "kubernetes.io/hostname": "n1-new-1",
         "kubernetes.io/os": "linux",
@@ -129,26 +129,26 @@ def test_a_copy_has_all_but_pods_and_what_passes(source):
     assert [taint.key for taint in first.spec.taints] == ["team"]
     assert not first.spec.unschedulable
     assert first.status.allocatable["cpu"] == 4
-    assert not [each for each in found.snapshot.pods if each.spec.node_name == first.name]
-    slices = found.snapshot.resource_slices[-2:]
+    assert not [each for each in after.snapshot.pods if each.spec.node_name == first.name]
+    slices = after.snapshot.resource_slices[-2:]
     assert [(each.spec.node_name, each.spec.pool.name) for each in slices] == [
         ("n1-new-1", "n1-new-1"),
         ("n1-new-2", "n1-new-2"),
     ]
-    assert [each.name for each in found.snapshot.csi_nodes[-2:]] == ["n1-new-1", "n1-new-2"]
+    assert [each.name for each in after.snapshot.csi_nodes[-2:]] == ["n1-new-1", "n1-new-2"]
 
 
-def test_a_copy_may_be_of_a_node_that_is_gone():
-    found = changed(cluster(node("n1"), SLICE), {"remove": "n1"}, {"addNodes": "like:n1"})
-    assert [each.name for each in found.snapshot.nodes] == ["n1-new-1"]
-    assert [each.spec.node_name for each in found.snapshot.resource_slices] == ["n1-new-1"]
+def test_removed_node_can_be_copied():
+    after = changed(cluster(node("n1"), SLICE), {"remove": "n1"}, {"addNodes": "like:n1"})
+    assert [each.name for each in after.snapshot.nodes] == ["n1-new-1"]
+    assert [each.spec.node_name for each in after.snapshot.resource_slices] == ["n1-new-1"]
 
 
-def test_a_new_name_is_a_free_one():
-    found = changed(
+def test_new_nodes_get_unused_names():
+    after = changed(
         cluster(node("n1"), node("n1-new-1")), {"addNodes": "like:n1"}, {"addNodes": "like:n1", "count": 2}
     )
-    assert found.new_nodes == ("n1-new-2", "n1-new-3", "n1-new-4")
+    assert after.new_nodes == ("n1-new-2", "n1-new-3", "n1-new-4")
 
 
 @pytest.mark.parametrize(
@@ -162,7 +162,7 @@ def test_a_new_name_is_a_free_one():
         ({"addNodes": "like:n1", "count": 0}, "cannot add 0 nodes"),
     ],
 )
-def test_what_cannot_be_done_is_told(change, words):
-    with pytest.raises(KubestowError) as told:
+def test_invalid_node_change_raises(change, words):
+    with pytest.raises(KubestowError) as error:
         changed(cluster(node("n1"), node("n2", "b"), workload("DaemonSet", "agent")), change)
-    assert words in str(told.value)
+    assert words in str(error.value)

@@ -1,4 +1,4 @@
-"""Pods that are gone at once."""
+"""Deleting pods."""
 
 import pytest
 from support.builders.what_if import changed, cluster, node, pod
@@ -22,17 +22,17 @@ from kubestow.models.errors import KubestowError
         ),
     ],
 )
-def test_what_becomes_of_a_pod_that_is_deleted(item, fate):
-    found = changed(cluster(node("n1"), item), {"delete": "pod/shop/p"})
+def test_deleted_pod_is_recreated_lost_or_removed(item, fate):
+    after = changed(cluster(node("n1"), item), {"delete": "pod/shop/p"})
     fates = {
-        "lost": "shop/p" in found.lost,
-        "removed": "shop/p" in found.removed,
-        "made again": "shop/p" in found.recreated,
+        "lost": "shop/p" in after.lost,
+        "removed": "shop/p" in after.removed,
+        "made again": "shop/p" in after.recreated,
     }
     assert [name for name, holds in fates.items() if holds] == [fate]
-    assert [each.spec.node_name for each in found.snapshot.pods] == ([None] if fate == "made again" else [])
+    assert [each.spec.node_name for each in after.snapshot.pods] == ([None] if fate == "made again" else [])
 
 
-def test_a_pod_that_is_not_there_is_told():
+def test_deleting_unknown_pod_raises():
     with pytest.raises(KubestowError, match="there is no Pod shop/p in the input"):
         changed(cluster(node("n1")), {"delete": "pod/shop/p"})

@@ -1,4 +1,4 @@
-"""Changes as options and as files: each option says what a file says, and what is written is read again."""
+"""Changes given as options or in files are equivalent and round-trip."""
 
 import pytest
 from support.paths import ROOT
@@ -27,7 +27,7 @@ OPTIONS = (
 )
 
 
-def spelled(**given):
+def from_options(**given):
     return changes_of({name: given.get(name.replace("-", "_"), ()) for name in OPTIONS})
 
 
@@ -53,8 +53,8 @@ def spelled(**given):
         ("set", "pod/p:spec.x=a=b", SetField("pod/p", "spec.x", "a=b")),
     ],
 )
-def test_an_option_is_a_change(option, text, change):
-    assert spelled(**{option: [text]}).changes == (change,)
+def test_option_parses_to_change(option, text, change):
+    assert from_options(**{option: [text]}).changes == (change,)
 
 
 @pytest.mark.parametrize(
@@ -66,25 +66,27 @@ def test_an_option_is_a_change(option, text, change):
         ("set", "pod/p"), ("set", "pod/p:spec.x"), ("set", "pod/p:=1"), ("set", "pod/p:a={"),
     ],
 )  # fmt: skip
-def test_what_is_misspelled_names_its_option(option, text):
-    with pytest.raises(KubestowError) as told:
-        spelled(**{option: [text]})
-    assert str(told.value).startswith(f"--{option.replace('_', '-')}: ")
+def test_malformed_option_error_names_option(option, text):
+    with pytest.raises(KubestowError) as error:
+        from_options(**{option: [text]})
+    assert str(error.value).startswith(f"--{option.replace('_', '-')}: ")
 
 
-def test_nothing_is_no_scenario_and_groups_alone_are_a_mistake(tmp_path):
-    assert spelled() is None
+def test_no_options_give_none_and_node_groups_alone_raise(tmp_path):
+    assert from_options() is None
     file = tmp_path / "groups.yaml"
     file.write_text("apiVersion: v1\nkind: Node\nmetadata: {name: big}\n")
     with pytest.raises(KubestowError, match="--node-groups requires --add-nodes"):
-        spelled(node_groups=[str(file)])
-    [group] = spelled(node_groups=[str(file)], add_nodes=["big=1"]).node_groups
+        from_options(node_groups=[str(file)])
+    [group] = from_options(node_groups=[str(file)], add_nodes=["big=1"]).node_groups
     assert group["metadata"] == {"name": "big"}
 
 
-def test_options_are_made_in_one_order():
-    found = spelled(add_nodes=["g=1"], remove=["n"], zone_down=["z"], scale=["a/b=1"], set=["a/b:c=1"])
-    assert [type(change) for change in found.changes] == [
+def test_options_apply_in_fixed_order():
+    change_set = from_options(
+        add_nodes=["g=1"], remove=["n"], zone_down=["z"], scale=["a/b=1"], set=["a/b:c=1"]
+    )
+    assert [type(change) for change in change_set.changes] == [
         SetField,
         ScaleWorkload,
         ZoneDown,
@@ -93,7 +95,7 @@ def test_options_are_made_in_one_order():
     ]
 
 
-EVERY = ChangeSet(
+ALL_CHANGES = ChangeSet(
     name="all",
     title="Everything at once",
     node_groups=({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "big"}},),
@@ -114,23 +116,23 @@ EVERY = ChangeSet(
 )
 
 
-def test_what_is_written_is_read_again(tmp_path):
+def test_change_set_round_trips_through_yaml(tmp_path):
     file = tmp_path / "kept.yaml"
-    file.write_text(as_yaml(EVERY.document()))
-    assert load_changes(file) == EVERY
+    file.write_text(as_yaml(ALL_CHANGES.document()))
+    assert load_changes(file) == ALL_CHANGES
 
 
-def test_a_file_without_a_name_is_called_as_the_file(tmp_path):
+def test_unnamed_change_set_takes_file_name(tmp_path):
     file = tmp_path / "zone-a.yaml"
     file.write_text("changes: [{zoneDown: a}]")
     assert load_changes(file) == ChangeSet(name="zone-a", changes=(ZoneDown("a"),))
 
 
-def test_the_file_of_the_page_can_be_read():
+def test_documented_example_file_parses():
     page = (ROOT / "docs" / "what-if.md").read_text(encoding="utf-8")
     text = page.partition("```yaml\n")[2].partition("```")[0]
-    found = read_changes("page.yaml", single_document("page.yaml", text.encode(), "changes"))
-    assert [next(iter(change.document())) for change in found.changes] == [
+    change_set = read_changes("page.yaml", single_document("page.yaml", text.encode(), "changes"))
+    assert [next(iter(change.document())) for change in change_set.changes] == [
         "zoneDown",
         "addNodes",
         "scale",
@@ -153,7 +155,7 @@ def test_the_file_of_the_page_can_be_read():
         ({"nodeGroups": ["big"], "changes": [{"remove": "a"}]}, "nodeGroups[0]: is not a Kubernetes object"),
     ],
 )
-def test_a_file_that_is_wrong_is_told_in_a_line(document, words):
-    with pytest.raises(KubestowError) as told:
+def test_invalid_change_file_raises(document, words):
+    with pytest.raises(KubestowError) as error:
         read_changes("f.yaml", document)
-    assert words in str(told.value)
+    assert words in str(error.value)

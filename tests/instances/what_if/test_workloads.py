@@ -1,4 +1,4 @@
-"""Workloads with another number of copies."""
+"""Scaling workloads."""
 
 import pytest
 from support.builders.what_if import changed, cluster, node, pod, priority_class, workload
@@ -61,35 +61,35 @@ def names(keys):
         ),
     ],
 )  # fmt: skip
-def test_copies_are_made_and_removed(objects, scale, replicas, made, gone):
+def test_scaling_creates_and_removes_pods(objects, scale, replicas, made, gone):
     before = cluster(*NODES, *objects)
-    found = changed(before, {"scale": scale, "replicas": replicas})
-    assert names(found.new_pods) == made
-    assert names(found.removed) == gone
-    there = {item.name for item in found.snapshot.pods}
-    assert there == ({item.name for item in before.pods} | made) - gone
+    after = changed(before, {"scale": scale, "replicas": replicas})
+    assert names(after.new_pods) == made
+    assert names(after.removed) == gone
+    remaining = {item.name for item in after.snapshot.pods}
+    assert remaining == ({item.name for item in before.pods} | made) - gone
 
 
-def test_a_new_copy_is_the_template_s_admitted_and_pending_since_now():
+def test_new_replica_is_admitted_and_pending():
     template = {"priorityClassName": "high"}
     web = workload("Deployment", "web", cpu="2", template=template, replicas=0)
     before = cluster(*NODES, priority_class("high", 7), web, *THREE)
-    found = changed(before, {"scale": "deploy/web", "replicas": 4})
-    [made] = [item for item in found.snapshot.pods if item.key in found.new_pods]
-    assert (made.spec.priority, made.spec.node_name, made.status.phase) == (7, None, "Pending")
-    assert made.spec.containers[0].resources.requests["cpu"] == 2
-    assert made.metadata.creation_timestamp == before.now
-    assert made.metadata.labels["app"] == "web"
+    after = changed(before, {"scale": "deploy/web", "replicas": 4})
+    [created] = [item for item in after.snapshot.pods if item.key in after.new_pods]
+    assert (created.spec.priority, created.spec.node_name, created.status.phase) == (7, None, "Pending")
+    assert created.spec.containers[0].resources.requests["cpu"] == 2
+    assert created.metadata.creation_timestamp == before.now
+    assert created.metadata.labels["app"] == "web"
 
 
-def test_a_copy_that_came_and_went_is_told_as_neither_new_nor_lost():
-    found = changed(
+def test_scaling_up_and_back_reports_no_missing_pod_as_new():
+    after = changed(
         cluster(*NODES, *DEPLOYMENT, *THREE),
         {"scale": "deploy/web", "replicas": 5},
         {"scale": "deploy/web", "replicas": 3},
     )
-    assert len(found.snapshot.pods) == 3
-    assert not set(found.new_pods) - {item.key for item in found.snapshot.pods}
+    assert len(after.snapshot.pods) == 3
+    assert not set(after.new_pods) - {item.key for item in after.snapshot.pods}
 
 
 @pytest.mark.parametrize(
@@ -102,7 +102,7 @@ def test_a_copy_that_came_and_went_is_told_as_neither_new_nor_lost():
         ("web", 1, "'web' is not an object reference"),
     ],
 )
-def test_what_cannot_be_scaled_is_told(scale, replicas, words):
-    with pytest.raises(KubestowError) as told:
+def test_invalid_scale_raises(scale, replicas, words):
+    with pytest.raises(KubestowError) as error:
         changed(cluster(*NODES, *DEPLOYMENT, *THREE), {"scale": scale, "replicas": replicas})
-    assert words in str(told.value)
+    assert words in str(error.value)
