@@ -95,7 +95,7 @@ __all__ = [
     "why",
 ]
 
-_HOMES = {
+_EXPORTS = {
     "api.advice": ("Advice",),
     "api.builders.nodes": ("node",),
     "api.builders.pods": ("pod",),
@@ -129,10 +129,10 @@ def __getattr__(name: str) -> Any:
     """Import a public name on first use."""
     from importlib import import_module
 
-    for home, names in _HOMES.items():
+    for module, names in _EXPORTS.items():
         if name in names:
-            found = globals()[name] = getattr(import_module(f".{home}", __name__), name)
-            return found
+            value = globals()[name] = getattr(import_module(f".{module}", __name__), name)
+            return value
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 

@@ -82,10 +82,14 @@ class Advice(Result, Generic[Document]):
         elif isinstance(answer, Provision):
             yield from (group.model_dump(exclude={"nodes"}) for group in answer.purchase.bought)
         elif isinstance(answer, SuggestDocument):
-            for found in answer.answers:
-                for number, suggestion in enumerate(found.suggestions):
-                    about = {"subject": found.subject, "suggestion": number, "cheapest": suggestion.cheapest}
-                    yield from ({**about, **step.model_dump()} for step in suggestion.steps)
+            for subject_answer in answer.answers:
+                for number, suggestion in enumerate(subject_answer.suggestions):
+                    fields = {
+                        "subject": subject_answer.subject,
+                        "suggestion": number,
+                        "cheapest": suggestion.cheapest,
+                    }
+                    yield from ({**fields, **step.model_dump()} for step in suggestion.steps)
         else:
             for scenario in answer.scenarios:
                 yield from ({"scenario": scenario.name, **pod.model_dump()} for pod in scenario.pods)

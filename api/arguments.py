@@ -8,15 +8,15 @@ from numbers import Integral
 from ..models.errors import KubestowError
 
 
-def integer(name: str, value: object, least: int) -> None:
+def integer(name: str, value: object, minimum: int) -> None:
     """Require an integer that is not below a minimum.
 
     Raises
     ------
     KubestowError
     """
-    if isinstance(value, bool) or not isinstance(value, Integral) or value < least:
-        raise KubestowError(f"{name}: must be an integer, {least} or more, not {value!r}")
+    if isinstance(value, bool) or not isinstance(value, Integral) or value < minimum:
+        raise KubestowError(f"{name}: must be an integer, {minimum} or more, not {value!r}")
 
 
 def text(name: str, value: object) -> None:
@@ -41,12 +41,12 @@ def listed(name: str, value: object) -> None:
         raise KubestowError(f"{name}: must be a list, not {value!r}")
 
 
-def one_of(name: str, value: object, known: Sequence[str]) -> None:
+def one_of(name: str, value: object, allowed: Sequence[str]) -> None:
     """Require one of the known values.
 
     Raises
     ------
     KubestowError
     """
-    if value not in known:
-        raise KubestowError(f"{name}: must be one of {', '.join(known)}, not {value!r}")
+    if value not in allowed:
+        raise KubestowError(f"{name}: must be one of {', '.join(allowed)}, not {value!r}")

@@ -14,7 +14,7 @@ from ..solver.failures import collected
 from .advice import Advice
 from .arguments import integer, listed, one_of, text
 from .clusters import Instance, cluster_from
-from .notes import conditions_in, noted
+from .notes import conditions_in, with_notes_and_conditions
 from .observer import hooks, observer
 from .search import Search, search_options, searching
 
@@ -73,7 +73,7 @@ def suggest(
         text("name", name)
     listed("node_groups", node_groups)
     groups = [[item] if isinstance(item, dict) else load_templates(str(item)) for item in node_groups]
-    wanted = SuggestOptions(
+    request = SuggestOptions(
         alternatives=alternatives,
         others_may_wait=others_may_wait,
         costs=load_costs(str(costs)) if isinstance(costs, str | Path) else costs or StepCosts(),
@@ -81,12 +81,12 @@ def suggest(
     )
     names = None if name is None else [name]
     options, cluster = search_options(search), cluster_from(instance)
-    found = find(cluster.snapshot, names, wanted, options, apply_changes, progress, **hooks(progress))
+    answer = find(cluster.snapshot, names, request, options, apply_changes, progress, **hooks(progress))
     return Advice(
-        noted(
-            found,
+        with_notes_and_conditions(
+            answer,
             (*cluster.notes, *unapplied_pools(cluster.snapshot)),
-            conditions_in(found, cluster.snapshot),
+            conditions_in(answer, cluster.snapshot),
         )
     )
 
@@ -123,9 +123,9 @@ def what_if(
 
     options, cluster = search_options(search), cluster_from(instance)
     scenarios = [apply_changes(cluster.snapshot, read(item)) for item in changes]
-    found = solve_all(cluster.snapshot, scenarios, options, progress, begin=begin, **hooks(progress))
+    answer = solve_all(cluster.snapshot, scenarios, options, progress, begin=begin, **hooks(progress))
     return Advice(
-        noted(found, (*cluster.notes, *unapplied_pools(cluster.snapshot))),
+        with_notes_and_conditions(answer, (*cluster.notes, *unapplied_pools(cluster.snapshot))),
         tuple(scenario.snapshot for scenario in scenarios),
     )
 
@@ -178,13 +178,15 @@ def drain(
         labels = parse_selector(selector) if isinstance(selector, str) else selector
     except ValueError as error:
         raise KubestowError(f"selector: {error}") from None
-    every = nodes is None and labels is None
+    all_nodes = nodes is None and labels is None
     options, cluster = search_options(search), cluster_from(instance)
-    wanted = DrainOptions(rolling=rolling, leave_unmovable=leave_unmovable, moves=moves or MoveOptions())
-    chosen = chosen_nodes(cluster.snapshot, dict.fromkeys(nodes or ()), labels, every=every)
-    found = find_order(cluster.snapshot, chosen, wanted, options, progress, **hooks(progress))
+    request = DrainOptions(rolling=rolling, leave_unmovable=leave_unmovable, moves=moves or MoveOptions())
+    selected = chosen_nodes(cluster.snapshot, dict.fromkeys(nodes or ()), labels, every=all_nodes)
+    answer = find_order(cluster.snapshot, selected, request, options, progress, **hooks(progress))
     return Advice(
-        noted(with_execution(found, cluster.snapshot), cluster.notes, conditions_in(found, cluster.snapshot))
+        with_notes_and_conditions(
+            with_execution(answer, cluster.snapshot), cluster.notes, conditions_in(answer, cluster.snapshot)
+        )
     )
 
 
@@ -233,9 +235,11 @@ def rebalance(
         goal=goal, most=max_moves, memory=bool(least), price=price, options=moves or MoveOptions()
     )
     options, cluster = search_options(search), cluster_from(instance)
-    found = search_moves(cluster.snapshot, request, options, progress, frontier=frontier, **hooks(progress))
+    answer = search_moves(cluster.snapshot, request, options, progress, frontier=frontier, **hooks(progress))
     return Advice(
-        noted(with_execution(found, cluster.snapshot), cluster.notes, conditions_in(found, cluster.snapshot))
+        with_notes_and_conditions(
+            with_execution(answer, cluster.snapshot), cluster.notes, conditions_in(answer, cluster.snapshot)
+        )
     )
 
 
@@ -273,7 +277,7 @@ def provision(
         raise KubestowError(f"max_price: {error}") from None
     options, cluster = search_options(search), cluster_from(instance)
     catalogue, snapshot, notes = _offers(catalogue, cluster.snapshot)
-    found = cheapest(
+    answer = cheapest(
         snapshot,
         catalogue,
         apply_changes,
@@ -284,7 +288,7 @@ def provision(
         group_label=group_label,
         **hooks(progress),
     )
-    return Advice(noted(found, (*cluster.notes, *notes)))
+    return Advice(with_notes_and_conditions(answer, (*cluster.notes, *notes)))
 
 
 @collected()
@@ -319,14 +323,14 @@ def consolidate(
     text("group_label", group_label)
     options, cluster = search_options(search), cluster_from(instance)
     catalogue, snapshot, notes = _offers(catalogue, cluster.snapshot, moving=True)
-    found = cheapest_left(
+    answer = cheapest_left(
         snapshot, catalogue, apply_changes, moves, group_label, options, begin=begin, **hooks(progress)
     )
     return Advice(
-        noted(
-            with_execution(found, cluster.snapshot),
+        with_notes_and_conditions(
+            with_execution(answer, cluster.snapshot),
             (*cluster.notes, *notes),
-            conditions_in(found, cluster.snapshot),
+            conditions_in(answer, cluster.snapshot),
         )
     )
 
@@ -339,9 +343,11 @@ def _offers(
     from ..instances.node_groups.node_pools import with_node_pools, with_pools_of
     from ..instances.node_groups.windows import linux_by_default
 
-    given = catalogue or existing_shapes(snapshot)
-    offers, notes = with_node_pools(given, snapshot)
-    offers, snapshot, os_notes = linux_by_default(offers, with_pools_of(given, snapshot), moving=moving)
+    base_catalogue = catalogue or existing_shapes(snapshot)
+    offers, notes = with_node_pools(base_catalogue, snapshot)
+    offers, snapshot, os_notes = linux_by_default(
+        offers, with_pools_of(base_catalogue, snapshot), moving=moving
+    )
     return offers, snapshot, [*notes, *os_notes]
 
 

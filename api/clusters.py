@@ -151,7 +151,7 @@ def load(
     )
     if path != str(source):  # a bundled instance comes from no cluster
         version = version or snapshot.kube_version
-    return _loaded(replace(snapshot, name=str(source)), version, scheduler_profiles)
+    return _finish_loading(replace(snapshot, name=str(source)), version, scheduler_profiles)
 
 
 def live(
@@ -199,7 +199,7 @@ def live(
         feature_gates=FeatureGates.parse(feature_gates),
         listener=watch,
     )
-    return _loaded(snapshot, version, scheduler_profiles)
+    return _finish_loading(snapshot, version, scheduler_profiles)
 
 
 def openb(
@@ -228,7 +228,9 @@ def with_release(snapshot: Snapshot, version: KubeVersion | None) -> Snapshot:
     return replace(snapshot, release_note=snapshot.release_note or DEFAULT_RELEASE_NOTE)
 
 
-def _loaded(snapshot: Snapshot, version: KubeVersion | None, profiles: Mapping[str, str] | None) -> Cluster:
+def _finish_loading(
+    snapshot: Snapshot, version: KubeVersion | None, profiles: Mapping[str, str] | None
+) -> Cluster:
     from ..instances.profiles import with_profiles
 
     snapshot = with_release(with_profiles(snapshot, profiles or {}), version)
@@ -302,8 +304,8 @@ def generate(
     version = release(kube_version)
     integer("seed", seed, 0)
     text("family", family)
-    made = snapshot_of(registry.generate(family, seed, **knobs), name=f"{family}-{seed}")
-    return Cluster(replace(made, kube_version=version))
+    snapshot = snapshot_of(registry.generate(family, seed, **knobs), name=f"{family}-{seed}")
+    return Cluster(replace(snapshot, kube_version=version))
 
 
 def release(version: str, argument: str = "kube_version") -> KubeVersion:

@@ -31,7 +31,7 @@ class Monitor:
         """Read and solve one round; return whether an interrupt ended it early."""
         from ..planners.comparison.round_measures import measured
 
-        self.metrics.begun()
+        self.metrics.record_start()
         start = time.monotonic()
         measures = measured(self._load().snapshot, self._options)
         self.metrics.solved(measures, time.monotonic() - start, time.time())

@@ -17,8 +17,10 @@ if TYPE_CHECKING:
 D = TypeVar("D", bound=DocumentModel)
 
 
-def noted(document: D, notes: Iterable[str], conditions: Iterable[VerdictCondition] = ()) -> D:
-    """Return a document with the given notes and conditions, its own and those of every plan in it."""
+def with_notes_and_conditions(
+    document: D, notes: Iterable[str], conditions: Iterable[VerdictCondition] = ()
+) -> D:
+    """Merge notes and conditions into a document, together with those of every plan in it."""
     plans = [part for part in _parts(document) if isinstance(part, Plan)]
     merged = dict.fromkeys(
         (*notes, *document.notes, *(n for plan in plans for n in plan.notes), *collected_notes())
@@ -30,7 +32,7 @@ def noted(document: D, notes: Iterable[str], conditions: Iterable[VerdictConditi
     return document.model_copy(update={"notes": tuple(merged), "conditions": joined})
 
 
-def noted_dict(
+def dict_with_notes(
     document: Mapping[str, Any], notes: Iterable[str], conditions: Iterable[VerdictCondition] = ()
 ) -> dict[str, Any]:
     """Add the input's notes, conditions and the format version to a document that has no model."""

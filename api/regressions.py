@@ -11,7 +11,7 @@ from ..planners.comparison.compare import regressions
 from ..reports.files.document import comparison_in, read_comparison
 
 
-def regressions_since(earlier: object, now: Comparison) -> list[str]:
+def regressions_since(earlier: object, current: Comparison) -> list[str]:
     """Return a line for each scheduler that is worse than in an earlier comparison, or in a file of one."""
     name = "the result"
     if isinstance(earlier, str | Path):
@@ -20,9 +20,9 @@ def regressions_since(earlier: object, now: Comparison) -> list[str]:
         earlier = comparison_in("earlier", earlier)
     if not isinstance(earlier, Comparison):
         raise KubestowError("earlier: must be a result of compare, its document, or a file of it")
-    if problem := mismatch(earlier, now.optimal.instance, now.optimal.weight_by):
+    if problem := mismatch(earlier, current.optimal.instance, current.optimal.weight_by):
         raise KubestowError(f"earlier: {name} {problem}")
-    return regressions(earlier, now)
+    return regressions(earlier, current)
 
 
 def mismatch(earlier: Comparison, instance: str, weight_by: str, option: str = "weight_by") -> str | None:

@@ -14,7 +14,15 @@ from ..models.errors import KubestowError
 from ..models.eviction_limits import EvictionLimits
 from ..models.kubernetes.kube_version import KubeVersion
 from ..models.results.study import Study
-from ..reports.html.reading import INSTALL, WANTED, Document, Planned, Rounds, Simulated, read_document
+from ..reports.html.reading import (
+    EXPECTED_DOCUMENT,
+    INSTALL,
+    Document,
+    Planned,
+    Rounds,
+    Simulated,
+    read_document,
+)
 from ..reports.html.timeline import timelines
 from ..reports.html.whys import read_whys
 from ..reports.plots.figures import draw
@@ -38,7 +46,7 @@ if TYPE_CHECKING:
 
 def read_result(path: str) -> Document | Planned:
     """Read the JSON or YAML output of a command."""
-    return read_document(*load_document(path, WANTED, "one document"))
+    return read_document(*load_document(path, EXPECTED_DOCUMENT, "one document"))
 
 
 class Report:
@@ -55,9 +63,11 @@ class Report:
         self._result, self._snapshot = result, snapshot
         self._solved = self._timelines = None
         if isinstance(result, Rounds):
-            self._solved = None if snapshot is None else _replayed(result, snapshot, watch)
-            wanted = "an answer of explain --why -o json"
-            self._proven = read_whys([load_document(why, wanted, "one document") for why in whys], result)
+            self._solved = None if snapshot is None else _replay_plans(result, snapshot, watch)
+            expected = "an answer of explain --why -o json"
+            self._why_headlines = read_whys(
+                [load_document(why, expected, "one document") for why in whys], result
+            )
         elif isinstance(result, Simulated) and log is not None:
             self._timelines = timelines(result, *read_file(log, "one log"))
 
@@ -75,14 +85,14 @@ class Report:
             case Study():
                 return study_page(result)
             case Rounds():
-                return round_page(result, self._solved, topology_key, self._proven)
+                return round_page(result, self._solved, topology_key, self._why_headlines)
             case Simulated():
                 return simulation_page(result, self._timelines)
             case _:
                 return changes_page(result, self._snapshot)
 
 
-def _replayed(rounds: Rounds, snapshot: Snapshot, watch: ProgressListener) -> dict[str, SolvedRound]:
+def _replay_plans(rounds: Rounds, snapshot: Snapshot, watch: ProgressListener) -> dict[str, SolvedRound]:
     first = next(iter(rounds.plans.values()))
     snapshot = replace(snapshot, limits=EvictionLimits.of(first), weight_by=first.weight_by)
     shared, solved = None if rounds.upgrade else build_cluster(snapshot, watch), {}

@@ -11,7 +11,7 @@ import orjson
 from ..models.plan_model import DocumentModel, VerdictCondition, versioned
 from ..reports.terminal.view import EVERYTHING, View
 from .frames import Frame, frame
-from .notes import noted
+from .notes import with_notes_and_conditions
 from .shown import Shown
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ class Result(Shown):
 
     @property
     def conditions(self) -> tuple[VerdictCondition, ...]:
-        """What is not modelled and could change the verdict on some pods; empty if the answer is firm."""
+        """Unmodelled features that could change the verdict on some pods; empty if there are none."""
         document = self._document
         if isinstance(document, DocumentModel):
             return document.conditions
@@ -130,11 +130,11 @@ class Solution(Result):
             {"pod": pod, "node": node, "nominated": pod in nominated, "message": None}
             for pod, node in self.placed.items()
         ]
-        waiting = [
+        unscheduled = [
             {"pod": item.pod, "node": None, "nominated": False, "message": item.message}
             for item in self.plan.unschedulable
         ]
-        return frame([*placed, *waiting])
+        return frame([*placed, *unscheduled])
 
     def to_manifest(self) -> str:
         """Return the API requests that apply the plan, as YAML (docs/apply.md).
@@ -167,18 +167,18 @@ class Compared(Result):
     @property
     def optimal(self) -> Solution:
         """The optimal scheduler's solution."""
-        return Solution(noted(self.comparison.optimal, self.notes))
+        return Solution(with_notes_and_conditions(self.comparison.optimal, self.notes))
 
     @property
     def greedy(self) -> Solution:
         """The greedy baseline's solution."""
-        return Solution(noted(self.comparison.greedy, self.notes))
+        return Solution(with_notes_and_conditions(self.comparison.greedy, self.notes))
 
     @property
     def given(self) -> Solution | None:
         """The plan of `placements`, or today's placement with `reschedule`."""
         plan = self.comparison.given
-        return None if plan is None else Solution(noted(plan, self.notes))
+        return None if plan is None else Solution(with_notes_and_conditions(plan, self.notes))
 
     @property
     def first_difference(self) -> str | None:
@@ -313,7 +313,7 @@ class Simulated(Result):
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each scheduler's run."""
         runs: Mapping[str, Mapping[str, Any]] = self.document["runs"]
-        return frame({"scheduler": name, **_flat(run)} for name, run in runs.items())
+        return frame({"scheduler": name, **_flatten(run)} for name, run in runs.items())
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -338,8 +338,8 @@ class Studied(Result):
         """Return a data frame with a row for each tier of each instance, or for its error."""
         rows: list[dict[str, Any]] = []
         for item in self.study.instances:
-            about = item.model_dump(exclude={"tiers"})
-            rows += [{**about, **tier.model_dump()} for tier in item.tiers] or [about]
+            instance_fields = item.model_dump(exclude={"tiers"})
+            rows += [{**instance_fields, **tier.model_dump()} for tier in item.tiers] or [instance_fields]
         return frame(rows)
 
 
@@ -445,9 +445,9 @@ class Checked(Result):
         return frame(self.document["claims"])
 
 
-def _flat(document: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
+def _flatten(document: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
     """Return the numbers of a document by their paths, such as `pods.created`."""
     flat: dict[str, Any] = {}
     for name, value in document.items():
-        flat |= _flat(value, f"{prefix}{name}.") if isinstance(value, dict) else {prefix + name: value}
+        flat |= _flatten(value, f"{prefix}{name}.") if isinstance(value, dict) else {prefix + name: value}
     return flat

@@ -20,7 +20,7 @@ from .arguments import integer, text
 from .builders.pods import PodBuilder
 from .checks import stored
 from .clusters import Cluster, Instance, cluster_from, release, weighted
-from .notes import conditions_on, noted, noted_dict
+from .notes import conditions_on, dict_with_notes, with_notes_and_conditions
 from .observer import hooks, observer
 from .results import Answer, Compared, Fitted, Pending, Solution, Traced, Upgraded
 from .search import Search, search_options, searching
@@ -110,7 +110,7 @@ def greedy(
     from ..solver.api import solve_greedy_round
 
     options, cluster = search_options({"prefer": prefer}), weighted(cluster_from(instance), weight_by)
-    solved = solve_greedy_round(_limited(cluster, limits), options.prefer, **hooks(progress))
+    solved = solve_greedy_round(_with_limits(cluster, limits), options.prefer, **hooks(progress))
     return _solution(cluster, solved, topology)
 
 
@@ -122,10 +122,10 @@ def _solution(cluster: Cluster, solved: SolvedRound, key: bool | str) -> Solutio
     domains = topology(solved, None if key is True else key) if key else None
     plan = with_preconditions(solved.plan, cluster.snapshot)
     plan = plan.model_copy(update={"pending_causes": pending_causes(solved)})
-    return Solution(noted(plan, (*cluster.notes, *cascade_notes(solved))), domains)
+    return Solution(with_notes_and_conditions(plan, (*cluster.notes, *cascade_notes(solved))), domains)
 
 
-def _limited(cluster: Cluster, limits: EvictionLimits | None) -> Snapshot:
+def _with_limits(cluster: Cluster, limits: EvictionLimits | None) -> Snapshot:
     if limits is None:
         return cluster.snapshot
     return replace(cluster.snapshot, limits=search_options({"limits": limits}).limits)
@@ -184,7 +184,7 @@ def compare(
     if sum((against is not None, placements is not None, bool(reschedule))) > 1:
         raise KubestowError("against, placements and reschedule cannot be combined; choose one")
     if reschedule:
-        found = hindsight(
+        comparison = hindsight(
             cluster.snapshot,
             _selection(reschedule),
             moves or MoveOptions(),
@@ -192,10 +192,10 @@ def compare(
             progress,
             **hooks(progress),
         )
-        return Compared(noted(found, cluster.notes))
+        return Compared(with_notes_and_conditions(comparison, cluster.notes))
     if against is None:
-        given = None if placements is None else _given(cluster.snapshot, placements)
-        found = compare_both(
+        given = None if placements is None else _read_placements(cluster.snapshot, placements)
+        comparison = compare_both(
             cluster.snapshot,
             options,
             progress,
@@ -206,16 +206,17 @@ def compare(
             **hooks(progress),
         )
         plans = {
-            key: with_preconditions(getattr(found, key), cluster.snapshot) for key in ("optimal", "greedy")
+            key: with_preconditions(getattr(comparison, key), cluster.snapshot)
+            for key in ("optimal", "greedy")
         }
-        return Compared(noted(found.model_copy(update=plans), cluster.notes))
+        return Compared(with_notes_and_conditions(comparison.model_copy(update=plans), cluster.notes))
     version = release(against, "against")
     if without_evictions:
         raise KubestowError("against: cannot be combined with without_evictions")
     if version == cluster.snapshot.kube_version:
         raise KubestowError(f"against: must differ from the cluster's release, {version}")
-    changes = upgrade(_limited(cluster, search.get("limits")), version, observer(progress).watch)
-    return Upgraded(noted(changes, cluster.notes, conditions_on(cluster.snapshot)))
+    changes = upgrade(_with_limits(cluster, search.get("limits")), version, observer(progress).watch)
+    return Upgraded(with_notes_and_conditions(changes, cluster.notes, conditions_on(cluster.snapshot)))
 
 
 def _selection(reschedule: bool | str | Callable[[Pod], bool]) -> Callable[[Pod], bool]:
@@ -228,7 +229,7 @@ def _selection(reschedule: bool | str | Callable[[Pod], bool]) -> Callable[[Pod]
     return lambda pod: selector.matches(pod.namespace, pod.metadata.labels)
 
 
-def _given(snapshot: Snapshot, placements: object) -> Placements | Plan:
+def _read_placements(snapshot: Snapshot, placements: object) -> Placements | Plan:
     from ..instances.inputs.placements import named_placements, observed_placements, parse_placements
     from ..instances.parsing.files import read_files
 
@@ -250,7 +251,7 @@ def trace(instance: Instance, *, progress: ProgressCallback | None = None) -> Tr
 
     cluster = cluster_from(instance)
     document = trace_round(cluster.snapshot, observer(progress).watch)
-    return Traced(noted_dict(document, cluster.notes, conditions_on(cluster.snapshot)), cluster.name)
+    return Traced(dict_with_notes(document, cluster.notes, conditions_on(cluster.snapshot)), cluster.name)
 
 
 @collected()
@@ -276,10 +277,10 @@ def why(
         The maximum number of minimal sets of blocking rules to find.
     """
     from ..planners.diagnosis.why.question import why as ask
-    from ..reports.diagnosis.why import place_found
+    from ..reports.diagnosis.why import describe_placement
 
-    def placeable(found: dict[str, Any]) -> None:
-        observer(progress).announce(f"{place_found(found)}; computing the cost to other pods")
+    def placeable(partial_answer: dict[str, Any]) -> None:
+        observer(progress).announce(f"{describe_placement(partial_answer)}; computing the cost to other pods")
 
     text("name", name)
     integer("cores", cores, 1)
@@ -289,7 +290,7 @@ def why(
     )
     placed = None if document["answer"] == "open" else document["answer"] != "impossible"
     conditions = conditions_on(cluster.snapshot, set(document["pods"]), placed=placed)
-    return Answer(noted_dict(document, cluster.notes, conditions))
+    return Answer(dict_with_notes(document, cluster.notes, conditions))
 
 
 @collected()
@@ -315,13 +316,13 @@ def explain(
 
     text("pod", pod)
     cluster = cluster_from(instance)
-    snapshot = _limited(cluster, limits)
+    snapshot = _with_limits(cluster, limits)
     document = explain_pod(snapshot, pod_key(cluster, pod), alone=alone, watch=observer(progress).watch)
     if document["node"] is None:
         missing = missing_kinds_for_pod(snapshot, document["pod"])
         document["causes"] = [{"kind": "missingKind", "text": line} for line in missing] + document["causes"]
     conditions = conditions_on(snapshot, {document["pod"]}, placed=document["node"] is not None)
-    return Answer(noted_dict(document, cluster.notes, conditions))
+    return Answer(dict_with_notes(document, cluster.notes, conditions))
 
 
 @collected()
@@ -336,7 +337,7 @@ def pending(
     search.setdefault("time_limit", _PENDING_SECONDS)
     options, cluster = search_options(search), cluster_from(instance)
     summary = pending_summary(cluster.snapshot, options, progress, observer(progress).watch)
-    return Pending(noted(summary, cluster.notes))
+    return Pending(with_notes_and_conditions(summary, cluster.notes))
 
 
 def pod_key(cluster: Cluster, pod: str, namespace: str | None = None) -> str:
@@ -383,20 +384,20 @@ def fit(
     options, cluster = search_options(search), cluster_from(instance)
     snapshot = cluster.snapshot
     if isinstance(pod, Path) or (isinstance(pod, str) and _names_file(pod, snapshot)):
-        copied = load_template(Path(pod), snapshot)
+        template = load_template(Path(pod), snapshot)
     elif isinstance(pod, str):
-        copied = template_of(snapshot, pod)
+        template = template_of(snapshot, pod)
     elif isinstance(pod, PodBuilder):
-        copied = Template(
+        template = Template(
             PodFactory(snapshot).mutated(stored(pod.build(), PriorityClasses(snapshot.priority_classes)))
         )
     else:
         raise KubestowError(f"{pod!r} is not a pod; pass a builder, a pod name or a Path")
-    wanted = FitOptions(most=most, evict=evict, ignore_pending=ignore_pending)
-    found = fit_copies(snapshot, copied, wanted, options, progress, **hooks(progress))
-    profiled = replace(snapshot, configuration=copied.configuration or snapshot.configuration)
-    conditions = conditions_of(profiled, ((member, None) for member in copied.members or (copied.pod,)))
-    return Fitted(noted(found, (*cluster.notes, *copied.notes), conditions))
+    request = FitOptions(most=most, evict=evict, ignore_pending=ignore_pending)
+    answer = fit_copies(snapshot, template, request, options, progress, **hooks(progress))
+    profiled = replace(snapshot, configuration=template.configuration or snapshot.configuration)
+    conditions = conditions_of(profiled, ((member, None) for member in template.members or (template.pod,)))
+    return Fitted(with_notes_and_conditions(answer, (*cluster.notes, *template.notes), conditions))
 
 
 def _names_file(name: str, snapshot: Snapshot) -> bool:

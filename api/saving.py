@@ -13,7 +13,7 @@ from ..instances.live.cluster import Target, connected
 from ..instances.live.fetch import ClusterReader
 from ..instances.parsing.raw_objects import raw_objects
 from ..models.progress import ProgressListener
-from ..reports.files.manifests import form_of, prepare_folder, write_manifests
+from ..reports.files.manifests import format_of, prepare_folder, write_manifests
 from ..reports.files.snapshot_file import snapshot_file
 
 
@@ -30,43 +30,45 @@ def save_snapshot(
     source: str | Target, output: str, namespace: str, watch: ProgressListener, *, anonymise: bool
 ) -> Saved:
     """Write the scheduling state of a live cluster or an instance, without secrets."""
-    fetch, anonymiser = None, Anonymiser()
+    reader, anonymiser = None, Anonymiser()
     with ExitStack() as stack:
         if isinstance(source, Target):
             kinds = source.workload_kinds()
-            fetch = ClusterReader(
+            reader = ClusterReader(
                 stack.enter_context(connected(source)).client, namespace, watch, kinds=kinds
             )
-            objects = without_secrets(fetch.objects())
+            objects = without_secrets(reader.objects())
         else:
             objects = without_secrets(raw_objects(catalogue.locate(source), watch))
         items = anonymous(objects, anonymiser, watch) if anonymise else objects
-        written = stack.enter_context(snapshot_file(output))
+        writer = stack.enter_context(snapshot_file(output))
         for item in items:
-            written.add(item)
+            writer.add(item)
     notes = anonymiser.notes if anonymise else ()
-    if fetch is None:
-        return Saved(written.number, notes)
-    return Saved(written.number, (*notes, *fetch.notes), fetch.unserved, fetch.forbidden)
+    if reader is None:
+        return Saved(writer.number, notes)
+    return Saved(writer.number, (*notes, *reader.notes), reader.unserved, reader.forbidden)
 
 
 def save_generated(
     family: str,
     seeds: int | range,
-    knobs: Mapping[str, Any],
+    parameters: Mapping[str, Any],
     output: str,
-    form: str | None,
+    file_format: str | None,
     watch: ProgressListener,
     *,
     force: bool,
 ) -> list[Path]:
     """Write one instance to a file, or a range of seeds to a folder; return the folder's new files."""
     if isinstance(seeds, int):
-        write_manifests(generate(family, seeds, **knobs), output, form or form_of(output), watch)
+        write_manifests(
+            generate(family, seeds, **parameters), output, file_format or format_of(output), watch
+        )
         return []
-    files = [Path(output, f"{family}-{seed}.{form or 'yaml'}") for seed in seeds]
+    files = [Path(output, f"{family}-{seed}.{file_format or 'yaml'}") for seed in seeds]
     prepare_folder(Path(output), [file.name for file in files], force)
     for number, file in enumerate(files):
         watch("writing: files", number, len(files))
-        write_manifests(generate(family, seeds[number], **knobs), str(file), form or "yaml")
+        write_manifests(generate(family, seeds[number], **parameters), str(file), file_format or "yaml")
     return files

@@ -50,12 +50,14 @@ TYPES: Final[Mapping[str, tuple[tuple[type, ...], str]]] = {
 def searching(function: F) -> F:
     """List the `Search` keywords, with types and defaults, in a function's run-time signature."""
     signature, defaults = inspect.signature(function), SolveOptions()
-    *own, rest = signature.parameters.values()
+    *named_parameters, var_keywords = signature.parameters.values()
     keywords = (
-        inspect.Parameter(name, rest.KEYWORD_ONLY, default=getattr(defaults, name), annotation=kind)
+        inspect.Parameter(name, var_keywords.KEYWORD_ONLY, default=getattr(defaults, name), annotation=kind)
         for name, kind in get_type_hints(Search).items()
     )
-    vars(function)["__signature__"] = signature.replace(parameters=[*own, *keywords, rest])
+    vars(function)["__signature__"] = signature.replace(
+        parameters=[*named_parameters, *keywords, var_keywords]
+    )
     return function
 
 

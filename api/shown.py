@@ -29,9 +29,9 @@ class Shown(ABC):
         from rich.console import Group
         from rich.text import Text
 
-        from ..reports.terminal.text import shown
+        from ..reports.terminal.text import escape_unprintable
 
-        return Group(self.report(), *(Text(f"note: {shown(note)}") for note in self.notes))
+        return Group(self.report(), *(Text(f"note: {escape_unprintable(note)}") for note in self.notes))
 
     def __str__(self) -> str:
         """Return the report as plain text."""

@@ -27,7 +27,7 @@ from ..simulation.summary import document_of
 from ..solver.failures import collected
 from .arguments import one_of, text
 from .clusters import release, with_release
-from .notes import conditions_on, noted_dict
+from .notes import conditions_on, dict_with_notes
 from .results import Simulated
 
 
@@ -72,15 +72,17 @@ def simulate(
         scenario = read_scenario(str(scenario), kube_version, feature_gates, target)
     elif live:
         raise KubestowError("live: requires a scenario's file or name, not a loaded Scenario")
-    chosen = ("greedy", "optimal") if scheduler == "both" else (scheduler,)
+    schedulers = ("greedy", "optimal") if scheduler == "both" else (scheduler,)
     with ExitStack() as stack:
         events, samples = (
             None if path is None else stack.enter_context(output_file(str(path))) for path in (log, metrics)
         )
-        runs = {name: _run(scenario, name, events, len(chosen) > 1, show_progress) for name in chosen}
+        runs = {name: _run(scenario, name, events, len(schedulers) > 1, show_progress) for name in schedulers}
         if samples is not None:
             samples.write(prometheus.prometheus(runs))
-    return Simulated(noted_dict(document_of(scenario, runs), scenario.snapshot.notes, _conditions(scenario)))
+    return Simulated(
+        dict_with_notes(document_of(scenario, runs), scenario.snapshot.notes, _conditions(scenario))
+    )
 
 
 def read_scenario(
@@ -107,11 +109,11 @@ def _notes_of(scenario: Scenario) -> list[str]:
     """Return the notes about a scenario's cluster; objects that events add later are not missing."""
     snapshot = scenario.snapshot
     puts = (event.action for event in scenario.events if isinstance(event.action, Put))
-    coming = {item.kind for put in puts for item in put.objects}
-    without = {*coming, *OWNERS, "Workload"}  # a v1alpha1 group without one is refused anyway
-    if coming & {"Workload", "Job"} or snapshot.workloads or snapshot.jobs:
-        without |= {"PodGroup", "CompositePodGroup"}  # controllers may create them during the run
-    missing = [*missing_kinds(snapshot, without), *missing_owners(snapshot, coming)]
+    later_kinds = {item.kind for put in puts for item in put.objects}
+    ignored_kinds = {*later_kinds, *OWNERS, "Workload"}  # a v1alpha1 group without one is refused anyway
+    if later_kinds & {"Workload", "Job"} or snapshot.workloads or snapshot.jobs:
+        ignored_kinds |= {"PodGroup", "CompositePodGroup"}  # controllers may create them during the run
+    missing = [*missing_kinds(snapshot, ignored_kinds), *missing_owners(snapshot, later_kinds)]
     return [*snapshot.notes, *missing, *filter(None, [snapshot.release_note])]
 
 

@@ -10,7 +10,7 @@ from ..models.errors import KubestowError
 from ..models.results.study_run import StudySession
 from .arguments import listed
 from .clusters import Cluster, cluster_from, weighted
-from .notes import noted
+from .notes import with_notes_and_conditions
 from .results import Studied, StudiedFolder
 from .search import Search, search_options, searching
 
@@ -60,10 +60,10 @@ class Study:
         """Summarise the instance count and the options."""
         from ..reports.terminal.text import count
 
-        chosen = self.options
+        options = self.options
         return (
-            f"Study of {count(len(self.instances), 'instance')}: {chosen.time_limit:g} s each, "
-            f"{count(chosen.workers, 'worker')}, seed {chosen.seed}, prefer {chosen.prefer}"
+            f"Study of {count(len(self.instances), 'instance')}: {options.time_limit:g} s each, "
+            f"{count(options.workers, 'worker')}, seed {options.seed}, prefer {options.prefer}"
         )
 
     def run(self, watch: Callable[[StudiedInstance], None] = lambda row: None) -> Studied:
@@ -110,14 +110,14 @@ def run_study(
 
     clusters = [row for row in rows if isinstance(row, Cluster)]
     notes = [f"{row.name}: {note.removeprefix(f'{row.name}: ')}" for row in clusters for note in row.notes]
-    found = study(
+    document = study(
         [row.snapshot if isinstance(row, Cluster) else row for row in rows],
         options,
         watch,
         interrupted,
         scheduler,
     )
-    return Studied(noted(found, notes))
+    return Studied(with_notes_and_conditions(document, notes))
 
 
 def is_study_file(path: str) -> bool:
@@ -128,12 +128,18 @@ def is_study_file(path: str) -> bool:
 
 
 def run_into(
-    file: str, folder: str, options: SolveOptions, interrupted: Callable[[], bool], *, quiet: bool, **how: Any
+    file: str,
+    folder: str,
+    options: SolveOptions,
+    interrupted: Callable[[], bool],
+    *,
+    quiet: bool,
+    **storage_options: Any,
 ) -> StudySession:
-    """Run a study file into a folder; `how` are the keywords of `studies.session.run_study`."""
+    """Run a study file into a folder; `storage_options` are passed to `studies.session.run_study`."""
     from ..reports.studies.progress import StudyProgress
     from ..studies import pace, session
 
     with nullcontext(pace.Pace()) if quiet else StudyProgress(sys.stderr) as listener:
-        done = session.run_study(file, folder, options, listener, interrupted, **how)
+        done = session.run_study(file, folder, options, listener, interrupted, **storage_options)
     return StudySession(folder=folder, **done._asdict())

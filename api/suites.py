@@ -22,7 +22,13 @@ from ..solver.options import SolveOptions
 from ..studies.external import ExternalScheduler
 from ..studies.regress.rounds import SolvedSuite, best_known, judge_suite, solve_suite
 from ..studies.regress.scheduler import earlier_scheduler, entry_of, scheduler_in
-from ..studies.regress.timing import Installed, in_turns, other_kubestow, schedulers_in_turns, this_kubestow
+from ..studies.regress.timing import (
+    Installed,
+    other_kubestow,
+    this_kubestow,
+    time_installations,
+    time_schedulers,
+)
 from ..studies.rows import versions
 from .observer import SILENT, Observer
 
@@ -76,27 +82,29 @@ class JudgedSuite:
 def first_run(
     name: str,
     instances: Sequence[str],
-    choices: Mapping[str, Any],
+    cli_options: Mapping[str, Any],
     scheduler: ExternalScheduler | None = None,
     progress: Observer = SILENT,
 ) -> JudgedSuite:
-    """Solve a new suite without writing it; `choices` are the options of `regress init`."""
-    work_limit = choices.get("work_limit")
-    limit = {"timeLimit": choices["time_limit"]} if work_limit is None else {"workLimit": work_limit}
-    effort = {**limit, "workers": choices["workers"], "seed": choices["seed"]}
-    gates = FeatureGates.parse(choices["feature_gates"])
-    file, known, document = new_suite(name, instances, choices["kube_version"], gates.off, effort, gates.on)
+    """Solve a new suite without writing it; `cli_options` are the options of `regress init`."""
+    work_limit = cli_options.get("work_limit")
+    limit = {"timeLimit": cli_options["time_limit"]} if work_limit is None else {"workLimit": work_limit}
+    effort = {**limit, "workers": cli_options["workers"], "seed": cli_options["seed"]}
+    gates = FeatureGates.parse(cli_options["feature_gates"])
+    file, known, document = new_suite(
+        name, instances, cli_options["kube_version"], gates.off, effort, gates.on
+    )
     suite = read_suite(str(file), str(known), document)
     rounds = load_rounds(suite, progress)
-    if unread := next((each.error for each in rounds if each.error), None):
-        raise KubestowError(unread)
+    if load_error := next((each.error for each in rounds if each.error), None):
+        raise KubestowError(load_error)
     judged = solved_suite(name, suite, rounds, {}, whole=True, scheduler=scheduler, progress=progress)
     return replace(judged, document=document)
 
 
 def judged_suite(
     argument: str,
-    choices: Mapping[str, Any],
+    cli_options: Mapping[str, Any],
     scheduler: ExternalScheduler | None = None,
     progress: Observer = SILENT,
 ) -> JudgedSuite:
@@ -104,8 +112,12 @@ def judged_suite(
 
     A `scheduler` replaces the suite's own.
     """
-    against, against_scheduler, only = choices["against"], choices.get("against_scheduler"), choices["only"]
-    if against is None and against_scheduler is None and choices["max_ratio"] is not None:
+    against, against_scheduler, only = (
+        cli_options["against"],
+        cli_options.get("against_scheduler"),
+        cli_options["only"],
+    )
+    if against is None and against_scheduler is None and cli_options["max_ratio"] is not None:
         raise KubestowError("--max-ratio requires --against-scheduler or --against-install")
     if against is not None and against_scheduler is not None:
         raise KubestowError("--against-scheduler and --against-install time different programs; choose one")
@@ -116,7 +128,7 @@ def judged_suite(
         raise KubestowError(f"--only: {suite.file} has no instance '{unknown[0]}'")
     if only:
         suite = replace(suite, instances=tuple(each for each in suite.instances if each.name in only))
-    scheduler = scheduler or scheduler_in(suite, choices.get("timeout_override"))
+    scheduler = scheduler or scheduler_in(suite, cli_options.get("timeout_override"))
     other: Installed | ExternalScheduler | None = None
     if against is not None:
         other = other_kubestow(against)
@@ -128,12 +140,12 @@ def judged_suite(
     )
     if other is None or judged.regression.interrupted:
         return judged
-    more: dict[str, Any]
+    updates: dict[str, Any]
     try:
-        more = {"timing": _timed(judged, other, choices, progress)}
+        updates = {"timing": _time_rounds(judged, other, cli_options, progress)}
     except KeyboardInterrupt:
-        more = {"interrupted": True}
-    return replace(judged, regression=judged.regression.model_copy(update=more))
+        updates = {"interrupted": True}
+    return replace(judged, regression=judged.regression.model_copy(update=updates))
 
 
 def load_rounds(suite: Suite, progress: Observer = SILENT) -> list[SuiteRound]:
@@ -167,7 +179,7 @@ def solved_suite(
         )
 
     solved = solve_suite(rounds, options, announce_row, scheduler)
-    judgements = judge_suite(solved, known, _VERSION, whole=whole)
+    judgements = judge_suite(solved, known, _VERSION, complete_suite=whole)
     result = Regression(suite=name, version=_VERSION, instances=judgements, interrupted=solved.interrupted)
     return JudgedSuite(suite, known, solved, result, scheduler=scheduler)
 
@@ -179,29 +191,40 @@ def known_after(judged: JudgedSuite, *, accept_worse: bool) -> dict[str, KnownIn
     )
 
 
-def _timed(
-    judged: JudgedSuite, other: Installed | ExternalScheduler, choices: Mapping[str, Any], progress: Observer
+def _time_rounds(
+    judged: JudgedSuite,
+    other: Installed | ExternalScheduler,
+    cli_options: Mapping[str, Any],
+    progress: Observer,
 ) -> Timing:
     """Time the rounds that were solved."""
 
     def announce_row(row: TimedInstance) -> None:
         progress.announce(f"timed {row.instance}: {row.error or f'{row.ratio} times'}")
 
-    settings = {"repeats": choices["repeats"], "max_ratio": choices["max_ratio"], "watch": announce_row}
+    settings = {
+        "repeats": cli_options["repeats"],
+        "max_ratio": cli_options["max_ratio"],
+        "watch": announce_row,
+    }
     suite, solved = judged.suite, judged.solved
     if isinstance(other, Installed):
-        calls = {each.name: _call(suite, each) for each in suite.instances if each.name in solved.found}
-        return in_turns(this_kubestow(_VERSION), other, calls, **settings)
+        calls = {
+            each.name: _solve_arguments(suite, each)
+            for each in suite.instances
+            if each.name in solved.results
+        }
+        return time_installations(this_kubestow(_VERSION), other, calls, **settings)
     assert judged.scheduler is not None
     snapshots = {each.name: each.snapshot for each in solved.rounds if each.snapshot is not None}
-    return schedulers_in_turns(judged.scheduler, other, snapshots, **settings)
+    return time_schedulers(judged.scheduler, other, snapshots, **settings)
 
 
-def _call(suite: Suite, instance: SuiteInstance) -> list[str]:
+def _solve_arguments(suite: Suite, instance: SuiteInstance) -> list[str]:
     """Return the arguments of `kubestow` that solve a round, with one thread as in the suite itself."""
     effort = {"time-limit": suite.time_limit, "workers": 1, "seed": suite.seed, "prefer": suite.prefer}
     rules = {"kube-version": instance.kube_version.value, "feature-gates": instance.gates}
     if instance.detect_release:
         del rules["kube-version"]
-    message = [f"--{name}={value}" for name, value in {**effort, **rules}.items()]
-    return ["solve", instance.source, "-o", "json", *message]
+    flags = [f"--{name}={value}" for name, value in {**effort, **rules}.items()]
+    return ["solve", instance.source, "-o", "json", *flags]

@@ -11,7 +11,7 @@ from ..models.plan_model import check_version
 from ..planners.check.documents import check_document, instance_of
 from ..reports.files.document import read_document
 from .clusters import QUOTAS_IGNORED, Instance, cluster_from
-from .notes import noted_dict
+from .notes import dict_with_notes
 from .results import Checked, Result
 
 if TYPE_CHECKING:
@@ -63,5 +63,5 @@ def check(
     except KubestowError as error:
         raise InputError(name, "", "", str(error)) from None
     holds = all(item.holds is not False for item in findings)
-    found = {"instance": cluster.name, "holds": holds, "claims": [item.document() for item in findings]}
-    return Checked(noted_dict(found, cluster.notes))
+    summary = {"instance": cluster.name, "holds": holds, "claims": [item.document() for item in findings]}
+    return Checked(dict_with_notes(summary, cluster.notes))

@@ -1,7 +1,6 @@
-"""What is measured, and how it gets into docs/benchmarks.md: `python -m benchmarks --help`.
+"""The benchmarks that generate docs/benchmarks.md: `python -m benchmarks --help`.
 
-A benchmark is a file of this folder that registers one `BenchSpec` or more when it is imported; nothing else
-has to be told about it.
+To add a benchmark, create a module in this folder that registers a `BenchSpec` on import.
 """
 
 import importlib
@@ -13,7 +12,7 @@ __all__ = ["SPECS", "BenchSpec", "Column", "load_all", "register"]
 
 
 def load_all() -> dict[str, BenchSpec]:
-    """Import every file of the folder and return all that is registered, by name."""
+    """Import every module in this folder and return the registered benchmarks by name."""
     for module in pkgutil.iter_modules(__path__):
         if module.name != "__main__":
             importlib.import_module(f"{__name__}.{module.name}")

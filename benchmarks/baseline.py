@@ -22,8 +22,8 @@ from kubestow.models.snapshot import Snapshot
 from .registry import BenchSpec, Column, register
 from .runner import resident_mb
 
-EVERY = 20
-"""Every so many pods a full pass over filters and scorers is timed, on the state of that moment."""
+SAMPLE_INTERVAL = 20
+"""An uncached pass over all filters and scorers is timed for one pod in this many."""
 
 
 def load(objects: Sequence[generated.Manifest]) -> Snapshot:
@@ -36,33 +36,33 @@ def load(objects: Sequence[generated.Manifest]) -> Snapshot:
 
 def one_pass(cluster: Cluster) -> float:
     """Return how many seconds the cycles take, each pod tried once."""
-    state, ledger = State.initial(cluster, nominations=True), PdbTracker(cluster)
-    begin = process_time()
+    state, pdb_tracker = State.initial(cluster, nominations=True), PdbTracker(cluster)
+    start = process_time()
     for i in cluster.pending:
-        apply(state, schedule_one(framework_for(cluster, i), state, i, ledger), ledger)
-    return process_time() - begin
+        apply(state, schedule_one(framework_for(cluster, i), state, i, pdb_tracker), pdb_tracker)
+    return process_time() - start
 
 
 def full_passes(cluster: Cluster) -> float:
-    """Return how many seconds one pod takes where every filter and scorer looks at every node again."""
-    state, ledger = State.initial(cluster, nominations=True), PdbTracker(cluster)
+    """Return the mean seconds per pod if every filter and scorer evaluates every node without caching."""
+    state, pdb_tracker = State.initial(cluster, nominations=True), PdbTracker(cluster)
     seconds, timed = 0.0, 0
-    for turn, i in enumerate(cluster.pending):
+    for position, i in enumerate(cluster.pending):
         framework = framework_for(cluster, i)
-        if turn % EVERY == 0:
-            begin = process_time()
+        if position % SAMPLE_INTERVAL == 0:
+            start = process_time()
             nodes = framework.filter_all(state, i, nominated=True).feasible
             scores = framework.score(state, i, nodes)
             assert not isinstance(scores, Status)
             totals = sum(scores.values())
             best = nodes[totals == totals.max()]  # type: ignore[union-attr]
             chosen = best[cluster.name_ranks[best].argmin()]
-            seconds, timed = seconds + process_time() - begin, timed + 1
-            cycle = schedule_one(framework, state, i, ledger)
+            seconds, timed = seconds + process_time() - start, timed + 1
+            cycle = schedule_one(framework, state, i, pdb_tracker)
             assert chosen == cycle.node
         else:
-            cycle = schedule_one(framework, state, i, ledger)
-        apply(state, cycle, ledger)
+            cycle = schedule_one(framework, state, i, pdb_tracker)
+        apply(state, cycle, pdb_tracker)
     return seconds / timed
 
 
@@ -72,23 +72,23 @@ def best_of(times: int, run: Callable[[], float]) -> float:
 
 def measure_rollout(nodes: int) -> dict[str, Any]:
     before = resident_mb()
-    begin = process_time()
+    start = process_time()
     snapshot = load(generated.rollout(nodes, seed=1))
     loaded = process_time()
     cluster = build_cluster(snapshot)
     indexed = process_time()
     pods = len(cluster.pending)
-    held = resident_mb()
+    indexed_mb = resident_mb()
     seconds = best_of(2, lambda: one_pass(cluster))
-    grown = resident_mb()
+    final_mb = resident_mb()
     return {
         "pods": pods,
-        "load": loaded - begin,
+        "load": loaded - start,
         "index": indexed - loaded,
         "rate": pods / seconds,
         "full": 1 / full_passes(cluster),
-        "held_kb": (held - before) * 1024 / (pods + nodes),
-        "pass_kb": (grown - held) * 1024 / (pods + nodes),
+        "held_kb": (indexed_mb - before) * 1024 / (pods + nodes),
+        "pass_kb": (final_mb - indexed_mb) * 1024 / (pods + nodes),
     }
 
 

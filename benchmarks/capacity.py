@@ -37,28 +37,28 @@ def catalogue(snapshot: Snapshot) -> Catalogue:
 
 
 def _free(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
-    found = rebalance(snapshot, MoveRequest(goal="free-nodes"), SolveOptions(time_limit=seconds))
-    nodes, moves = found.optimal.tiers[:2]
+    answer = rebalance(snapshot, MoveRequest(goal="free-nodes"), SolveOptions(time_limit=seconds))
+    nodes, moves = answer.optimal.tiers[:2]
     python = os.environ.get("KUBESTOW_REBALANCER_PYTHON")
     return {
         "value": f"{nodes.value:,} ({nodes.bound:,})",
         "moves": f"{moves.value:,} ({moves.bound:,})",
-        "baseline": f"{found.heuristic.tiers[0].value:,}; {len(found.heuristic.moves):,} moves",
+        "baseline": f"{answer.heuristic.tiers[0].value:,}; {len(answer.heuristic.moves):,} moves",
         "rival": meta_rebalancer.free(snapshot, seconds, python) if python else "not run",
-        "took": found.stats.wall_seconds,
+        "took": answer.stats.wall_seconds,
     }
 
 
 def _buy(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
-    found = provision(snapshot, catalogue(snapshot), apply_changes, None, SolveOptions(time_limit=seconds))
-    price = next(tier for tier in found.tiers if tier.name == "price")
-    order = min((each.purchase for each in found.heuristics), key=lambda p: (-p.scheduled, p.price))
+    answer = provision(snapshot, catalogue(snapshot), apply_changes, None, SolveOptions(time_limit=seconds))
+    price = next(tier for tier in answer.tiers if tier.name == "price")
+    baseline = min((each.purchase for each in answer.heuristics), key=lambda p: (-p.scheduled, p.price))
     return {
-        "value": f"{price.value:g} ({price.bound:g}); {found.purchase.scheduled:,} pods",
+        "value": f"{price.value:g} ({price.bound:g}); {answer.purchase.scheduled:,} pods",
         "moves": "",
-        "baseline": f"{order.price:g}; {order.scheduled:,} pods",
+        "baseline": f"{baseline.price:g}; {baseline.scheduled:,} pods",
         "rival": "",
-        "took": found.seconds,
+        "took": answer.seconds,
     }
 
 

@@ -40,24 +40,24 @@ def measure(nodes: int, seconds: float) -> dict[str, Any]:
     """Consolidate one generated cluster."""
     snapshot = snapshot_of(half_used(nodes, seed=1))
     offers = catalogue(sorted({node.metadata.labels[ZONE] for node in snapshot.nodes}))
-    begin = process_time()
+    start = process_time()
     options = SolveOptions(time_limit=seconds, workers=2)
-    found = consolidate(snapshot, offers, apply_changes, options=options)
-    spent = process_time() - begin
-    price = next(tier for tier in found.optimal.tiers if tier.name == "price")
+    answer = consolidate(snapshot, offers, apply_changes, options=options)
+    cpu_seconds = process_time() - start
+    price = next(tier for tier in answer.optimal.tiers if tier.name == "price")
     bound = price.bound
     return {
-        "priced": found.priced,
+        "priced": answer.priced,
         "pods": len(snapshot.pods),
-        "now": found.price_now,
-        "rule": found.heuristic.price,
-        "price": found.optimal.price,
+        "now": answer.price_now,
+        "rule": answer.heuristic.price,
+        "price": answer.optimal.price,
         "bound": "" if bound is None else f"{bound:.3f}",
         "gap": f"{100 * (price.value / bound - 1):.2f}" if bound else "",
-        "bought": sum(group.count for group in found.optimal.bought),
-        "returned": len(found.optimal.returned),
-        "moves": len(found.optimal.moves),
-        "cpu": spent,
+        "bought": sum(group.count for group in answer.optimal.bought),
+        "returned": len(answer.optimal.returned),
+        "moves": len(answer.optimal.moves),
+        "cpu": cpu_seconds,
     }
 
 

@@ -1,8 +1,8 @@
-"""One round, planned in several ways with the same time, each in a process of its own.
+"""Solve one round with several methods under the same time limit, each in a separate process.
 
-kubestow gets the snapshot and has to read it, run the greedy baseline, search and replay within the time. A
-rival gets the round by number and its time starts then. What a rival says is put in an order, played through
-the framework's filters and valued by kubestow's one valuation; what does not pass is no plan.
+kubestow's time includes indexing the snapshot, the greedy baseline, the search and the replay. A baseline
+solver's time starts after indexing. Its assignment is ordered, replayed through the framework's filters and
+evaluated by kubestow's objective. An assignment that fails the replay counts as no plan.
 """
 
 from __future__ import annotations
@@ -27,10 +27,10 @@ if TYPE_CHECKING:
     from kubestow.models.plan import Plan
     from kubestow.models.snapshot import Snapshot
 
-RIVALS = {"booleans": "benchmarks.rivals.booleans", "counts": "benchmarks.rivals.counts"}
-RIVALS["mip"] = "benchmarks.rivals.mip"
-WAYS = ("ours", *RIVALS, "greedy")
-ALONE = ("ours", "greedy")
+BASELINE_SOLVERS = {"booleans": "benchmarks.rivals.booleans", "counts": "benchmarks.rivals.counts"}
+BASELINE_SOLVERS["mip"] = "benchmarks.rivals.mip"
+METHODS = ("ours", *BASELINE_SOLVERS, "greedy")
+WITHOUT_BASELINE_SOLVERS = ("ours", "greedy")
 HEADINGS = {
     "ours": "kubestow",
     "booleans": "Boolean model",
@@ -40,35 +40,35 @@ HEADINGS = {
 }
 
 GIB = 2**30
-MOST_MEMORY = 10 * GIB
-"""Address space of one way; a model that is larger ends as "out of memory"."""
+MAX_MEMORY = 10 * GIB
+"""The address space limit of each method. A larger model is reported as "out of memory"."""
 
-MOST_PAIRS = 5_000_000
-"""Pairs of a pod and a node beyond which a Boolean for each takes gigabytes before the search begins."""
+MAX_PAIRS = 5_000_000
+"""Above this many pod-node pairs, the Boolean model needs gigabytes before its search starts."""
 
-MOST_NODES = 5_000
-"""Nodes up to which rivals are tried."""
+MAX_NODES = 5_000
+"""Baseline solvers are skipped on larger clusters."""
 
-PATIENCE = 30.0
-"""Seconds beyond its limit after which a way is stopped from outside; reading and replaying are in them."""
+GRACE_SECONDS = 30.0
+"""A method is killed this long after its time limit. The margin covers indexing and the replay."""
 
 
 @dataclass(frozen=True)
 class Result:
-    """What came of one way.
+    """The result of one method.
 
     Attributes
     ----------
     values : mapping or None
-        Tier to value, by kubestow's valuation; None without a plan.
+        The value of each tier, as evaluated by kubestow; None without a plan.
     senses : mapping
         Tier to `max` or `min`.
     bounds : mapping
-        Tier to bound, as far as one was proven.
+        The bound of each tier that has one.
     proven : bool
         Whether every tier was proven.
     seconds, peak_mb : float
-        What it took, all in all.
+        Total time and peak memory.
     note : str
         Why there is no plan.
     """
@@ -83,7 +83,7 @@ class Result:
 
     @property
     def costs(self) -> tuple[int, ...] | None:
-        """Values in the order of the tiers, the smaller vector the better one; None without a plan."""
+        """The tier values as a vector in which smaller is better; None without a plan."""
         if self.values is None:
             return None
         return tuple(-v if self.senses[name] == "max" else v for name, v in self.values.items())
@@ -92,49 +92,51 @@ class Result:
 def contest(
     snapshot: Snapshot, seconds: float, ways: Sequence[str] | None = None, workers: int = 2
 ) -> dict[str, Result]:
-    """Plan the round by each way; by default, by all whose model can be built."""
-    for package in ("ortools.sat.python.cp_model", "highspy"):  # loading them is no part of anyone's time
+    """Solve the round with each method; by default, with all whose model can be built."""
+    for package in ("ortools.sat.python.cp_model", "highspy"):  # keep imports out of the measured time
         with suppress(ImportError):
             import_module(package)
-    ways = ways_for(snapshot) if ways is None else ways
-    return {way: _apart(way, snapshot, seconds, workers) for way in ways}
+    ways = methods_for(snapshot) if ways is None else ways
+    return {method: _run_in_process(method, snapshot, seconds, workers) for method in ways}
 
 
-def ways_for(snapshot: Snapshot) -> list[str]:
-    """Return the ways whose model of the round can be built and may find something."""
-    if len(snapshot.nodes) > MOST_NODES:
-        return list(ALONE)
+def methods_for(snapshot: Snapshot) -> list[str]:
+    """Return the methods that can handle a round of this size."""
+    if len(snapshot.nodes) > MAX_NODES:
+        return list(WITHOUT_BASELINE_SOLVERS)
     pending = sum(1 for pod in snapshot.pods if not pod.spec.node_name)
-    return [way for way in WAYS if way != "booleans" or pending * len(snapshot.nodes) <= MOST_PAIRS]
+    return [
+        method for method in METHODS if method != "booleans" or pending * len(snapshot.nodes) <= MAX_PAIRS
+    ]
 
 
-def _apart(way: str, snapshot: Snapshot, seconds: float, workers: int) -> Result:
+def _run_in_process(method: str, snapshot: Snapshot, seconds: float, workers: int) -> Result:
     context = multiprocessing.get_context("fork")
-    ours, theirs = context.Pipe(duplex=False)
-    process = context.Process(target=_serve, args=(theirs, way, snapshot, seconds, workers))
-    begin = time.monotonic()
+    receiver, sender = context.Pipe(duplex=False)
+    process = context.Process(target=_serve, args=(sender, method, snapshot, seconds, workers))
+    start = time.monotonic()
     process.start()
-    theirs.close()
+    sender.close()
     try:
-        if ours.poll(seconds + PATIENCE):
-            told = ours.recv()
-            if isinstance(told, str):
-                raise RuntimeError(f"{way} failed:\n{told}")
-            return Result(**told)
-        return Result(seconds=time.monotonic() - begin, note="over the limit")
+        if receiver.poll(seconds + GRACE_SECONDS):
+            message = receiver.recv()
+            if isinstance(message, str):
+                raise RuntimeError(f"{method} failed:\n{message}")
+            return Result(**message)
+        return Result(seconds=time.monotonic() - start, note="over the limit")
     except EOFError:
-        return Result(seconds=time.monotonic() - begin, note="out of memory")
+        return Result(seconds=time.monotonic() - start, note="out of memory")
     finally:
         process.kill()
         process.join()
-        ours.close()
+        receiver.close()
 
 
-def _serve(connection: Connection, way: str, snapshot: Snapshot, seconds: float, workers: int) -> None:
-    resource.setrlimit(resource.RLIMIT_AS, (MOST_MEMORY, MOST_MEMORY))
+def _serve(connection: Connection, method: str, snapshot: Snapshot, seconds: float, workers: int) -> None:
+    resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY, MAX_MEMORY))
     begin = time.monotonic()
     try:
-        result = _plan(way, snapshot, seconds, workers)
+        result = _plan(method, snapshot, seconds, workers)
     except MemoryError:
         result = {"note": "out of memory"}
     except Exception:
@@ -146,18 +148,18 @@ def _serve(connection: Connection, way: str, snapshot: Snapshot, seconds: float,
     connection.close()
 
 
-def _plan(way: str, snapshot: Snapshot, seconds: float, workers: int) -> dict[str, Any]:
+def _plan(method: str, snapshot: Snapshot, seconds: float, workers: int) -> dict[str, Any]:
     from kubestow.solver.api import solve, solve_greedy
     from kubestow.solver.options import SolveOptions
 
-    if way == "greedy":
-        return _told(solve_greedy(snapshot))
-    if way == "ours":
-        return _told(solve(snapshot, SolveOptions(time_limit=seconds, workers=workers)))
-    return _rival(way, snapshot, seconds, workers)
+    if method == "greedy":
+        return _plan_fields(solve_greedy(snapshot))
+    if method == "ours":
+        return _plan_fields(solve(snapshot, SolveOptions(time_limit=seconds, workers=workers)))
+    return _run_baseline_solver(method, snapshot, seconds, workers)
 
 
-def _told(plan: Plan) -> dict[str, Any]:
+def _plan_fields(plan: Plan) -> dict[str, Any]:
     return {
         "values": {tier.name: tier.value for tier in plan.tiers},
         "senses": {tier.name: tier.sense for tier in plan.tiers},
@@ -167,7 +169,7 @@ def _told(plan: Plan) -> dict[str, Any]:
     }
 
 
-def _rival(way: str, snapshot: Snapshot, seconds: float, workers: int) -> dict[str, Any]:
+def _run_baseline_solver(method: str, snapshot: Snapshot, seconds: float, workers: int) -> dict[str, Any]:
     from kubestow.encoders.build import build_problem
     from kubestow.framework.build import build_cluster
     from kubestow.solver.ordering.sequencer import Sequencer
@@ -176,23 +178,23 @@ def _rival(way: str, snapshot: Snapshot, seconds: float, workers: int) -> dict[s
     from kubestow.solver.plans.replay import inadmissible
 
     problem = build_problem(build_cluster(snapshot))
-    module = import_module(RIVALS[way])
-    begin = time.monotonic()
+    module = import_module(BASELINE_SOLVERS[method])
+    start = time.monotonic()
     answer = module.plan(problem, seconds, workers)
-    told = {"bounds": dict(answer.bounds), "note": answer.note, "seconds": time.monotonic() - begin}
+    fields = {"bounds": dict(answer.bounds), "note": answer.note, "seconds": time.monotonic() - start}
     if answer.assignment is None:
-        return told
+        return fields
     cluster = problem.cluster
-    found = Sequencer(problem).order(answer.assignment, Deadline.after(seconds))
-    if found.moves is None:
-        return {**told, "note": "its solution has no admissible order"}
-    outcome = derive_nominations(cluster, problem.state, found.moves, answer.assignment.allocations)
-    fault = next(iter(inadmissible(cluster, outcome.moves)), None)
+    order = Sequencer(problem).order(answer.assignment, Deadline.after(seconds))
+    if order.moves is None:
+        return {**fields, "note": "its solution has no admissible order"}
+    outcome = derive_nominations(cluster, problem.state, order.moves, answer.assignment.allocations)
+    error = next(iter(inadmissible(cluster, outcome.moves)), None)
     value = evaluate_outcome(cluster, outcome)
-    if fault is not None or not value.within_limits:
-        return {**told, "note": f"no plan: {fault or 'a guarded victim violates its PDB'}"}
+    if error is not None or not value.within_limits:
+        return {**fields, "note": f"no plan: {error or 'a guarded victim violates its PDB'}"}
     return {
-        **told,
+        **fields,
         "values": value.by_name(),
         "senses": {tier.name: tier.sense for tier in value.tiers},
         "proven": answer.proven,
@@ -200,35 +202,35 @@ def _rival(way: str, snapshot: Snapshot, seconds: float, workers: int) -> dict[s
 
 
 def better(one: Result, other: Result) -> bool:
-    """Whether one way's plan is better than the other's; no plan is the worst."""
+    """Whether the first result is better than the second. Any plan is better than none."""
     if one.costs is None or other.costs is None:
         return one.costs is not None and other.costs is None
     return one.costs < other.costs
 
 
-def told(result: Result) -> str:
-    """Write a result for a cell: pods placed, priority by priority, then evictions and violations."""
+def format_result(result: Result) -> str:
+    """Format a table cell: placed pods by priority, then evictions and violations."""
     if result.values is None:
         return f"– ({result.note})" if result.note else "–"
     placed = [value for name, value in result.values.items() if name.startswith("scheduled")]
-    gone = sum(value for name, value in result.values.items() if name.startswith("evicted"))
-    broken = sum(value for name, value in result.values.items() if name.startswith("violations"))
+    evictions = sum(value for name, value in result.values.items() if name.startswith("evicted"))
+    violations = sum(value for name, value in result.values.items() if name.startswith("violations"))
     text = " + ".join(f"{value:,}" for value in placed)
-    if gone:
-        text += f"; {gone:,} evicted"
-    if broken:
-        text += f", {broken:,} violate"
+    if evictions:
+        text += f"; {evictions:,} evicted"
+    if violations:
+        text += f", {violations:,} violate"
     return text + (" ✓" if result.proven else "")
 
 
 def bound_of(result: Result) -> str:
-    """Write the bounds of the tiers that place pods, as `told` writes their values."""
+    """Format the bounds of the placement tiers, as `format_result` formats their values."""
     placed = [bound for name, bound in result.bounds.items() if name.startswith("scheduled")]
     return " + ".join(f"{bound:,}" for bound in placed) or "–"
 
 
 def gap_of(result: Result) -> float:
-    """Return how far the pods placed are from the bound, as a share of it, at the first tier not reached."""
+    """Return the relative gap of the first unproven placement tier."""
     for name, bound in result.bounds.items():
         if name.startswith("scheduled") and result.values is not None and result.values[name] != bound:
             return (bound - result.values[name]) / bound
@@ -236,33 +238,35 @@ def gap_of(result: Result) -> float:
 
 
 def raw(results: Mapping[str, Result]) -> dict[str, Any]:
-    """Return results as values that a file can keep."""
-    return {"raw": {way: asdict(result) for way, result in results.items()}}
+    """Return results as JSON values."""
+    return {"raw": {method: asdict(result) for method, result in results.items()}}
 
 
 def present(rows: Sequence[Row]) -> list[dict[str, Any]]:
-    """Make what the table shows of rows that hold raw results."""
-    return [{**row, **_cells({way: Result(**told) for way, told in row["raw"].items()})} for row in rows]
+    """Add formatted table cells to rows of raw results."""
+    return [
+        {**row, **_cells({method: Result(**fields) for method, fields in row["raw"].items()})} for row in rows
+    ]
 
 
 def _cells(results: Mapping[str, Result]) -> dict[str, Any]:
     ours = results["ours"]
-    reached = sum(ours.bounds[name] == value for name, value in (ours.values or {}).items())
+    proven_tiers = sum(ours.bounds[name] == value for name, value in (ours.values or {}).items())
     return {
-        **dict.fromkeys(WAYS, ""),
-        **{way: told(result) for way, result in results.items()},
+        **dict.fromkeys(METHODS, ""),
+        **{method: format_result(result) for method, result in results.items()},
         "bound": bound_of(ours),
         "gap": gap_of(ours),
-        "closed": f"{reached} of {len(ours.bounds)}",
+        "closed": f"{proven_tiers} of {len(ours.bounds)}",
         "took": ours.seconds,
         "ours_mb": ours.peak_mb,
     }
 
 
-def columns(ways: Sequence[str] = WAYS) -> tuple[Column, ...]:
+def columns(ways: Sequence[str] = METHODS) -> tuple[Column, ...]:
     """Return the columns of a table of contests."""
     return (
-        *(Column(HEADINGS[way], f"{{{way}}}") for way in ways),
+        *(Column(HEADINGS[method], f"{{{method}}}") for method in ways),
         Column("bound", "{bound}"),
         Column("gap", "{gap:.2%}"),
         Column("tiers proven", "{closed}"),

@@ -12,17 +12,17 @@ from .registry import BenchSpec, Column, register
 
 def measure(nodes: int, rolling: int, in_use: float) -> dict[str, Any]:
     snapshot = snapshot_of(pool(nodes, seed=1, in_use=in_use))
-    begin = process_time()
-    found = drain(snapshot, [node.name for node in snapshot.nodes], DrainOptions(rolling=rolling))
-    seconds = process_time() - begin
-    by_name = found.in_name_order
+    start = process_time()
+    answer = drain(snapshot, [node.name for node in snapshot.nodes], DrainOptions(rolling=rolling))
+    seconds = process_time() - start
+    baseline = answer.in_name_order
     return {
         "pods": len(snapshot.pods),
-        "verdict": found.verdict,
-        "moves": found.moves,
-        "batches": sum(len(stage.batches) for stage in found.stages),
-        "waits": found.waits,
-        "named": f"{by_name.moves:,}" if by_name.finished else f"stuck after {by_name.moves:,}",
+        "verdict": answer.verdict,
+        "moves": answer.moves,
+        "batches": sum(len(stage.batches) for stage in answer.stages),
+        "waits": answer.waits,
+        "named": f"{baseline.moves:,}" if baseline.finished else f"stuck after {baseline.moves:,}",
         "seconds": seconds,
     }
 

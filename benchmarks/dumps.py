@@ -9,25 +9,25 @@ from typing import Any
 from kubestow.models.output_file import output_file
 
 START = datetime(2026, 3, 1, 8, tzinfo=UTC)
-PODS_A_NODE = 30
-PODS_AN_APP = 25
+PODS_PER_NODE = 30
+PODS_PER_APP = 25
 MONTH = 30 * 24 * 3600
 
 
 def write_dump(file: Path, pods: int, *, full: bool) -> None:
-    """Write nodes and pods as one List, four blanks a level.
+    """Write nodes and pods as one List, indented by four spaces.
 
     Parameters
     ----------
     file : Path
-        Where it goes.
+        The output file.
     pods : int
-        How many, three of four running.
+        The number of pods; three quarters of them are running.
     full : bool
-        Whether pods hold all that an API server keeps of them, `managedFields` included, as
-        `kubectl get -A -o json` prints them; else what scheduling depends on.
+        Include all stored fields, such as `managedFields`, as `kubectl get -A -o json` does.
+        Otherwise pods have only the fields that affect scheduling.
     """
-    nodes = -(-pods // PODS_A_NODE)
+    nodes = -(-pods // PODS_PER_NODE)
     with output_file(str(file)) as stream:
         stream.write('{\n    "apiVersion": "v1",\n    "items": [')
         for number, item in enumerate(_items(nodes, pods, full)):
@@ -46,8 +46,8 @@ def _items(nodes: int, pods: int, full: bool) -> Iterator[dict[str, Any]]:
         yield _as_stored(lean, k) if full else lean
 
 
-def _made(k: int) -> int:
-    """Return when a pod was made, in seconds after the start: a dump is in the order of names."""
+def _creation_time(k: int) -> int:
+    """Return a pod's creation time in seconds. It is shuffled, because a dump is sorted by name."""
     return k * 48271 % MONTH
 
 
@@ -72,7 +72,7 @@ def _node(k: int) -> dict[str, Any]:
 
 
 def _pod(k: int, nodes: int) -> dict[str, Any]:
-    app = k // PODS_AN_APP
+    app = k // PODS_PER_APP
     labels = {
         "app": f"app-{app}",
         "pod-template-hash": f"{app * 7919 % 2**32:08x}",
@@ -110,8 +110,8 @@ def _pod(k: int, nodes: int) -> dict[str, Any]:
             }
         ],
     }
-    runs = k % 4 != 3
-    if runs:
+    is_running = k % 4 != 3
+    if is_running:
         spec["nodeName"] = f"node-{k * 31 % nodes}"
     return {
         "apiVersion": "v1",
@@ -120,7 +120,7 @@ def _pod(k: int, nodes: int) -> dict[str, Any]:
             "name": f"app-{app}-{app * 7919 % 2**32:08x}-{k:05x}",
             "namespace": f"team-{app % 20}",
             "uid": f"00000000-0000-4000-8000-{k:012x}",
-            "creationTimestamp": _time(_made(k)),
+            "creationTimestamp": _time(_creation_time(k)),
             "labels": labels,
             "ownerReferences": [
                 {
@@ -134,12 +134,12 @@ def _pod(k: int, nodes: int) -> dict[str, Any]:
             ],
         },
         "spec": spec,
-        "status": {"phase": "Running" if runs else "Pending"},
+        "status": {"phase": "Running" if is_running else "Pending"},
     }
 
 
 def _as_stored(pod: dict[str, Any], k: int) -> dict[str, Any]:
-    """Return a pod with what kubelet, controllers and the API server add to it."""
+    """Add the fields that the kubelet, controllers and the API server set on a pod."""
     meta, spec = pod["metadata"], pod["spec"]
     token = f"kube-api-access-{k:05x}"
     address = f"10.{k >> 16}.{k >> 8 & 255}.{k & 255}"
@@ -174,16 +174,20 @@ def _as_stored(pod: dict[str, Any], k: int) -> dict[str, Any]:
             {"name": token, "projected": {"defaultMode": 420, "sources": sources}},
         ],
     }
-    meta["managedFields"] = [_managed("kube-controller-manager", _made(k), _owned_spec(pod))]
+    meta["managedFields"] = [_managed("kube-controller-manager", _creation_time(k), _owned_spec(pod))]
     if "nodeName" in spec:
         pod["status"] |= _running(pod, k, address)
         meta["managedFields"].append(
-            {**_managed("kubelet", _made(k) + 9, _owned_status(address)), "subresource": "status"}
+            {**_managed("kubelet", _creation_time(k) + 9, _owned_status(address)), "subresource": "status"}
         )
     else:
-        condition = {"lastProbeTime": None, "lastTransitionTime": _time(_made(k) + 1), "type": "PodScheduled"}
-        told = {"status": "False", "reason": "Unschedulable", "message": "0 nodes are available"}
-        pod["status"] |= {"conditions": [{**condition, **told}], "qosClass": "Burstable"}
+        condition = {
+            "lastProbeTime": None,
+            "lastTransitionTime": _time(_creation_time(k) + 1),
+            "type": "PodScheduled",
+        }
+        status = {"status": "False", "reason": "Unschedulable", "message": "0 nodes are available"}
+        pod["status"] |= {"conditions": [{**condition, **status}], "qosClass": "Burstable"}
     return pod
 
 
@@ -193,7 +197,12 @@ def _running(pod: dict[str, Any], k: int, address: str) -> dict[str, Any]:
     digest = f"{k * 2654435761 % 2**64:064x}"
     return {
         "conditions": [
-            {"lastProbeTime": None, "lastTransitionTime": _time(_made(k) + 5), "status": "True", "type": kind}
+            {
+                "lastProbeTime": None,
+                "lastTransitionTime": _time(_creation_time(k) + 5),
+                "status": "True",
+                "type": kind,
+            }
             for kind in kinds
         ],
         "containerStatuses": [
@@ -208,14 +217,14 @@ def _running(pod: dict[str, Any], k: int, address: str) -> dict[str, Any]:
                 "resources": container["resources"],
                 "restartCount": 0,
                 "started": True,
-                "state": {"running": {"startedAt": _time(_made(k) + 4)}},
+                "state": {"running": {"startedAt": _time(_creation_time(k) + 4)}},
             }
         ],
         "hostIP": f"192.168.0.{k % 250}",
         "podIP": address,
         "podIPs": [{"ip": address}],
         "qosClass": "Burstable",
-        "startTime": _time(_made(k) + 2),
+        "startTime": _time(_creation_time(k) + 2),
     }
 
 
@@ -243,8 +252,8 @@ def _owned_spec(pod: dict[str, Any]) -> dict[str, Any]:
     meta = {name: pod["metadata"][name] for name in ("generateName", "labels")}
     owner = pod["metadata"]["ownerReferences"][0]
     meta["ownerReferences"] = {}
-    owned_here = ("dnsPolicy", "enableServiceLinks", "restartPolicy", "schedulerName", "securityContext")
-    spec = {name: pod["spec"][name] for name in owned_here}
+    spec_fields = ("dnsPolicy", "enableServiceLinks", "restartPolicy", "schedulerName", "securityContext")
+    spec = {name: pod["spec"][name] for name in spec_fields}
     container = dict.fromkeys(("args", "env", "image", "imagePullPolicy", "name", "ports", "resources"))
     owned = {
         "f:metadata": _owned(meta),

@@ -1,4 +1,4 @@
-"""What building a model costs."""
+"""The time and memory needed to build a model."""
 
 import resource
 import time
@@ -14,11 +14,11 @@ from .registry import BenchSpec, Column, register
 
 
 def measure(nodes: int, classes: int) -> dict[str, Any]:
-    import ortools.sat.python.cp_model  # noqa: F401, its import is no part of the cost
+    import ortools.sat.python.cp_model  # noqa: F401, imported before timing starts
 
     cluster = build_cluster(snapshot_of(deployments(nodes, seed=0, apps=classes)))
-    held = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
-    started, used = time.perf_counter(), time.process_time()
+    initial_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
+    started, cpu_start = time.perf_counter(), time.process_time()
     problem = build_problem(cluster)
     model = encode(problem).model
     return {
@@ -27,8 +27,8 @@ def measure(nodes: int, classes: int) -> dict[str, Any]:
         "variables": len(model.proto.variables),
         "rows": len(model.proto.constraints),
         "took": time.perf_counter() - started,
-        "cpu": time.process_time() - used,
-        "added": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024 - held,
+        "cpu": time.process_time() - cpu_start,
+        "added": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024 - initial_mb,
     }
 
 

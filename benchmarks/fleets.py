@@ -5,7 +5,7 @@ from typing import Any, Final
 import kubestow as ks
 from kubestow.instances.generators.fleet.shapes import SHAPES
 
-from .contest import ALONE, columns, contest, present, raw
+from .contest import WITHOUT_BASELINE_SOLVERS, columns, contest, present, raw
 from .registry import BenchSpec, Column, register
 
 PLANTED_SHAPES: Final[dict[str, dict[str, Any]]] = {
@@ -17,13 +17,17 @@ PLANTED_SHAPES: Final[dict[str, dict[str, Any]]] = {
 def measure_fleet(shape: str, nodes: int, seconds: float) -> dict[str, Any]:
     snapshot = ks.generate("fleet", 0, nodes=nodes, shape=shape).snapshot
     pending = sum(not pod.spec.node_name for pod in snapshot.pods)
-    return {"pending": pending, **raw(contest(snapshot, seconds, ALONE))}
+    return {"pending": pending, **raw(contest(snapshot, seconds, WITHOUT_BASELINE_SOLVERS))}
 
 
 def measure_planted(shape: str, nodes: int, apps: int, seconds: float) -> dict[str, Any]:
     snapshot = ks.generate("planted", 0, nodes=nodes, apps=apps, **PLANTED_SHAPES[shape]).snapshot
     workloads = len({pod.metadata.labels["app"] for pod in snapshot.pods})
-    return {"pods": len(snapshot.pods), "workloads": workloads, **raw(contest(snapshot, seconds, ALONE))}
+    return {
+        "pods": len(snapshot.pods),
+        "workloads": workloads,
+        **raw(contest(snapshot, seconds, WITHOUT_BASELINE_SOLVERS)),
+    }
 
 
 FLEET = register(
@@ -44,7 +48,7 @@ FLEET = register(
             Column("nodes", "{nodes:,}"),
             Column("pending", "{pending:,}"),
             Column("limit, s", "{seconds:g}"),
-            *columns(ALONE),
+            *columns(WITHOUT_BASELINE_SOLVERS),
         ),
     )
 )
@@ -68,7 +72,7 @@ PLANTED = register(
             Column("workloads", "{workloads:,}"),
             Column("pods", "{pods:,}"),
             Column("limit, s", "{seconds:g}"),
-            *columns(ALONE),
+            *columns(WITHOUT_BASELINE_SOLVERS),
         ),
     )
 )

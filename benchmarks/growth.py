@@ -14,7 +14,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.output_file import write_file
-from kubestow.reports.plots.images import drawn
+from kubestow.reports.plots.images import render_figure
 from kubestow.solver.api import solve
 from kubestow.solver.options import Progress, SolveOptions
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
@@ -27,31 +27,31 @@ AXES = {"nodes": "nodes", "pods": "pending pods", "apps": "classes"}
 
 
 def measure(axis: str, nodes: int, pods: int, apps: int, seconds: float) -> dict[str, Any]:
-    import ortools.sat.python.cp_model  # noqa: F401, its import is no part of the cost
+    import ortools.sat.python.cp_model  # noqa: F401, imported before timing starts
 
     objects = deployments(nodes, seed=1, pods_per_node=max(1, pods // nodes), apps=apps, demand=1.2)
-    marks = [time.perf_counter()]
+    timestamps = [time.perf_counter()]
     snapshot = snapshot_of(objects)
-    marks.append(time.perf_counter())
+    timestamps.append(time.perf_counter())
     cluster = build_cluster(snapshot)
-    marks.append(time.perf_counter())
+    timestamps.append(time.perf_counter())
     greedy_outcome(cluster)
-    marks.append(time.perf_counter())
+    timestamps.append(time.perf_counter())
     encode(build_problem(cluster))
-    marks.append(time.perf_counter())
-    steps = [later - earlier for earlier, later in pairwise(marks)]
+    timestamps.append(time.perf_counter())
+    steps = [later - earlier for earlier, later in pairwise(timestamps)]
     proven: dict[str, float] = {}
 
-    def watch(news: Progress) -> None:
-        if news.gap == 0:
-            proven.setdefault(news.tier, news.seconds)
+    def watch(progress: Progress) -> None:
+        if progress.gap == 0:
+            proven.setdefault(progress.tier, progress.seconds)
 
     plan = solve(snapshot, SolveOptions(time_limit=seconds, workers=2), watch)
     placing = [proven.get(tier.name) if tier.proven else None for tier in plan.tiers if tier.sense == "max"]
-    told = math.nan if None in placing else max(filter(None, placing), default=math.nan)
+    placement_seconds = math.nan if None in placing else max(filter(None, placing), default=math.nan)
     violations = [tier for tier in plan.tiers if tier.name.startswith("violations")]
     return {
-        **dict(zip(STEPS, [*steps, told], strict=True)),
+        **dict(zip(STEPS, [*steps, placement_seconds], strict=True)),
         "solve": plan.stats.wall_seconds,
         "violating": sum(tier.value for tier in violations),
         "violating_bound": sum(tier.bound or 0 for tier in violations),
@@ -61,7 +61,7 @@ def measure(axis: str, nodes: int, pods: int, apps: int, seconds: float) -> dict
 
 
 def gap(row: Row) -> float:
-    """Return how far the violations are above their bound, in percent of them; nan if not measured."""
+    """Return the relative gap of the PDB violations in percent; NaN if it was not measured."""
     if "violating" not in row:
         return math.nan
     above = row["violating"] - row["violating_bound"]
@@ -81,24 +81,24 @@ def draw(rows: Sequence[Row], file: Path) -> None:
     pyplot = import_module("matplotlib.pyplot")
     figure, panels = pyplot.subplots(2, len(AXES), figsize=(12, 6.5), sharey="row", layout="constrained")
     for column, (axis, label) in enumerate(AXES.items()):
-        mine = sorted((row for row in rows if row["axis"] == axis), key=lambda row: row[axis])
-        if not mine:
+        axis_rows = sorted((row for row in rows if row["axis"] == axis), key=lambda row: row[axis])
+        if not axis_rows:
             continue
-        along = [row[axis] for row in mine]
-        for step, words in STEPS.items():
-            panels[0][column].plot(along, [row[step] for row in mine], marker="o", label=words)
-        beside = panels[0][column].twinx()
-        beside.plot(along, [gap(row) for row in mine], marker="x", linestyle=":", color="grey")
-        beside.set_ylim(0, 100)
-        beside.set_ylabel("gap of the violations, % (dotted)" if column == len(AXES) - 1 else "")
-        panels[1][column].plot(along, [row["peak_mb"] for row in mine], marker="o", color="black")
-        fixed = ", ".join(f"{mine[0][other]:,} {AXES[other]}" for other in AXES if other != axis)
+        sizes = [row[axis] for row in axis_rows]
+        for step, step_label in STEPS.items():
+            panels[0][column].plot(sizes, [row[step] for row in axis_rows], marker="o", label=step_label)
+        gap_axes = panels[0][column].twinx()
+        gap_axes.plot(sizes, [gap(row) for row in axis_rows], marker="x", linestyle=":", color="grey")
+        gap_axes.set_ylim(0, 100)
+        gap_axes.set_ylabel("gap of the violations, % (dotted)" if column == len(AXES) - 1 else "")
+        panels[1][column].plot(sizes, [row["peak_mb"] for row in axis_rows], marker="o", color="black")
+        fixed = ", ".join(f"{axis_rows[0][other]:,} {AXES[other]}" for other in AXES if other != axis)
         panels[0][column].set_title(fixed, fontsize=9)
         for panel in (panels[0][column], panels[1][column]):
             panel.set_xscale("log")
             panel.set_yscale("log")
             panel.set_xlabel(label)
-            panel.set_xticks(along, [f"{size:,}" for size in along])
+            panel.set_xticks(sizes, [f"{size:,}" for size in sizes])
             panel.set_xticks([], minor=True)
             panel.grid(visible=True, which="major", alpha=0.3)
     panels[0][0].set_ylabel("seconds")
@@ -109,7 +109,7 @@ def draw(rows: Sequence[Row], file: Path) -> None:
     panels[1][0].set_yticks([250, 500, 1000, 2000, 4000, 8000])
     panels[1][0].set_ylim(200, max(2000.0, *(1.2 * row["peak_mb"] for row in rows)))
     figure.legend(*panels[0][0].get_legend_handles_labels(), loc="outside upper center", ncols=5, fontsize=9)
-    write_file(file, drawn(figure, file.suffix))
+    write_file(file, render_figure(figure, file.suffix))
     pyplot.close(figure)
 
 

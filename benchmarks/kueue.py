@@ -7,12 +7,12 @@ from typing import Any
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.kubernetes.kueue import QUEUE
 
-from .contest import HEADINGS, RIVALS, columns, contest, present, raw
+from .contest import BASELINE_SOLVERS, HEADINGS, columns, contest, present, raw
 from .registry import BenchSpec, Column, register
 
 BLOCK, RACK, HOST, GPU = "example.com/block", "example.com/rack", "kubernetes.io/hostname", "nvidia.com/gpu"
 COHORTS = 4
-NOT_RUN = {"none better", *(HEADINGS[rival] for rival in RIVALS)}
+NOT_RUN = {"none better", *(HEADINGS[rival] for rival in BASELINE_SOLVERS)}
 
 
 def _object(kind: str, name: str, **spec: Any) -> dict[str, Any]:

@@ -6,7 +6,7 @@ from typing import Any
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 
-from .contest import Result, contest, raw, told
+from .contest import Result, contest, format_result, raw
 from .registry import BenchSpec, Case, Column, Row, register
 
 
@@ -14,37 +14,37 @@ def measure(nodes: int, apps: int, pods_per_node: int, seconds: float) -> dict[s
     """Solve a generated half-full cluster."""
     snapshot = snapshot_of(deployments(nodes, seed=1, apps=apps, demand=1.2, pods_per_node=pods_per_node))
     pending = sum(1 for pod in snapshot.pods if not pod.spec.node_name)
-    told = raw(contest(snapshot, seconds, ("ours",)))
-    return {**told, "pending": pending, "running": len(snapshot.pods) - pending}
+    results = raw(contest(snapshot, seconds, ("ours",)))
+    return {**results, "pending": pending, "running": len(snapshot.pods) - pending}
 
 
 def present(rows: Sequence[Row]) -> list[dict[str, Any]]:
-    """Make what the table shows of rows that hold raw results."""
+    """Add formatted table cells to rows of raw results."""
     return [{**row, **_cells(Result(**row["raw"]["ours"]))} for row in rows]
 
 
 def _cells(result: Result) -> dict[str, Any]:
     values = result.values or {}
-    reached = sum(result.bounds.get(name) == value for name, value in values.items())
+    proven_tiers = sum(result.bounds.get(name) == value for name, value in values.items())
     return {
-        "plan": told(result),
-        "violations": _beside(result, "violations"),
-        "evicted": _beside(result, "evicted"),
+        "plan": format_result(result),
+        "violations": _values_with_bounds(result, "violations"),
+        "evicted": _values_with_bounds(result, "evicted"),
         "worst": max((_gap(result, name) for name in values), default=1.0),
-        "closed": f"{reached} of {len(values)}" if values else "–",
+        "closed": f"{proven_tiers} of {len(values)}" if values else "–",
         "took": result.seconds,
         "mb": result.peak_mb,
     }
 
 
-def _beside(result: Result, what: str) -> str:
-    """Write the values of tiers of one sort and their bounds, those that are not all zero."""
-    tiers = [(value, result.bounds.get(name)) for name, value in _of(result, what) if value]
+def _values_with_bounds(result: Result, prefix: str) -> str:
+    """Format the value and bound of each nonzero tier whose name has this prefix."""
+    tiers = [(value, result.bounds.get(name)) for name, value in _tiers_with_prefix(result, prefix) if value]
     return ", ".join(f"{value:,} ({'–' if bound is None else f'{bound:,}'})" for value, bound in tiers) or "0"
 
 
-def _of(result: Result, what: str) -> list[tuple[str, int]]:
-    return [(name, value) for name, value in (result.values or {}).items() if name.startswith(what)]
+def _tiers_with_prefix(result: Result, prefix: str) -> list[tuple[str, int]]:
+    return [(name, value) for name, value in (result.values or {}).items() if name.startswith(prefix)]
 
 
 def _gap(result: Result, name: str) -> float:

@@ -1,4 +1,4 @@
-"""How well the time limit is kept: seconds over it, after reading, on rounds whose search would go on."""
+"""Time limit accuracy: the overrun, excluding loading, on rounds that use up their limit."""
 
 import resource
 import time
@@ -37,28 +37,30 @@ def _openb() -> Snapshot:
 def measure(instance: str, release: str, seconds: float) -> dict[str, Any]:
     snapshot = replace(INSTANCES[instance](), kube_version=KubeVersion.parse(release))
     load_solver()
-    times: dict[str, float] = {}  # when a phase was first heard of
+    times: dict[str, float] = {}  # the start of each phase
 
     def watch(phase: str, done: int = 0, total: int = 0) -> None:
         times.setdefault(phase, time.monotonic())
 
-    begin, worked = time.monotonic(), _processor()
+    start, cpu_start = time.monotonic(), _cpu_seconds()
     plan = solve(snapshot, SolveOptions(time_limit=seconds, workers=2), watch=watch)
     end = time.monotonic()
-    searched = next(times[phase] for phase in (*times, BUILDING_PHASE) if phase in (SEARCH, BUILDING_PHASE))
+    search_start = next(
+        times[phase] for phase in (*times, BUILDING_PHASE) if phase in (SEARCH, BUILDING_PHASE)
+    )
     return {
         "nodes": len(snapshot.nodes),
         "pods": len(snapshot.pods),
-        "greedy": searched - begin,
+        "greedy": search_start - start,
         "words": end - times[BUILDING_PHASE],
-        "over": end - begin - seconds,
-        "processor": _processor() - worked,
+        "over": end - start - seconds,
+        "processor": _cpu_seconds() - cpu_start,
         "status": plan.status,
     }
 
 
-def _processor() -> float:
-    """Return the seconds of processor time of this process and of those that it has waited for."""
+def _cpu_seconds() -> float:
+    """Return the CPU time of this process and its finished children."""
     used = (resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
     return sum(each.ru_utime + each.ru_stime for each in used)
 

@@ -1,4 +1,4 @@
-"""What it costs to read a dump of a large cluster, and to number it."""
+"""The time and memory needed to read and index a dump of a large cluster."""
 
 import multiprocessing
 import tempfile
@@ -16,7 +16,7 @@ from .registry import BenchSpec, Column, register
 def measure(pods: int, full: bool) -> dict[str, Any]:
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder, "cluster.json")
-        # In a process of its own, so that the memory of reading is that of reading.
+        # Write in a separate process, so that the peak memory measures only reading.
         writer = multiprocessing.get_context("spawn").Process(
             target=write_dump, args=(file, pods), kwargs={"full": full}
         )

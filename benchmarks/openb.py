@@ -8,7 +8,7 @@ from kubestow.instances.traces.openb import load_openb
 from kubestow.instances.traces.openb_options import OpenbOptions
 from kubestow.models.snapshot import Snapshot
 
-from .contest import ALONE, columns, contest, present, raw
+from .contest import WITHOUT_BASELINE_SOLVERS, columns, contest, present, raw
 from .registry import BenchSpec, Column, register
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -19,7 +19,7 @@ OVERFULL = 1.3
 
 
 def overfull(nodes: int) -> int:
-    """How many pods make a batch of which not all fit: 1.3 times the list's share for so many nodes."""
+    """Return a pod count that exceeds the capacity: 1.3 times these nodes' share of the trace."""
     return int(OVERFULL * ALL_PODS * nodes / ALL_NODES)
 
 
@@ -38,7 +38,7 @@ def measure(
     nodes: int, pods: int, shuffle: int | None, gpus: str, seconds: float, rivals: bool
 ) -> dict[str, Any]:
     snapshot = trace(nodes, shuffle, gpus, pods)
-    results = contest(snapshot, seconds, None if rivals else ALONE)
+    results = contest(snapshot, seconds, None if rivals else WITHOUT_BASELINE_SOLVERS)
     return {"order": "none" if shuffle is None else str(shuffle), **raw(results)}
 
 

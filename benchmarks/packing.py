@@ -12,7 +12,7 @@ from kubestow.instances.manifests import snapshot_of
 from kubestow.models.snapshot import Snapshot
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
 
-from .contest import HEADINGS, RIVALS, Result, better, contest
+from .contest import BASELINE_SOLVERS, HEADINGS, Result, better, contest
 from .registry import BenchSpec, Column, Row, register
 
 SHARES = ("better", "fine", "proven", "best")
@@ -22,7 +22,7 @@ SIZES = (4, 8, 16, 32)
 # pods a node, priorities, utilisation
 CELLS = tuple(product((4, 8), (1, 2, 4), (0.90, 0.95, 1.00, 1.05)))
 
-EVERYBODY = ("ours", *RIVALS)
+ALL_SOLVERS = ("ours", *BASELINE_SOLVERS)
 
 
 def instances(
@@ -43,18 +43,18 @@ def instances(
 
 
 def measure(nodes: int, number: int, seconds: float, ways: Sequence[str], every: int) -> dict[str, Any]:
-    """Plan the instance with this number of every n-th cell, by some ways."""
-    tally = Counter(dict.fromkeys((f"{way}_{what}" for way in ways for what in SHARES), 0))
+    """Solve instance `number` of every n-th cell with each method in `ways`."""
+    tally = Counter(dict.fromkeys((f"{method}_{share}" for method in ways for share in SHARES), 0))
     for cell in CELLS[::every]:
         snapshot = next(islice(instances(nodes, *cell, number + 1), number, None))
         results = contest(snapshot, seconds, [*ways, "greedy"])
         greedy = results["greedy"]
-        for way in ways:
-            result = results[way]
-            tally[f"{way}_better"] += better(result, greedy)
-            tally[f"{way}_fine"] += better(result, greedy) or _same_and_proven(result, greedy)
-            tally[f"{way}_proven"] += result.proven
-            tally[f"{way}_best"] += not any(better(other, result) for other in results.values())
+        for method in ways:
+            result = results[method]
+            tally[f"{method}_better"] += better(result, greedy)
+            tally[f"{method}_fine"] += better(result, greedy) or _same_and_proven(result, greedy)
+            tally[f"{method}_proven"] += result.proven
+            tally[f"{method}_best"] += not any(better(other, result) for other in results.values())
     return {"count": len(CELLS[::every]), **tally}
 
 
@@ -63,9 +63,9 @@ def _same_and_proven(result: Result, greedy: Result) -> bool:
 
 
 def fold(rows: Sequence[Row]) -> list[dict[str, Any]]:
-    """Sum the instances of each number of nodes and each time; rivals' are fewer.
+    """Aggregate the rows by node count and time limit.
 
-    Rows that leave cells out are there for rivals only: all cells weigh the same in kubestow's own shares.
+    Rows that sample the cells count only for baseline solvers, so all cells weigh the same for kubestow.
     """
     return [
         _line([row for row in rows if (row["nodes"], row["seconds"]) == key])
@@ -74,16 +74,16 @@ def fold(rows: Sequence[Row]) -> list[dict[str, Any]]:
 
 
 def _line(rows: Sequence[Row]) -> dict[str, Any]:
-    contested = [row for row in rows if set(RIVALS) <= set(row["ways"])]
-    whole = [row for row in rows if row["every"] == 1]
-    counts = {"ours": sum(row["count"] for row in whole)}
-    counts |= dict.fromkeys(RIVALS, sum(row["count"] for row in contested))
+    contested = [row for row in rows if set(BASELINE_SOLVERS) <= set(row["ways"])]
+    full_rows = [row for row in rows if row["every"] == 1]
+    counts = {"ours": sum(row["count"] for row in full_rows)}
+    counts |= dict.fromkeys(BASELINE_SOLVERS, sum(row["count"] for row in contested))
     line = {"nodes": rows[0]["nodes"], "seconds": rows[0]["seconds"], "rivals": counts["mip"]}
-    for way, count in counts.items():
-        those = whole if way == "ours" else contested
-        mine = [sum(row[f"{way}_{what}"] for row in those) for what in SHARES]
-        shares = [f"{total / count:.0%}" if count else "–" for total in mine]
-        line[way] = " · ".join(shares[:3])
+    for method, count in counts.items():
+        method_rows = full_rows if method == "ours" else contested
+        totals = [sum(row[f"{method}_{share}"] for row in method_rows) for share in SHARES]
+        shares = [f"{total / count:.0%}" if count else "–" for total in totals]
+        line[method] = " · ".join(shares[:3])
     best = sum(row["ours_best"] for row in contested)
     return {
         **line,
@@ -102,7 +102,7 @@ def cases() -> Iterator[dict[str, Any]]:
     The baseline solvers plan every third cell.
     """
     for nodes in SIZES:
-        yield case(nodes, 0, 1.0, EVERYBODY, every=3)
+        yield case(nodes, 0, 1.0, ALL_SOLVERS, every=3)
         for number in range(2):
             yield case(nodes, number, 1.0, ("ours",))
 
@@ -117,7 +117,7 @@ or 8 pods per node and 1, 2 or 4 priorities. Below 1.00, only instances where gr
 Cells show *better than greedy* · *better, or greedy proven optimal* · *proven optimal*. Baseline solvers
 run on a sample.""",
         cases=tuple(cases()),
-        quick=(case(4, 0, 0.5, EVERYBODY, every=24),),
+        quick=(case(4, 0, 0.5, ALL_SOLVERS, every=24),),
         measure=measure,
         fold=fold,
         columns=(
@@ -126,7 +126,7 @@ run on a sample.""",
             Column("instances", "{count}"),
             Column(HEADINGS["ours"], "{ours}"),
             Column("sample", "{rivals}"),
-            *(Column(HEADINGS[way], f"{{{way}}}") for way in RIVALS),
+            *(Column(HEADINGS[way], f"{{{way}}}") for way in BASELINE_SOLVERS),
             Column("none better", "{best}"),
         ),
     )
@@ -134,29 +134,29 @@ run on a sample.""",
 
 
 def measure_alone(nodes: int, number: int, seconds: float) -> dict[str, Any]:
-    """Plan the instance with this number of every cell, by kubestow alone."""
-    told = []
+    """Solve instance `number` of every cell with kubestow only."""
+    outcomes = []
     for pods_per_node, priorities, utilisation in CELLS:
         snapshot = next(
             islice(instances(nodes, pods_per_node, priorities, utilisation, number + 1), number, None)
         )
         result = contest(snapshot, seconds, ("ours",))["ours"]
-        told.append([pods_per_node, result.proven, result.seconds])
-    return {"told": told}
+        outcomes.append([pods_per_node, result.proven, result.seconds])
+    return {"told": outcomes}
 
 
 def fold_alone(rows: Sequence[Row]) -> list[dict[str, Any]]:
-    """Sum the instances of each number of nodes and of pods per node."""
-    taken: dict[tuple[int, int], list[tuple[bool, float]]] = {}
+    """Aggregate the rows by node count and pods per node."""
+    by_size: dict[tuple[int, int], list[tuple[bool, float]]] = {}
     for row in rows:
         for pods_per_node, proven, seconds in row["told"]:
-            taken.setdefault((row["nodes"], pods_per_node), []).append((proven, seconds))
-    return [_line_alone(*key, taken[key]) for key in sorted(taken)]
+            by_size.setdefault((row["nodes"], pods_per_node), []).append((proven, seconds))
+    return [_line_alone(*key, by_size[key]) for key in sorted(by_size)]
 
 
-def _line_alone(nodes: int, per_node: int, told: list[tuple[bool, float]]) -> dict[str, Any]:
-    seconds = [took for proven, took in told if proven]
-    line = {"nodes": nodes, "per_node": per_node, "count": len(told)}
+def _line_alone(nodes: int, per_node: int, outcomes: list[tuple[bool, float]]) -> dict[str, Any]:
+    seconds = [duration for proven, duration in outcomes if proven]
+    line = {"nodes": nodes, "per_node": per_node, "count": len(outcomes)}
     times = {"median": f"{median(seconds):.1f}", "longest": f"{max(seconds):.1f}"} if seconds else {}
     return {**line, "proven": len(seconds), "median": "–", "longest": "–", **times}
 

@@ -43,8 +43,8 @@ def picture(spec: BenchSpec) -> Path:
 def table(spec: BenchSpec, rows: Sequence[Mapping[str, Any]]) -> list[str]:
     """Return the table as aligned lines of Markdown, numbers on the right."""
     cells = [[column.heading for column in spec.columns]]
-    told = rows if spec.fold is None else spec.fold(rows)
-    cells += [[column.cell.format(**row) for column in spec.columns] for row in told]
+    table_rows = rows if spec.fold is None else spec.fold(rows)
+    cells += [[column.cell.format(**row) for column in spec.columns] for row in table_rows]
     widths = [max(len(line[k]) for line in cells) for k in range(len(spec.columns))]
     head, *body = (
         "| " + " | ".join(cell.rjust(width) for cell, width in zip(line, widths, strict=True)) + " |"
@@ -71,11 +71,11 @@ def replace(page: str, name: str, text: str) -> str:
     """Return the page with a section put between its markers; a new section comes last."""
     begin, end = f"<!-- benchmark: {name} -->\n", f"<!-- end: {name} -->\n"
     block = f"{begin}{text}\n{end}"
-    before, found, rest = page.partition(begin)
-    if not found:
+    before, start_marker, rest = page.partition(begin)
+    if not start_marker:
         return f"{page.rstrip()}\n\n{block}"
-    _, closed, after = rest.partition(end)
-    if not closed:
+    _, end_marker, after = rest.partition(end)
+    if not end_marker:
         raise ValueError(f"the section of {name} has no end marker")
     return before + block + after
 

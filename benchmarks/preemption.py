@@ -20,7 +20,7 @@ from .registry import BenchSpec, Column, register
 
 
 def configuration(percentage: int) -> generated.Manifest:
-    """Return a configuration that wants so many of the nodes as candidates, and at least 100."""
+    """Return a configuration that requires this percentage of nodes as candidates, and at least 100."""
     args = {"minCandidateNodesPercentage": percentage, "minCandidateNodesAbsolute": 100}
     return {
         "apiVersion": "kubescheduler.config.k8s.io/v1",
@@ -29,50 +29,52 @@ def configuration(percentage: int) -> generated.Manifest:
     }
 
 
-def plain(framework: Framework, state: State, i: int, ledger: PdbTracker, wanted: int) -> Candidate | None:
+def sequential_dry_runs(
+    framework: Framework, state: State, i: int, pdb_tracker: PdbTracker, min_candidates: int
+) -> Candidate | None:
     """Choose among the dry runs of one node after another, until there are enough candidates."""
     result = framework.filter_all(state, i, nominated=True)
-    found: list[Candidate] = []
+    candidates: list[Candidate] = []
     for n in np.flatnonzero(result.codes == Code.UNSCHEDULABLE).tolist():
-        tried = dry_run(framework, state, i, n, result, ledger)
-        if isinstance(tried, Candidate):
-            found.append(tried)
-            if len(found) >= wanted and any(not one.violations for one in found):
+        outcome = dry_run(framework, state, i, n, result, pdb_tracker)
+        if isinstance(outcome, Candidate):
+            candidates.append(outcome)
+            if len(candidates) >= min_candidates and any(not one.violations for one in candidates):
                 break
-    return min(found, key=lambda one: cost_of(framework.cluster, one), default=None)
+    return min(candidates, key=lambda one: cost_of(framework.cluster, one), default=None)
 
 
 def measure(nodes: int, preemptors: int, percentage: int, every: int) -> dict[str, Any]:
     """Time one pass, and for each `every`-th pod the plain algorithm on the same state."""
     objects = generated.contested(nodes, seed=1, preemptors=preemptors)
     cluster = build_cluster(load([configuration(percentage), *objects]))
-    wanted = max(nodes * percentage // 100, 100)
-    state, ledger = State.initial(cluster, nominations=True), PdbTracker(cluster)
-    ours = theirs = 0.0
+    min_candidates = max(nodes * percentage // 100, 100)
+    state, pdb_tracker = State.initial(cluster, nominations=True), PdbTracker(cluster)
+    vectorised_seconds = sequential_seconds = 0.0
     compared = equal = victims = nominated = 0
-    for turn, i in enumerate(cluster.pending):
+    for position, i in enumerate(cluster.pending):
         framework = framework_for(cluster, i)
-        begin = process_time()
-        cycle = schedule_one(framework, state, i, ledger)
-        ours += process_time() - begin
-        if turn % every == 0:
-            begin = process_time()
-            candidate = plain(framework, state, i, ledger, wanted)
-            theirs += process_time() - begin
+        start = process_time()
+        cycle = schedule_one(framework, state, i, pdb_tracker)
+        vectorised_seconds += process_time() - start
+        if position % every == 0:
+            start = process_time()
+            candidate = sequential_dry_runs(framework, state, i, pdb_tracker, min_candidates)
+            sequential_seconds += process_time() - start
             compared += 1
             equal += candidate == (cycle.preemption.best if cycle.preemption else None)
         nominated += cycle.outcome == "nominated"
         victims += len(cycle.victims)
-        apply(state, cycle, ledger)
-    attempt, alone = ours / len(cluster.pending), theirs / compared
+        apply(state, cycle, pdb_tracker)
+    attempt, sequential_attempt = vectorised_seconds / len(cluster.pending), sequential_seconds / compared
     return {
         "running": len(cluster.bound),
         "nominated": nominated,
         "victims": victims,
-        "total": ours,
+        "total": vectorised_seconds,
         "attempt": attempt * 1000,
-        "alone": alone * 1000,
-        "times": alone / attempt,
+        "alone": sequential_attempt * 1000,
+        "times": sequential_attempt / attempt,
         "equal": f"{equal} of {compared}",
     }
 

@@ -4,7 +4,7 @@ from typing import Any
 
 import kubestow as ks
 
-from .contest import Result, contest, told
+from .contest import Result, contest, format_result
 from .registry import BenchSpec, Column, register
 
 SITUATIONS = ("steady", "surge", "zone-loss", "gpu-burst")
@@ -21,7 +21,7 @@ def measure(situation: str, nodes: int, seconds: float) -> dict[str, Any]:
     rivals = ("counts", "mip") if nodes <= 200 or situation == "surge" else ()
     results = contest(snapshot, seconds, ("ours", "greedy", *rivals))
     ours = results["ours"]
-    cells = {"counts": "", "mip": ""} | {way: told(result) for way, result in results.items()}
+    cells = {"counts": "", "mip": ""} | {way: format_result(result) for way, result in results.items()}
     return {**cells, "open": first_open_tier(ours), "took": ours.seconds, "memory": ours.peak_mb}
 
 

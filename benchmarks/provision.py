@@ -28,8 +28,8 @@ FAMILIES = {"compute": 2, "standard": 4, "memory": 8}
 SIZES = (1, 2, 4, 8, 16, 32, 48, 64, 96, 128, 192, 256)
 
 
-def waiting(apps: int, nodes: int, zones: Sequence[str] = ZONES) -> Snapshot:
-    """Return Deployments spread over zones, a few nodes that are there, and a DaemonSet."""
+def pending_deployments(apps: int, nodes: int, zones: Sequence[str] = ZONES) -> Snapshot:
+    """Return Deployments spread over zones, a few existing nodes, and a DaemonSet."""
     rng = Random(1)
     objects: list[dict[str, Any]] = [_agent()]
     for k in range(nodes):
@@ -96,25 +96,25 @@ def _in(key: str, value: str) -> dict[str, Any]:
 
 
 def measure(offers: str, apps: int, nodes: int, seconds: float) -> dict[str, Any]:
-    """Buy nodes for so many Deployments; without Karpenter's catalogue its row says that it was left out."""
+    """Provision nodes for `apps` Deployments. The case is skipped if its catalogue file is missing."""
     if offers != "generated" and not TYPES.exists():
-        left_out = dict.fromkeys(("placed", "bought", "price", "bound", "gap", "cpu"), "")
-        return {**left_out, "offers": f"{offers}: left out, there is no {TYPES.name}"}
-    known = catalogue() if offers == "generated" else load_catalogue([str(TYPES)])
-    snapshot = waiting(apps, nodes, sorted({offer.zone for offer in known.offers}))
-    begin = process_time()
-    found = provision(snapshot, known, apply_changes, None, SolveOptions(time_limit=seconds))
-    spent = process_time() - begin
-    price = next(tier for tier in found.tiers if tier.name == "price")
+        empty_cells = dict.fromkeys(("placed", "bought", "price", "bound", "gap", "cpu"), "")
+        return {**empty_cells, "offers": f"{offers}: left out, there is no {TYPES.name}"}
+    node_groups = catalogue() if offers == "generated" else load_catalogue([str(TYPES)])
+    snapshot = pending_deployments(apps, nodes, sorted({offer.zone for offer in node_groups.offers}))
+    start = process_time()
+    answer = provision(snapshot, node_groups, apply_changes, None, SolveOptions(time_limit=seconds))
+    cpu_seconds = process_time() - start
+    price = next(tier for tier in answer.tiers if tier.name == "price")
     bound = price.bound
     return {
-        "offers": f"{offers}, {len(known.offers):,}",
-        "placed": f"{found.purchase.scheduled:,} of {found.purchase.scheduled + len(found.waiting):,}",
-        "bought": f"{found.purchase.nodes:,}",
+        "offers": f"{offers}, {len(node_groups.offers):,}",
+        "placed": f"{answer.purchase.scheduled:,} of {answer.purchase.scheduled + len(answer.waiting):,}",
+        "bought": f"{answer.purchase.nodes:,}",
         "price": f"{price.value:.3f}",
         "bound": "" if bound is None else f"{bound:.3f}",
         "gap": f"{100 * (price.value / bound - 1):.2f}" if bound else "",
-        "cpu": f"{spent:.1f}",
+        "cpu": f"{cpu_seconds:.1f}",
     }
 
 

@@ -11,7 +11,7 @@ import orjson
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.output_file import output_file
 
-from .contest import ALONE, contest, present, raw
+from .contest import WITHOUT_BASELINE_SOLVERS, contest, present, raw
 from .datasets import tianchi
 from .datasets.files import data_folder, find_file
 from .datasets.instance import PackingInstance
@@ -54,7 +54,7 @@ def measure(name: str, seconds: float) -> dict[str, Any]:
         start = time.monotonic()
         snapshot = load_snapshot(file)
         reading = time.monotonic() - start
-    results = contest(snapshot, seconds, ALONE)
+    results = contest(snapshot, seconds, WITHOUT_BASELINE_SOLVERS)
     return {"nodes": len(snapshot.nodes), "pods": len(snapshot.pods), "reading": reading, **raw(results)}
 
 

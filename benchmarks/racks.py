@@ -1,4 +1,4 @@
-"""Racks of nodes with devices, and gangs that want a rack of their own with a claim for each member."""
+"""Racks of nodes with devices, and gangs that each need one rack and a ResourceClaim per member."""
 
 from typing import Any
 

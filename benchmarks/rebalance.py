@@ -16,24 +16,24 @@ from .registry import BenchSpec, Column, register
 def measure(nodes: int, goal: MoveGoal, waiting: int, seconds: float) -> dict[str, Any]:
     """Search the moves of one generated cluster."""
     snapshot = snapshot_of(half_used(nodes, seed=1, waiting=waiting))
-    wishes = MoveRequest(goal=goal, price="example.com/price" if goal == "cheapest" else "")
-    begin = process_time()
-    found = rebalance(snapshot, wishes, SolveOptions(time_limit=seconds, workers=2))
-    spent = process_time() - begin
-    gain, moves = found.optimal.tiers[0], _moves(found.optimal)
+    request = MoveRequest(goal=goal, price="example.com/price" if goal == "cheapest" else "")
+    start = process_time()
+    answer = rebalance(snapshot, request, SolveOptions(time_limit=seconds, workers=2))
+    cpu_seconds = process_time() - start
+    gain, moves = answer.optimal.tiers[0], _moves(answer.optimal)
     bound = gain.bound if gain.bound is not None else gain.value
-    least = next(tier.bound for tier in found.optimal.tiers if tier.name == "moves")
+    moves_bound = next(tier.bound for tier in answer.optimal.tiers if tier.name == "moves")
     return {
-        "movable": found.movable,
+        "movable": answer.movable,
         "value": gain.value,
         "bound": bound,
         "gap": 100 * abs(bound - gain.value) / max(1, abs(gain.value)),
-        "rule": found.heuristic.tiers[0].value,
+        "rule": answer.heuristic.tiers[0].value,
         "moves": moves,
-        "least": "" if least is None else f"{least:,}",
-        "rule_moves": _moves(found.heuristic),
-        "batches": found.optimal.batches,
-        "spent": spent,
+        "least": "" if moves_bound is None else f"{moves_bound:,}",
+        "rule_moves": _moves(answer.heuristic),
+        "batches": answer.optimal.batches,
+        "spent": cpu_seconds,
     }
 
 

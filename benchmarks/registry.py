@@ -17,8 +17,8 @@ class Column:
     ----------
     heading : str
     cell : str
-        How a row is written there, as `str.format` has it, from the case and from what was measured:
-        `"{nodes:,}"`. `peak_mb` is always among them, the peak memory of the case's process.
+        A `str.format` template over the case's arguments and measurements, such as `"{nodes:,}"`.
+        `peak_mb`, the peak memory of the case's process, is always available.
     """
 
     heading: str
@@ -32,20 +32,20 @@ class BenchSpec:
     Attributes
     ----------
     name : str
-        Of the section's markers, and on the command line.
+        Used in the section's markers and on the command line.
     title : str
     about : str
-        What is measured on what, and how to read it, in Markdown.
+        A description of the instances and columns, in Markdown.
     cases : tuple of mapping
         The arguments of `measure`, row by row.
     quick : tuple of mapping
-        Cases that take a second or so together, by which tests see that the benchmark still runs.
+        Cases for smoke tests, which take about a second in total.
     measure : callable
-        Runs one case in a process of its own and returns what was measured; a function of a module of
-        `benchmarks`, so that the other process finds it.
+        Runs one case in a separate process and returns its measurements. It must be defined in
+        `benchmarks`, so that the child process can import it.
     columns : tuple of Column
     fold : callable, optional
-        Makes the table's rows of the measured ones, where a table of every case would be too long.
+        Converts measured rows to table rows, for example to aggregate many cases.
     draw : callable, optional
         Draws a picture of the measured rows into a file, which the section then shows.
     skip_reason : callable, optional
@@ -68,7 +68,7 @@ SPECS: Final[dict[str, BenchSpec]] = {}
 
 
 def register(spec: BenchSpec) -> BenchSpec:
-    """Make a benchmark known."""
+    """Add a benchmark to the registry."""
     if spec.name in SPECS:
         raise ValueError(f"two benchmarks are called {spec.name!r}")
     SPECS[spec.name] = spec

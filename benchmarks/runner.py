@@ -17,35 +17,35 @@ from . import load_all
 from .registry import BenchSpec, Case
 
 RESULTS: Final = Path(__file__).resolve().parent / "results"
-"""Where the rows of a full run are kept, one file a benchmark, so that it may be taken up again."""
+"""The rows of full runs, in one file per benchmark, so that a run can be resumed."""
 
 
 def run(spec: BenchSpec, *, quick: bool = False, resume: bool = False) -> Iterator[dict[str, Any]]:
     """Measure the cases of a benchmark and return their rows, each when it is done.
 
-    A process of its own gives every case its own peak memory and no warm caches. With `resume` the cases
-    that an earlier run has measured are not measured again.
+    Each case runs in a fresh process, with cold caches and a separate peak memory. `resume` reuses the
+    rows of an earlier run.
     """
     if quick:
         for case in spec.quick:
-            yield _apart(spec, case)
+            yield _run_in_process(spec, case)
         return
     RESULTS.mkdir(exist_ok=True)
     file = RESULTS / f"{spec.name}.jsonl"
-    kept = kept_rows(spec) if resume else {}
+    stored = stored_rows(spec) if resume else {}
     if not resume:
         file.unlink(missing_ok=True)
     for case in spec.cases:
-        row = kept.get(_key(case))
+        row = stored.get(_key(case))
         if row is None:
-            row = _apart(spec, case)
+            row = _run_in_process(spec, case)
             earlier = file.read_text() if file.exists() else ""
             write_file(file, earlier + json.dumps({"case": _key(case), "row": row}) + "\n")
         yield row
 
 
-def kept_rows(spec: BenchSpec) -> dict[str, dict[str, Any]]:
-    """Return what earlier runs have measured, by case."""
+def stored_rows(spec: BenchSpec) -> dict[str, dict[str, Any]]:
+    """Return the rows of earlier runs by case."""
     file = RESULTS / f"{spec.name}.jsonl"
     if not file.exists():
         return {}
@@ -54,24 +54,24 @@ def kept_rows(spec: BenchSpec) -> dict[str, dict[str, Any]]:
 
 
 def rows_so_far(spec: BenchSpec) -> list[dict[str, Any]]:
-    """Return the rows that are kept of the benchmark's cases, in their order."""
-    kept = kept_rows(spec)
-    return [kept[_key(case)] for case in spec.cases if _key(case) in kept]
+    """Return the stored rows in the order of the benchmark's cases."""
+    stored = stored_rows(spec)
+    return [stored[_key(case)] for case in spec.cases if _key(case) in stored]
 
 
 def _key(case: Case) -> str:
     return json.dumps(case, sort_keys=True)
 
 
-def _apart(spec: BenchSpec, case: Case) -> dict[str, Any]:
+def _run_in_process(spec: BenchSpec, case: Case) -> dict[str, Any]:
     context = multiprocessing.get_context("spawn")
-    ours, theirs = context.Pipe(duplex=False)
-    # not of a pool: processes of a pool may not start others, as a search of independent parts does
-    process = context.Process(target=_serve, args=(theirs, spec.name, dict(case)))
+    receiver, sender = context.Pipe(duplex=False)
+    # A pool's workers cannot start the child processes that solve independent components.
+    process = context.Process(target=_serve, args=(sender, spec.name, dict(case)))
     process.start()
-    theirs.close()
+    sender.close()
     try:
-        told = ours.recv()
+        message = receiver.recv()
     except EOFError:
         process.join()
         raise RuntimeError(f"{spec.name} {_key(case)} ended with code {process.exitcode}") from None
@@ -81,9 +81,9 @@ def _apart(spec: BenchSpec, case: Case) -> dict[str, Any]:
         process.join()
         raise
     process.join()
-    if isinstance(told, str):
-        raise RuntimeError(f"{spec.name} {_key(case)} failed:\n{told}")
-    row: dict[str, Any] = told
+    if isinstance(message, str):
+        raise RuntimeError(f"{spec.name} {_key(case)} failed:\n{message}")
+    row: dict[str, Any] = message
     return row
 
 

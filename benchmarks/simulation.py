@@ -60,10 +60,10 @@ def measure(nodes: int, pods: int, changes: int) -> dict[str, Any]:
     run = Simulation(scenario(nodes, pods, changes))
     started = time.process_time()
     record = run.run()
-    used = time.process_time() - started
+    cpu_seconds = time.process_time() - started
     return {
-        "cpu": used,
-        "rate": HOUR / SECOND / used,
+        "cpu": cpu_seconds,
+        "rate": HOUR / SECOND / cpu_seconds,
         "bound": len(record.waits),
         "rebuilds": run.world.index.rebuilds,
     }
@@ -98,16 +98,16 @@ uncordoned. The rate is simulated seconds per CPU second.""",
 
 
 def measure_rounds(nodes: int, pods: int) -> dict[str, Any]:
-    """Run the hour with optimal rounds, each by itself and each after the other."""
+    """Simulate the hour with optimal rounds, without and with warm starts."""
     load_solver()
-    found: dict[str, Any] = {}
+    row: dict[str, Any] = {}
     for name, warm in (("alone", False), ("after", True)):
         run = Simulation(scenario(nodes, pods, 0), partial(OptimalScheduler, warm=warm))
         started = time.process_time()
         record = run.run()
-        found[name] = 1000 * (time.process_time() - started) / record.rounds
-        found |= {f"rounds_{name}": record.rounds, f"bound_{name}": len(record.waits)}
-    return found
+        row[name] = 1000 * (time.process_time() - started) / record.rounds
+        row |= {f"rounds_{name}": record.rounds, f"bound_{name}": len(record.waits)}
+    return row
 
 
 ROUNDS = register(

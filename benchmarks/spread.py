@@ -8,7 +8,7 @@ from kubestow.models.kubernetes.node import ZONE, Node
 from kubestow.models.kubernetes.pod import Pod, TopologySpreadConstraint
 from kubestow.models.snapshot import Snapshot
 
-from .contest import ALONE, columns, contest, present, raw
+from .contest import WITHOUT_BASELINE_SOLVERS, columns, contest, present, raw
 from .openb import trace
 from .registry import BenchSpec, Case, Column, register
 
@@ -16,7 +16,7 @@ APPS, ZONES, MAX_SKEW = 40, 3, 2
 
 
 def in_apps(snapshot: Snapshot) -> Snapshot:
-    """Deal the pods out to apps, each spread over zones, and the nodes to the zones."""
+    """Assign pods to zone-spread apps, and nodes to zones, round-robin."""
     nodes = tuple(_in_zone(node, f"zone-{k % ZONES}") for k, node in enumerate(snapshot.nodes))
     pods = tuple(_of_app(pod, f"app-{k % APPS}") for k, pod in enumerate(snapshot.pods))
     return replace(snapshot, nodes=nodes, pods=pods)
@@ -46,7 +46,7 @@ def _of_app(pod: Pod, app: str) -> Pod:
 def measure(nodes: int, shuffle: int | None, gpus: str, pods: int, seconds: float) -> dict[str, Any]:
     """Plan a part of the trace in apps."""
     snapshot = in_apps(trace(nodes, shuffle, gpus, pods))
-    return {"pending": len(snapshot.pods), **raw(contest(snapshot, seconds, ALONE))}
+    return {"pending": len(snapshot.pods), **raw(contest(snapshot, seconds, WITHOUT_BASELINE_SOLVERS))}
 
 
 def case(nodes: int, shuffle: int | None, gpus: str, seconds: float, pods: int = 0) -> Case:
@@ -68,7 +68,7 @@ The same pods form 40 apps, each spread over 3 zones with `maxSkew: 2`.""",
             Column("pods", "{pending:,}"),
             Column("GPUs", "{gpus}"),
             Column("time, s", "{seconds:g}"),
-            *columns(ALONE),
+            *columns(WITHOUT_BASELINE_SOLVERS),
         ),
     )
 )

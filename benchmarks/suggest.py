@@ -11,22 +11,22 @@ from kubestow.solver.options import SolveOptions
 
 from .baseline import load
 from .registry import BenchSpec, Column, register
-from .why import question
+from .why import subject_manifests
 
 MEMBERS = 16
 """Pods of the gang."""
 
-CLASSES, OF_EACH = 10, 5
+CLASSES, PODS_PER_CLASS = 10, 5
 """Unplaceable classes, and the pods of each, if the subject is all pending pods."""
 
 
-def asked(objects: list[generated.Manifest], subject: str) -> list[generated.Manifest]:
+def pending_manifests(objects: list[generated.Manifest], subject: str) -> list[generated.Manifest]:
     """Return the subject: a pod that fits only on tainted nodes, a gang of such pods, or several classes."""
-    [pod] = question(objects, "taint")
+    [pod] = subject_manifests(objects, "taint")
     if subject == "pod":
         return [pod]
     if subject == "all pending":
-        return [_sized(pod, k, j) for k in range(CLASSES) for j in range(OF_EACH)]
+        return [_sized(pod, k, j) for k in range(CLASSES) for j in range(PODS_PER_CLASS)]
     group = {
         "apiVersion": "scheduling.k8s.io/v1beta1",
         "kind": "PodGroup",
@@ -47,14 +47,14 @@ def _sized(pod: generated.Manifest, k: int, j: int) -> generated.Manifest:
 
 
 def measure(nodes: int, pods: int, subject: str) -> dict[str, Any]:
-    """Ask about a pod, a gang or all that the best plan leaves out, in a round of 60 Deployments."""
+    """Suggest a fix for a pod, a gang or all unscheduled pods, in a round of 60 Deployments."""
     objects = generated.deployments(nodes, seed=1, pods_per_node=pods // nodes)
-    snapshot = load([*objects, *asked(objects, subject)])
-    wanted = SuggestOptions(alternatives=1)
-    begin = process_time()
+    snapshot = load([*objects, *pending_manifests(objects, subject)])
+    request = SuggestOptions(alternatives=1)
+    start = process_time()
     names = None if subject == "all pending" else ["asked"]
-    document = suggest(snapshot, names, wanted, SolveOptions(workers=1, time_limit=600), apply_changes)
-    seconds = process_time() - begin
+    document = suggest(snapshot, names, request, SolveOptions(workers=1, time_limit=600), apply_changes)
+    seconds = process_time() - start
     answers = document.answers
     firsts = [answer.suggestions[0] for answer in answers]
     kinds = dict.fromkeys(", ".join(step.kind for step in first.steps) for first in firsts)

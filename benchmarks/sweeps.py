@@ -1,4 +1,4 @@
-"""The sweeps of the test suite in full, of which a run of the suite takes a sample."""
+"""Run the test suite's seeded sweeps in full. A normal test run only samples them."""
 
 import re
 import resource
@@ -12,7 +12,7 @@ from .registry import BenchSpec, Column, register
 TESTS = Path(__file__).parents[1] / "tests"
 
 
-def swept() -> list[str]:
+def sweep_files() -> list[str]:
     """Return the files of tests that have a sweep, in order."""
     files = sorted(TESTS.rglob("test_*.py"))
     return [str(file.relative_to(TESTS)) for file in files if "support.sweeps import" in file.read_text()]
@@ -24,18 +24,18 @@ def measure(file: str) -> dict[str, Any]:
     Raises
     ------
     RuntimeError
-        With the end of pytest's words, where a test fails.
+        If a test fails; the message is the end of pytest's output.
     """
     command = [sys.executable, "-m", "pytest", "--sweep", "--timeout=0", "-q", "-n", "0", f"tests/{file}"]
-    before = _processor()
+    before = _cpu_seconds()
     run = subprocess.run(command, cwd=TESTS.parent, capture_output=True, text=True, check=False)
     if run.returncode:
         raise RuntimeError(run.stdout[-2000:] + run.stderr[-2000:])
     passed = re.search(r"(\d+) passed", run.stdout)
-    return {"passed": int(passed.group(1)) if passed else 0, "processor": _processor() - before}
+    return {"passed": int(passed.group(1)) if passed else 0, "processor": _cpu_seconds() - before}
 
 
-def _processor() -> float:
+def _cpu_seconds() -> float:
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
     return used.ru_utime + used.ru_stime
 
@@ -48,7 +48,7 @@ SWEEPS = register(
 The files of tests that solve many seeded rounds, with all of them: a run of the suite takes a fixed sample
 of each sweep. A file in which a test fails ends the run with pytest's own words. Processor time is that of
 pytest and of what it starts.""",
-        cases=tuple({"file": file} for file in swept()),
+        cases=tuple({"file": file} for file in sweep_files()),
         quick=({"file": "properties/test_affinity.py"},),
         measure=measure,
         columns=(

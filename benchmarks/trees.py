@@ -13,36 +13,36 @@ from kubestow.solver.api import SolveOptions, load_solver, solve_both
 
 from .registry import BenchSpec, Column, Row, register
 
-PATIENCE: Final = 4
-"""Times the limit that the search is given on the clock, which other load stretches."""
+WALL_TIME_FACTOR: Final = 4
+"""The wall time limit as a multiple of the CPU time limit, to allow for machine load."""
 
 SIZES: Final = (20, 40, 60, 80)
-"""Most groups of each line of the table but the last two: the larger ones, and all."""
+"""The upper group count of each table row. Two more rows cover larger trees and all trees."""
 
 
 def measure(first: int, seeds: int, seconds: float) -> dict[str, Any]:
     """Solve the trees of some seeds, and keep those in which greedy leaves a pod out."""
     load_solver()
-    options = SolveOptions(time_limit=PATIENCE * seconds, workers=1)
-    found: dict[str, list[Any]] = {
+    options = SolveOptions(time_limit=WALL_TIME_FACTOR * seconds, workers=1)
+    columns: dict[str, list[Any]] = {
         name: [] for name in ("seed", "processor", "clock", "proven", "placed", "better", "groups")
     }
     for seed in range(first, first + seeds):
         snapshot = replace(snapshot_of(tree(seed)), kube_version=KubeVersion.V1_37)
-        clock, processor = time.monotonic(), time.process_time()
+        wall_time, cpu_time = time.monotonic(), time.process_time()
         optimal, greedy = solve_both(snapshot, options)
-        clock, processor = time.monotonic() - clock, time.process_time() - processor
+        wall_time, cpu_time = time.monotonic() - wall_time, time.process_time() - cpu_time
         pending = sum(not pod.spec.node_name for pod in snapshot.pods)
         if len(greedy.placed()) == pending:
             continue
-        found["seed"].append(seed)
-        found["processor"].append(processor)
-        found["clock"].append(clock)
-        found["proven"].append(optimal.tiers[0].proven)
-        found["placed"].append(len(optimal.placed()) == pending)
-        found["better"].append(len(optimal.placed()) > len(greedy.placed()))
-        found["groups"].append(len(snapshot.pod_groups) + len(snapshot.composite_pod_groups))
-    return found
+        columns["seed"].append(seed)
+        columns["processor"].append(cpu_time)
+        columns["clock"].append(wall_time)
+        columns["proven"].append(optimal.tiers[0].proven)
+        columns["placed"].append(len(optimal.placed()) == pending)
+        columns["better"].append(len(optimal.placed()) > len(greedy.placed()))
+        columns["groups"].append(len(snapshot.pod_groups) + len(snapshot.composite_pod_groups))
+    return columns
 
 
 def fold(rows: Sequence[Row]) -> list[dict[str, Any]]:
@@ -66,7 +66,7 @@ def fold(rows: Sequence[Row]) -> list[dict[str, Any]]:
 def _line(name: str, trees: Sequence[Row]) -> dict[str, Any]:
     decided = [each for each in trees if each["proven"] and each["processor"] <= each["seconds"]]
     times = sorted(each["processor"] for each in trees)
-    middle, high = _shares(times)
+    middle, high = _median_and_p90(times)
     return {
         "size": name,
         "trees": len(trees),
@@ -81,7 +81,7 @@ def _line(name: str, trees: Sequence[Row]) -> dict[str, Any]:
     }
 
 
-def _shares(times: Sequence[float]) -> tuple[float, float]:
+def _median_and_p90(times: Sequence[float]) -> tuple[float, float]:
     """Return the median and the 90th percentile."""
     if len(times) < 2:
         return (times[0], times[0]) if times else (0.0, 0.0)

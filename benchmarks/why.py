@@ -18,8 +18,8 @@ MEMBERS = 8
 
 
 def _term(key: str, app: str) -> dict[str, Any]:
-    wanted = {"topologyKey": key, "labelSelector": {"matchLabels": {"app": app}}}
-    return {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [wanted]}}
+    term = {"topologyKey": key, "labelSelector": {"matchLabels": {"app": app}}}
+    return {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
 
 
 _SPREAD = {
@@ -29,7 +29,7 @@ _SPREAD = {
     "labelSelector": {"matchLabels": {"app": "asked"}},
 }
 
-ASKED: dict[str, tuple[str, int, dict[str, Any]]] = {
+SUBJECTS: dict[str, tuple[str, int, dict[str, Any]]] = {
     "size": ("500", 10_000, {}),
     "selector": ("1", 10_000, {"nodeSelector": {"pool": "none"}}),
     "taint": ("24", 10_000, {}),
@@ -44,17 +44,17 @@ ASKED: dict[str, tuple[str, int, dict[str, Any]]] = {
 """Each subject, with its CPU request, its priority and further fields of its spec."""
 
 
-def question(objects: list[generated.Manifest], mark: str) -> list[generated.Manifest]:
-    """Return a pod that no plan places, or that one does, in a way that `mark` says; or a gang of such."""
+def subject_manifests(objects: list[generated.Manifest], mark: str) -> list[generated.Manifest]:
+    """Taint some nodes in `objects`, and return the pod or gang that `mark` selects from `SUBJECTS`."""
     for item in objects:
         if item["kind"] == "Node" and int(item["metadata"]["name"][-5:]) % round(1 / LARGE_NODES) == 0:
             item["spec"] = {"taints": [{"key": "dedicated", "value": "large", "effect": "NoSchedule"}]}
             item["status"]["allocatable"]["cpu"] = "64"
-    cpu, priority, more = ASKED[mark]
+    cpu, priority, extra_spec = SUBJECTS[mark]
     spec: dict[str, Any] = {
         "priority": priority,
         "containers": [{"name": "main", "resources": {"requests": {"cpu": cpu, "memory": "1Gi"}}}],
-        **more,
+        **extra_spec,
     }
     meta = {"name": "asked", "namespace": "default", "labels": {"app": "asked"}}
     if not mark.startswith("gang"):
@@ -74,11 +74,11 @@ def question(objects: list[generated.Manifest], mark: str) -> list[generated.Man
 def measure(nodes: int, pods: int, mark: str) -> dict[str, Any]:
     """Find the headline for one pod or gang that is added to a round of 60 Deployments."""
     objects = generated.deployments(nodes, seed=1, pods_per_node=pods // nodes)
-    snapshot = load([*objects, *question(objects, mark)])
-    begin = process_time()
+    snapshot = load([*objects, *subject_manifests(objects, mark)])
+    start = process_time()
     document = why(snapshot, "asked", SolveOptions(workers=1), headline=True)
     return {
-        "seconds": process_time() - begin,
+        "seconds": process_time() - start,
         "running": sum(bool(pod.spec.node_name) for pod in snapshot.pods),
         "answer": document["answer"],
         "core": ", ".join(row["kind"] for row in document.get("core", ())) or "–",
@@ -94,7 +94,7 @@ WHY = register(
         about="""
 CPU time of `explain --why --headline` for a pod or a gang of 8, with one worker. *Rounds* counts the
 subproblems solved.""",
-        cases=tuple({"nodes": 1000, "pods": 3000, "mark": mark} for mark in ASKED),
+        cases=tuple({"nodes": 1000, "pods": 3000, "mark": mark} for mark in SUBJECTS),
         quick=(
             {"nodes": 20, "pods": 60, "mark": "taint"},
             {"nodes": 20, "pods": 60, "mark": "gang: after evictions"},

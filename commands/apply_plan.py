@@ -6,7 +6,7 @@ from typing import Literal
 
 import click
 
-from .group import complain
+from .group import print_stderr
 from .help import Command
 from .printing import Printing, printing
 
@@ -67,10 +67,10 @@ def apply_plan(
 
     steps = steps_of(plan, scheduler, steering, nodes)
     if steps.warning:
-        complain(f"warning: {steps.warning}")
+        print_stderr(f"warning: {steps.warning}")
     if printing.output != "script":
         printing.emit(steps.documents, steps.report)
         return
     if steps.unchecked:
-        complain(f"warning: {plan} has no preconditions, so the script checks no node; solve again")
+        print_stderr(f"warning: {plan} has no preconditions, so the script checks no node; solve again")
     click.echo(steps.script(), nl=False)

@@ -13,7 +13,7 @@ from .inputs import clusters, complete_instance, input_options
 from .live import live_options
 from .printing import Printing, printing
 
-_ORDER: Final = "`kubestow check FILE [INSTANCE]` takes the result first, then its input"
+_ARGUMENT_ORDER_HINT: Final = "`kubestow check FILE [INSTANCE]` takes the result first, then its input"
 
 
 class _Document(click.Path):
@@ -24,7 +24,9 @@ class _Document(click.Path):
         try:
             return super().convert(value, param, ctx)
         except click.BadParameter as error:
-            raise click.BadParameter(f"{error.message.rstrip('.')}; {_ORDER}", ctx=ctx, param=param) from None
+            raise click.BadParameter(
+                f"{error.message.rstrip('.')}; {_ARGUMENT_ORDER_HINT}", ctx=ctx, param=param
+            ) from None
 
 
 @click.command(
@@ -41,7 +43,7 @@ Examples:
 @printing("wide", "json", "yaml")
 @live_options
 @input_options
-def check(file: str, instance: str | None, printing: Printing, **choices: Any) -> None:
+def check(file: str, instance: str | None, printing: Printing, **cli_options: Any) -> None:
     """Verify a saved result independently of the solver.
 
     FILE is the JSON or YAML output of `solve`, `compare`, `explain --why`, `drain`, `rebalance` or `provision
@@ -50,11 +52,11 @@ def check(file: str, instance: str | None, printing: Printing, **choices: Any) -
     """
     from ..api import verification
 
-    document, recorded = verification.read_result(file, _ORDER)
-    name = instance if choices["live"] else instance or recorded
-    if name is None and not choices["live"]:
+    document, recorded = verification.read_result(file, _ARGUMENT_ORDER_HINT)
+    name = instance if cli_options["live"] else instance or recorded
+    if name is None and not cli_options["live"]:
         raise click.UsageError(f"{file} does not name its INSTANCE; pass it as the second argument")
-    [(cluster, _)] = clusters(() if name is None else (name,), choices)
+    [(cluster, _)] = clusters(() if name is None else (name,), cli_options)
     result = verification.check(document, cluster, name=file)
     printing.show(result, cluster)
     if not result.holds:

@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..instances.dump import DUMP
-from .group import complain, leave_early
+from .group import exit_interrupted, print_stderr
 from .help import Command
 from .inputs import (
     complete_kube_version,
     input_options,
     operation,
     parse_kube_version,
-    refuse_twice,
+    reject_repeated_stdin,
     search_options,
     several_instances,
     weight_option,
@@ -92,7 +92,7 @@ def compare(
     placements: str | None,
     reschedule: bool,
     printing: Printing,
-    **choices: Any,
+    **cli_options: Any,
 ) -> None:
     """Compare the optimal plan with kube-scheduler's.
 
@@ -103,33 +103,33 @@ def compare(
     from ..api.regressions import mismatch
     from ..models.moves import MoveOptions
     from ..reports.files.document import read_comparison
-    from ..reports.rounds.comparison import differing
-    from ..reports.rounds.upgrade import changed
+    from ..reports.rounds.comparison import differing_pods
+    from ..reports.rounds.upgrade import changed_pods
 
-    refuse_twice([*instances, placements or ""])
+    reject_repeated_stdin([*instances, placements or ""])
     if sum((against is not None, placements is not None, reschedule)) > 1:
         raise click.UsageError("--against, --placements and --reschedule cannot be combined; choose one")
     if reschedule and without_evictions:
         raise click.UsageError("--reschedule evicts no pod; remove --without-evictions")
-    moves = moves_of(choices)
+    moves = moves_of(cli_options)
     if moves != MoveOptions() and not reschedule:
         raise click.UsageError("options that select movable pods require --reschedule")
     if against is not None and without_evictions:
         raise click.UsageError("--against and --without-evictions cannot be combined")
     if against is not None and fail_on_regression:
         raise click.UsageError("--against and --fail-on-regression cannot be combined")
-    if against is not None and against == choices["kube_version"]:
+    if against is not None and against == cli_options["kube_version"]:
         raise click.UsageError(f"--against must differ from --kube-version {against}")
     if against is not None:
-        with operation(instances, choices) as (cluster, search):
+        with operation(instances, cli_options) as (cluster, search):
             upgraded = rounds.compare(cluster, against=against, **search)
         view = printing.view_of(cluster.snapshot, instances)
         printing.show(
-            upgraded, cluster, pod_names(view.shown(p.pod for p in changed(upgraded.upgrade))), view
+            upgraded, cluster, pod_names(view.shown(p.pod for p in changed_pods(upgraded.upgrade))), view
         )
         return
     earlier = read_comparison(fail_on_regression) if fail_on_regression else None
-    with operation(instances, choices) as (cluster, search):
+    with operation(instances, cli_options) as (cluster, search):
         if earlier and (
             problem := mismatch(earlier, cluster.name, cluster.snapshot.weight_by, "--weight-by")
         ):
@@ -145,12 +145,14 @@ def compare(
         )
     comparison = result.comparison
     log_solved(comparison.optimal)
-    printing.show(result, cluster, pod_names(view.shown(pod.pod for pod in differing(comparison))), view)
-    spared = comparison.without_evictions
-    if comparison.optimal.stats.interrupted or (spared is not None and spared.plan.stats.interrupted):
-        leave_early()
-    worse = result.regressions(earlier) if earlier else []
-    for line in worse:
-        complain(f"regression: {line}")
-    if worse:
+    printing.show(result, cluster, pod_names(view.shown(pod.pod for pod in differing_pods(comparison))), view)
+    no_evictions = comparison.without_evictions
+    if comparison.optimal.stats.interrupted or (
+        no_evictions is not None and no_evictions.plan.stats.interrupted
+    ):
+        exit_interrupted()
+    regressions = result.regressions(earlier) if earlier else []
+    for line in regressions:
+        print_stderr(f"regression: {line}")
+    if regressions:
         sys.exit(1)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from .group import INCOMPLETE, INTERRUPTED, leave
+from .group import INCOMPLETE, INTERRUPTED, exit_with
 from .help import Command
 from .inputs import complete_instance, effort_options, input_options, instance_names, operation
 from .live import live_options, wants_live
@@ -66,7 +66,7 @@ def drain(
     rolling: int | None,
     leave_unmovable: bool,
     printing: Printing,
-    **choices: Any,
+    **cli_options: Any,
 ) -> None:
     """Find a safe drain order, or prove that none exists.
 
@@ -76,16 +76,19 @@ def drain(
     """
     from ..api import changes
 
-    files = 2 if choices["input_format"] != "manifests" else 1
-    live = choices["live"] or (is_plugin() and files == 1 and not _is_instance(words[:1]))
+    files = 2 if cli_options["input_format"] != "manifests" else 1
+    live = cli_options["live"] or (is_plugin() and files == 1 and not _is_instance(words[:1]))
     instances, nodes = ((), words) if live else (words[:files], words[files:])
-    if not (instances or wants_live(instances, choices)) or len(instance_names(instances, choices)) != 1:
+    if (
+        not (instances or wants_live(instances, cli_options))
+        or len(instance_names(instances, cli_options)) != 1
+    ):
         raise click.UsageError("expected one INSTANCE, and the nodes after it")
     if not (nodes or labels or all_nodes):
         raise click.UsageError("specify the nodes to drain: NODE..., --selector or --all-nodes")
     if all_nodes and not rolling:
         raise click.UsageError("--all-nodes requires --rolling K")
-    with operation(instances, choices) as (cluster, search):
+    with operation(instances, cli_options) as (cluster, search):
         if all_nodes:
             nodes += tuple(node.name for node in cluster.snapshot.nodes)
         result = changes.drain(
@@ -94,22 +97,24 @@ def drain(
             selector=labels,
             rolling=rolling,
             leave_unmovable=leave_unmovable,
-            moves=moves_of(choices),
+            moves=moves_of(cli_options),
             **search,
         )
     answer = result.answer
     moved = [move.pod for stage in answer.stages for batch in stage.batches for move in batch.moves]
     printing.show(result, cluster, pod_names(moved))
     if answer.stats.interrupted:
-        leave(INTERRUPTED, "interrupted; this was the best answer so far")
+        exit_with(INTERRUPTED, "interrupted; this was the best answer so far")
     if answer.verdict != "possible":
         click.get_current_context().exit(INCOMPLETE)
 
 
-def _is_instance(words: tuple[str, ...]) -> bool:
+def _is_instance(arguments: tuple[str, ...]) -> bool:
     """Whether the kubectl plugin's first argument is an INSTANCE rather than a node name."""
     from pathlib import Path
 
     from ..instances import catalogue
 
-    return any(word == "-" or word in catalogue.names() or Path(word).exists() for word in words)
+    return any(
+        argument == "-" or argument in catalogue.names() or Path(argument).exists() for argument in arguments
+    )

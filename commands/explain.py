@@ -21,7 +21,7 @@ from .inputs import (
     search_options,
 )
 from .live import live_options, wants_live
-from .options import given
+from .options import was_given
 from .plugin import is_plugin
 from .printing import Printing, pod_names, printing
 from .stderr import delayed_status, observed
@@ -81,7 +81,7 @@ def explain(
     headline: bool,
     cores: int | None,
     printing: Printing,
-    **choices: Any,
+    **cli_options: Any,
 ) -> None:
     """Explain why pods are pending.
 
@@ -94,7 +94,7 @@ def explain(
     """
     from ..api import rounds
 
-    if pod is not None and _is_input(pod, instances, choices):
+    if pod is not None and _is_input(pod, instances, cli_options):
         instances, pod = (*instances, pod), None
     if pod is None:
         for option, used in (
@@ -105,15 +105,18 @@ def explain(
         ):
             if used:
                 raise click.UsageError(f"{option} requires one INSTANCE and one POD, in this order")
-        _summarise(instances, printing, choices)
+        _summarise(instances, printing, cli_options)
         return
-    if not (instances or wants_live(instances, choices)) or len(instance_names(instances, choices)) != 1:
+    if (
+        not (instances or wants_live(instances, cli_options))
+        or len(instance_names(instances, cli_options)) != 1
+    ):
         raise click.UsageError("expected one INSTANCE and one POD, in this order, or an existing INSTANCE")
     if why:
         if alone:
             raise click.UsageError("--why and --alone cannot be combined")
-        search = search_keywords(choices)
-        [(cluster, _)] = clusters(instances, choices)
+        search = search_keywords(cli_options)
+        [(cluster, _)] = clusters(instances, cli_options)
         in_namespace = printing.namespace is not None and "/" not in pod
         name = f"{printing.namespace}/{pod}" if in_namespace else pod
         with delayed_status() as announce, observed(announce=announce) as progress:
@@ -126,11 +129,11 @@ def explain(
     for option, used in (("--headline", headline), ("--cores", cores)):
         if used:
             raise click.UsageError(f"{option} requires --why")
-    limits = limits_of(choices)
+    limits = limits_of(cli_options)
     for name in _SEARCH_OPTIONS:
         if click.get_current_context().get_parameter_source(name) is ParameterSource.COMMANDLINE:
             raise click.UsageError(f"--{name.replace('_', '-')} requires --why")
-    [(cluster, _)] = clusters(instances, choices)
+    [(cluster, _)] = clusters(instances, cli_options)
     name = rounds.pod_key(cluster, pod, printing.namespace)
     with observed() as progress:
         result = rounds.explain(cluster, name, alone=alone, limits=limits, progress=progress)
@@ -138,26 +141,26 @@ def explain(
     printing.show(result, cluster, names, replace(printing, namespace=None).view_of(cluster.snapshot))
 
 
-def _is_input(last: str, others: tuple[str, ...], choices: dict[str, Any]) -> bool:
+def _is_input(last: str, others: tuple[str, ...], cli_options: dict[str, Any]) -> bool:
     """Whether the last argument names an input instead of a pod."""
     from ..instances import catalogue
 
-    if choices["input_format"] != "manifests":
+    if cli_options["input_format"] != "manifests":
         return len(others) == 1
-    if others or choices["live"]:
+    if others or cli_options["live"]:
         return False
     if last == "-" or last.endswith((".yaml", ".yml", ".json", ".gz")) or Path(last).is_file():
         return True
     return not is_plugin() and (Path(last).exists() or last in catalogue.names())
 
 
-def _summarise(instances: tuple[str, ...], printing: Printing, choices: dict[str, Any]) -> None:
+def _summarise(instances: tuple[str, ...], printing: Printing, cli_options: dict[str, Any]) -> None:
     from ..api import rounds
 
-    search = search_keywords(choices)
-    if not given("time_limit"):
+    search = search_keywords(cli_options)
+    if not was_given("time_limit"):
         del search["time_limit"]
-    [(cluster, _)] = clusters(instances, choices)
+    [(cluster, _)] = clusters(instances, cli_options)
     with observed() as progress:
         result = rounds.pending(cluster, progress=progress, **search)
     view = printing.view_of(cluster.snapshot, instances)

@@ -7,15 +7,15 @@ from typing import Any
 
 import click
 
-from .group import INTERRUPTED, complain, leave, serving
+from .group import INTERRUPTED, exit_with, print_stderr, serving
 from .help import Command
 from .inputs import clusters, complete_instance, input_options, instance_names, search_of, search_options
 from .live import live_options
-from .stderr import status, voice_options
+from .stderr import status, verbosity_options
 
-_LISTEN = "127.0.0.1:9899"
+_DEFAULT_ADDRESS = "127.0.0.1:9899"
 
-_SHORTEST, _LONGEST = 1.0, 8760 * 3600.0
+_MIN_INTERVAL, _MAX_INTERVAL = 1.0, 8760 * 3600.0
 """Seconds between two rounds: a second to a year."""
 
 
@@ -26,7 +26,7 @@ def _parse_interval(ctx: click.Context, param: click.Parameter, value: str) -> f
         seconds = parse_duration(value)
     except ValueError as error:
         raise click.BadParameter(str(error)) from None
-    if not _SHORTEST <= seconds <= _LONGEST:
+    if not _MIN_INTERVAL <= seconds <= _MAX_INTERVAL:
         raise click.BadParameter(f"{value!r} is out of range: use 1s to 8760h")
     return seconds
 
@@ -34,7 +34,7 @@ def _parse_interval(ctx: click.Context, param: click.Parameter, value: str) -> f
 def _parse_address(ctx: click.Context, param: click.Parameter, value: str) -> tuple[str, int]:
     host, colon, port = value.rpartition(":")
     if not colon or not port.isascii() or not port.isdigit() or int(port) > 65535:
-        raise click.BadParameter(f"{value!r} is not an address such as {_LISTEN} or :9899")
+        raise click.BadParameter(f"{value!r} is not an address such as {_DEFAULT_ADDRESS} or :9899")
     return host.strip("[]") or "0.0.0.0", int(port)
 
 
@@ -61,17 +61,17 @@ Examples:
 @click.option(
     "--listen",
     metavar="ADDRESS",
-    default=_LISTEN,
+    default=_DEFAULT_ADDRESS,
     show_default=True,
     callback=_parse_address,
     help="The address to serve /metrics on; :PORT means all interfaces.",
 )
-@voice_options
+@verbosity_options
 @live_options
 @search_options
 @input_options
 def exporter(
-    instance: str | None, once: bool, interval: float, listen: tuple[str, int], **choices: Any
+    instance: str | None, once: bool, interval: float, listen: tuple[str, int], **cli_options: Any
 ) -> None:
     """Serve scheduling gaps as Prometheus metrics.
 
@@ -81,15 +81,15 @@ def exporter(
     from ..api.monitoring import Monitor
 
     arguments = () if instance is None else (instance,)
-    monitor = Monitor(lambda: next(clusters(arguments, choices))[0], search_of(choices))
-    if instance is None and not choices["live"]:
+    monitor = Monitor(lambda: next(clusters(arguments, cli_options))[0], search_of(cli_options))
+    if instance is None and not cli_options["live"]:
         raise click.UsageError("specify --live or an INSTANCE")
-    instance_names(arguments, choices)  # usage errors come before the server starts
+    instance_names(arguments, cli_options)  # usage errors come before the server starts
     if once:
         interrupted = monitor.round()
         click.echo(monitor.metrics.text(), nl=False)
         if interrupted:
-            leave(INTERRUPTED, "interrupted; these metrics describe the best plan so far")
+            exit_with(INTERRUPTED, "interrupted; these metrics describe the best plan so far")
         return
 
     if instance == "-":
@@ -97,7 +97,7 @@ def exporter(
     host, port = listen[0], monitor.listen(*listen)
     status(f"metrics at http://{f'[{host}]' if ':' in host else host}:{port}/metrics")
     with serving():
-        monitor.repeat(interval, complain, rest)
+        monitor.repeat(interval, print_stderr, rest)
 
 
 def rest(seconds: float) -> None:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from .options import Duration, FiniteRange, given, options
+from .options import Duration, FiniteRange, options, was_given
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -30,12 +30,12 @@ scheduler_options = options(
 )
 
 
-def scheduler_of(choices: Mapping[str, Any]) -> ExternalScheduler | None:
+def scheduler_of(cli_options: Mapping[str, Any]) -> ExternalScheduler | None:
     """Read the external scheduler, if there is one."""
     from ..studies.external import ExternalScheduler
 
-    if choices["scheduler"] is not None:
-        return ExternalScheduler.of(choices["scheduler"], choices["scheduler_timeout"])
-    if given("scheduler_timeout"):
+    if cli_options["scheduler"] is not None:
+        return ExternalScheduler.of(cli_options["scheduler"], cli_options["scheduler_timeout"])
+    if was_given("scheduler_timeout"):
         raise click.UsageError("--scheduler-timeout requires --scheduler")
     return None

@@ -6,9 +6,16 @@ from typing import Any
 
 import click
 
-from .group import INTERRUPTED, leave
+from .group import INTERRUPTED, exit_with
 from .help import Command
-from .inputs import input_options, limits_of, operation, refuse_twice, search_options, several_instances
+from .inputs import (
+    input_options,
+    limits_of,
+    operation,
+    reject_repeated_stdin,
+    search_options,
+    several_instances,
+)
 from .live import live_options
 from .printing import Printing, printing
 
@@ -50,7 +57,7 @@ def fit(
     evict: bool,
     ignore_pending: bool,
     printing: Printing,
-    **choices: Any,
+    **cli_options: Any,
 ) -> None:
     """Count how many more copies of a pod or gang fit.
 
@@ -59,13 +66,13 @@ def fit(
     """
     from ..api import rounds
 
-    if limits_of(choices).evictions == 0 and evict:
+    if limits_of(cli_options).evictions == 0 and evict:
         raise click.UsageError("--evict and --no-evictions cannot be combined")
-    refuse_twice([*instances, template])
-    with operation(instances, choices) as (cluster, search):
+    reject_repeated_stdin([*instances, template])
+    with operation(instances, cli_options) as (cluster, search):
         result = rounds.fit(
             cluster, template, most=count, evict=evict, ignore_pending=ignore_pending, **search
         )
     printing.show(result, cluster, (f"node/{node.node}" for node in result.fit.optimal.nodes))
     if result.fit.stats.interrupted:
-        leave(INTERRUPTED, "interrupted; this was the best answer so far")
+        exit_with(INTERRUPTED, "interrupted; this was the best answer so far")

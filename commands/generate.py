@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from .help import Command
-from .options import given
-from .stderr import progress_display, voice_options
+from .options import was_given
+from .stderr import progress_display, verbosity_options
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
-_FORMS: Final = ("yaml", "json")
+_FORMATS: Final = ("yaml", "json")
 
 _FAMILY_OPTIONS: Final = {
     "seed": "--seed",
@@ -46,13 +46,13 @@ def complete_parameter(ctx: click.Context, param: click.Parameter, incomplete: s
     from ..instances.generators.registry import FAMILIES
 
     # An option without a value stops click's parser before it assigns FAMILY.
-    named = ctx.params.get("family") or next(iter(ctx.args), "")
-    family = FAMILIES.get(named)
-    knobs = family.parameters if family else ()
+    family_name = ctx.params.get("family") or next(iter(ctx.args), "")
+    family = FAMILIES.get(family_name)
+    parameters = family.parameters if family else ()
     return [
-        CompletionItem(f"{knob.name}={knob.default}", help=knob.description)
-        for knob in knobs
-        if knob.name.startswith(incomplete)
+        CompletionItem(f"{parameter.name}={parameter.default}", help=parameter.description)
+        for parameter in parameters
+        if parameter.name.startswith(incomplete)
     ]
 
 
@@ -107,11 +107,11 @@ Examples:
     "--format",
     "--output-format",
     "form",
-    type=click.Choice(_FORMS),
+    type=click.Choice(_FORMATS),
     help="Output format.  [default: from the file name, else YAML]",
 )
 @click.option("--force", is_flag=True, help="With --count: overwrite existing files.")
-@voice_options
+@verbosity_options
 def generate(
     family: str | None,
     listed: bool,
@@ -133,20 +133,20 @@ def generate(
     from ..reports.catalogue import families_report, parameters_report
     from ..reports.terminal.output import show
 
-    stray = next((option for name, option in _FAMILY_OPTIONS.items() if given(name)), None)
+    family_option = next((option for name, option in _FAMILY_OPTIONS.items() if was_given(name)), None)
     if family is None:
-        if stray is not None:
-            message = f"{stray} requires a FAMILY; `kubestow generate` without options lists them"
+        if family_option is not None:
+            message = f"{family_option} requires a FAMILY; `kubestow generate` without options lists them"
             raise click.UsageError(message)
         show(families_report(FAMILIES.values()), sys.stdout)
         return
-    chosen = family_of(family)
+    generator = family_of(family)
     if listed:
-        if stray is not None:
-            raise click.UsageError(f"{stray} cannot be combined with --list")
-        show(parameters_report(chosen), sys.stdout)
+        if family_option is not None:
+            raise click.UsageError(f"{family_option} cannot be combined with --list")
+        show(parameters_report(generator), sys.stdout)
         return
-    if output in _FORMS:
+    if output in _FORMATS:
         raise click.UsageError(
             f"-o is a file or folder; `--format {output}` prints {output}, and `-o ./{output}` is a file"
         )
@@ -154,12 +154,12 @@ def generate(
         raise click.UsageError(f"-o is a file or folder, not a format: {output!r}")
     if force and count is None:
         raise click.UsageError("--force requires --count")
-    texts = [*([f"nodes={nodes}"] if nodes is not None else ()), *knobs]
+    assignments = [*([f"nodes={nodes}"] if nodes is not None else ()), *knobs]
     values: dict[str, Any] = {}
-    for name, text in map(_split, texts):
+    for name, text in map(_split, assignments):
         if name in values:
             raise click.UsageError(f"{name} is given twice")
-        values[name] = chosen.parameter(name).parse(text)
+        values[name] = generator.parameter(name).parse(text)
     if count is not None and output == "-":
         raise click.UsageError("--count takes a folder: -o DIR")
     seeds = seed if count is None else range(seed, seed + count)

@@ -26,7 +26,7 @@ INCOMPLETE: Final = 1
 BAD_INPUT: Final = 2
 BUG: Final = 70
 INTERRUPTED: Final = 130
-UNREAD: Final = 141
+BROKEN_PIPE: Final = 141
 
 
 class Cli(CommandGroup):
@@ -67,20 +67,20 @@ class Cli(CommandGroup):
         if sys.stderr is None:
             sys.stderr = open(os.devnull, "w")  # noqa: SIM115 - it stays open to the end
         if sys.stdout is None:
-            complain("error: output: is closed")
+            print_stderr("error: output: is closed")
             sys.exit(BAD_INPUT)
         sys.stdout, sys.stderr = _buffered(sys.stdout), _buffered(sys.stderr)
         # Without arguments the command line is that of the process.
         self._ends_process = args is None and threading.current_thread() is threading.main_thread()
         try:
-            with _terminated_like_interrupted():
+            with _sigterm_as_interrupt():
                 result = super().main(args, prog_name, complete_var, standalone_mode=False, **extra)
             code = result if isinstance(result, int) else DONE
         except click.ClickException as error:
-            complain(f"error: {_line(error)}")
+            print_stderr(f"error: {_one_line_error(error)}")
             code = error.exit_code if isinstance(error, click.UsageError) else BAD_INPUT
         except (KeyboardInterrupt, click.Abort):
-            complain("interrupted")
+            print_stderr("interrupted")
             code = INTERRUPTED
         finally:
             if self._ends_process:
@@ -113,34 +113,34 @@ def _exit_codes() -> Iterator[None]:
     except (click.exceptions.Exit, click.ClickException):
         raise
     except BrokenPipeError:
-        _drop(sys.stdout)
-        raise click.exceptions.Exit(UNREAD) from None
+        _discard_output(sys.stdout)
+        raise click.exceptions.Exit(BROKEN_PIPE) from None
     except (KeyboardInterrupt, click.Abort):
-        complain("interrupted")
+        print_stderr("interrupted")
         raise click.exceptions.Exit(INTERRUPTED) from None
     except Exception as error:
         from ..models.errors import is_interrupt
 
         if is_interrupt(error):
-            complain("interrupted")
+            print_stderr("interrupted")
             raise click.exceptions.Exit(INTERRUPTED) from None
-        raise click.exceptions.Exit(_failed(error)) from None
+        raise click.exceptions.Exit(_report_error(error)) from None
 
 
 @contextmanager
-def before_a_plan() -> Iterator[None]:
+def reporting_early_interrupt() -> Iterator[None]:
     """Report an interrupt that arrives before there is a replayed plan."""
     from ..models.errors import Unreplayed, is_interrupt
 
     try:
         yield
     except Unreplayed:
-        complain("interrupted twice; the plan was not replayed, so it is not printed")
+        print_stderr("interrupted twice; the plan was not replayed, so it is not printed")
         raise click.exceptions.Exit(INTERRUPTED) from None
     except BaseException as error:
         if not is_interrupt(error):
             raise
-        complain("interrupted before a plan was found")
+        print_stderr("interrupted before a plan was found")
         raise click.exceptions.Exit(INTERRUPTED) from None
 
 
@@ -149,59 +149,59 @@ def serving() -> Iterator[None]:
     """Stop a server with exit code 0 on SIGTERM, and 130 on Ctrl-C."""
     from ..models.errors import is_interrupt
 
-    asked = False
+    terminated = False
 
     def stop(number: int, frame: FrameType | None) -> None:
-        nonlocal asked
-        asked = True
+        nonlocal terminated
+        terminated = True
         _interrupt(number, frame)
 
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    before = signal.signal(signal.SIGTERM, stop)
+    previous_handler = signal.signal(signal.SIGTERM, stop)
     try:
         yield
     except BaseException as error:
-        if not (asked and is_interrupt(error)):
+        if not (terminated and is_interrupt(error)):
             raise
-        complain("terminated")
+        print_stderr("terminated")
         raise click.exceptions.Exit(DONE) from None
     finally:
-        signal.signal(signal.SIGTERM, before)
+        signal.signal(signal.SIGTERM, previous_handler)
 
 
-def leave(code: int, message: str) -> NoReturn:
+def exit_with(code: int, message: str) -> NoReturn:
     """Flush the result, write a message to stderr and exit."""
     sys.stdout.flush()
-    complain(message)
+    print_stderr(message)
     sys.exit(code)
 
 
-def leave_early() -> NoReturn:
+def exit_interrupted() -> NoReturn:
     """Exit after an interrupted command has printed its best plan."""
-    leave(INTERRUPTED, "interrupted; this was the best plan so far")
+    exit_with(INTERRUPTED, "interrupted; this was the best plan so far")
 
 
-def _failed(error: Exception) -> int:
+def _report_error(error: Exception) -> int:
     """Report an error and return its exit code."""
     from ..models.errors import InternalError, KubestowError
 
     if isinstance(error, OSError) and error.errno is not None:
-        _drop(sys.stdout)
+        _discard_output(sys.stdout)
         error = KubestowError(f"{error.filename or 'output'}: {error.strerror}")
     if isinstance(error, KubestowError):
-        complain(f"error: {error}")
+        print_stderr(f"error: {error}")
         return error.exit_code
     import traceback
 
     traceback.print_exception(error)
     if isinstance(error, InternalError) and error.dump:
         try:
-            complain(f"the data to reproduce it is in {_save_dump(error.dump)}")
+            print_stderr(f"the data to reproduce it is in {_save_dump(error.dump)}")
         except (KubestowError, OSError) as failure:
-            complain(f"the data to reproduce it was not saved: {failure}")
-    complain("this is a bug in kubestow, not in your input")
+            print_stderr(f"the data to reproduce it was not saved: {failure}")
+    print_stderr("this is a bug in kubestow, not in your input")
     return BUG
 
 
@@ -218,24 +218,24 @@ def _buffered(stream: TextIO) -> TextIO:
     )
 
 
-def complain(message: str) -> None:
+def print_stderr(message: str) -> None:
     """Write a line to stderr, ignoring write errors."""
-    from ..reports.terminal.text import shown
+    from ..reports.terminal.text import escape_unprintable
 
     try:
-        click.echo(f"kubestow: {shown(message)}", err=True)
+        click.echo(f"kubestow: {escape_unprintable(message)}", err=True)
     except OSError:  # stderr is closed: the exit code is all that is left
-        _drop(sys.stderr)
+        _discard_output(sys.stderr)
 
 
-def _line(error: click.ClickException) -> str:
+def _one_line_error(error: click.ClickException) -> str:
     """Return click's error on one line, with a pointer to --help."""
     message = " ".join(error.format_message().split())
     ctx = error.ctx if isinstance(error, click.UsageError) else None
     return message if ctx is None else f"{message.rstrip('.')} (try '{ctx.command_path} --help')"
 
 
-def _drop(stream: TextIO) -> None:
+def _discard_output(stream: TextIO) -> None:
     """Discard buffered output, which would fail again when Python flushes it at exit."""
     with suppress(UnsupportedOperation):  # a stream in memory
         os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
@@ -259,17 +259,17 @@ def _save_dump(document: Mapping[str, Any]) -> str:
 
 
 @contextmanager
-def _terminated_like_interrupted() -> Iterator[None]:
+def _sigterm_as_interrupt() -> Iterator[None]:
     """Handle SIGTERM like Ctrl-C, so that the best plan is still printed."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    before = signal.signal(signal.SIGTERM, _interrupt)
+    previous_handler = signal.signal(signal.SIGTERM, _interrupt)
     try:
         yield
     finally:
         if signal.getsignal(signal.SIGTERM) is _interrupt:
-            signal.signal(signal.SIGTERM, before)
+            signal.signal(signal.SIGTERM, previous_handler)
 
 
 def _ignore_signals() -> None:

@@ -25,7 +25,7 @@ shared_option: Final = partial(click.option, cls=SharedOption)
 
 
 @contextmanager
-def named(ctx: click.Context) -> Iterator[None]:
+def with_error_context(ctx: click.Context) -> Iterator[None]:
     """Attach the command to usage errors, which click's parser sometimes omits."""
     try:
         yield
@@ -51,18 +51,18 @@ class Command(click.Command):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Parse the arguments; errors name the command."""
         ctx.meta[ARGUMENTS] = tuple(args)
-        with named(ctx):
+        with with_error_context(ctx):
             return super().parse_args(ctx, args)
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write both lists."""
-        own: list[tuple[str, str]] = []
+        specific: list[tuple[str, str]] = []
         shared: list[tuple[str, str]] = []
         for param in self.get_params(ctx):
             record = param.get_help_record(ctx)
             if record is not None and isinstance(param, click.Option):
-                (shared if isinstance(param, SharedOption) else own).append(record)
-        for title, records in (("Options", own), ("Output", shared)):
+                (shared if isinstance(param, SharedOption) else specific).append(record)
+        for title, records in (("Options", specific), ("Output", shared)):
             if records:
                 with formatter.section(title):
                     formatter.write_dl(records)
@@ -78,7 +78,7 @@ class CommandGroup(click.Group):
         if not args and not ctx.resilient_parsing:
             click.echo(ctx.get_help())
             ctx.exit()
-        with named(ctx):
+        with with_error_context(ctx):
             return super().parse_args(ctx, args)
 
     def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:

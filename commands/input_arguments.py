@@ -28,10 +28,10 @@ def input_arguments(instances: Sequence[str]) -> str:
     if not instances and is_plugin() and "live" not in typed:
         instances = ["--live"]
     several = len(instances) > 1 and context.params.get("input_format") == "manifests"
-    words = ["INSTANCE"] if several or not (instances or "live" in typed) else list(instances)
+    arguments = ["INSTANCE"] if several or not (instances or "live" in typed) else list(instances)
     for option in context.command.params:
         if option.name in _INPUT_OPTIONS and option.name in typed:
             value = typed[option.name]
             for item in value if isinstance(value, list) else [value]:
-                words += [option.opts[0], item] if isinstance(item, str) else [option.opts[0]]
-    return shlex.join(words)
+                arguments += [option.opts[0], item] if isinstance(item, str) else [option.opts[0]]
+    return shlex.join(arguments)

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from .group import before_a_plan
+from .group import reporting_early_interrupt
 from .live import target_of, wants_live
 from .options import Duration, options
-from .stderr import is_verbose, note, note_with_answer, observed, progress_display, status
+from .stderr import defer_note, is_verbose, note, observed, progress_display, status
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ..solver.options import SolveOptions
 
 OPENB: Final = "openb"
-_COMBINE: Final = "to combine files, pass their folder"
+_COMBINE_HINT: Final = "to combine files, pass their folder"
 
 
 def names_or_files(names: Iterable[str], incomplete: str) -> list[CompletionItem]:
@@ -60,12 +60,12 @@ def complete_pending_pod(ctx: click.Context, param: click.Parameter, incomplete:
         pods = load_snapshot(catalogue.locate(arguments[0])).pods
     except KubestowError:  # reported when the command runs
         return []
-    waiting = [pod for pod in pods if not pod.spec.node_name and not pod.is_terminal]
+    pending = [pod for pod in pods if not pod.spec.node_name and not pod.is_terminal]
     namespace = ctx.params.get("namespace")
     if namespace is None:
-        names = [pod.key for pod in waiting]
+        names = [pod.key for pod in pending]
     else:
-        names = [pod.name for pod in waiting if pod.namespace == namespace]
+        names = [pod.name for pod in pending if pod.namespace == namespace]
     return [CompletionItem(name) for name in names if name.startswith(incomplete)]
 
 
@@ -77,18 +77,18 @@ def complete_kube_version(
 
     from ..models.kubernetes.kube_version import KubeVersion
 
-    taken = None if param.name == "kube_version" else ctx.params.get("kube_version")
-    known = [version.value for version in KubeVersion if version != taken]
-    return [CompletionItem(value) for value in known if value.startswith(incomplete)]
+    current = None if param.name == "kube_version" else ctx.params.get("kube_version")
+    versions = [version.value for version in KubeVersion if version != current]
+    return [CompletionItem(value) for value in versions if value.startswith(incomplete)]
 
 
 def stdin_once(ctx: click.Context, param: click.Parameter, value: tuple[str, ...]) -> tuple[str, ...]:
     """Refuse arguments that would read standard input twice."""
-    refuse_twice(value, ctx)
+    reject_repeated_stdin(value, ctx)
     return value
 
 
-def refuse_twice(paths: Sequence[str], ctx: click.Context | None = None) -> None:
+def reject_repeated_stdin(paths: Sequence[str], ctx: click.Context | None = None) -> None:
     """Refuse paths that name standard input more than once."""
     if paths.count("-") > 1:
         raise click.UsageError("standard input (-) can be read only once", ctx)
@@ -101,10 +101,10 @@ def parse_now(ctx: click.Context, param: click.Parameter, value: str | None) -> 
     if value is None:
         return None
     try:
-        moment = datetime.fromisoformat(value)
+        timestamp = datetime.fromisoformat(value)
     except ValueError:
         raise click.BadParameter(f"'{value}' is not a time such as 2026-05-04T08:00:00Z") from None
-    return moment.replace(tzinfo=UTC) if moment.tzinfo is None else moment.astimezone(UTC)
+    return timestamp.replace(tzinfo=UTC) if timestamp.tzinfo is None else timestamp.astimezone(UTC)
 
 
 def parse_kube_version(ctx: click.Context, param: click.Parameter, value: str | None) -> KubeVersion | None:
@@ -267,20 +267,20 @@ several_instances = click.argument(
 )
 
 
-def instance_names(arguments: Sequence[str], choices: Mapping[str, Any]) -> list[str]:
+def instance_names(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> list[str]:
     """Return one instance name per argument, or one for openb's two files.
 
     The default is the first bundled instance.
     """
-    if wants_live(arguments, choices):
+    if wants_live(arguments, cli_options):
         return ["live"]
-    if choices["input_format"] == OPENB:
+    if cli_options["input_format"] == OPENB:
         if len(arguments) != 2:
             raise click.UsageError(
                 f"--format openb takes two files, NODES.csv and PODS.csv, not {len(arguments)}"
             )
         return [" ".join(arguments)]
-    if choices["format_options"]:
+    if cli_options["format_options"]:
         raise click.UsageError("--format-options requires --format openb")
     if arguments:
         return list(arguments)
@@ -289,57 +289,61 @@ def instance_names(arguments: Sequence[str], choices: Mapping[str, Any]) -> list
     return [catalogue.names()[0]]
 
 
-def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[tuple[Cluster, float]]:
+def clusters(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> Iterator[tuple[Cluster, float]]:
     """Load each instance in turn and write its notes to stderr."""
     from ..api.clusters import live, load, openb, weighted
 
-    how = {name: choices[name] for name in ("kube_version", "now", "expand", "feature_gates")}
-    how["scheduler_profiles"] = choices.get("scheduler_profiles")
-    names = instance_names(arguments, choices)
+    load_options = {name: cli_options[name] for name in ("kube_version", "now", "expand", "feature_gates")}
+    load_options["scheduler_profiles"] = cli_options.get("scheduler_profiles")
+    names = instance_names(arguments, cli_options)
     for name in names:
         start = time.monotonic()
         with progress_display() as progress:
-            if wants_live(arguments, choices):
-                target = target_of(choices)
+            if wants_live(arguments, cli_options):
+                target = target_of(cli_options)
                 cluster = live(
                     context=target.context,
                     kubeconfig=target.kubeconfig,
                     kinds=target.kinds,
-                    annotations=_annotations(choices),
-                    **how,
+                    annotations=_annotations(cli_options),
+                    **load_options,
                     watch=progress.watch,
                 )
-            elif choices["input_format"] == OPENB:
-                settings = {name: choices[name] for name in ("kube_version", "now", "feature_gates")}
-                cluster = openb(arguments, choices["format_options"], **settings, watch=progress.watch)
+            elif cli_options["input_format"] == OPENB:
+                settings = {name: cli_options[name] for name in ("kube_version", "now", "feature_gates")}
+                cluster = openb(arguments, cli_options["format_options"], **settings, watch=progress.watch)
             else:
-                cluster = load(name, **how, watch=progress.watch)
+                cluster = load(name, **load_options, watch=progress.watch)
         if len(names) > 1 and not cluster.snapshot.nodes:
-            write_notes(cluster.name, [f"has no nodes, and each INSTANCE is a separate cluster; {_COMBINE}"])
-        if choices.get("ignore_quotas"):
+            write_notes(
+                cluster.name, [f"has no nodes, and each INSTANCE is a separate cluster; {_COMBINE_HINT}"]
+            )
+        if cli_options.get("ignore_quotas"):
             cluster = cluster.without_quotas()
         write_notes(cluster.name, cluster.notes)
         log_loaded(cluster.snapshot)
-        yield weighted(cluster, choices.get("weight_by")), time.monotonic() - start
+        yield weighted(cluster, cli_options.get("weight_by")), time.monotonic() - start
 
 
-def _annotations(choices: Mapping[str, Any]) -> list[str]:
+def _annotations(cli_options: Mapping[str, Any]) -> list[str]:
     """Return the annotations that `--weight-by` and `--price` name."""
-    weight = (choices.get("weight_by") or "").partition("annotation:")[2]
-    return [key for key in (weight, choices.get("price")) if key]
+    weight = (cli_options.get("weight_by") or "").partition("annotation:")[2]
+    return [key for key in (weight, cli_options.get("price")) if key]
 
 
 @contextmanager
 def operation(
-    arguments: Sequence[str], choices: Mapping[str, Any]
+    arguments: Sequence[str], cli_options: Mapping[str, Any]
 ) -> Iterator[tuple[Cluster, dict[str, Any]]]:
     """Load a command's only instance; yield it with the search and progress keywords for the API."""
-    search = search_keywords(choices)
-    if len(instance_names(arguments, choices)) > 1:
-        raise click.UsageError(f"{click.get_current_context().command.name} takes one INSTANCE; {_COMBINE}")
-    with before_a_plan():
-        [(cluster, waited)] = clusters(arguments, choices)
-        with observed(waited) as progress:
+    search = search_keywords(cli_options)
+    if len(instance_names(arguments, cli_options)) > 1:
+        raise click.UsageError(
+            f"{click.get_current_context().command.name} takes one INSTANCE; {_COMBINE_HINT}"
+        )
+    with reporting_early_interrupt():
+        [(cluster, load_seconds)] = clusters(arguments, cli_options)
+        with observed(load_seconds) as progress:
             yield cluster, {**search, "progress": progress}
 
 
@@ -356,37 +360,37 @@ def write_notes(name: str, notes: Iterable[str]) -> None:
     from ..models.kubernetes.kube_version import DEFAULT_RELEASE_NOTE
 
     for line in notes:
-        where = "" if line.startswith(f"{name}: ") else f"{name}: "
-        (note_with_answer if line == DEFAULT_RELEASE_NOTE else note)(f"{where}{line}")
+        prefix = "" if line.startswith(f"{name}: ") else f"{name}: "
+        (defer_note if line == DEFAULT_RELEASE_NOTE else note)(f"{prefix}{line}")
 
 
-def limits_of(choices: Mapping[str, Any]) -> EvictionLimits:
+def limits_of(cli_options: Mapping[str, Any]) -> EvictionLimits:
     """Read the limits on evictions."""
     from ..models.eviction_limits import EvictionLimits
 
-    evictions = choices["max_evictions"]
-    if choices["no_evictions"]:
+    evictions = cli_options["max_evictions"]
+    if cli_options["no_evictions"]:
         if evictions:
             raise click.UsageError(f"--no-evictions and --max-evictions {evictions} cannot be combined")
         evictions = 0
-    return EvictionLimits(evictions, choices["max_violations"], choices["never_evict"])
+    return EvictionLimits(evictions, cli_options["max_violations"], cli_options["never_evict"])
 
 
-def search_keywords(choices: Mapping[str, Any]) -> dict[str, Any]:
+def search_keywords(cli_options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the search options as keywords for the API, validated here so that errors name flags."""
     from ..api.search import TYPES
 
-    search = search_of(choices)
+    search = search_of(cli_options)
     return {name: getattr(search, name) for name in TYPES}
 
 
-def search_of(choices: Mapping[str, Any]) -> SolveOptions:
+def search_of(cli_options: Mapping[str, Any]) -> SolveOptions:
     """Read the search options that a command has."""
     from ..api.search import usable_options
 
     given = {
-        name: choices.get(name)
+        name: cli_options.get(name)
         for name in ("time_limit", "work_limit", "workers", "seed", "prefer", "engine", "dask")
     }
-    given["limits"] = limits_of(choices) if "max_evictions" in choices else None
+    given["limits"] = limits_of(cli_options) if "max_evictions" in cli_options else None
     return usable_options({name: value for name, value in given.items() if value is not None})

@@ -32,7 +32,7 @@ live_options = options(
 )
 
 
-def wants_live(arguments: Sequence[str], choices: Mapping[str, Any]) -> bool:
+def wants_live(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> bool:
     """Whether to read the live cluster, which is the kubectl plugin's default.
 
     Raises
@@ -40,27 +40,29 @@ def wants_live(arguments: Sequence[str], choices: Mapping[str, Any]) -> bool:
     click.UsageError
         If the options contradict each other, or the arguments.
     """
-    if "live" not in choices:
+    if "live" not in cli_options:
         return False
-    if choices["live"] or (is_plugin() and not arguments and choices["input_format"] == "manifests"):
+    if cli_options["live"] or (is_plugin() and not arguments and cli_options["input_format"] == "manifests"):
         if arguments:
             raise click.UsageError("--live and an INSTANCE cannot be combined")
-        if choices["input_format"] != "manifests":
-            raise click.UsageError(f"--live and --format {choices['input_format']} cannot be combined")
+        if cli_options["input_format"] != "manifests":
+            raise click.UsageError(f"--live and --format {cli_options['input_format']} cannot be combined")
         return True
-    refuse_stray(choices)
+    reject_options_without_live(cli_options)
     return False
 
 
-def refuse_stray(choices: Mapping[str, Any]) -> None:
+def reject_options_without_live(cli_options: Mapping[str, Any]) -> None:
     """Refuse --context, --kubeconfig and --kinds without --live."""
     for name in ("context", "kubeconfig", "kinds"):
-        if choices.get(name) and not choices["live"]:
+        if cli_options.get(name) and not cli_options["live"]:
             raise click.UsageError(f"--{name} requires --live")
 
 
-def target_of(choices: Mapping[str, Any]) -> Target:
+def target_of(cli_options: Mapping[str, Any]) -> Target:
     """Return the selected context and kubeconfig."""
     from ..instances.live.cluster import Target
 
-    return Target(choices["context"] or "", choices["kubeconfig"] or "", choices.get("kinds") or "")
+    return Target(
+        cli_options["context"] or "", cli_options["kubeconfig"] or "", cli_options.get("kinds") or ""
+    )

@@ -39,9 +39,9 @@ move_options = options(
 )
 
 
-def moves_of(choices: dict[str, Any]) -> MoveOptions:
+def moves_of(cli_options: dict[str, Any]) -> MoveOptions:
     """Return the move options."""
     from ..models.moves import MoveOptions
 
     names = ("delete_emptydir_data", "ignore_host_path", "ignore_annotations", "never_move")
-    return MoveOptions(**{name: choices[name] for name in names})
+    return MoveOptions(**{name: cli_options[name] for name in names})

@@ -58,7 +58,7 @@ def options(*decorators: Callable[[F], F]) -> Callable[[F], F]:
     return apply
 
 
-def given(name: str) -> bool:
+def was_given(name: str) -> bool:
     """Whether a parameter of the command was given, on the command line or by the environment."""
     source = click.get_current_context().get_parameter_source(name)
     return source not in (None, ParameterSource.DEFAULT, ParameterSource.DEFAULT_MAP)

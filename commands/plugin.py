@@ -17,8 +17,8 @@ PLUGIN: Final = "kubectl kubestow"
 """The program name of the plugin, whose commands default to the live cluster."""
 
 _CALL: Final = re.compile(r"(^  |\| )kubestow ", re.MULTILINE)
-_ANYTHING: Final = ":0"
-_NO_FILES: Final = ":4"
+_DEFAULT_DIRECTIVE: Final = ":0"
+_NO_FILES_DIRECTIVE: Final = ":4"
 
 
 def is_plugin(ctx: click.Context | None = None) -> bool:
@@ -44,4 +44,4 @@ def completions(cli: click.Command, arguments: Sequence[str]) -> Iterator[str]:
     for item in items:
         if item.type == "plain":
             yield f"{item.value}\t{item.help}" if item.help else str(item.value)
-    yield _ANYTHING if any(item.type != "plain" for item in items) else _NO_FILES
+    yield _DEFAULT_DIRECTIVE if any(item.type != "plain" for item in items) else _NO_FILES_DIRECTIVE

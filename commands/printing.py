@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
-from .group import complain
+from .group import print_stderr
 from .help import shared_option
 from .input_arguments import input_arguments
 from .inputs import write_notes
 from .options import options
-from .stderr import flush_notes, note, status, voice_options
+from .stderr import flush_notes, note, status, verbosity_options
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -68,7 +68,7 @@ class Printing:
     selector: CompiledSelector | None = None
 
     @property
-    def whole(self) -> bool:
+    def show_all(self) -> bool:
         """Whether nothing is grouped or cut."""
         return self.every_row or self.output == "wide"
 
@@ -82,7 +82,7 @@ class Printing:
             namespace=self.namespace,
             selector=self.selector,
             wide=self.output == "wide",
-            whole=self.whole,
+            show_all=self.show_all,
         )
         if view.filter and self.output not in _DOCUMENTS and not any(map(view.shows, view.pods)):
             note(f"{name}: there are no pods {view.filter}")
@@ -137,9 +137,9 @@ class Printing:
         """
         flush_notes()
         if self.output == "name":
-            from ..reports.terminal.text import shown
+            from ..reports.terminal.text import escape_unprintable
 
-            click.echo("".join(f"{shown(name)}\n" for name in names()), nl=False)
+            click.echo("".join(f"{escape_unprintable(name)}\n" for name in names()), nl=False)
         elif self.output in _DOCUMENTS:
             from ..models.plan_model import versioned
             from ..reports.files.document import as_json, as_yaml
@@ -153,7 +153,7 @@ class Printing:
             from ..reports.terminal.output import show
             from ..reports.terminal.page import Layout
 
-            show(report(), sys.stdout, Layout(whole=self.whole, headers=self.headers))
+            show(report(), sys.stdout, Layout(show_all=self.show_all, headers=self.headers))
             if several:
                 click.echo()
 
@@ -175,14 +175,14 @@ def check_second_output(option: str, path: str, output: str) -> None:
     require_writable(path)
 
 
-def save_changes(path: str, changes: Mapping[str, Any] | None, otherwise: str = "") -> None:
+def save_changes(path: str, changes: Mapping[str, Any] | None, reason: str = "") -> None:
     """Write a file for `what-if --scenario`, or say why there are no changes to write."""
     from ..models.output_file import output_file
     from ..models.plan_model import versioned
     from ..reports.files.document import as_yaml
 
     if changes is None:
-        status(f"{path} was not written: {otherwise}")
+        status(f"{path} was not written: {reason}")
         return
     with output_file(path) as file:
         file.write(as_yaml(versioned(changes)))
@@ -220,28 +220,28 @@ def printing(
             all_namespaces: bool = False,
             namespace: str | None = None,
             selector: CompiledSelector | None = None,
-            **choices: Any,
+            **cli_options: Any,
         ) -> Any:
-            how = Printing(
+            settings = Printing(
                 output=output,
                 every_row=every_row,
                 headers=not no_headers,
                 namespace=None if all_namespaces else namespace,
                 selector=selector,
             )
-            if pods and output in _DOCUMENTS and (how.namespace or how.selector):
+            if pods and output in _DOCUMENTS and (settings.namespace or settings.selector):
                 note(
                     f"-o {output} includes all pods; --namespace and --selector apply only to tables and "
                     "names"
                 )
-            return function(*arguments, printing=how, **choices)
+            return function(*arguments, printing=settings, **cli_options)
 
         decorators = [_output_option(("table", *formats), names), *_TABLE_OPTIONS]
         if pods:
             decorators += _POD_OPTIONS
         elif namespace:
             decorators.append(_namespace_option(namespace))
-        return options(*decorators, voice_options)(run)
+        return options(*decorators, verbosity_options)(run)
 
     return decorate
 
@@ -263,8 +263,8 @@ def parse_namespace(ctx: click.Context, param: click.Parameter, value: str | Non
     """Read ``-n``: the name of a namespace."""
     from ..models.validation.creation.names import label_name
 
-    if value is not None and (wrong := label_name(value)):
-        raise click.BadParameter(f"a namespace {wrong}")
+    if value is not None and (error := label_name(value)):
+        raise click.BadParameter(f"a namespace {error}")
     return value
 
 
@@ -309,4 +309,4 @@ _POD_OPTIONS: Final = (
 def warn_if_format(file: str | None) -> None:
     """Warn if `-o` names a file, but was given a value that other commands take as a format."""
     if file in ("json", "yaml", "wide", "name", "table", "csv", "html"):
-        complain(f"warning: here -o names a file, not a format: writing ./{file}; use -o - for stdout")
+        print_stderr(f"warning: here -o names a file, not a format: writing ./{file}; use -o - for stdout")

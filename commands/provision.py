@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from .group import INTERRUPTED, leave
+from .group import INTERRUPTED, exit_with
 from .help import Command
-from .inputs import input_options, operation, refuse_twice, search_options, several_instances
+from .inputs import input_options, operation, reject_repeated_stdin, search_options, several_instances
 from .live import live_options
 from .move_options import move_options, moves_of
 from .options import FILE
@@ -70,7 +70,7 @@ def provision(
     consolidate: bool,
     group_label: str,
     printing: Printing,
-    **choices: Any,
+    **cli_options: Any,
 ) -> None:
     """Find the cheapest new nodes for the pending pods.
 
@@ -80,38 +80,40 @@ def provision(
     from ..api import changes
     from ..instances.node_groups.file import load_catalogue
 
-    refuse_twice((*instances, *node_groups))
+    reject_repeated_stdin((*instances, *node_groups))
     if write_changes is not None:
         check_second_output("--write-changes", write_changes, printing.output)
     if max_price is not None:
         _check_price(max_price)
-    moves = _moves(choices, consolidate=consolidate)
+    moves = _moves(cli_options, consolidate=consolidate)
     if consolidate and max_price is not None:
         raise click.UsageError("--max-price cannot be combined with --consolidate")
     catalogue = load_catalogue(node_groups) if node_groups else ()
     result: Advice[Provision] | Advice[Consolidation]
-    with operation(instances, choices) as (cluster, search):
+    with operation(instances, cli_options) as (cluster, search):
         if consolidate:
             result = changes.consolidate(cluster, catalogue, group_label=group_label, moves=moves, **search)
-            bought, scenario = result.answer.optimal.bought, result.answer.changes
+            new_nodes, scenario = result.answer.optimal.bought, result.answer.changes
         else:
             result = changes.provision(
                 cluster, catalogue, max_price=max_price, group_label=group_label, **search
             )
             recommended = result.answer.unsteered or result.answer
-            bought, scenario = recommended.purchase.bought, recommended.changes
+            new_nodes, scenario = recommended.purchase.bought, recommended.changes
     if write_changes is not None:
         save_changes(write_changes, scenario, "nothing is bought")
-    printing.show(result, cluster, (f"node/{node}" for group in bought for node in group.nodes))
+    printing.show(result, cluster, (f"node/{node}" for group in new_nodes for node in group.nodes))
     if result.answer.interrupted:
-        leave(INTERRUPTED, f"interrupted; this was the best {'answer' if consolidate else 'purchase'} so far")
+        exit_with(
+            INTERRUPTED, f"interrupted; this was the best {'answer' if consolidate else 'purchase'} so far"
+        )
 
 
-def _moves(choices: dict[str, Any], *, consolidate: bool) -> MoveOptions:
+def _moves(cli_options: dict[str, Any], *, consolidate: bool) -> MoveOptions:
     """Return the move options, which require --consolidate."""
     from ..models.moves import MoveOptions
 
-    moves = moves_of(choices)
+    moves = moves_of(cli_options)
     if not consolidate and moves != MoveOptions():
         raise click.UsageError("move options require --consolidate")
     return moves

@@ -40,15 +40,15 @@ def hints(cases: tuple[str, ...], printing: Printing, feature_gates: str, kube_v
     from ..api.queueing import judge_cases
     from ..reports.diagnosis.hints import hints_report
 
-    judged = judge_cases(cases, feature_gates, kube_version)
-    view = printing.view(" ".join(cases), (case.pod for case, _ in judged))
+    verdicts = judge_cases(cases, feature_gates, kube_version)
+    view = printing.view(" ".join(cases), (case.pod for case, _ in verdicts))
     if printing.output == "json":
-        for case, verdict in judged:
+        for case, verdict in verdicts:
             document = {"id": case.name, **verdict.document()}
             printing.emit(document, partial(hints_report, [(case, verdict)]), compact=True)
         return
-    woken = view.shown(case.pod.key for case, verdict in judged if verdict.queue)
-    printing.emit({}, partial(hints_report, judged, view), partial(pod_names, woken))
+    requeued = view.shown(case.pod.key for case, verdict in verdicts if verdict.queue)
+    printing.emit({}, partial(hints_report, verdicts, view), partial(pod_names, requeued))
 
 
 @click.command(
@@ -78,5 +78,5 @@ def queue(script: str, printing: Printing, feature_gates: str, kube_version: Kub
 
     documents, pods = replay_script(script, feature_gates, kube_version, note)
     view = printing.view(script, pods)
-    left = view.shown(key for document in documents for key in left_in_queue(document))
-    printing.emit(documents, partial(queue_report, documents, view), partial(pod_names, left))
+    remaining = view.shown(key for document in documents for key in left_in_queue(document))
+    printing.emit(documents, partial(queue_report, documents, view), partial(pod_names, remaining))

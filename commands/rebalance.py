@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 
 import click
 
-from .group import INTERRUPTED, leave
+from .group import INTERRUPTED, exit_with
 from .help import Command
 from .inputs import effort_options, input_options, operation, prefer_option, several_instances
 from .live import live_options
@@ -61,7 +61,7 @@ def rebalance(
     frontier: bool,
     plot: str | None,
     printing: Printing,
-    **choices: Any,
+    **cli_options: Any,
 ) -> None:
     """Move running pods to admit others or free nodes.
 
@@ -82,7 +82,7 @@ def rebalance(
         raise click.UsageError(
             f"--price requires --goal free-nodes or cheapest; --goal {goal} ignores prices"
         )
-    with operation(instances, choices | {"price": price}) as (cluster, search):
+    with operation(instances, cli_options | {"price": price}) as (cluster, search):
         result = changes.rebalance(
             cluster,
             goal,
@@ -90,14 +90,14 @@ def rebalance(
             least=least,
             frontier=frontier,
             price=price,
-            moves=moves_of(choices),
+            moves=moves_of(cli_options),
             **search,
         )
-    found, view = result.answer, printing.view_of(cluster.snapshot)
+    answer, view = result.answer, printing.view_of(cluster.snapshot)
     if plot is not None:
         from ..reports.plots.figures import draw_front
 
-        draw_front(plot, found)
-    printing.show(result, cluster, pod_names(view.shown(move.pod for move in found.optimal.moves)), view)
-    if found.stats.interrupted:
-        leave(INTERRUPTED, "interrupted; this was the best answer so far")
+        draw_front(plot, answer)
+    printing.show(result, cluster, pod_names(view.shown(move.pod for move in answer.optimal.moves)), view)
+    if answer.stats.interrupted:
+        exit_with(INTERRUPTED, "interrupted; this was the best answer so far")

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from .external import scheduler_of, scheduler_options
-from .group import INCOMPLETE, INTERRUPTED, leave
+from .group import INCOMPLETE, INTERRUPTED, exit_with
 from .help import Command, CommandGroup
 from .inputs import (
     complete_instance,
@@ -19,7 +19,7 @@ from .inputs import (
     search_of,
     work_limit_option,
 )
-from .options import FiniteRange, given, options
+from .options import FiniteRange, options, was_given
 from .printing import Printing, printing
 from .stderr import observed, status
 
@@ -109,7 +109,7 @@ Examples:
 @scheduler_options
 @gates_option
 @detected_version_option
-def init(suite: str, instances: tuple[str, ...], printing: Printing, **choices: Any) -> None:
+def init(suite: str, instances: tuple[str, ...], printing: Printing, **cli_options: Any) -> None:
     """Create a suite and record its first results.
 
     The suite stores --scheduler, so that `run` and `check` run it. Paths are stored relative to the suite
@@ -118,13 +118,13 @@ def init(suite: str, instances: tuple[str, ...], printing: Printing, **choices: 
     from ..api.suites import first_run
     from ..reports.studies.regress import created_report
 
-    search_of(choices)  # validate before anything is read
+    search_of(cli_options)  # validate before anything is read
     with observed(announce=status) as progress:
-        solved = first_run(suite, instances, choices, scheduler_of(choices), progress)
+        solved = first_run(suite, instances, cli_options, scheduler_of(cli_options), progress)
     result = solved.regression
     if solved.unsolved or result.interrupted:
         _print(result, printing)
-        leave(
+        exit_with(
             INCOMPLETE,
             f"{solved.unsolved} failed, so no suite was created; fix the cause and repeat",
         )
@@ -148,19 +148,19 @@ Examples:
 )
 @_judging_options
 @printing("wide", "name", "json", "yaml", names="the instances that a check would not pass")
-def run(suite: str, update: bool, accept_worse: bool, printing: Printing, **choices: Any) -> None:
+def run(suite: str, update: bool, accept_worse: bool, printing: Printing, **cli_options: Any) -> None:
     """Solve a suite and show the differences.
 
     --update records new and improved results, but never one that contradicts a bound.
     """
     if accept_worse and not update:
         raise click.UsageError("--accept-worse requires --update")
-    judged = _judged(suite, choices)
+    judged = _judge_suite(suite, cli_options)
     _print(judged.regression, printing)
     if update:
         judged.record(accept_worse=accept_worse)
     if unsolved := judged.unsolved:
-        leave(INCOMPLETE, f"{unsolved} could not be solved")
+        exit_with(INCOMPLETE, f"{unsolved} could not be solved")
 
 
 @regress.command(
@@ -175,7 +175,7 @@ Examples:
 @_suite_argument
 @_judging_options
 @printing("wide", "name", "json", "yaml", names="the instances that do not pass")
-def check(suite: str, printing: Printing, **choices: Any) -> None:
+def check(suite: str, printing: Printing, **cli_options: Any) -> None:
     """Solve a suite and fail on a regression.
 
     Exits with 1 if a result is worse or contradicts a bound, if an instance is missing, changed or new, if a
@@ -183,19 +183,19 @@ def check(suite: str, printing: Printing, **choices: Any) -> None:
     """
     from ..reports.studies.regress import failures
 
-    result = _judged(suite, choices).regression
+    result = _judge_suite(suite, cli_options).regression
     _print(result, printing)
     if not result.holds:
-        leave(INCOMPLETE, f"{suite} does not pass: {failures(result)}")
+        exit_with(INCOMPLETE, f"{suite} does not pass: {failures(result)}")
 
 
-def _judged(suite: str, choices: dict[str, Any]) -> JudgedSuite:
+def _judge_suite(suite: str, cli_options: dict[str, Any]) -> JudgedSuite:
     from ..api.suites import judged_suite
 
-    scheduler = None if choices["scheduler"] is None else scheduler_of(choices)
-    timeout = choices["scheduler_timeout"] if given("scheduler_timeout") else None
+    scheduler = None if cli_options["scheduler"] is None else scheduler_of(cli_options)
+    timeout = cli_options["scheduler_timeout"] if was_given("scheduler_timeout") else None
     with observed(announce=status) as progress:
-        return judged_suite(suite, {**choices, "timeout_override": timeout}, scheduler, progress)
+        return judged_suite(suite, {**cli_options, "timeout_override": timeout}, scheduler, progress)
 
 
 def _print(result: Regression, printing: Printing) -> None:
@@ -206,4 +206,4 @@ def _print(result: Regression, printing: Printing) -> None:
     names = [item.instance for item in result.instances if not item.holds]
     printing.emit(result.model_dump(by_alias=True), partial(regress_report, result, wide=wide), lambda: names)
     if result.interrupted:
-        leave(INTERRUPTED, "interrupted; showing the solved rounds; nothing was written")
+        exit_with(INTERRUPTED, "interrupted; showing the solved rounds; nothing was written")

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from .help import Command
-from .inputs import OPENB, clusters, complete_instance, input_options, refuse_twice
+from .inputs import OPENB, clusters, complete_instance, input_options, reject_repeated_stdin
 from .options import FILE
 from .printing import warn_if_format
-from .stderr import note, progress_display, voice_options
+from .stderr import note, progress_display, verbosity_options
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -75,7 +75,7 @@ Examples:
     type=click.Choice(["utilisation", "tiers", "progress", "timeline"]),
     help="The figure to plot.  [default: depends on the document]",
 )
-@voice_options
+@verbosity_options
 @input_options
 def report(
     document: str,
@@ -86,7 +86,7 @@ def report(
     log: str | None,
     plot: str | None,
     figure: str | None,
-    **choices: Any,
+    **cli_options: Any,
 ) -> None:
     """Render a result as a self-contained HTML page.
 
@@ -99,7 +99,7 @@ def report(
 
     if output is None and plot is None:
         raise click.UsageError("specify -o FILE for a page, or --plot FILE for a figure")
-    refuse_twice([document, *instance, *whys, log or ""])
+    reject_repeated_stdin([document, *instance, *whys, log or ""])
     if figure is not None and plot is None:
         raise click.UsageError("--figure requires --plot")
     if reporting.is_study(document):
@@ -110,18 +110,18 @@ def report(
             )
         _write(output, reporting.page_of_study(document))
         return
-    read = reporting.read_result(document)
-    if log is not None and not isinstance(read, Simulated):
+    parsed = reporting.read_result(document)
+    if log is not None and not isinstance(parsed, Simulated):
         raise click.UsageError("--log requires a result of kubestow simulate")
-    if isinstance(read, Planned) and (plot or whys or topology_key):
+    if isinstance(parsed, Planned) and (plot or whys or topology_key):
         raise click.UsageError("--plot, --why and --topology-key do not apply to a planner's answer")
-    if not isinstance(read, Rounds | Planned) and (instance or topology_key):
+    if not isinstance(parsed, Rounds | Planned) and (instance or topology_key):
         raise click.UsageError("--instance and --topology-key require a plan or a comparison")
-    if not isinstance(read, Rounds) and whys:
+    if not isinstance(parsed, Rounds) and whys:
         raise click.UsageError("--why requires a plan or a comparison")
-    snapshot = _snapshot(read, instance, choices) if isinstance(read, Rounds | Planned) else None
+    snapshot = _snapshot(parsed, instance, cli_options) if isinstance(parsed, Rounds | Planned) else None
     with progress_display() as progress:
-        result = reporting.Report(read, snapshot, log, whys, progress.watch)
+        result = reporting.Report(parsed, snapshot, log, whys, progress.watch)
     if plot is not None:
         result.plot(plot, figure)
     if output is not None:
@@ -136,34 +136,36 @@ def _write(output: str, text: str) -> None:
         file.write(text)
 
 
-def _snapshot(rounds: Rounds | Planned, named: Sequence[str], choices: Mapping[str, Any]) -> Snapshot | None:
-    if tuple(named) == (_NONE,):
+def _snapshot(
+    rounds: Rounds | Planned, instances: Sequence[str], cli_options: Mapping[str, Any]
+) -> Snapshot | None:
+    if tuple(instances) == (_NONE,):
         return None
-    sources = named or _recorded(rounds.instance, choices)
-    if len(sources) > 1 and choices["input_format"] != OPENB:
+    sources = instances or _recorded_sources(rounds.instance, cli_options)
+    if len(sources) > 1 and cli_options["input_format"] != OPENB:
         raise click.UsageError("--instance names one instance; with --format openb it is given twice")
     if not sources:
         note(_missing_instance_note(rounds.instance))
         return None
-    [(cluster, _)] = clusters(sources, choices)
+    [(cluster, _)] = clusters(sources, cli_options)
     return cluster.snapshot
 
 
 def _missing_instance_note(name: str) -> str:
     """Return the note for a result whose instance is unavailable."""
-    adds = "adds capacities, constraints and PDBs"
+    benefit = "adds capacities, constraints and PDBs"
     if name == "live" or name.startswith("live:"):
         return (
             f"the live cluster {name} may have changed; solving a snapshot and passing it as "
-            f"--instance {adds} (docs/report.md)"
+            f"--instance {benefit} (docs/report.md)"
         )
-    return f"the instance {name} was not found; --instance FILE {adds}"
+    return f"the instance {name} was not found; --instance FILE {benefit}"
 
 
-def _recorded(name: str, choices: Mapping[str, Any]) -> list[str]:
+def _recorded_sources(name: str, cli_options: Mapping[str, Any]) -> list[str]:
     """Return the arguments that load a result's instance, or none if it is unavailable."""
     from ..instances import catalogue
 
-    sources = name.split(" ") if choices["input_format"] == OPENB else [name]
-    found = all(item in catalogue.names() or (item != "-" and Path(item).exists()) for item in sources)
-    return sources if found else []
+    sources = name.split(" ") if cli_options["input_format"] == OPENB else [name]
+    all_exist = all(item in catalogue.names() or (item != "-" and Path(item).exists()) for item in sources)
+    return sources if all_exist else []

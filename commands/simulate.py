@@ -16,7 +16,7 @@ from .inputs import (
     names_or_files,
     write_notes,
 )
-from .live import live_options, refuse_stray, target_of
+from .live import live_options, reject_options_without_live, target_of
 from .plugin import is_plugin
 from .printing import Printing, printing
 from .stderr import is_quiet, progress_display
@@ -76,7 +76,7 @@ def simulate(
     feature_gates: str,
     kube_version: KubeVersion | None,
     printing: Printing,
-    **choices: Any,
+    **cli_options: Any,
 ) -> None:
     """Simulate a cluster over time.
 
@@ -89,13 +89,13 @@ def simulate(
 
     if scenario is None and is_plugin():
         raise click.UsageError("specify a SCENARIO; `kubectl kubestow instances` lists some")
-    refuse_stray(choices)
-    if scenario is None and choices["live"]:
+    reject_options_without_live(cli_options)
+    if scenario is None and cli_options["live"]:
         raise click.UsageError("--live requires a SCENARIO with events and a duration")
     if log and metrics and Path(log).resolve() == Path(metrics).resolve():
         raise click.UsageError("--log and --metrics must be different files")
     name = scenarios.NAMES[0] if scenario is None else scenario
-    live = target_of(choices) if choices["live"] else None
+    live = target_of(cli_options) if cli_options["live"] else None
     with progress_display() as progress:
         loaded = simulations.read_scenario(name, kube_version, feature_gates, live, progress.watch)
     write_notes(loaded.name, loaded.snapshot.notes)

@@ -6,12 +6,12 @@ from typing import Any
 
 import click
 
-from .group import INCOMPLETE, leave
+from .group import INCOMPLETE, exit_with
 from .help import Command
 from .inputs import complete_instance, write_notes
 from .live import cluster_options, kinds_option, target_of
 from .printing import parse_namespace, warn_if_format
-from .stderr import note, progress_display, status, voice_options
+from .stderr import note, progress_display, status, verbosity_options
 
 
 @click.command(
@@ -52,8 +52,8 @@ Examples:
     show_default=True,
     help="Output file (.gz to compress), or `-` for standard output.",
 )
-@voice_options
-def take(file: str | None, namespace: str | None, anonymise: bool, output: str, **choices: Any) -> None:
+@verbosity_options
+def take(file: str | None, namespace: str | None, anonymise: bool, output: str, **cli_options: Any) -> None:
     """Save a cluster's scheduling state to a file.
 
     Lists the resources that affect scheduling, with kubectl's credentials (docs/live.md). Exits with 1 if
@@ -62,10 +62,10 @@ def take(file: str | None, namespace: str | None, anonymise: bool, output: str, 
     from ..api.saving import save_snapshot
 
     warn_if_format(output)
-    for name, value in {"namespace": namespace, **choices}.items():
+    for name, value in {"namespace": namespace, **cli_options}.items():
         if value and file is not None:
             raise click.UsageError(f"--{name} requires a live cluster; omit it or the FILE")
-    source = target_of(choices) if file is None else file
+    source = target_of(cli_options) if file is None else file
     with progress_display() as progress:
         saved = save_snapshot(source, output, namespace or "", progress.watch, anonymise=anonymise)
     status(f"{saved.objects} objects written")
@@ -73,4 +73,4 @@ def take(file: str | None, namespace: str | None, anonymise: bool, output: str, 
         note(f"the cluster does not serve {', '.join(saved.unserved)}")
     write_notes("snapshot", saved.notes)
     if saved.forbidden:
-        leave(INCOMPLETE, f"not in the snapshot: {', '.join(saved.forbidden)}")
+        exit_with(INCOMPLETE, f"not in the snapshot: {', '.join(saved.forbidden)}")

@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from ..instances.dump import DUMP
-from .group import before_a_plan, leave_early
+from .group import exit_interrupted, reporting_early_interrupt
 from .help import Command
 from .inputs import (
     clusters,
@@ -77,7 +77,7 @@ def solve(
     show: str,
     topology_key: str | None,
     printing: Printing,
-    **choices: Any,
+    **cli_options: Any,
 ) -> None:
     """Find the optimal placement of the pending pods.
 
@@ -89,18 +89,18 @@ def solve(
 
     if topology_key is not None and show != "topology":
         raise click.UsageError("--topology-key requires --show topology")
-    export = {name: choices[name] for name in ("export_model", "export_tier")}
+    export = {name: cli_options[name] for name in ("export_model", "export_tier")}
     if export["export_tier"] and not export["export_model"]:
         raise click.UsageError("--export-tier requires --export-model")
-    if export["export_model"] and (scheduler == "greedy" or len(instance_names(instances, choices)) > 1):
+    if export["export_model"] and (scheduler == "greedy" or len(instance_names(instances, cli_options)) > 1):
         raise click.UsageError("--export-model requires one INSTANCE and the optimal scheduler")
-    search = search_keywords(choices)
+    search = search_keywords(cli_options)
     topology = topology_key or show == "topology"
-    with before_a_plan():
-        loaded = list(clusters(instances, choices))
+    with reporting_early_interrupt():
+        loaded = list(clusters(instances, cli_options))
     several = len(loaded) > 1
-    for cluster, waited in loaded:
-        with before_a_plan(), observed(waited) as progress:
+    for cluster, load_seconds in loaded:
+        with reporting_early_interrupt(), observed(load_seconds) as progress:
             if scheduler == "greedy":
                 rules = {name: search[name] for name in ("prefer", "limits")}
                 result = rounds.greedy(cluster, topology=topology, progress=progress, **rules)
@@ -111,4 +111,4 @@ def solve(
         names = pod_names(view.shown(pod.pod for pod in plan.unschedulable))
         printing.show(result, cluster, names, view, compact=several, several=several)
         if plan.stats.interrupted:
-            leave_early()
+            exit_interrupted()

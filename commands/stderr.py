@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from .group import complain
+from .group import print_stderr
 from .help import shared_option
 from .options import options
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ..models.plan import Plan
     from ..reports.terminal.progress import Listener
 
-PATIENCE: Final = 1.0
+STATUS_DELAY: Final = 1.0
 """Seconds before a delayed status line appears."""
 
 _QUIET: Final = "kubestow.quiet"
@@ -34,7 +34,7 @@ def _note_flag(ctx: click.Context, param: click.Parameter, value: bool) -> bool:
     return value
 
 
-voice_options = options(
+verbosity_options = options(
     *(
         shared_option(*flags, is_flag=True, expose_value=False, callback=_note_flag, help=text)
         for *flags, text in (
@@ -60,7 +60,7 @@ def _is_set(flag: str) -> bool:
     return ctx is not None and bool(ctx.meta.get(flag))
 
 
-def note_with_answer(message: str) -> None:
+def defer_note(message: str) -> None:
     """Keep a note until `flush_notes`."""
     if ctx := click.get_current_context(silent=True):
         ctx.meta.setdefault("kubestow.notes", {})[message] = None
@@ -81,7 +81,7 @@ def note(message: str) -> None:
 def status(message: str) -> None:
     """Write a status line to stderr, unless --quiet was given."""
     if not is_quiet():
-        complain(message)
+        print_stderr(message)
 
 
 def log_solved(plan: Plan) -> None:
@@ -94,7 +94,7 @@ def log_solved(plan: Plan) -> None:
 
 @contextmanager
 def delayed_status() -> Iterator[Callable[[str], None]]:
-    """Write status lines after `PATIENCE` seconds, if the command is still running.
+    """Write status lines after `STATUS_DELAY` seconds, if the command is still running.
 
     Yields
     ------
@@ -105,7 +105,7 @@ def delayed_status() -> Iterator[Callable[[str], None]]:
     quiet = is_quiet()  # the timer's thread has no click context
 
     def schedule(message: str) -> None:
-        timer = threading.Timer(PATIENCE, complain, (message,))
+        timer = threading.Timer(STATUS_DELAY, print_stderr, (message,))
         timer.daemon = True
         timers.append(timer)
         if not quiet:
@@ -127,14 +127,14 @@ def progress_display() -> Iterator[Listener]:
     Listener
         Receives the progress of loading, greedy and the solver.
     """
-    from ..reports.terminal.progress import ProgressReport, Silence
+    from ..reports.terminal.progress import ProgressReport, SilentListener
 
     if is_quiet():
-        yield Silence()
+        yield SilentListener()
     elif is_verbose():
-        from ..reports.terminal.verbose_log import Narrator
+        from ..reports.terminal.verbose_log import VerboseLogger
 
-        yield Narrator(complain)
+        yield VerboseLogger(print_stderr)
     else:
         with ProgressReport(sys.stderr) as progress:
             yield progress

@@ -13,7 +13,7 @@ import click
 
 from ..instances.dump import DUMP
 from .external import scheduler_of, scheduler_options
-from .group import INCOMPLETE, INTERRUPTED, leave
+from .group import INCOMPLETE, INTERRUPTED, exit_with
 from .help import Command
 from .inputs import (
     OPENB,
@@ -25,11 +25,11 @@ from .inputs import (
     weight_option,
     work_limit_option,
 )
-from .live import live_options, refuse_stray
+from .live import live_options, reject_options_without_live
 from .plugin import is_plugin
 from .printing import Printing, printing
 from .stderr import flush_notes, status
-from .study_into import into_options, refuse_stray_options, study_into
+from .study_into import into_options, reject_options_without_into, study_into
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -60,7 +60,7 @@ Examples:
 @search_options
 @work_limit_option
 @input_options
-def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> None:
+def study(instances: tuple[str, ...], printing: Printing, **cli_options: Any) -> None:
     """Solve many instances with both schedulers.
 
     Tabulates values, bounds, gaps and times. Each worker solves one instance at a time, and the time limit
@@ -70,15 +70,15 @@ def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> Non
     With --into, the argument is a study file of instances, schedulers, variants and seeds. Each run is saved
     when it finishes; `kubestow study-report` computes the statistics.
     """
-    if choices["into"] is not None:
-        with _interrupts_noted() as interrupted:
-            study_into(instances, printing, choices, interrupted)
+    if cli_options["into"] is not None:
+        with _interrupt_flag() as interrupted:
+            study_into(instances, printing, cli_options, interrupted)
         return
-    refuse_stray_options()
+    reject_options_without_into()
     from ..api.studies import run_study
     from ..models.results.study import ERROR
 
-    options = search_of(choices)
+    options = search_of(cli_options)
     number = 0
 
     def announce(row: StudiedInstance) -> None:
@@ -87,19 +87,19 @@ def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> Non
         outcome = row.error if row.status == ERROR else f"{row.instance}: {row.status}, {row.seconds} s"
         status(f"{number} of {len(loaded)}: {outcome}")
 
-    with _interrupts_noted() as interrupted:
-        loaded = _loaded(instances, choices, interrupted)
-        result = run_study(loaded, options, announce, interrupted, scheduler_of(choices)).study
+    with _interrupt_flag() as interrupted:
+        loaded = _load_instances(instances, cli_options, interrupted)
+        result = run_study(loaded, options, announce, interrupted, scheduler_of(cli_options)).study
         _write(result, printing)
     if result.interrupted:
-        leave(INTERRUPTED, "interrupted; showing the completed instances")
+        exit_with(INTERRUPTED, "interrupted; showing the completed instances")
     failed = sum(row.status == ERROR for row in result.instances)
     if failed:
-        leave(INCOMPLETE, f"{failed} of {len(loaded)} instances failed")
+        exit_with(INCOMPLETE, f"{failed} of {len(loaded)} instances failed")
 
 
-def _loaded(
-    instances: Sequence[str], choices: Mapping[str, Any], interrupted: Callable[[], bool]
+def _load_instances(
+    instances: Sequence[str], cli_options: Mapping[str, Any], interrupted: Callable[[], bool]
 ) -> list[Cluster | StudiedInstance]:
     """Load the instances; one that fails to load becomes an error row.
 
@@ -112,30 +112,30 @@ def _loaded(
     from ..models.errors import KubestowError
     from ..models.results.study import StudiedInstance
 
-    live = choices["live"] or (is_plugin() and not instances)
+    live = cli_options["live"] or (is_plugin() and not instances)
     if not instances and not live:
         raise click.UsageError("specify an INSTANCE or --live")
     if not live:
-        refuse_stray(choices)
-    of_files = {**choices, "live": False, "context": None, "kubeconfig": None}
-    names = [list(instances)] if choices["input_format"] == OPENB else [[name] for name in instances]
-    groups: list[tuple[list[str], Mapping[str, Any]]] = [(group, of_files) for group in names if group]
+        reject_options_without_live(cli_options)
+    file_options = {**cli_options, "live": False, "context": None, "kubeconfig": None}
+    names = [list(instances)] if cli_options["input_format"] == OPENB else [[name] for name in instances]
+    groups: list[tuple[list[str], Mapping[str, Any]]] = [(group, file_options) for group in names if group]
     if live:
-        groups.append(([], choices))
+        groups.append(([], cli_options))
     loaded: list[Cluster | StudiedInstance] = []
-    first: KubestowError | None = None
-    for group, how in groups:
+    first_error: KubestowError | None = None
+    for group, group_options in groups:
         if interrupted():
             break
         try:
-            loaded += [cluster for cluster, _ in clusters(group, how)]
+            loaded += [cluster for cluster, _ in clusters(group, group_options)]
         except KubestowError as error:
             if group and group != ["-"] and is_study_file(group[0]):
                 raise click.UsageError(f"{group[0]} is a study file: run it with --into DIR") from None
-            first = first or error
+            first_error = first_error or error
             loaded.append(StudiedInstance.failed(" ".join(group) or "live", str(error)))
-    if first is not None and all(isinstance(item, StudiedInstance) for item in loaded):
-        raise first
+    if first_error is not None and all(isinstance(item, StudiedInstance) for item in loaded):
+        raise first_error
     return loaded
 
 
@@ -152,7 +152,7 @@ def _write(result: Study, printing: Printing) -> None:
 
 
 @contextmanager
-def _interrupts_noted() -> Iterator[Callable[[], bool]]:
+def _interrupt_flag() -> Iterator[Callable[[], bool]]:
     """Record Ctrl-C in a flag, which the study polls at safe points.
 
     Yields
@@ -169,8 +169,8 @@ def _interrupts_noted() -> Iterator[Callable[[], bool]]:
     if threading.current_thread() is not threading.main_thread():
         yield lambda: pressed
         return
-    before = signal.signal(signal.SIGINT, note)
+    previous_handler = signal.signal(signal.SIGINT, note)
     try:
         yield lambda: pressed
     finally:
-        signal.signal(signal.SIGINT, before)
+        signal.signal(signal.SIGINT, previous_handler)

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from .group import INCOMPLETE, INTERRUPTED, leave
+from .group import INCOMPLETE, INTERRUPTED, exit_with
 from .inputs import search_of
-from .options import given, options
+from .options import options, was_given
 from .stderr import is_quiet
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ into_options = options(
 
 
 def study_into(
-    files: Sequence[str], printing: Printing, choices: dict[str, Any], interrupted: Callable[[], bool]
+    files: Sequence[str], printing: Printing, cli_options: dict[str, Any], interrupted: Callable[[], bool]
 ) -> None:
     """Run a study file into a folder; exit with an error code if runs remain or failed."""
     from ..api.studies import run_into
@@ -53,26 +53,37 @@ def study_into(
     if printing.output == "csv":
         raise click.UsageError("-o csv cannot be combined with --into: --rows csv keeps rows as CSV")
     _refuse_study_file_options()
-    how = {"form": choices["rows"], "resume": choices["resume"], "retry_errors": choices["retry_errors"]}
-    session = run_into(files[0], choices["into"], search_of(choices), interrupted, quiet=is_quiet(), **how)
+    storage_options = {
+        "form": cli_options["rows"],
+        "resume": cli_options["resume"],
+        "retry_errors": cli_options["retry_errors"],
+    }
+    session = run_into(
+        files[0],
+        cli_options["into"],
+        search_of(cli_options),
+        interrupted,
+        quiet=is_quiet(),
+        **storage_options,
+    )
     printing.emit(session.model_dump(by_alias=True), partial(session_report, session))
     if session.interrupted:
-        leave(INTERRUPTED, "interrupted; repeat the command to resume")
+        exit_with(INTERRUPTED, "interrupted; repeat the command to resume")
     if session.failed:
-        leave(INCOMPLETE, f"{session.failed} of {session.total} runs failed")
+        exit_with(INCOMPLETE, f"{session.failed} of {session.total} runs failed")
 
 
-def refuse_stray_options() -> None:
+def reject_options_without_into() -> None:
     """Refuse options that require --into."""
     for name in ("rows", "resume", "retry_errors"):
-        if given(name):
+        if was_given(name):
             raise click.UsageError(f"--{name.replace('_', '-')} requires --into")
 
 
 def _refuse_study_file_options() -> None:
     for param in click.get_current_context().command.params:
         name = param.name or ""
-        if name not in (*_ALLOWED, *_OUTPUT) and param.expose_value and given(name):
+        if name not in (*_ALLOWED, *_OUTPUT) and param.expose_value and was_given(name):
             raise click.UsageError(
                 f"{param.opts[0]} cannot be combined with --into: set it in the study file"
             )

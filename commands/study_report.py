@@ -62,18 +62,18 @@ Examples:
     help="Random seed of the bootstrap.",
 )
 @printing("markdown", "latex", "html", "csv", "json", "yaml")
-def study_report(folder: str, plot: str | None, figure: str, printing: Printing, **choices: Any) -> None:
+def study_report(folder: str, plot: str | None, figure: str, printing: Printing, **cli_options: Any) -> None:
     """Print the statistics of a study.
 
     Reports every scheduler's wins, ties and losses against every other with a paired test, its gap to the
     optimum, and the time to proof. DIR is the folder of a finished or running `study --into`.
     """
-    if choices["parameter"] is not None and (plot is None or figure != "sweep"):
+    if cli_options["parameter"] is not None and (plot is None or figure != "sweep"):
         raise click.UsageError("--parameter requires --plot and --figure sweep")
     from ..api.reporting import STUDY_FORMATS, study_statistics
     from ..reports.studies.formats import statistics_report
 
-    report = study_statistics(folder, plot, figure, **choices)
+    report = study_statistics(folder, plot, figure, **cli_options)
     if printing.output in STUDY_FORMATS:
         click.echo(STUDY_FORMATS[printing.output](report), nl=False)
     else:

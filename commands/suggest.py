@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from .group import INTERRUPTED, leave
+from .group import INTERRUPTED, exit_with
 from .help import Command
 from .inputs import (
     complete_pending_pod,
     input_options,
     instance_names,
     operation,
-    refuse_twice,
+    reject_repeated_stdin,
     search_options,
 )
 from .live import live_options, wants_live
@@ -80,7 +80,7 @@ def suggest(
     node_groups: tuple[str, ...],
     save: str | None,
     printing: Printing,
-    **choices: Any,
+    **cli_options: Any,
 ) -> None:
     """Find the cheapest change that lets a pending pod run.
 
@@ -92,15 +92,15 @@ def suggest(
     from ..instances.inputs.step_costs import load_costs
     from ..instances.node_groups.templates import load_templates
 
-    instances, name = _split(words, all_pending, choices)
+    instances, name = _split(words, all_pending, cli_options)
     if save is not None:
         check_second_output("--save", save, printing.output)
-    refuse_twice((*instances, *node_groups, *([] if costs is None else [costs])))
+    reject_repeated_stdin((*instances, *node_groups, *([] if costs is None else [costs])))
     step_costs = None if costs is None else load_costs(costs)
     templates = [item for path in node_groups for item in load_templates(path)]
     if name is not None and printing.namespace is not None and "/" not in name:
         name = f"{printing.namespace}/{name}"
-    with operation(instances, choices) as (cluster, search):
+    with operation(instances, cli_options) as (cluster, search):
         result = changes.suggest(
             cluster,
             name,
@@ -110,28 +110,30 @@ def suggest(
             node_groups=templates,
             **search,
         )
-    found = result.answer
+    document = result.answer
     if save is not None:
-        first = next((each.suggestions[0].changes for each in found.answers if each.suggestions), None)
+        first = next((each.suggestions[0].changes for each in document.answers if each.suggestions), None)
         save_changes(save, first, "there is no suggestion")
-    printing.show(result, cluster, _changed(found))
-    if found.interrupted:
-        leave(INTERRUPTED, "interrupted; showing the results so far")
+    printing.show(result, cluster, _changed_objects(document))
+    if document.interrupted:
+        exit_with(INTERRUPTED, "interrupted; showing the results so far")
 
 
 def _split(
-    words: tuple[str, ...], all_pending: bool, choices: dict[str, Any]
+    arguments: tuple[str, ...], all_pending: bool, cli_options: dict[str, Any]
 ) -> tuple[tuple[str, ...], str | None]:
     """Split the arguments into the input and the pod, which is absent with --all-pending."""
-    instances, name = (words, None) if all_pending else (words[:-1], words[-1] if words else None)
-    inputs = instance_names(instances, choices) if instances or wants_live(instances, choices) else ()
+    instances, name = (
+        (arguments, None) if all_pending else (arguments[:-1], arguments[-1] if arguments else None)
+    )
+    inputs = instance_names(instances, cli_options) if instances or wants_live(instances, cli_options) else ()
     if (name is None) is not all_pending or len(inputs) != 1:
         raise click.UsageError("expected one INSTANCE, and one POD or GROUP or --all-pending")
     return instances, name
 
 
-def _changed(found: SuggestDocument) -> list[str]:
+def _changed_objects(document: SuggestDocument) -> list[str]:
     """Return the objects whose fields the first suggestion of each answer changes, as kubectl names them."""
-    firsts = [first for each in found.answers for first in each.suggestions[:1]]
+    firsts = [first for each in document.answers for first in each.suggestions[:1]]
     objects = [step.object.partition(" ") for first in firsts for step in first.steps]
     return list(dict.fromkeys(f"{kind.lower()}/{key}" for kind, _, key in objects))

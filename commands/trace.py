@@ -30,7 +30,7 @@ Examples:
 @printing("wide", "name", "json", "yaml", names="the pods that are tried, in queue order", pods=True)
 @live_options
 @input_options
-def trace(instances: tuple[str, ...], printing: Printing, **choices: Any) -> None:
+def trace(instances: tuple[str, ...], printing: Printing, **cli_options: Any) -> None:
     """Show kube-scheduler's decisions cycle by cycle.
 
     Prints one row per scheduling cycle, in queue order. The JSON output, one line per instance, adds every
@@ -38,7 +38,7 @@ def trace(instances: tuple[str, ...], printing: Printing, **choices: Any) -> Non
     """
     from ..api import rounds
 
-    loaded = list(clusters(instances, choices))
+    loaded = list(clusters(instances, cli_options))
     for cluster, _ in loaded:
         with observed() as progress:
             result = rounds.trace(cluster, progress=progress)

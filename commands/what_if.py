@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from .group import INTERRUPTED, leave
+from .group import INTERRUPTED, exit_with
 from .help import Command
-from .inputs import input_options, operation, refuse_twice, search_options, several_instances
+from .inputs import input_options, operation, reject_repeated_stdin, search_options, several_instances
 from .live import live_options
 from .options import FILE, options
 from .printing import Printing, pod_names, printing, save_changes
@@ -79,19 +79,19 @@ Examples:
 @search_options
 @live_options
 @input_options
-def what_if(instances: tuple[str, ...], save: str | None, printing: Printing, **choices: Any) -> None:
+def what_if(instances: tuple[str, ...], save: str | None, printing: Printing, **cli_options: Any) -> None:
     """Compare scheduling before and after a change.
 
     Solves both rounds with both schedulers, and lists the affected pods. The change options form one
     scenario, and each --scenario file forms another. See docs/what-if.md.
     """
     from ..api import changes
-    from ..reports.rounds.what_if import changed
+    from ..reports.rounds.what_if import affected_pods
 
-    files = (path for name in _FILES for path in choices[name])
-    refuse_twice((*instances, *files))
-    change_sets = _change_sets(choices, save)
-    with operation(instances, choices) as (cluster, search):
+    files = (path for name in _FILES for path in cli_options[name])
+    reject_repeated_stdin((*instances, *files))
+    change_sets = _change_sets(cli_options, save)
+    with operation(instances, cli_options) as (cluster, search):
         if save is not None:
             save_changes(save, change_sets[-1].document())
         result = changes.what_if(cluster, *change_sets, **search)
@@ -104,27 +104,27 @@ def what_if(instances: tuple[str, ...], save: str | None, printing: Printing, **
         (pod for each in states for pod in each.pods),
         (node for each in states for node in each.nodes),
     )
-    names = view.shown(pod.pod for scenario in answer.scenarios for pod in changed(scenario))
+    names = view.shown(pod.pod for scenario in answer.scenarios for pod in affected_pods(scenario))
     printing.show(result, cluster, pod_names(names), view)
     if answer.interrupted:
-        leave(INTERRUPTED, "interrupted; these are the rounds that were solved")
+        exit_with(INTERRUPTED, "interrupted; these are the rounds that were solved")
 
 
-def _change_sets(choices: dict[str, Any], save: str | None) -> list[ChangeSet]:
+def _change_sets(cli_options: dict[str, Any], save: str | None) -> list[ChangeSet]:
     """Read the scenarios, those of files first, then the one that the options describe."""
     from ..instances.what_if.file import load_changes
     from ..instances.what_if.options import changes_of
 
     given: Mapping[str, Sequence[str]] = {
-        name: choices.pop(name.replace("-", "_")) for name in (*_CHANGES, "node-groups", "profile")
+        name: cli_options.pop(name.replace("-", "_")) for name in (*_CHANGES, "node-groups", "profile")
     }
-    files: Sequence[str] = choices.pop("scenario")
-    found = [load_changes(path) for path in files]
-    own = changes_of(given)
-    if own is not None:
-        found.append(own)
+    files: Sequence[str] = cli_options.pop("scenario")
+    scenarios = [load_changes(path) for path in files]
+    from_options = changes_of(given)
+    if from_options is not None:
+        scenarios.append(from_options)
     elif save is not None:
         raise click.UsageError("--save requires a change option, such as --cordon NODE")
-    if not found:
+    if not scenarios:
         raise click.UsageError("specify a change, such as --cordon NODE, or --scenario FILE")
-    return found
+    return scenarios

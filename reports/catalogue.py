@@ -23,7 +23,7 @@ def list_report(
     rows = [(entry["name"], entry["title"], ", ".join(entry["needs"])) for entry in entries]
     scenario_rows = [(entry["name"], entry["title"]) for entry in scenarios]
     return Group(
-        *section("Bundled instances", ("name", "title", "needs"), rows, most=len(rows))[1:],
+        *section("Bundled instances", ("name", "title", "needs"), rows, max_rows=len(rows))[1:],
         *section("Bundled scenarios (kubestow simulate)", ("name", "title"), scenario_rows),
     )
 
@@ -42,7 +42,7 @@ def scenario_report(entry: Mapping[str, Any]) -> RenderableType:
 def story_report(entry: Mapping[str, Any]) -> RenderableType:
     """Describe one instance and each scheduler's expected result."""
     rows = [
-        (scheduler, *_numbers(entry["expect"][scheduler]), entry[scheduler])
+        (scheduler, *_outcome_cells(entry["expect"][scheduler]), entry[scheduler])
         for scheduler in ("greedy", "optimal")
     ]
     columns = ("scheduler", "scheduled", "evictions", "violations", "fallbacks", "")
@@ -51,27 +51,27 @@ def story_report(entry: Mapping[str, Any]) -> RenderableType:
         Text(""),
         Text(entry["story"]),
         *section("Expected result", columns, rows, (1, 2, 3, 4)),
-        *_release(entry["kubeVersion"]),
+        *_version_hint(entry["kubeVersion"]),
         Text(""),
         Text(f"source: {entry['source']}", style="dim"),
     )
 
 
-def _release(version: str) -> list[RenderableType]:
+def _version_hint(version: str) -> list[RenderableType]:
     """Name the `--kube-version` that an example needs, unless it is the default."""
     if version == DEFAULT_KUBE_VERSION:
         return []
     return [Text(""), Text(f"with --kube-version {version}")]
 
 
-def _numbers(outcome: Mapping[str, int]) -> tuple[str, ...]:
+def _outcome_cells(outcome: Mapping[str, int]) -> tuple[str, ...]:
     return tuple(str(outcome[key]) for key in ("scheduled", "evictions", "violations", "fallbacks"))
 
 
 def families_report(families: Collection[GeneratorFamily]) -> RenderableType:
     """Return the list of families."""
     rows = [(family.name, family.title) for family in families]
-    return Group(*section("Generator families", ("name", "title"), rows, most=len(rows))[1:])
+    return Group(*section("Generator families", ("name", "title"), rows, max_rows=len(rows))[1:])
 
 
 def parameters_report(family: GeneratorFamily) -> RenderableType:
@@ -89,5 +89,5 @@ def parameters_report(family: GeneratorFamily) -> RenderableType:
     columns = ("name", "default", "values", "unit", "description")
     return Group(
         Text.assemble((family.name, "bold"), ": ", family.title),
-        *section("Parameters (--set NAME=VALUE)", columns, rows, most=len(rows)),
+        *section("Parameters (--set NAME=VALUE)", columns, rows, max_rows=len(rows)),
     )

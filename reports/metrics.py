@@ -19,36 +19,40 @@ Values = float | dict[str, float]
 """A number, or one for each value of the label."""
 
 
-class _Kind(NamedTuple):
+class _GaugeSpec(NamedTuple):
     """A gauge's help text and optional label."""
 
     help_text: str
     label: str = ""
 
 
-GAUGES: Final[Mapping[str, _Kind]] = {
-    "kubestow_pods_pending": _Kind("Pending pods in the active queue"),
-    "kubestow_pods_placed": _Kind("Pending pods that the round places", "scheduler"),
-    "kubestow_pods_admitted_by_moves": _Kind("Further pending pods that moving running pods would admit"),
-    "kubestow_evictions": _Kind("Pods that the round evicts", "scheduler"),
-    "kubestow_budget_violations": _Kind("Evicted pods that violate a PDB", "scheduler"),
-    "kubestow_needless_evictions": _Kind("Evictions by greedy in excess of the best plan's"),
-    "kubestow_needless_budget_violations": _Kind("PDB violations by greedy in excess of the best plan's"),
-    "kubestow_round_proven": _Kind("Whether every tier of the best plan is proven optimal"),
-    "kubestow_tier_gap": _Kind("Gap between a tier's value and its bound, 0 if proven optimal", "tier"),
-    "kubestow_fragmentation_ratio": _Kind(
+GAUGES: Final[Mapping[str, _GaugeSpec]] = {
+    "kubestow_pods_pending": _GaugeSpec("Pending pods in the active queue"),
+    "kubestow_pods_placed": _GaugeSpec("Pending pods that the round places", "scheduler"),
+    "kubestow_pods_admitted_by_moves": _GaugeSpec(
+        "Further pending pods that moving running pods would admit"
+    ),
+    "kubestow_evictions": _GaugeSpec("Pods that the round evicts", "scheduler"),
+    "kubestow_budget_violations": _GaugeSpec("Evicted pods that violate a PDB", "scheduler"),
+    "kubestow_needless_evictions": _GaugeSpec("Evictions by greedy in excess of the best plan's"),
+    "kubestow_needless_budget_violations": _GaugeSpec(
+        "PDB violations by greedy in excess of the best plan's"
+    ),
+    "kubestow_round_proven": _GaugeSpec("Whether every tier of the best plan is proven optimal"),
+    "kubestow_tier_gap": _GaugeSpec("Gap between a tier's value and its bound, 0 if proven optimal", "tier"),
+    "kubestow_fragmentation_ratio": _GaugeSpec(
         "Fraction of free capacity that the workload's pods cannot use", "resource"
     ),
-    "kubestow_nodes_free": _Kind("Nodes that run only terminating, DaemonSet or mirror pods, or none"),
-    "kubestow_nodes_freeable_by_greedy": _Kind(
+    "kubestow_nodes_free": _GaugeSpec("Nodes that run only terminating, DaemonSet or mirror pods, or none"),
+    "kubestow_nodes_freeable_by_greedy": _GaugeSpec(
         "Lower bound on additional nodes that moves can empty, by first fit within filters and "
         "disruption budgets"
     ),
-    "kubestow_nodes_freeable_at_most": _Kind(
+    "kubestow_nodes_freeable_at_most": _GaugeSpec(
         "Upper bound on additional nodes that moves can empty, from total requests"
     ),
-    "kubestow_round_duration_seconds": _Kind("Time taken to load and solve the last round"),
-    "kubestow_last_success_timestamp_seconds": _Kind("When a round was last solved"),
+    "kubestow_round_duration_seconds": _GaugeSpec("Time taken to load and solve the last round"),
+    "kubestow_last_success_timestamp_seconds": _GaugeSpec("When a round was last solved"),
 }
 COUNTERS: Final[Mapping[str, str]] = {
     "kubestow_rounds_total": "Rounds started",
@@ -68,7 +72,7 @@ class Metrics(Collector):
         self._registry = CollectorRegistry()
         self._registry.register(self)
 
-    def begun(self) -> None:
+    def record_start(self) -> None:
         """Count a round."""
         self._counts["kubestow_rounds_total"] += 1
 
@@ -76,7 +80,7 @@ class Metrics(Collector):
         """Count an error; the metrics of the last round that was solved stay, with their time."""
         self._counts["kubestow_round_errors_total"] += 1
 
-    def solved(self, measures: RoundMeasures, seconds: float, moment: float) -> None:
+    def solved(self, measures: RoundMeasures, seconds: float, timestamp: float) -> None:
         """Record the results of a round.
 
         Parameters
@@ -84,8 +88,8 @@ class Metrics(Collector):
         measures : RoundMeasures
         seconds : float
             How long reading and solving it took.
-        moment : float
-            When it was done, in seconds since the epoch.
+        timestamp : float
+            The completion time, in seconds since the epoch.
         """
         schedulers = measures.schedulers
         optimal, greedy = schedulers["optimal"], schedulers["greedy"]
@@ -105,7 +109,7 @@ class Metrics(Collector):
             "kubestow_nodes_freeable_by_greedy": measures.nodes.emptied,
             "kubestow_nodes_freeable_at_most": measures.nodes.at_most,
             "kubestow_round_duration_seconds": seconds,
-            "kubestow_last_success_timestamp_seconds": moment,
+            "kubestow_last_success_timestamp_seconds": timestamp,
         }
 
     def collect(self) -> Iterator[Metric]:

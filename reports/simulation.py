@@ -9,13 +9,13 @@ from rich.text import Text
 
 from .terminal.output import console, section
 from .terminal.page import Details
-from .terminal.text import count, cut
+from .terminal.text import count, truncate
 
-_NOTES: Final = 10
+_MAX_NOTES: Final = 10
 """The notes that a long report keeps."""
 
-_FIRST: Final = 2.0
-_BETWEEN: Final = {True: 0.5, False: 10.0}
+_INITIAL_DELAY: Final = 2.0
+_UPDATE_INTERVAL: Final = {True: 0.5, False: 10.0}
 """Seconds between two lines, on a terminal and elsewhere."""
 
 _ROWS: Final[tuple[tuple[str, Callable[[Mapping[str, Any]], Any]], ...]] = (
@@ -55,7 +55,7 @@ def simulation_report(document: Mapping[str, Any]) -> RenderableType:
     span = f"{int(minutes)} min {seconds:g} s of virtual time, seed {document['seed']}"
     texts = dict.fromkeys(note for run in runs.values() for note in run["notes"])
     notes = [Text(f"note: {text}") for text in texts]
-    first, hidden = cut(notes, _NOTES)
+    first, hidden = truncate(notes, _MAX_NOTES)
     return Group(
         title,
         *(Text(f"  {name}: {_outcome(run)}", style="bold") for name, run in runs.items()),
@@ -91,21 +91,21 @@ class SimulationProgress:
         self._name = name
         self._end = end
         self._start = time.monotonic()
-        self._next = self._start + _FIRST
+        self._next = self._start + _INITIAL_DELAY
 
     def __call__(self, now: float) -> None:
         """Record the virtual time."""
-        moment = time.monotonic()
-        if moment < self._next:
+        wall_time = time.monotonic()
+        if wall_time < self._next:
             return
         terminal = self._console.is_terminal
-        self._next = moment + _BETWEEN[terminal]
+        self._next = wall_time + _UPDATE_INTERVAL[terminal]
         share = min(1.0, now / self._end) if self._end else 1.0
-        seconds = moment - self._start
+        seconds = wall_time - self._start
         line = f"{seconds:.0f} s  {self._name}: {now:.0f} of {self._end:.0f} s simulated ({share:.0%})"
         self._console.print(Text(line), end="\r" if terminal else "\n")
 
     def close(self) -> None:
         """Clear the live line."""
-        if self._console.is_terminal and self._next > self._start + _FIRST:
+        if self._console.is_terminal and self._next > self._start + _INITIAL_DELAY:
             self._console.print(Text(" " * 70), end="\r")

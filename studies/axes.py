@@ -31,21 +31,24 @@ def axes_of(families: Mapping[str, str]) -> dict[str, dict[str, str]]:
     values = {}
     for arguments in members.values():
         axes = _varying(list(arguments.values()))
-        for instance, own in arguments.items():
-            values[instance] = {axis: own[axis] for axis in axes if axis in own}
+        for instance, instance_arguments in arguments.items():
+            values[instance] = {axis: instance_arguments[axis] for axis in axes if axis in instance_arguments}
     return values
 
 
 def _arguments(instance: str) -> dict[str, str]:
     """Return the arguments in a name, without its seed, and with a generator's defaults."""
-    words = instance.split(" ")
-    start = len(words)
-    while start > 1 and _ARGUMENT.fullmatch(words[start - 1]):
+    tokens = instance.split(" ")
+    start = len(tokens)
+    while start > 1 and _ARGUMENT.fullmatch(tokens[start - 1]):
         start -= 1
-    given = dict(word.split("=", 1) for word in words[start:])
-    if start == 1 and "seed" in given and words[0] in FAMILIES:
-        given = {knob.name: str(knob.check(knob.default)) for knob in FAMILIES[words[0]].parameters} | given
-    return {name: value for name, value in given.items() if name not in _REPETITIONS}
+    arguments = dict(token.split("=", 1) for token in tokens[start:])
+    if start == 1 and "seed" in arguments and tokens[0] in FAMILIES:
+        arguments = {
+            parameter.name: str(parameter.check(parameter.default))
+            for parameter in FAMILIES[tokens[0]].parameters
+        } | arguments
+    return {name: value for name, value in arguments.items() if name not in _REPETITIONS}
 
 
 def _varying(arguments: Iterable[Mapping[str, str]]) -> list[str]:

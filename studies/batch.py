@@ -55,19 +55,19 @@ def study(
     done = {k: item for k, item in enumerate(snapshots) if isinstance(item, StudiedInstance)}
     for row in done.values():
         watch(row)
-    waiting = {k: item for k, item in enumerate(snapshots) if isinstance(item, Snapshot)}
-    numbers = list(waiting)
+    remaining = {k: item for k, item in enumerate(snapshots) if isinstance(item, Snapshot)}
+    numbers = list(remaining)
     interrupted = False
     load_solver()
     try:
-        with engine_for(options, max(1, len(waiting)), isolated=True) as engine:
-            threads = max(1, options.workers // max(1, min(engine.slots, len(waiting))))
-            each = replace(options, workers=threads, engine="local", dask=None)
-            pieces = _waiting(waiting.values(), done, stopped)
+        with engine_for(options, max(1, len(remaining)), isolated=True) as engine:
+            threads = max(1, options.workers // max(1, min(engine.slots, len(remaining))))
+            task_options = replace(options, workers=threads, engine="local", dask=None)
+            tasks = _until_interrupted(remaining.values(), done, stopped)
             work = partial(_solve, scheduler=scheduler, warm_start=warm_start)
-            for place, result in engine.run(work, each, pieces, _ignore):
-                number = numbers[place]
-                row = _lost(waiting[number], result) if isinstance(result, Lost) else result
+            for position, result in engine.run(work, task_options, tasks, _ignore):
+                number = numbers[position]
+                row = _lost_row(remaining[number], result) if isinstance(result, Lost) else result
                 done[number] = row
                 watch(row)
     except KeyboardInterrupt:
@@ -77,7 +77,7 @@ def study(
     return Study(instances=rows, interrupted=interrupted)
 
 
-def _waiting(
+def _until_interrupted(
     snapshots: Iterable[Snapshot], done: Mapping[int, StudiedInstance], stopped: Callable[[], bool]
 ) -> Iterator[Snapshot]:
     """Hand out instances until one is interrupted."""
@@ -91,7 +91,7 @@ def _ignore(number: int, update: Any) -> None:
     """Ignore progress within an instance."""
 
 
-def _lost(snapshot: Snapshot, lost: Lost) -> StudiedInstance:
+def _lost_row(snapshot: Snapshot, lost: Lost) -> StudiedInstance:
     return StudiedInstance.failed(snapshot.name, str(lost.error))
 
 

@@ -78,20 +78,20 @@ def execute(
         Whether to repeat failed runs.
     """
     done = folder.done(errors=not retry_errors)
-    waiting = [run for run in runs if run.id not in done]
-    before, now, interrupted = len(runs) - len(waiting), 0, False
-    listener.begin(len(runs), before)
+    remaining = [run for run in runs if run.id not in done]
+    previously_done, completed, interrupted = len(runs) - len(remaining), 0, False
+    listener.begin(len(runs), previously_done)
 
-    sent: list[Run] = []
+    submitted: list[Run] = []
 
     def keep(run: Run, solved: Solved) -> None:
-        nonlocal now
+        nonlocal completed
         folder.add(solved.rows)
-        now += 1
+        completed += 1
         listener.finished(run, solved)
 
     def pieces() -> Iterator[Run]:
-        for run in waiting:
+        for run in remaining:
             if stopped() or interrupted:
                 return
             try:
@@ -99,16 +99,16 @@ def execute(
             except KubestowError as error:
                 keep(run, failed(run, str(error)))
                 continue
-            sent.append(run)
+            submitted.append(run)
             yield replace(run, instance=replace(run.instance, origin=origin))
 
     def on_update(number: int, update: object) -> None:
-        listener.started(sent[number])
+        listener.started(submitted[number])
 
     try:
-        with engine_for(options, max(1, len(waiting)), isolated=True) as engine:
+        with engine_for(options, max(1, len(remaining)), isolated=True) as engine:
             for number, result in engine.run(work, None, pieces(), on_update):
-                run = sent[number]
+                run = submitted[number]
                 solved: Solved = failed(run, str(result.error)) if isinstance(result, Lost) else result
                 if solved.interrupted:
                     interrupted = True
@@ -117,6 +117,12 @@ def execute(
     except KeyboardInterrupt:
         interrupted = True
     planned = {run.id for run in runs}
-    kept = folder.rows()
-    wrong = sum(rows[0].status == ERROR for run, rows in kept.items() if run in planned)
-    return Executed(len(runs), before, now, wrong, interrupted or before + now < len(runs))
+    stored = folder.rows()
+    failures = sum(rows[0].status == ERROR for run, rows in stored.items() if run in planned)
+    return Executed(
+        len(runs),
+        previously_done,
+        completed,
+        failures,
+        interrupted or previously_done + completed < len(runs),
+    )

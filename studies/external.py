@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 SchedulerFunction = Callable[[Snapshot], Mapping[str, str | None]]
 PYTHON: Final = "python:"
-_MOST_OUTPUT: Final = 1 << 30
+_MAX_OUTPUT_BYTES: Final = 1 << 30
 
 
 @dataclass(frozen=True)
@@ -89,7 +89,7 @@ class ExternalScheduler:
         """Hash the files that the command or the function's name refers to."""
         module = self.function.partition(":")[0] if isinstance(self.function, str) else ""
         candidates = self.command or (f"{module.replace('.', '/')}.py",)
-        paths = (Path(self.folder, word) for word in candidates)
+        paths = (Path(self.folder, argument) for argument in candidates)
         return digest_of(("", p.read_bytes()) for p in paths if os.path.isfile(p) and os.access(p, os.R_OK))
 
     def place(self, snapshot: Snapshot) -> Placements | Plan:
@@ -104,7 +104,7 @@ class ExternalScheduler:
             timing = Path(scratch, "seconds")
             if self.command:
                 write_file(instance, snapshot_json(snapshot))
-                command = [word.replace("{instance}", str(instance)) for word in self.command]
+                command = [argument.replace("{instance}", str(instance)) for argument in self.command]
             else:
                 write_file(instance, pickle.dumps((sys.path, self.function, pack(snapshot))))
                 command = [sys.executable, "-P", "-m", f"{__package__}.external_function", str(timing)]
@@ -124,14 +124,14 @@ class ExternalScheduler:
 
     def _run(self, command: Sequence[str], instance: Path, output: Path, log: Path) -> str:
         """Run a command and end its child processes; return the reason if it failed."""
-        until, folder = Deadline.after(self.timeout), self.folder if os.path.isdir(self.folder) else None
+        deadline, folder = Deadline.after(self.timeout), self.folder if os.path.isdir(self.folder) else None
         with instance.open("rb") as stdin, output.open("wb") as stdout, log.open("wb") as stderr:
             process = subprocess.Popen(
                 command, stdin=stdin, stdout=stdout, stderr=stderr, cwd=folder, start_new_session=True
             )
         try:
-            while not until.expired:
-                if output.stat().st_size + log.stat().st_size > _MOST_OUTPUT:
+            while not deadline.expired:
+                if output.stat().st_size + log.stat().st_size > _MAX_OUTPUT_BYTES:
                     return "printed more than 1 GiB"
                 with suppress(subprocess.TimeoutExpired):
                     return f"exited with code {code}" if (code := process.wait(0.005)) else ""

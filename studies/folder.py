@@ -61,27 +61,28 @@ class StudyFolder:
     @property
     def name(self) -> str:
         """The study's name."""
-        return str(self._known["study"].get("name") or self.path.name)
+        return str(self._stored_manifest["study"].get("name") or self.path.name)
 
     @property
     def planned(self) -> list[str]:
         """The ids of all runs of the study, in order."""
-        return list(self._known["runs"])
+        return list(self._stored_manifest["runs"])
 
     @property
     def versions(self) -> dict[str, str]:
         """The versions that last wrote the folder. Each row also records its own."""
-        return dict(self._known["versions"])
+        return dict(self._stored_manifest["versions"])
 
     @property
     def weights(self) -> dict[str, str]:
         """The `weightBy` of each variant."""
         return {
-            each["name"]: each.get("weightBy", "pods") for each in self._known["study"].get("variants", ())
+            each["name"]: each.get("weightBy", "pods")
+            for each in self._stored_manifest["study"].get("variants", ())
         }
 
     @property
-    def _known(self) -> dict[str, Any]:
+    def _stored_manifest(self) -> dict[str, Any]:
         assert self.manifest is not None
         return self.manifest
 
@@ -94,37 +95,37 @@ class StudyFolder:
             If a part cannot be read.
         """
         while True:
-            found: dict[str, list[StudyRow]] = {}
+            rows_by_run: dict[str, list[StudyRow]] = {}
             try:
                 for part in self._parts():
-                    found |= self._of_part(part)
+                    rows_by_run |= self._read_part(part)
             except FileNotFoundError:
                 continue  # a writer has compacted the parts meanwhile
-            return found
+            return rows_by_run
 
-    def _of_part(self, part: Path) -> dict[str, list[StudyRow]]:
-        found: dict[str, list[StudyRow]] = {}
+    def _read_part(self, part: Path) -> dict[str, list[StudyRow]]:
+        rows_by_run: dict[str, list[StudyRow]] = {}
         try:
             for row in decode(part.read_bytes(), self.form):
-                found.setdefault(row.run, []).append(row)
+                rows_by_run.setdefault(row.run, []).append(row)
         except FileNotFoundError:
             raise
         except OSError as error:
             raise InputError(str(part), "", "", f"cannot be read: {error.strerror}") from None
         except ValueError as error:
             raise InputError(str(part), "", "", f"is not a valid study file: {error}") from None
-        return found
+        return rows_by_run
 
     def of_plan(self) -> list[StudyRow]:
         """Return the rows of all runs of the study that are done, in the order of its plan."""
-        found = self.rows()
-        return [row for run in self.planned for row in found.get(run, ())]
+        rows_by_run = self.rows()
+        return [row for run in self.planned for row in rows_by_run.get(run, ())]
 
     def _parts(self) -> list[Path]:
         """Return the part files: compacted ones first, oldest first."""
         files = list((self.path / _RUNS).glob(f"[!.]*.{self.form}"))
         compacted = [file for file in files if file.name.startswith(_COMPACTED)]
-        return [*sorted(compacted, key=_number), *sorted(set(files) - set(compacted))]
+        return [*sorted(compacted, key=_compaction_number), *sorted(set(files) - set(compacted))]
 
 
 class StudyWriter(StudyFolder):
@@ -145,7 +146,9 @@ class StudyWriter(StudyFolder):
         parts = self._parts()
         if len(parts) < 2:
             return
-        number = 1 + max((_number(part) for part in parts if part.name.startswith(_COMPACTED)), default=0)
+        number = 1 + max(
+            (_compaction_number(part) for part in parts if part.name.startswith(_COMPACTED)), default=0
+        )
         rows = [row for run in self.rows().values() for row in run]
         write_file(self.path / _RUNS / f"{_COMPACTED}{number:06d}.{self.form}", encode(rows, self.form))
         for part in parts:
@@ -182,26 +185,26 @@ def writing(
     KubestowError
         If the folder holds other files, is locked, or was started with other versions or another format.
     """
-    place = Path(path)
+    directory = Path(path)
     require(form)
-    if resume and _manifest(place) is None:
+    if resume and _manifest(directory) is None:
         raise KubestowError(f"{path}: there is no study to resume")
     try:
-        (place / _RUNS).mkdir(parents=True, exist_ok=True)
+        (directory / _RUNS).mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise KubestowError(f"{path}: cannot be used as a study folder: {error.strerror}") from None
-    with locked(place):
-        remove_drafts(place)
-        remove_drafts(place / _RUNS)
-        known = _manifest(place)
-        if known is None:
-            _refuse_others(place)
+    with locked(directory):
+        remove_drafts(directory)
+        remove_drafts(directory / _RUNS)
+        stored = _manifest(directory)
+        if stored is None:
+            _reject_unrelated_files(directory)
         else:
-            _refuse_mixture(place, known, form, {} if resume else versions)
+            _reject_incompatible(directory, stored, form, {} if resume else versions)
         manifest = {
             "layout": _LAYOUT,
             "rows": form,
-            "detectsRelease": detects_release(place),
+            "detectsRelease": detects_release(directory),
             "versions": dict(versions),
             "study": study.model_dump(
                 mode="json",
@@ -214,8 +217,8 @@ def writing(
             ),
             "runs": [run.id for run in runs],
         }
-        write_file(place / MANIFEST, orjson.dumps(manifest, option=orjson.OPT_INDENT_2))
-        folder = StudyWriter(place)
+        write_file(directory / MANIFEST, orjson.dumps(manifest, option=orjson.OPT_INDENT_2))
+        folder = StudyWriter(directory)
         folder.compact()
         yield folder
         folder.compact()
@@ -223,45 +226,48 @@ def writing(
 
 def detects_release(path: str | Path) -> bool:
     """Whether runs without `kubeVersion` detect it. Folders begun before 0.2 keep the default instead."""
-    known = _manifest(Path(path)) if Path(path).is_dir() else None
-    return known is None or bool(known.get("detectsRelease"))
+    stored = _manifest(Path(path)) if Path(path).is_dir() else None
+    return stored is None or bool(stored.get("detectsRelease"))
 
 
 def _manifest(path: Path) -> dict[str, Any] | None:
     file = path / MANIFEST
     try:
-        found = orjson.loads(file.read_bytes())
+        manifest = orjson.loads(file.read_bytes())
     except FileNotFoundError:
         return None
     except OSError as error:
         raise InputError(str(file), "", "", f"cannot be read: {error.strerror}") from None
     except orjson.JSONDecodeError as error:
         raise InputError(str(file), "", "", f"is not JSON: {error}") from None
-    if not isinstance(found, dict) or found.get("layout") != _LAYOUT:
+    if not isinstance(manifest, dict) or manifest.get("layout") != _LAYOUT:
         raise InputError(
             str(file), "", "layout", f"must be {_LAYOUT}; check that kubestow created this folder"
         )
-    return found
+    return manifest
 
 
-def _refuse_others(place: Path) -> None:
-    unrelated = [entry.name for entry in place.iterdir() if entry.name not in (LOCK, _RUNS)]
-    unrelated += [f"{_RUNS}/{entry.name}" for entry in (place / _RUNS).iterdir()]
+def _reject_unrelated_files(directory: Path) -> None:
+    unrelated = [entry.name for entry in directory.iterdir() if entry.name not in (LOCK, _RUNS)]
+    unrelated += [f"{_RUNS}/{entry.name}" for entry in (directory / _RUNS).iterdir()]
     if unrelated:
-        raise KubestowError(f"{place}: contains {min(unrelated)} but no study; use a new folder")
+        raise KubestowError(f"{directory}: contains {min(unrelated)} but no study; use a new folder")
 
 
-def _refuse_mixture(place: Path, known: Mapping[str, Any], form: Format, versions: Mapping[str, str]) -> None:
-    if known["rows"] != form:
-        raise KubestowError(f"{place}: was started with --rows {known['rows']}")
+def _reject_incompatible(
+    directory: Path, stored: Mapping[str, Any], form: Format, versions: Mapping[str, str]
+) -> None:
+    if stored["rows"] != form:
+        raise KubestowError(f"{directory}: was started with --rows {stored['rows']}")
     for name, version in versions.items():
-        if known["versions"].get(name) != version:
-            was = f"{name} {known['versions'].get(name)}"
+        if stored["versions"].get(name) != version:
+            previous = f"{name} {stored['versions'].get(name)}"
             raise KubestowError(
-                f"{place}: was started with {was}, this is {version}; --resume continues it with both"
+                f"{directory}: was started with {previous}, this is {version}; "
+                "--resume continues it with both"
             )
 
 
-def _number(part: Path) -> int:
+def _compaction_number(part: Path) -> int:
     digits = part.name.removeprefix(_COMPACTED).partition(".")[0]
     return int(digits) if digits.isdigit() else 0

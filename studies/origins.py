@@ -90,10 +90,10 @@ def existing_path(file: str, field: str, path: str) -> str:
     InputError
         If it does not exist.
     """
-    found = resolve_path(file, path)
-    if not Path(found).exists():
+    resolved = resolve_path(file, path)
+    if not Path(resolved).exists():
         raise InputError(file, "", field, f"{path}: no such file")
-    return found
+    return resolved
 
 
 def digest_of(contents: Iterable[tuple[str, bytes]]) -> str:
@@ -125,7 +125,7 @@ class Files:
         return {}
 
     def load(self, name: str, gates: FeatureGates) -> tuple[Snapshot, str]:
-        """Read it."""
+        """Read and parse the manifests."""
         contents = self.contents or tuple(read_files([self.path]))
         return parse_snapshot(contents, name=name, feature_gates=gates), digest_of(contents)
 
@@ -170,14 +170,14 @@ class Openb:
         return {"openb": asdict(self.options)}
 
     def load(self, name: str, gates: FeatureGates) -> tuple[Snapshot, str]:
-        """Read the two tables; the hash is of the nodes first."""
+        """Read the node and pod tables, and hash them in that order."""
         tables = self.contents or read_openb(self.nodes, self.pods)
         objects = openb_objects(tables[0], tables[1], self.options)
         return snapshot_of(objects, name=name, feature_gates=gates), digest_of(tables)
 
 
 @dataclass(frozen=True)
-class OfTrace:
+class TraceOrigin:
     """A trace of SimKube at a time (nanoseconds), or as one batch, in a cluster."""
 
     path: str
@@ -196,11 +196,11 @@ class OfTrace:
         return {"at": self.at, "objects": list(self.cluster.objects)}
 
     def load(self, name: str, gates: FeatureGates) -> tuple[Snapshot, str]:
-        """Read trace and cluster; the hash is of the trace first."""
+        """Read the trace and the cluster, and hash them in that order."""
         contents = list(self.contents or read_files(self.cluster.paths))
-        found = objects_at(Path(self.path), self.at, self.trace)
-        snapshot = round_of(found, self.cluster, contents, self.path, gates)
-        return replace(snapshot, name=name), trace_digest(found.digest, contents)
+        trace_objects = objects_at(Path(self.path), self.at, self.trace)
+        snapshot = round_of(trace_objects, self.cluster, contents, self.path, gates)
+        return replace(snapshot, name=name), trace_digest(trace_objects.digest, contents)
 
 
 def trace_digest(trace: bytes, cluster: Iterable[tuple[str, bytes]]) -> str:

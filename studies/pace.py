@@ -15,14 +15,14 @@ if TYPE_CHECKING:
 
 @dataclass
 class Pace:
-    """A listener of `execute` that counts.
+    """A listener of `execute` that counts runs and estimates the remaining time.
 
     Attributes
     ----------
     clock : callable
         Seconds.
     total, before, now : int
-        Runs of the plan, done before, done since.
+        All runs, those finished before this session, and those finished in it.
     workers : dict
         Each busy worker's run and start time, by number from 1. A run takes the lowest free number.
     """
@@ -32,11 +32,11 @@ class Pace:
     before: int = 0
     now: int = 0
     workers: dict[int, tuple[Run, float]] = field(default_factory=dict)
-    _since: float = 0.0
+    _start: float = 0.0
 
     def begin(self, total: int, before: int) -> None:
         """See `execute.Listener`."""
-        self.total, self.before, self.now, self._since = total, before, 0, self.clock()
+        self.total, self.before, self.now, self._start = total, before, 0, self.clock()
 
     def started(self, run: Run) -> None:
         """See `execute.Listener`."""
@@ -52,16 +52,16 @@ class Pace:
 
     @property
     def done(self) -> int:
-        """Runs that are done, before or since."""
+        """The number of finished runs, including those of earlier sessions."""
         return self.before + self.now
 
     @property
     def rate(self) -> float | None:
         """Runs per second in this session; None until one has finished."""
-        seconds = self.clock() - self._since
+        seconds = self.clock() - self._start
         return self.now / seconds if self.now and seconds > 0 else None
 
     @property
-    def left(self) -> float | None:
+    def seconds_remaining(self) -> float | None:
         """Estimated seconds remaining; None if there is no rate yet."""
         return None if self.rate is None else (self.total - self.done) / self.rate

@@ -59,15 +59,15 @@ def decode(content: bytes, form: Format) -> list[StudyRow]:
         arrow, parquet = _arrow()
         # A thread of Arrow that releases a Python buffer while the interpreter exits aborts the process.
         table = parquet.ParquetFile(arrow.BufferReader(content), pre_buffer=False).read(use_threads=False)
-        found: list[dict[str, Any]] = table.to_pylist()
+        records: list[dict[str, Any]] = table.to_pylist()
     else:
         lines = csv.DictReader(io.StringIO(content.decode(), newline=""))
-        found = [
+        records = [
             {name: text_of(str(value)) if value else None for name, value in line.items()} for line in lines
         ]
-        for line in found:
+        for line in records:
             line["inputHash"] = line.get("inputHash") or ""
-    return [StudyRow.model_validate(line) for line in found]
+    return [StudyRow.model_validate(line) for line in records]
 
 
 def require(form: Format) -> None:

@@ -20,7 +20,7 @@ from .sources import instances_of
 if TYPE_CHECKING:
     from ..models.inputs.study_file import OwnScheduler, StudyFile, Variant
 
-_LENGTH: Final = 24
+_ID_LENGTH: Final = 24
 """Hexadecimal digits of an id. 96 bits make collisions among a billion runs negligible."""
 
 _OPTIMAL: Final = "optimal"
@@ -47,14 +47,14 @@ class Conditions:
 class External:
     """A user's scheduler, as the study file defines it, with the hash of its files at planning time."""
 
-    written: OwnScheduler
+    entry: OwnScheduler
     scheduler: ExternalScheduler
     digest: str
 
 
 @dataclass(frozen=True)
 class Run:
-    """One instance, solved once in one way.
+    """One instance with one scheduler, variant and seed.
 
     Attributes
     ----------
@@ -104,30 +104,30 @@ def plan_of(study: StudyFile, file: str) -> list[Run]:
     ]
 
 
-def _external(own: OwnScheduler, file: str) -> External:
+def _external(entry: OwnScheduler, file: str) -> External:
     scheduler = ExternalScheduler.of(
-        own.command or PYTHON + own.python, math.inf, own.name, resolve_path(file, ".")
+        entry.command or PYTHON + entry.python, math.inf, entry.name, resolve_path(file, ".")
     )
-    return External(own, scheduler, scheduler.digest())
+    return External(entry, scheduler, scheduler.digest())
 
 
-def _conditions(variant: Variant, file: str, place: str) -> Conditions:
+def _conditions(variant: Variant, file: str, location: str) -> Conditions:
     files, changes = [], []
     if variant.configuration is not None:
-        path = existing_path(file, f"{place}.configuration", variant.configuration)
+        path = existing_path(file, f"{location}.configuration", variant.configuration)
         files.append(read_file(path, "one KubeSchedulerConfiguration"))
         changes.append(ChangeSet(name=path, changes=(UseProfile(parse_profile(*files[-1])),)))
-    for number, written in enumerate(variant.changes):
-        path = existing_path(file, f"{place}.changes[{number}]", written)
+    for number, relative_path in enumerate(variant.changes):
+        path = existing_path(file, f"{location}.changes[{number}]", relative_path)
         files.append(read_file(path, "one file of changes"))
         changes.append(read_changes(path, single_document(*files[-1], "changes")))
     return Conditions(variant, tuple(changes), tuple(digest_of([each]) for each in files))
 
 
 def _run(
-    study: StudyFile, instance: Instance, chosen: str | External, conditions: Conditions, seed: int | None
+    study: StudyFile, instance: Instance, entry: str | External, conditions: Conditions, seed: int | None
 ) -> Run:
-    scheduler, external = (chosen, None) if isinstance(chosen, str) else (chosen.written.name, chosen)
+    scheduler, external = (entry, None) if isinstance(entry, str) else (entry.entry.name, entry)
     variant = conditions.variant
     limit = variant.time_limit or study.time_limit
     definition: dict[str, Any] = {
@@ -145,9 +145,9 @@ def _run(
     if variant.weight_by != "pods":  # ids without it are those of earlier releases
         definition["weightBy"] = variant.weight_by
     if external is not None:
-        definition["external"] = [external.written.model_dump(), external.digest]
+        definition["external"] = [external.entry.model_dump(), external.digest]
     if study.work_limit is not None:
         definition["workLimit"] = study.work_limit
     text = orjson.dumps(definition, option=orjson.OPT_SORT_KEYS)
-    name = hashlib.sha256(text).hexdigest()[:_LENGTH]
+    name = hashlib.sha256(text).hexdigest()[:_ID_LENGTH]
     return Run(name, instance, scheduler, conditions, seed, limit, study.threads, study.work_limit, external)

@@ -39,11 +39,11 @@ def read_study(path: str | Path) -> tuple[str, StudyFile]:
     try:
         return file, StudyFile.model_validate(raw)
     except ValidationError as error:
-        place, message = first_error(error)
-        fault = error.errors(include_url=False)[0]
-        if fault["type"] == "extra_forbidden":
-            message = f"unknown field; choose from {', '.join(_known(fault['loc'][:-1]))}"
-        raise InputError(file, "", place, message) from None
+        location, message = first_error(error)
+        details = error.errors(include_url=False)[0]
+        if details["type"] == "extra_forbidden":
+            message = f"unknown field; choose from {', '.join(_known_fields(details['loc'][:-1]))}"
+        raise InputError(file, "", location, message) from None
 
 
 def _plain(value: Any, key: str = "") -> Any:
@@ -80,8 +80,8 @@ _PARTS: Final[Mapping[str, type[StudyPart]]] = {
 }
 
 
-def _known(steps: tuple[int | str, ...]) -> list[str]:
+def _known_fields(steps: tuple[int | str, ...]) -> list[str]:
     """Return the known fields at a location in a study file."""
-    named = next((step for step in reversed(steps) if isinstance(step, str)), "")
-    part = _PARTS.get(named, StudyFile)
+    section = next((step for step in reversed(steps) if isinstance(step, str)), "")
+    part = _PARTS.get(section, StudyFile)
     return [field.alias or name for name, field in part.model_fields.items()]

@@ -27,10 +27,10 @@ def report_of(path: str | Path, bootstrap: Bootstrap | None = None) -> StudyRepo
     InputError
         If the folder holds no study, or a part of it cannot be read.
     """
-    folder, how = StudyFolder(path), bootstrap or Bootstrap()
-    kept = folder.rows()
+    folder, settings = StudyFolder(path), bootstrap or Bootstrap()
+    stored = folder.rows()
     planned = folder.planned
-    results = results_of(row for run in planned for row in kept.get(run, ()))
+    results = results_of(row for run in planned for row in stored.get(run, ()))
     answers = answers_of(results)
     return StudyReport(
         study=folder.name,
@@ -40,14 +40,14 @@ def report_of(path: str | Path, bootstrap: Bootstrap | None = None) -> StudyRepo
         },
         planned=len(planned),
         done=len(results),
-        beside=len(kept.keys() - set(planned)),
+        beside=len(stored.keys() - set(planned)),
         failed=tuple(_failed(result) for result in results if not result.valid),
-        confidence=how.confidence,
-        resamples=how.resamples,
-        seed=how.seed,
+        confidence=settings.confidence,
+        resamples=settings.resamples,
+        seed=settings.seed,
         matchups=matchups(results),
-        shares=shares(answers, how),
-        gaps=gaps(answers, how),
+        shares=shares(answers, settings),
+        gaps=gaps(answers, settings),
         contests=contests(results, folder.weights),
         survival=survival(results),
         profiles=profiles(results),

@@ -71,13 +71,13 @@ class Result:
 
 def results_of(rows: Iterable[StudyRow]) -> list[Result]:
     """Group consecutive rows into runs."""
-    found = []
+    results = []
     for _, group in groupby(rows, lambda row: row.run):
-        of_run = list(group)
-        tiers = sorted((row for row in of_run if row.tier is not None), key=lambda row: row.number or 0)
-        found.append(Result(of_run[0], tuple(tiers)))
-    axes = axes_of({result.first.instance: result.first.family for result in found})
-    return [replace(result, axes=axes[result.first.instance]) for result in found]
+        run_rows = list(group)
+        tiers = sorted((row for row in run_rows if row.tier is not None), key=lambda row: row.number or 0)
+        results.append(Result(run_rows[0], tuple(tiers)))
+    axes = axes_of({result.first.instance: result.first.family for result in results})
+    return [replace(result, axes=axes[result.first.instance]) for result in results]
 
 
 def outcome(one: Result, other: Result) -> int | None:

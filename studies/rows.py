@@ -22,7 +22,7 @@ class Solved(NamedTuple):
 
 def failed(run: Run, reason: str) -> Solved:
     """Return the one row of a run that failed."""
-    return Solved((StudyRow(**about_run(run, run.instance.digest), status=ERROR, error=reason),))
+    return Solved((StudyRow(**run_fields(run, run.instance.digest), status=ERROR, error=reason),))
 
 
 @cache
@@ -34,7 +34,7 @@ def versions() -> dict[str, str]:
     return {"kubestow": __version__, "ortools": version("ortools"), "python": python_version()}
 
 
-def about_run(run: Run, digest: str) -> dict[str, Any]:
+def run_fields(run: Run, digest: str) -> dict[str, Any]:
     """Return a row with the run's identity and zero results."""
     variant = run.conditions.variant
     return {

@@ -16,7 +16,7 @@ from ..models.results.study_row import StudyRow
 from ..planners.comparison.given import score_given
 from ..planners.comparison.what_if import settled
 from ..solver.api import SolveOptions, load_solver, solve_greedy_round, solve_round
-from .rows import Solved, about_run, failed
+from .rows import Solved, failed, run_fields
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -35,8 +35,8 @@ def solve_run(shared: object, run: Run, report: Callable[[Any], None]) -> Solved
     load_solver()  # keep the import out of the first run's time on a Dask worker
     start = time.monotonic()
     try:
-        snapshot, digest = _loaded(run)
-        return _solved(run, snapshot, digest, time.monotonic() - start)
+        snapshot, digest = _load_instance(run)
+        return _solve_snapshot(run, snapshot, digest, time.monotonic() - start)
     except KubestowError as error:
         return failed(run, str(error))
     except Exception as error:
@@ -46,7 +46,7 @@ def solve_run(shared: object, run: Run, report: Callable[[Any], None]) -> Solved
         return failed(run, f"a bug in kubestow: {type(error).__name__}: {error}")
 
 
-def _loaded(run: Run) -> tuple[Snapshot, str]:
+def _load_instance(run: Run) -> tuple[Snapshot, str]:
     instance, variant = run.instance, run.conditions.variant
     snapshot, digest = instance.origin.load(instance.name, FeatureGates.parse(variant.feature_gates))
     if instance.digest and digest != instance.digest:
@@ -57,16 +57,16 @@ def _loaded(run: Run) -> tuple[Snapshot, str]:
         snapshot = replace(snapshot, kube_version=variant.kube_version, release_note="")
     if variant.weight_by != "pods":
         snapshot = replace(snapshot, weight_by=variant.weight_by)
-    return _changed(run, snapshot), digest
+    return _apply_variant_changes(run, snapshot), digest
 
 
-def _changed(run: Run, snapshot: Snapshot) -> Snapshot:
+def _apply_variant_changes(run: Run, snapshot: Snapshot) -> Snapshot:
     for change_set in run.conditions.changes:
         snapshot, _ = settled(snapshot, apply_changes(snapshot, change_set))
     return snapshot
 
 
-def _solved(run: Run, snapshot: Snapshot, digest: str, waited: float) -> Solved:
+def _solve_snapshot(run: Run, snapshot: Snapshot, digest: str, waited: float) -> Solved:
     prefer = run.conditions.variant.prefer
     if run.external is not None:
         plan = _external(run.external, snapshot, SolveOptions(time_limit=run.time_limit, prefer=prefer))
@@ -82,7 +82,7 @@ def _solved(run: Run, snapshot: Snapshot, digest: str, waited: float) -> Solved:
         )
         plan = solve_round(snapshot, options, waited=waited).plan
     pods = [pod for pod in snapshot.pods if not pod.is_terminal]
-    about: dict[str, Any] = about_run(run, digest) | {
+    fields: dict[str, Any] = run_fields(run, digest) | {
         "kube_version": snapshot.kube_version.value,
         "nodes": len(snapshot.nodes),
         "pending": len(plan.placed()) + len(plan.unschedulable),
@@ -91,13 +91,13 @@ def _solved(run: Run, snapshot: Snapshot, digest: str, waited: float) -> Solved:
         "admissible": plan.stats.admissible,
         "seconds": plan.stats.wall_seconds,
     }
-    rows = tuple(StudyRow(**about, **_tier(plan, n, tier)) for n, tier in enumerate(plan.tiers))
+    rows = tuple(StudyRow(**fields, **_tier(plan, n, tier)) for n, tier in enumerate(plan.tiers))
     # A round without pods has no tiers, but still needs a row.
-    return Solved(rows or (StudyRow(**about),), plan.stats.interrupted)
+    return Solved(rows or (StudyRow(**fields),), plan.stats.interrupted)
 
 
 def _external(external: External, snapshot: Snapshot, options: SolveOptions) -> Plan:
-    scheduler = replace(external.scheduler, timeout=external.written.timeout or options.time_limit)
+    scheduler = replace(external.scheduler, timeout=external.entry.timeout or options.time_limit)
     if os.path.isdir(scheduler.folder) and scheduler.digest() != external.digest:
         raise KubestowError(f"scheduler {scheduler.name}: its files have changed; start the study again")
     placements, seconds = scheduler.timed_place(snapshot)

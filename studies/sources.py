@@ -29,12 +29,12 @@ def instances_of(study: StudyFile, file: str) -> list[Instance]:
     InputError
         If a source names nothing, a trace cannot be read, or two instances have one name.
     """
-    found: list[Instance] = []
+    instances: list[Instance] = []
     for number, source in enumerate(study.instances):
         try:
-            for instance in _of(source, file, f"instances[{number}]"):
-                found.append(instance)
-                if len(found) * study.runs_per_instance > MAX_RUNS:
+            for instance in _expand_source(source, file, f"instances[{number}]"):
+                instances.append(instance)
+                if len(instances) * study.runs_per_instance > MAX_RUNS:
                     raise KubestowError(
                         f"brings the study above {MAX_RUNS} runs; use fewer seeds or split it"
                     )
@@ -43,39 +43,39 @@ def instances_of(study: StudyFile, file: str) -> list[Instance]:
         except KubestowError as error:
             raise InputError(file, "", f"instances[{number}]", str(error)) from None
     names: set[str] = set()
-    for instance in found:
+    for instance in instances:
         if instance.name in names:
             raise InputError(file, "", "instances", f"{instance.name} appears twice")
         names.add(instance.name)
-    return found
+    return instances
 
 
-def _of(source: Source, file: str, place: str) -> Iterator[Instance]:
+def _expand_source(source: Source, file: str, location: str) -> Iterator[Instance]:
     if source.generate is not None:
         yield from _generated(source)
     elif source.openb is not None:
-        yield from instances_of_openb(source, source.openb, file, place)
+        yield from instances_of_openb(source, source.openb, file, location)
     elif source.trace is not None:
-        yield from instances_of_trace(source, source.trace, file, place)
+        yield from instances_of_trace(source, source.trace, file, location)
     else:
-        yield from _at(source, file)
+        yield from _from_path(source, file)
 
 
-def _at(source: Source, file: str) -> Iterator[Instance]:
-    written = source.path or ""
-    place = resolve_path(file, written)
-    if Path(place).exists() or Path(place).is_symlink():
-        yield _read(written, source.family or written, place)
-    elif has_magic(written):
-        matches = sorted(glob(place, recursive=True))
+def _from_path(source: Source, file: str) -> Iterator[Instance]:
+    pattern = source.path or ""
+    location = resolve_path(file, pattern)
+    if Path(location).exists() or Path(location).is_symlink():
+        yield _read(pattern, source.family or pattern, location)
+    elif has_magic(pattern):
+        matches = sorted(glob(location, recursive=True))
         if not matches:
-            raise KubestowError(f"{written}: nothing matches this pattern")
+            raise KubestowError(f"{pattern}: nothing matches this pattern")
         base = Path(file).parent if file != "-" else Path()
         for match in matches:
-            name = str(Path(match).relative_to(base)) if not Path(written).is_absolute() else match
-            yield _read(name, source.family or written, match)
+            name = str(Path(match).relative_to(base)) if not Path(pattern).is_absolute() else match
+            yield _read(name, source.family or pattern, match)
     else:
-        yield _read(written, source.family or "bundled", catalogue.locate(written))
+        yield _read(pattern, source.family or "bundled", catalogue.locate(pattern))
 
 
 def _read(name: str, family: str, path: str) -> Instance:
@@ -89,9 +89,9 @@ def _read(name: str, family: str, path: str) -> Instance:
 def _generated(source: Source) -> Iterator[Instance]:
     family = family_of(source.generate or "")
     for arguments in source.combinations():
-        given = {name: family.parameter(name).check(value) for name, value in arguments.items()}
-        parameters_of(family, given)
+        parameters = {name: family.parameter(name).check(value) for name, value in arguments.items()}
+        parameters_of(family, parameters)
         for seed in source.seeds:
-            origin = Generated(family.name, (*given.items(), ("seed", seed)))
-            name = with_arguments(family.name, {**given, "seed": seed})
+            origin = Generated(family.name, (*parameters.items(), ("seed", seed)))
+            name = with_arguments(family.name, {**parameters, "seed": seed})
             yield Instance(name, source.family or family.name, origin)

@@ -16,23 +16,23 @@ from ..models.errors import KubestowError
 from ..models.inputs.scenario import SECOND
 from ..models.kubernetes.base import parse_duration
 from .axes import with_arguments
-from .origins import Instance, OfTrace, Openb, digest_of, existing_path, resolve_path, trace_digest
+from .origins import Instance, Openb, TraceOrigin, digest_of, existing_path, resolve_path, trace_digest
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ..models.inputs.study_file import OpenbFiles, Source
 
-_MOST_ROUNDS: Final = 10_000
+_MAX_ROUNDS: Final = 10_000
 """The most rounds that `every` may produce; more suggest a typo."""
 
 
-def instances_of_openb(source: Source, files: OpenbFiles, file: str, place: str) -> Iterator[Instance]:
+def instances_of_openb(source: Source, files: OpenbFiles, file: str, location: str) -> Iterator[Instance]:
     """Yield the trace as one batch, shuffled by each seed if seeds are given.
 
     Parameters
     ----------
-    place : str
+    location : str
         The source's location in the study file.
 
     Raises
@@ -40,8 +40,8 @@ def instances_of_openb(source: Source, files: OpenbFiles, file: str, place: str)
     KubestowError
         If a CSV file is missing or an option is invalid.
     """
-    nodes = existing_path(file, f"{place}.openb.nodes", files.nodes)
-    pods = existing_path(file, f"{place}.openb.pods", files.pods)
+    nodes = existing_path(file, f"{location}.openb.nodes", files.nodes)
+    pods = existing_path(file, f"{location}.openb.pods", files.pods)
     shuffles: list[dict[str, str]] = [{}]
     if "seeds" in source.model_fields_set:
         if "shuffle" in source.arguments:
@@ -50,18 +50,18 @@ def instances_of_openb(source: Source, files: OpenbFiles, file: str, place: str)
     digest = digest_of(read_openb(nodes, pods))
     for arguments in source.combinations():
         for shuffle in shuffles:
-            chosen = {name: _word(value) for name, value in arguments.items()} | shuffle
-            origin = Openb(nodes, pods, OpenbOptions.of(chosen.items()))
-            name = with_arguments(f"{files.pods} on {files.nodes}", chosen)
+            settings = {name: _option_text(value) for name, value in arguments.items()} | shuffle
+            origin = Openb(nodes, pods, OpenbOptions.of(settings.items()))
+            name = with_arguments(f"{files.pods} on {files.nodes}", settings)
             yield Instance(name, source.family or files.pods, origin, digest)
 
 
-def instances_of_trace(source: Source, trace: str, file: str, place: str) -> Iterator[Instance]:
+def instances_of_trace(source: Source, trace: str, file: str, location: str) -> Iterator[Instance]:
     """Yield the trace's pods at each time, or all its pods.
 
     Parameters
     ----------
-    place : str
+    location : str
         The source's location in the study file.
 
     Raises
@@ -69,37 +69,44 @@ def instances_of_trace(source: Source, trace: str, file: str, place: str) -> Ite
     KubestowError
         If the trace or its cluster cannot be read, or a time is beyond the trace.
     """
-    path = existing_path(file, f"{place}.trace", trace)
-    cluster, suffix = _cluster(source, file, place)
+    path = existing_path(file, f"{location}.trace", trace)
+    cluster, suffix = _cluster(source, file, location)
     scanned = scan(Path(path))
     contents = list(read_files(cluster.paths))
     cluster.snapshot(name=file, contents=contents)  # validates the objects
     digest = trace_digest(scanned.digest, contents)
-    for at in _times(source, scanned.end):
-        when = "" if at is None else f" at {_seconds(at)}"
-        yield Instance(f"{trace}{suffix}{when}", source.family or trace, OfTrace(path, at, cluster), digest)
+    for timestamp in _times(source, scanned.end):
+        time_suffix = "" if timestamp is None else f" at {_seconds(timestamp)}"
+        yield Instance(
+            f"{trace}{suffix}{time_suffix}",
+            source.family or trace,
+            TraceOrigin(path, timestamp, cluster),
+            digest,
+        )
 
 
-def _word(value: bool | int | float | str) -> str:
+def _option_text(value: bool | int | float | str) -> str:
     """Return a value as the command line spells it."""
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
-def _cluster(source: Source, file: str, place: str) -> tuple[ClusterSource, str]:
+def _cluster(source: Source, file: str, location: str) -> tuple[ClusterSource, str]:
     """Return a trace's cluster, and its label in instance names."""
     if isinstance(source.cluster, str):
         path = resolve_path(file, source.cluster)
         existing_path = path if Path(path).exists() else catalogue.locate(source.cluster)
         return ClusterSource((existing_path,)), f" on {source.cluster}"
-    section = Section(file, f"{place}.cluster", source.cluster)
+    section = Section(file, f"{location}.cluster", source.cluster)
     folder = Path(file).parent if file != "-" else Path()
-    found = read_cluster(section, folder, lambda name: _located(folder, name))
-    nodes = sum(item.get("kind") == "Node" for item in found.objects)
-    named = [Path(path).name for path in found.paths] + ([f"{nodes} node{'s'[: nodes > 1]}"] if nodes else [])
-    return found, f" on {', '.join(named)}" if named else ""
+    cluster = read_cluster(section, folder, lambda name: _locate(folder, name))
+    nodes = sum(item.get("kind") == "Node" for item in cluster.objects)
+    names = [Path(path).name for path in cluster.paths] + (
+        [f"{nodes} node{'s'[: nodes > 1]}"] if nodes else []
+    )
+    return cluster, f" on {', '.join(names)}" if names else ""
 
 
-def _located(folder: Path, name: str) -> str:
+def _locate(folder: Path, name: str) -> str:
     path = folder / name
     return str(path) if path.exists() else catalogue.locate(name)
 
@@ -109,16 +116,16 @@ def _times(source: Source, end: int) -> list[int | None]:
         step = _nanoseconds(source.every)
         if step <= 0:
             raise KubestowError("every: must be longer than 0s")
-        if end // step >= _MOST_ROUNDS:
+        if end // step >= _MAX_ROUNDS:
             raise KubestowError(
                 f"every: {source.every} gives {end // step + 1} rounds of {_seconds(end)}; the limit "
-                f"is {_MOST_ROUNDS}"
+                f"is {_MAX_ROUNDS}"
             )
         return list(range(0, end + 1, step))
     times = [_nanoseconds(each) for each in source.at]
-    for written, at in zip(source.at, times, strict=True):
-        if at > end:
-            raise KubestowError(f"at: {written} is after the end of the trace, {_seconds(end)}")
+    for text, timestamp in zip(source.at, times, strict=True):
+        if timestamp > end:
+            raise KubestowError(f"at: {text} is after the end of the trace, {_seconds(end)}")
     return [*times] or [None]
 
 

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 T = TypeVar("T", bound=KubeObject)
 
 
-def made(model: type[T], document: Document) -> T:
+def build_object(model: type[T], document: Document) -> T:
     """Convert a manifest to an object.
 
     Raises

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
 from ...models.kubernetes.node import Node
-from .making import made
+from .making import build_object
 from .values import KEYS, Document, key
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ class NodeBuilder:
 
     def build(self) -> Node:
         """Build the node."""
-        return made(Node, self.doc)
+        return build_object(Node, self.doc)
 
 
 def node(

@@ -6,7 +6,7 @@ from copy import deepcopy
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final
 
-from .values import PREFERRED, REQUIRED, Document, at, key, selector
+from .values import PREFERRED, REQUIRED, Document, ensure_path, key, selector
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -38,15 +38,15 @@ class PlacedDraft:
 
     def select(self, labels: Labels = (), /, **more: str) -> Self:
         """Set the node selector."""
-        wanted = {key(k): v for k, v in {**dict(labels), **more}.items()}
-        return self.changed(lambda d: d["spec"].setdefault("nodeSelector", {}).update(wanted))
+        requirements = {key(k): v for k, v in {**dict(labels), **more}.items()}
+        return self.changed(lambda d: d["spec"].setdefault("nodeSelector", {}).update(requirements))
 
     def nodes(self, name: str, operator: str, *values: str) -> Self:
         """Add a required node affinity term; terms are alternatives."""
         term = {"matchExpressions": [{"key": key(name), "operator": operator, "values": list(values)}]}
         return self.changed(
             lambda d: (
-                at(d, "spec", "affinity", "nodeAffinity", REQUIRED)
+                ensure_path(d, "spec", "affinity", "nodeAffinity", REQUIRED)
                 .setdefault("nodeSelectorTerms", [])
                 .append(term)
             )
@@ -127,7 +127,9 @@ class PlacedDraft:
             "namespaces": list(namespaces),
             "namespaceSelector": selector(namespace_selector),
         }
-        return self.changed(lambda d: at(d, "spec", "affinity", kind).setdefault(REQUIRED, []).append(term))
+        return self.changed(
+            lambda d: ensure_path(d, "spec", "affinity", kind).setdefault(REQUIRED, []).append(term)
+        )
 
     # -- soft constraints --
 
@@ -152,10 +154,12 @@ class PlacedDraft:
     wish_apart = prefer_anti
 
     def _prefer(self, kind: str, entry: Document) -> Self:
-        return self.changed(lambda d: at(d, "spec", "affinity", kind).setdefault(PREFERRED, []).append(entry))
+        return self.changed(
+            lambda d: ensure_path(d, "spec", "affinity", kind).setdefault(PREFERRED, []).append(entry)
+        )
 
 
-def own_selectors(spec: Document, own: Document) -> None:
+def own_selectors(spec: Document, own_selector: Document) -> None:
     """Fill unspecified selectors with the pod's own labels."""
     affinity = spec.get("affinity", {})
     entries = list(spec.get("topologySpreadConstraints", ()))
@@ -163,4 +167,4 @@ def own_selectors(spec: Document, own: Document) -> None:
         entries += affinity.get(kind, {}).get(REQUIRED, ())
     for entry in entries:
         if isinstance(entry["labelSelector"], _Own):
-            entry["labelSelector"] = own
+            entry["labelSelector"] = own_selector

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from ...models.errors import KubestowError
 from ...models.kubernetes.pod import Pod
 from ..arguments import integer
-from .making import made
+from .making import build_object
 from .placement import PlacedDraft, own_selectors
 from .values import Document, ago
 
@@ -62,9 +62,9 @@ class PodBuilder(PlacedDraft):
 
     def req(self, resources: Labels = (), /, **more: str) -> PodBuilder:
         """Request resources: ``req(cpu="1", memory="2Gi")``, ``req({"example.com/gpu": "1"})``."""
-        wanted = {**dict(resources), **more}
+        requests = {**dict(resources), **more}
         return self._container(
-            lambda c: c.setdefault("resources", {}).setdefault("requests", {}).update(wanted)
+            lambda c: c.setdefault("resources", {}).setdefault("requests", {}).update(requests)
         )
 
     def image(self, name: str) -> PodBuilder:
@@ -179,9 +179,9 @@ class PodBuilder(PlacedDraft):
     def build(self) -> Pod:
         """Build the one pod."""
         doc = deepcopy(self.doc)
-        own = {"matchLabels": dict(doc["metadata"]["labels"])}
-        own_selectors(doc["spec"], own)
-        return made(Pod, doc)
+        own_selector = {"matchLabels": dict(doc["metadata"]["labels"])}
+        own_selectors(doc["spec"], own_selector)
+        return build_object(Pod, doc)
 
     def build_all(self) -> Iterator[Pod]:
         """Build all the copies."""

@@ -11,7 +11,7 @@ from ...models.errors import KubestowError
 from ...models.kubernetes.controllers import Namespace
 from ...models.kubernetes.policy import PodDisruptionBudget
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass, Workload
-from .making import made
+from .making import build_object
 from .values import Document, ago, selector
 
 
@@ -29,7 +29,7 @@ class BudgetBuilder:
 
     def build(self) -> PodDisruptionBudget:
         """Build the budget."""
-        return made(PodDisruptionBudget, self.doc)
+        return build_object(PodDisruptionBudget, self.doc)
 
 
 def budget(
@@ -82,7 +82,7 @@ def priority_class(
     guard : int, optional
         allowDisruptionByPriorityGreaterThanOrEqual (KEP-4664).
     """
-    return made(
+    return build_object(
         PriorityClass,
         {
             "metadata": {"name": name},
@@ -106,10 +106,10 @@ def group(
 ) -> PodGroup:
     """Return a PodGroup: a gang if a minimum count is given, and otherwise a basic group."""
     if parent is not None:
-        version, spec = "v1beta1", {**_place(name, parent), **spec}
+        version, spec = "v1beta1", {**_tree_fields(name, parent), **spec}
     policy: Document = {"gang": {"minCount": gang}} if gang else {"basic": {"desiredCount": desired}}
     topology = [{"key": key} for key in keys]
-    return made(
+    return build_object(
         PodGroup,
         {
             "apiVersion": f"scheduling.k8s.io/{version}",
@@ -130,7 +130,7 @@ def composite(
 ) -> CompositePodGroup:
     """Return a CompositePodGroup: a gang if a minimum count is given, and otherwise a basic group."""
     created = {} if minutes is None else {"creationTimestamp": ago(minutes)}
-    return made(
+    return build_object(
         CompositePodGroup,
         {
             "apiVersion": "scheduling.k8s.io/v1alpha3",
@@ -138,14 +138,14 @@ def composite(
             "spec": {
                 "schedulingPolicy": {"gang": {"minGroupCount": gang}} if gang else {"basic": {}},
                 "schedulingConstraints": {"topology": [{"key": key} for key in keys]},
-                **_place(name, parent),
+                **_tree_fields(name, parent),
                 **spec,
             },
         },
     )
 
 
-def _place(name: str, parent: str | None) -> Document:
+def _tree_fields(name: str, parent: str | None) -> Document:
     """Return the fields that place a group in a tree."""
     reference = {"workloadName": "w", "templateName": name}
     return {"workloadRef": reference, "parentCompositePodGroupName": parent}
@@ -155,7 +155,7 @@ def workload(
     name: str, *templates: Mapping[str, Any], namespace: str = "default", version: str = "v1alpha1"
 ) -> Workload:
     """Return a Workload with templates as in a file."""
-    return made(
+    return build_object(
         Workload,
         {
             "apiVersion": f"scheduling.k8s.io/{version}",
@@ -167,4 +167,4 @@ def workload(
 
 def namespace(name: str, **labels: str) -> Namespace:
     """Return a namespace with labels."""
-    return made(Namespace, {"metadata": {"name": name, "labels": labels}})
+    return build_object(Namespace, {"metadata": {"name": name, "labels": labels}})

@@ -93,7 +93,7 @@ def snapshot_of(
         The kube-scheduler release: ``"1.34"``.
     """
     kinds: dict[type, list[Any]] = {kind: [] for kind in FIELDS}
-    for item in _flat(objects):
+    for item in _flatten(objects):
         if type(item) not in kinds:
             expected = "a builder, a built object, or an iterable of them"
             raise KubestowError(f"{item!r} is not a Kubernetes object; expected {expected}")
@@ -125,20 +125,20 @@ def manifest(snapshot: Snapshot) -> str:
         for item in getattr(snapshot, name)
     ]
     if snapshot.configuration is not None:
-        written = snapshot.configuration.model_dump(mode="json", by_alias=True, exclude_unset=True)
+        fields = snapshot.configuration.model_dump(mode="json", by_alias=True, exclude_unset=True)
         documents.append(
-            {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"} | written
+            {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"} | fields
         )
     return yaml_text(*documents, default_flow_style=None, width=150)
 
 
-def _flat(objects: Iterable[Any]) -> Iterator[Any]:
+def _flatten(objects: Iterable[Any]) -> Iterator[Any]:
     for item in objects:
         if isinstance(item, PodBuilder):
             yield from item.build_all()
         elif isinstance(item, (NodeBuilder, BudgetBuilder)) or hasattr(item, "build"):
             yield item.build()
         elif isinstance(item, Iterable) and not isinstance(item, (str, bytes, Mapping, BaseModel)):
-            yield from _flat(item)
+            yield from _flatten(item)
         else:
             yield item

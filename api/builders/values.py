@@ -35,16 +35,16 @@ def ago(minutes: float) -> str:
     return (NOW - timedelta(minutes=minutes)).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-def selector(wanted: Mapping[str, Any] | None) -> Document | None:
+def selector(labels: Mapping[str, Any] | None) -> Document | None:
     """Write a selector: None is absent, labels are matchLabels, a whole selector is taken as written."""
-    if wanted is None:
+    if labels is None:
         return None
-    if {"matchLabels", "matchExpressions"} & wanted.keys():
-        return dict(wanted)
-    return {"matchLabels": dict(wanted)}
+    if {"matchLabels", "matchExpressions"} & labels.keys():
+        return dict(labels)
+    return {"matchLabels": dict(labels)}
 
 
-def at(document: Document, *names: str) -> Document:
+def ensure_path(document: Document, *names: str) -> Document:
     """Return the part of a manifest at a path, creating it if needed."""
     for name in names:
         document = document.setdefault(name, {})

@@ -1,9 +1,8 @@
 """Baseline solvers for a round, each modelled as its users would write it.
 
-A rival is a function `plan(problem, seconds, workers) -> RivalResult`. It gets the round by number, with the
-nodes that static filters leave to each pod, and returns which pods go where and which leave; whether that is
-a plan, and what it is worth, is for kubestow's replay and valuation to say. None of them sees greedy's
-outcome.
+A baseline solver is a function `plan(problem, seconds, workers) -> RivalResult`. It receives the indexed
+round, including the nodes that pass each pod's static filters, and returns placements and victims. kubestow
+then replays and evaluates them. No baseline solver receives greedy's outcome.
 """
 
 from __future__ import annotations
@@ -24,13 +23,13 @@ class RivalResult:
     Attributes
     ----------
     assignment : Assignment or None
-        Its last solution; None where it found none.
+        Its last solution; None if it found none.
     bounds : mapping
-        Tier to the bound that it proved, in the order of the tiers, as far as it came.
+        The proven bound of each tier that it reached, in tier order.
     proven : bool
-        Whether it proved every tier that it knows.
+        Whether it proved every tier that it models.
     note : str
-        Why there is no solution, or what it does not know.
+        Why there is no solution, such as an unsupported feature.
     """
 
     assignment: Assignment | None = None

@@ -1,10 +1,10 @@
 """One Boolean for each pod and node, straight in CP-SAT: the published constraint-programming fallback.
 
-    x[p,n] in {0,1}, Σ_n x[p,n] <= 1, Σ_p request(p)·x[p,n] <= free(n) + what the evicted pods of n give back
+    x[p,n] in {0,1}, Σ_n x[p,n] <= 1, Σ_p request(p)·x[p,n] <= free(n) + requests of the victims on n
 
-Priority by priority, from the highest down: place the most pods, violate the fewest budgets, evict the
-fewest; what was reached is held. Spread constraints are stated on the final counts. Groups, devices,
-volumes, guarded budgets and affinity between pods are not in it.
+For each priority, highest first, it maximises placed pods, then minimises PDB violations and evictions,
+fixing each objective value in turn. Spread constraints apply to the final counts. Groups, devices, volumes,
+guarded PDBs and inter-pod affinity are not modelled.
 """
 
 from __future__ import annotations
@@ -31,23 +31,23 @@ if TYPE_CHECKING:
     from kubestow.framework.rules.spread import SpreadConstraint
 
 
-class _TooLate(Exception):
+class _BuildTimeout(Exception):
     """The time was up before the model was built."""
 
 
 def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
     """Plan a round."""
-    unknown = _unknown(problem)
-    if unknown:
-        return RivalResult(note=f"no {unknown}")
+    unsupported = _unsupported_feature(problem)
+    if unsupported:
+        return RivalResult(note=f"no {unsupported}")
     deadline = time.monotonic() + seconds
     try:
         return _Model(problem, deadline).search(workers)
-    except _TooLate:
+    except _BuildTimeout:
         return RivalResult(note="not built in time")
 
 
-def _unknown(problem: Problem) -> str:
+def _unsupported_feature(problem: Problem) -> str:
     cluster = problem.cluster
     index = device_index(cluster)
     if any(group.pending for group in groups(cluster)):
@@ -58,7 +58,7 @@ def _unknown(problem: Problem) -> str:
         required_affinity(cluster, c.pod) or required_anti_affinity(cluster, c.pod) for c in problem.classes
     ):
         return "affinity"
-    if any(kind.guard is not None for kind in problem.victims):
+    if any(victim_class.guard is not None for victim_class in problem.victims):
         return "guarded budgets"
     return ""
 
@@ -76,14 +76,18 @@ class _Model:
             nodes = np.flatnonzero(cls.mask).tolist()
             for i in cls.pods:
                 if time.monotonic() > deadline:
-                    raise _TooLate
+                    raise _BuildTimeout
                 row = [self.model.new_bool_var("") for _ in nodes]
                 self.model.add_at_most_one(row)
                 for n, x in zip(nodes, row, strict=True):
                     self.on_node[n][i] = x
-        self.gone = {v: self.model.new_bool_var("") for kind in problem.victims for v in kind.pods}
+        self.evicted = {
+            v: self.model.new_bool_var("") for victim_class in problem.victims for v in victim_class.pods
+        }
         self.violating: dict[int, cp_model.IntVar] = {}
-        self.kind_of = {v: kind for kind in problem.victims for v in kind.pods}
+        self.victim_class_of = {
+            v: victim_class for victim_class in problem.victims for v in victim_class.pods
+        }
         for n in range(problem.cluster.n_nodes):
             self._capacity(n)
         self._preemptors()
@@ -92,45 +96,46 @@ class _Model:
 
     def _capacity(self, n: int) -> None:
         if time.monotonic() > self.deadline:
-            raise _TooLate
+            raise _BuildTimeout
         problem = self.problem
-        here = self.on_node[n]
-        leaving = [v for kind in problem.victims_on.get(n, ()) for v in kind.pods]
-        columns = [*here.values(), *(self.gone[v] for v in leaving)]
-        asked = [self.class_of[i].request for i in here]
-        given = [self.kind_of[v].usage for v in leaving]
+        on_node = self.on_node[n]
+        victims = [v for victim_class in problem.victims_on.get(n, ()) for v in victim_class.pods]
+        columns = [*on_node.values(), *(self.evicted[v] for v in victims)]
+        requests = [self.class_of[i].request for i in on_node]
+        freed = [self.victim_class_of[v].usage for v in victims]
         for r in range(len(problem.cluster.resources)):
-            amounts = [int(request[r]) for request in asked]
+            amounts = [int(request[r]) for request in requests]
             if any(amounts):
-                amounts += [-int(usage[r]) for usage in given]
+                amounts += [-int(usage[r]) for usage in freed]
                 ones = [1] * len(columns)
                 add_at_most(self.model, amounts, columns, ones, int(problem.free_now[r, n]))
-        slots = [1] * len(here) + [-1] * len(leaving)
+        slots = [1] * len(on_node) + [-1] * len(victims)
         add_at_most(self.model, slots, columns, [1] * len(columns), int(problem.slots_now[n]))
 
     def _preemptors(self) -> None:
-        """Nobody leaves unless a pod of higher priority comes."""
-        for v, gone in self.gone.items():
-            kind = self.kind_of[v]
-            coming = [
+        """Allow an eviction only if a higher-priority pod is placed on the victim's node."""
+        for v, evicted in self.evicted.items():
+            victim_class = self.victim_class_of[v]
+            incoming = [
                 x
-                for i, x in self.on_node[kind.node].items()
-                if self.class_of[i].preempts and self.class_of[i].priority >= kind.min_preemptor_priority
+                for i, x in self.on_node[victim_class.node].items()
+                if self.class_of[i].preempts
+                and self.class_of[i].priority >= victim_class.min_preemptor_priority
             ]
-            self.model.add_bool_or([*coming, gone.negated()])
+            self.model.add_bool_or([*incoming, evicted.negated()])
 
     def _budgets(self) -> None:
-        """Whoever leaves beyond a budget violates it, and is counted."""
+        """Count each eviction beyond a PDB's allowance as a violation."""
         for b, budget in enumerate(self.problem.budgets):
-            charged = [v for v in self.gone if b in self.kind_of[v].charges]
+            charged = [v for v in self.evicted if b in self.victim_class_of[v].charges]
             if len(charged) <= budget.allowed:
                 continue
             for v in charged:
                 if v not in self.violating:
                     self.violating[v] = self.model.new_bool_var("")
-                    self.model.add_implication(self.violating[v], self.gone[v])
-            paid = sum(self.gone[v] - self.violating[v] for v in charged)
-            self.model.add(paid <= budget.allowed)
+                    self.model.add_implication(self.violating[v], self.evicted[v])
+            within_budget = sum(self.evicted[v] - self.violating[v] for v in charged)
+            self.model.add(within_budget <= budget.allowed)
 
     def _spread(self) -> None:
         cluster = self.problem.cluster
@@ -141,19 +146,19 @@ class _Model:
                 carriers.setdefault(key, (constraint, []))[1].extend(cls.pods)
         for constraint, pods in carriers.values():
             if time.monotonic() > self.deadline:
-                raise _TooLate
+                raise _BuildTimeout
             self._skew(constraint, pods)
 
     def _skew(self, constraint: SpreadConstraint, pods: list[int]) -> None:
-        """Keep every domain that a carrier comes to within maxSkew of the emptiest, in the end."""
+        """Limit the final skew of every domain that receives a pod with this constraint."""
         cluster, state = self.problem.cluster, self.problem.state
-        one = pods[0]
+        representative = pods[0]
         ids = cluster.domains(constraint.topology_key).ids
-        counting = np.flatnonzero(eligible_nodes(cluster, one, constraint) & (ids >= 0)).tolist()
-        matching = self.problem.by_labels(lambda i: spread_matches(cluster, constraint, one, i))
+        counting = np.flatnonzero(eligible_nodes(cluster, representative, constraint) & (ids >= 0)).tolist()
+        matching = self.problem.by_labels(lambda i: spread_matches(cluster, constraint, representative, i))
         domains = sorted({int(ids[n]) for n in counting})
         terms: dict[int, list[cp_model.LinearExprT]] = {d: [] for d in domains}
-        coming: dict[int, list[cp_model.IntVar]] = {d: [] for d in domains}
+        incoming: dict[int, list[cp_model.IntVar]] = {d: [] for d in domains}
         fixed = dict.fromkeys(domains, 0)
         carried = set(pods)
         on_counting = set(counting)
@@ -161,8 +166,8 @@ class _Model:
             n = int(state.node_of[i])
             if n in on_counting and not cluster.pods[i].terminating and matching(i):
                 fixed[int(ids[n])] += 1
-                if i in self.gone:
-                    terms[int(ids[n])].append(-self.gone[i])
+                if i in self.evicted:
+                    terms[int(ids[n])].append(-self.evicted[i])
         for n in range(cluster.n_nodes):
             for i, x in self.on_node[n].items():
                 if i in carried and ids[n] < 0:
@@ -170,41 +175,41 @@ class _Model:
                 elif n in on_counting and matching(i):
                     terms[int(ids[n])].append(x)
                 if i in carried and ids[n] >= 0:
-                    coming[int(ids[n])].append(x)
+                    incoming[int(ids[n])].append(x)
         lowest = self.model.new_int_var(0, len(cluster.pods), "")
-        few = len(domains) < constraint.min_domains
+        below_min_domains = len(domains) < constraint.min_domains
         for d in domains:
             self.model.add(lowest <= fixed[d] + sum(terms[d]))
-        if few:
+        if below_min_domains:
             self.model.add(lowest == 0)
         for d in domains:
-            if coming[d]:
-                lands = self.model.new_bool_var("")
-                self.model.add_max_equality(lands, coming[d])
-                room = int(constraint.max_skew - fixed[d])
-                row = self.model.add(sum(terms[d]) <= lowest + room)
-                row.only_enforce_if(lands)
+            if incoming[d]:
+                receives_pod = self.model.new_bool_var("")
+                self.model.add_max_equality(receives_pod, incoming[d])
+                slack = int(constraint.max_skew - fixed[d])
+                row = self.model.add(sum(terms[d]) <= lowest + slack)
+                row.only_enforce_if(receives_pod)
 
     def search(self, workers: int) -> RivalResult:
-        """Search the tiers from the highest priority down, half of the time left for each."""
+        """Search the tiers from the highest priority down, each with half of the remaining time."""
         from ortools.sat.python import cp_model
 
         bounds: dict[str, int] = {}
         best: Assignment | None = None
         proven = True
         goals = list(self._goals())
-        for number, (name, terms, most) in enumerate(goals):
-            left = self.deadline - time.monotonic()
-            if left <= 0:
+        for number, (name, terms, maximise) in enumerate(goals):
+            remaining = self.deadline - time.monotonic()
+            if remaining <= 0:
                 proven = False
                 break
             total = cp_model.LinearExpr.sum(terms)
-            if most:
+            if maximise:
                 self.model.maximize(total)
             else:
                 self.model.minimize(total)
             solver = cp_model.CpSolver()
-            solver.parameters.max_time_in_seconds = left if number == len(goals) - 1 else left / 2
+            solver.parameters.max_time_in_seconds = remaining if number == len(goals) - 1 else remaining / 2
             solver.parameters.num_workers = workers
             status = solver.solve(self.model)
             if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
@@ -213,30 +218,40 @@ class _Model:
             value = sum(solver.value(x) for x in terms)
             bounds[name] = round(solver.best_objective_bound)
             proven &= status == cp_model.OPTIMAL
-            self.model.add(total >= value if most else total <= value)
+            self.model.add(total >= value if maximise else total <= value)
             best = self._read(solver)
         return RivalResult(best, bounds, proven, "" if best else "no solution in time")
 
     def _goals(self) -> list[tuple[str, list[cp_model.IntVar], bool]]:
-        found: list[tuple[str, list[cp_model.IntVar], bool]] = []
+        goals: list[tuple[str, list[cp_model.IntVar], bool]] = []
         for level in self.problem.levels:
             placed = [
-                x for here in self.on_node for i, x in here.items() if self.class_of[i].priority == level
+                x
+                for on_node in self.on_node
+                for i, x in on_node.items()
+                if self.class_of[i].priority == level
             ]
             if placed:
-                found.append((tiers.scheduled(level), placed, True))
-            mine = {v: k for v, k in self.kind_of.items() if self.problem.belongs_to(k.priority) == level}
-            broken = [self.violating[v] for v in mine if v in self.violating]
-            if broken:
-                found.append((tiers.violations(level), broken, False))
-            for priority in sorted({k.priority for k in mine.values()}, reverse=True):
-                leaving = [self.gone[v] for v, k in mine.items() if k.priority == priority and not k.free]
-                if leaving:
-                    found.append((tiers.evicted(level, priority), leaving, False))
-        return found
+                goals.append((tiers.scheduled(level), placed, True))
+            level_victims = {
+                v: k for v, k in self.victim_class_of.items() if self.problem.belongs_to(k.priority) == level
+            }
+            violations = [self.violating[v] for v in level_victims if v in self.violating]
+            if violations:
+                goals.append((tiers.violations(level), violations, False))
+            for priority in sorted({k.priority for k in level_victims.values()}, reverse=True):
+                victims = [
+                    self.evicted[v] for v, k in level_victims.items() if k.priority == priority and not k.free
+                ]
+                if victims:
+                    goals.append((tiers.evicted(level, priority), victims, False))
+        return goals
 
     def _read(self, solver: cp_model.CpSolver) -> Assignment:
         placed = {
-            i: n for n, here in enumerate(self.on_node) for i, x in here.items() if solver.boolean_value(x)
+            i: n
+            for n, on_node in enumerate(self.on_node)
+            for i, x in on_node.items()
+            if solver.boolean_value(x)
         }
-        return Assignment(placed, frozenset(v for v, x in self.gone.items() if solver.boolean_value(x)))
+        return Assignment(placed, frozenset(v for v, x in self.evicted.items() if solver.boolean_value(x)))

@@ -1,4 +1,4 @@
-"""Class counts and nothing else: kubestow's model handed to CP-SAT tier by tier, no search around it."""
+"""kubestow's class-count model, solved tier by tier with CP-SAT alone."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
     proven = True
     goals = [goal for goal in model.context.goals if goal.low < goal.high]
     for number, goal in enumerate(goals):
-        left = deadline - time.monotonic()
-        if left <= 0:
+        remaining = deadline - time.monotonic()
+        if remaining <= 0:
             proven = False
             break
-        result = model.search([goal.name], left if number == len(goals) - 1 else left / 2, _ignore)
+        result = model.search([goal.name], remaining if number == len(goals) - 1 else remaining / 2, _ignore)
         if result.bound is not None:
             bounds[goal.name] = result.bound
         proven &= result.optimal
@@ -41,4 +41,4 @@ def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
 
 
 def _ignore(value: int | None, bound: int | None) -> None:
-    """Nobody watches."""
+    """Discard a progress update."""

@@ -34,9 +34,9 @@ from kubestow.planners.packing.placement import Placement
 def free(snapshot: Snapshot, seconds: float, python: str) -> str:
     """Describe the free nodes and moves of its assignment, and of the part that passes the replay."""
     round_ = move_round(snapshot, MoveRequest(goal="free-nodes"))
-    mobility = round_.mobility
-    at = Placement(build_problem(round_.cluster, mobility=mobility), 0)
-    data = json.dumps({**_encode(at, mobility), "seconds": math.ceil(seconds)})
+    move_spec = round_.mobility
+    placement = Placement(build_problem(round_.cluster, mobility=move_spec), 0)
+    data = json.dumps({**_encode(placement, move_spec), "seconds": math.ceil(seconds)})
     with TemporaryDirectory() as folder:
         result, worker = Path(folder, "result.json"), Path(__file__).with_name("rebalancer_worker.py")
         run = subprocess.run(
@@ -45,57 +45,71 @@ def free(snapshot: Snapshot, seconds: float, python: str) -> str:
         if run.returncode:
             raise RuntimeError(f"rebalancer failed: {run.stderr[-2000:]}")
         for p, node in json.loads(result.read_text()).items():
-            at.node[int(p)] = int(node)
-    moves = _ordered(at, mobility)
-    if fault := replay_error(at.problem, moves):
-        raise RuntimeError(fault)
-    outcome, end = outcome_of(at.problem, moves)
-    claimed = np.setdiff1d(np.flatnonzero(~mobility.kept), at.node)
-    replayed = free_nodes(round_.cluster, mobility, end).sum()
-    return f"{replayed:,} ({len(claimed):,}); {len(outcome.victims):,} moves ({at.moved.sum():,})"
+            placement.node[int(p)] = int(node)
+    moves = _ordered(placement, move_spec)
+    if error := replay_error(placement.problem, moves):
+        raise RuntimeError(error)
+    outcome, end = outcome_of(placement.problem, moves)
+    claimed = np.setdiff1d(np.flatnonzero(~move_spec.kept), placement.node)
+    replayed = free_nodes(round_.cluster, move_spec, end).sum()
+    return f"{replayed:,} ({len(claimed):,}); {len(outcome.victims):,} moves ({placement.moved.sum():,})"
 
 
-def _encode(at: Placement, mobility: Mobility) -> dict[str, Any]:
-    cluster, nodes = at.problem.cluster, range(len(at.open))
+def _encode(placement: Placement, move_spec: Mobility) -> dict[str, Any]:
+    cluster, nodes = placement.problem.cluster, range(len(placement.open))
     dimensions = [
         ({p: x / unit for p, x in enumerate(demand) if x}, dict(enumerate(capacity / unit)))
-        for demand, capacity, unit in zip(at.demand, at.capacity, at.demand.max(axis=1), strict=True)
+        for demand, capacity, unit in zip(
+            placement.demand, placement.capacity, placement.demand.max(axis=1), strict=True
+        )
     ]
-    by_mask, apart = defaultdict(list), {}
-    for k, (key, _, one, other) in enumerate(conflicts(at.problem)):
-        if key == HOSTNAME and (members := (one & other)[cluster.unit_of[at.pods]]).any():
-            apart[k] = [str(p) for p in np.flatnonzero(members)]
-    for p, pod in enumerate(at.pods.tolist()):
-        mask = at.allowed[at.pod_class[p]] & mobility.rules.nodes(at.problem.state, pod)
+    by_mask, anti_affinity = defaultdict(list), {}
+    for k, (key, _, one, other) in enumerate(conflicts(placement.problem)):
+        if key == HOSTNAME and (members := (one & other)[cluster.unit_of[placement.pods]]).any():
+            anti_affinity[k] = [str(p) for p in np.flatnonzero(members)]
+    for p, pod in enumerate(placement.pods.tolist()):
+        mask = placement.allowed[placement.pod_class[p]] & move_spec.rules.nodes(placement.problem.state, pod)
         for key in {rule.topology_key for rule in hard_constraints(cluster, pod)} - {HOSTNAME}:
-            mask &= cluster.domains(key).ids == cluster.domains(key).ids[at.origin[p]]
-        mask[at.origin[p]] = True
+            mask &= cluster.domains(key).ids == cluster.domains(key).ids[placement.origin[p]]
+        mask[placement.origin[p]] = True
         by_mask[mask.tobytes()].append(p)
     for flags, pods in by_mask.items():  # an infeasible node has no capacity for these pods
         dimensions.append((dict.fromkeys(pods, 1.0), {n: float(len(pods) * flags[n]) for n in nodes}))
     return {
-        "assignment": {n: [str(p) for p in np.flatnonzero(at.origin == n)] for n in nodes},
+        "assignment": {n: [str(p) for p in np.flatnonzero(placement.origin == n)] for n in nodes},
         "dimensions": dimensions,
-        "apart": apart,
-        "kept": [str(n) for n in np.flatnonzero(mobility.kept)],
+        "apart": anti_affinity,
+        "kept": [str(n) for n in np.flatnonzero(move_spec.kept)],
     }
 
 
-def _ordered(at: Placement, mobility: Mobility) -> list[Move]:
+def _ordered(placement: Placement, move_spec: Mobility) -> list[Move]:
     """Order the moves. Without a complete order, pods that cannot reach their target take another."""
-    original = {new: old for old, new in mobility.successors.items()}
-    leaving = tuple(sorted(original[pod] for pod in at.pods[at.moved]))
-    targets = Counter(zip(at.pod_class[at.moved].tolist(), at.node[at.moved].tolist(), strict=True))
-    if (order := greedy_order(at.problem, Relocations(leaving, targets))).is_complete:
+    original = {new: old for old, new in move_spec.successors.items()}
+    leaving = tuple(sorted(original[pod] for pod in placement.pods[placement.moved]))
+    targets = Counter(
+        zip(
+            placement.pod_class[placement.moved].tolist(),
+            placement.node[placement.moved].tolist(),
+            strict=True,
+        )
+    )
+    if (order := greedy_order(placement.problem, Relocations(leaving, targets))).is_complete:
         return order.moves
-    state, moves, nodes = at.problem.state.copy(), list[Move](), np.arange(len(at.open))
-    in_use, queue, exact = mobility.kept | np.isin(nodes, at.node), np.flatnonzero(at.moved).tolist(), True
+    state, moves, nodes = placement.problem.state.copy(), list[Move](), np.arange(len(placement.open))
+    in_use, queue, exact = (
+        move_spec.kept | np.isin(nodes, placement.node),
+        np.flatnonzero(placement.moved).tolist(),
+        True,
+    )
     while queue:
         for p in queue:
-            if exact or not in_use[at.origin[p]]:
-                within = nodes == at.node[p] if exact else in_use
-                state, steps = try_moving(at.problem, state, [original[at.pods[p]]], within, first)
+            if exact or not in_use[placement.origin[p]]:
+                within = nodes == placement.node[p] if exact else in_use
+                state, steps = try_moving(
+                    placement.problem, state, [original[placement.pods[p]]], within, first
+                )
                 moves += steps or ()
-        deferred = [p for p in queue if exact and state.node_of[at.pods[p]] < 0]
+        deferred = [p for p in queue if exact and state.node_of[placement.pods[p]] < 0]
         queue, exact = deferred, len(deferred) < len(queue)
     return moves

@@ -1,6 +1,6 @@
 """The same class counts as a mixed-integer program for HiGHS: every row of the CP-SAT model, made linear.
 
-An enforced row gets a big-M as small as the variables' reach allows; clauses and cardinalities are rows.
+An enforced row gets a big-M as small as the variable bounds allow. Clauses and cardinalities become rows.
 HiGHS comes with the extra `bench`.
 """
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from kubestow.encoders.problem import Problem
     from kubestow.encoders.terms import Goal, Terms
 
-FAR = 2**62
+UNBOUNDED = 2**62
 Row = tuple[float, float, list[int], list[float]]
 
 
@@ -47,13 +47,13 @@ def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
     proven = True
     goals = [goal for goal in context.goals if goal.low < goal.high]
     for number, goal in enumerate(goals):
-        left = deadline - time.monotonic()
-        if left <= 0:
+        remaining = deadline - time.monotonic()
+        if remaining <= 0:
             proven = False
             break
-        _aim(highspy, solver, goal, len(context.model.proto.variables))
-        share = left if number == len(goals) - 1 else left / 2
-        solver.setOptionValue("time_limit", solver.getRunTime() + share)  # its clock runs on
+        _set_objective(highspy, solver, goal, len(context.model.proto.variables))
+        share = remaining if number == len(goals) - 1 else remaining / 2
+        solver.setOptionValue("time_limit", solver.getRunTime() + share)  # HiGHS accumulates run time
         if values is not None:
             start = highspy.HighsSolution()
             start.col_value = values.tolist()
@@ -62,20 +62,20 @@ def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
         info = solver.getInfo()
         optimal = solver.getModelStatus() == highspy.HighsModelStatus.kOptimal
         if np.isfinite(info.mip_dual_bound):
-            bounds[goal.name] = int(_outward(info.mip_dual_bound, goal))
+            bounds[goal.name] = int(_round_bound(info.mip_dual_bound, goal))
         proven &= optimal
         if info.primal_solution_status != highspy.SolutionStatus.kSolutionStatusFeasible:
             proven = False
             break
         values = np.rint(solver.getSolution().col_value).astype(np.int64)
-        _hold(solver, goal, values)
+        _fix_objective(solver, goal, values)
     if values is None:
         return RivalResult(None, bounds, False, "no solution in time")
     solution = model.variable_index.solution(values)
     return RivalResult(assign(problem, solution), bounds, proven)
 
 
-def _outward(bound: float, goal: Goal) -> int:
+def _round_bound(bound: float, goal: Goal) -> int:
     return int(np.floor(bound + 1e-6)) if goal.sense == "max" else int(np.ceil(bound - 1e-6))
 
 
@@ -123,34 +123,34 @@ def rows_of(constraint: Any, lower: Sequence[int], upper: Sequence[int]) -> Iter
     NotImplementedError
         For a kind of constraint that kubestow's models do not use.
     """
-    when = list(constraint.enforcement_literal)
+    enforcement = list(constraint.enforcement_literal)
     if constraint.has_linear():
         linear = constraint.linear
         low, *middle, high = list(linear.domain)
         if middle:
             raise NotImplementedError("no rows with gaps")
-        yield from _enforced(list(linear.vars), list(linear.coeffs), low, high, when, lower, upper)
+        yield from _enforced(list(linear.vars), list(linear.coeffs), low, high, enforcement, lower, upper)
     elif constraint.has_bool_or():
-        yield _literals(list(constraint.bool_or.literals), 1, FAR, when)
+        yield _literals(list(constraint.bool_or.literals), 1, UNBOUNDED, enforcement)
     elif constraint.has_bool_and():
         for literal in list(constraint.bool_and.literals):
-            yield _literals([literal], 1, FAR, when)
-    elif constraint.has_at_most_one() and not when:
-        yield _literals(list(constraint.at_most_one.literals), -FAR, 1, when)
-    elif constraint.has_exactly_one() and not when:
-        yield _literals(list(constraint.exactly_one.literals), 1, 1, when)
+            yield _literals([literal], 1, UNBOUNDED, enforcement)
+    elif constraint.has_at_most_one() and not enforcement:
+        yield _literals(list(constraint.at_most_one.literals), -UNBOUNDED, 1, enforcement)
+    elif constraint.has_exactly_one() and not enforcement:
+        yield _literals(list(constraint.exactly_one.literals), 1, 1, enforcement)
     else:
         raise NotImplementedError("no such rows")
 
 
-def _literals(literals: list[int], low: int, high: int, when: list[int]) -> Row:
-    """Return a row over literals; with `when` it has a lower limit of 1, and a false one satisfies it."""
+def _literals(literals: list[int], low: int, high: int, enforcement: list[int]) -> Row:
+    """Return a row over literals; an enforced row must have a lower limit of 1."""
     signs = [(k, 1.0) if k >= 0 else (-k - 1, -1.0) for k in literals]
     negated = sum(sign < 0 for _, sign in signs)
-    signs += [(k, -1.0) if k >= 0 else (-k - 1, 1.0) for k in when]
+    signs += [(k, -1.0) if k >= 0 else (-k - 1, 1.0) for k in enforcement]
     return (
-        -np.inf if low == -FAR else low - negated - sum(k >= 0 for k in when),
-        np.inf if high == FAR else high - negated,
+        -np.inf if low == -UNBOUNDED else low - negated - sum(k >= 0 for k in enforcement),
+        np.inf if high == UNBOUNDED else high - negated,
         [k for k, _ in signs],
         [sign for _, sign in signs],
     )
@@ -161,29 +161,34 @@ def _enforced(
     weights: list[int],
     low: int,
     high: int,
-    when: list[int],
+    enforcement: list[int],
     lower: Sequence[int],
     upper: Sequence[int],
 ) -> Iterator[Row]:
-    least = sum(c * (lower[v] if c > 0 else upper[v]) for v, c in zip(variables, weights, strict=True))
-    most = sum(c * (upper[v] if c > 0 else lower[v]) for v, c in zip(variables, weights, strict=True))
-    plain = [float(c) for c in weights]
-    if not when:
-        yield (low if low > -FAR else -np.inf, high if high < FAR else np.inf, variables, plain)
+    min_activity = sum(c * (lower[v] if c > 0 else upper[v]) for v, c in zip(variables, weights, strict=True))
+    max_activity = sum(c * (upper[v] if c > 0 else lower[v]) for v, c in zip(variables, weights, strict=True))
+    coefficients = [float(c) for c in weights]
+    if not enforcement:
+        yield (
+            low if low > -UNBOUNDED else -np.inf,
+            high if high < UNBOUNDED else np.inf,
+            variables,
+            coefficients,
+        )
         return
-    held = [(k, 1) if k >= 0 else (-k - 1, 0) for k in when]
-    index = [*variables, *(k for k, _ in held)]
-    if high < most:
-        room = most - high
-        extra = [float(room) if true else -float(room) for _, true in held]
-        yield (-np.inf, high + room * sum(true for _, true in held), index, [*plain, *extra])
-    if low > least:
-        room = low - least
-        extra = [-float(room) if true else float(room) for _, true in held]
-        yield (low - room * sum(true for _, true in held), np.inf, index, [*plain, *extra])
+    literals = [(k, 1) if k >= 0 else (-k - 1, 0) for k in enforcement]
+    index = [*variables, *(k for k, _ in literals)]
+    if high < max_activity:
+        big_m = max_activity - high
+        extra = [float(big_m) if true else -float(big_m) for _, true in literals]
+        yield (-np.inf, high + big_m * sum(true for _, true in literals), index, [*coefficients, *extra])
+    if low > min_activity:
+        big_m = low - min_activity
+        extra = [-float(big_m) if true else float(big_m) for _, true in literals]
+        yield (low - big_m * sum(true for _, true in literals), np.inf, index, [*coefficients, *extra])
 
 
-def _aim(highspy: Any, solver: Any, goal: Goal, variables: int) -> None:
+def _set_objective(highspy: Any, solver: Any, goal: Goal, variables: int) -> None:
     cost = np.zeros(variables)
     for index, coefficient in _columns(goal.terms):
         cost[index] += coefficient
@@ -193,10 +198,10 @@ def _aim(highspy: Any, solver: Any, goal: Goal, variables: int) -> None:
     solver.changeObjectiveSense(sense)
 
 
-def _hold(solver: Any, goal: Goal, values: np.ndarray[Any, Any]) -> None:
+def _fix_objective(solver: Any, goal: Goal, values: np.ndarray[Any, Any]) -> None:
     columns = list(_columns(goal.terms))
-    reached = sum(coefficient * int(values[index]) for index, coefficient in columns)
-    low, high = (reached, np.inf) if goal.sense == "max" else (-np.inf, reached)
+    value = sum(coefficient * int(values[index]) for index, coefficient in columns)
+    low, high = (value, np.inf) if goal.sense == "max" else (-np.inf, value)
     index = np.array([k for k, _ in columns], dtype=np.int32)
     weights = np.array([c for _, c in columns], dtype=float)
     solver.addRow(low, high, len(index), index, weights)

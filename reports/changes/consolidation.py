@@ -9,50 +9,50 @@ from ..terminal.output import section
 from ..terminal.text import count
 from ..terminal.workloads import PodNames
 from .execution import execution_lines
-from .provision import money, proof_of, value_of
+from .provision import format_amount, format_tier_value, proof_status
 from .rebalance import protected_section
 
 
-def consolidation_report(found: Consolidation) -> RenderableType:
+def consolidation_report(answer: Consolidation) -> RenderableType:
     """Return the headline, added and removed nodes, tiers, moves and newly scheduled pods."""
-    plan = found.optimal
+    plan = answer.optimal
     return Group(
-        Text.assemble((found.instance, "bold"), ": nodes to buy and to remove"),
-        Text(f"  {_headline(found)}", style="bold"),
-        Text(f"  {_how(plan)}"),
-        *_bought(plan),
-        *_returned(plan),
-        *_tiers(found),
+        Text.assemble((answer.instance, "bold"), ": nodes to buy and to remove"),
+        Text(f"  {_headline(answer)}", style="bold"),
+        Text(f"  {_step_summary(plan)}"),
+        *_new_nodes(plan),
+        *_removed_nodes(plan),
+        *_tiers(answer),
         *_moves(plan),
         *_bindings(plan),
-        *section("Unscheduled pods", ("pod",), [(pod,) for pod in found.waiting], (), "pods"),
-        *_unmovable(found),
-        *protected_section(found.protected),
-        *assumptions_section(found.assumptions),
-        *execution_lines(found),
+        *section("Unscheduled pods", ("pod",), [(pod,) for pod in answer.waiting], (), "pods"),
+        *_unmovable(answer),
+        *protected_section(answer.protected),
+        *assumptions_section(answer.assumptions),
+        *execution_lines(answer),
     )
 
 
-def _headline(found: Consolidation) -> str:
-    before = f"{money(found.price_now)} for {count(found.priced, 'priced node')}"
-    return f"{money(found.optimal.price)} instead of {before}, {proof_of(found.optimal.tiers)}"
+def _headline(answer: Consolidation) -> str:
+    before = f"{format_amount(answer.price_now)} for {count(answer.priced, 'priced node')}"
+    return f"{format_amount(answer.optimal.price)} instead of {before}, {proof_status(answer.optimal.tiers)}"
 
 
-def _how(plan: ConsolidationPlan) -> str:
-    bought = count(sum(item.count for item in plan.bought), "node")
+def _step_summary(plan: ConsolidationPlan) -> str:
+    new_nodes = count(sum(item.count for item in plan.bought), "node")
     batches = "1 batch" if plan.batches == 1 else f"{plan.batches} batches"
     moves = count(len(plan.moves), "move") + (f" in {batches}" if plan.moves else "")
-    return f"{bought} bought, then {moves}, then {count(len(plan.returned), 'node')} removed"
+    return f"{new_nodes} bought, then {moves}, then {count(len(plan.returned), 'node')} removed"
 
 
-def _bought(plan: ConsolidationPlan) -> list[RenderableType]:
+def _new_nodes(plan: ConsolidationPlan) -> list[RenderableType]:
     original = {move.replacement: move.pod for move in plan.moves}
     rows = [
         (
             name,
             item.group,
             item.zone or "-",
-            money(item.price),
+            format_amount(item.price),
             PodNames(", ".join(original.get(pod, pod) for pod in pods) or "-"),
         )
         for item in plan.bought
@@ -61,21 +61,21 @@ def _bought(plan: ConsolidationPlan) -> list[RenderableType]:
     return section("Nodes to buy", ("node", "group", "zone", "price", "pods"), rows, (3,), "nodes")
 
 
-def _returned(plan: ConsolidationPlan) -> list[RenderableType]:
-    rows = [(item.node, item.group, item.zone or "-", money(item.price)) for item in plan.returned]
+def _removed_nodes(plan: ConsolidationPlan) -> list[RenderableType]:
+    rows = [(item.node, item.group, item.zone or "-", format_amount(item.price)) for item in plan.returned]
     return section("Nodes to remove", ("node", "group", "zone", "price"), rows, (3,), "nodes")
 
 
-def _tiers(found: Consolidation) -> list[RenderableType]:
+def _tiers(answer: Consolidation) -> list[RenderableType]:
     rows = [
         (
             tier.name,
-            value_of(tier, tier.value),
-            "-" if tier.bound is None else value_of(tier, tier.bound),
-            value_of(other, other.value),
+            format_tier_value(tier, tier.value),
+            "-" if tier.bound is None else format_tier_value(tier, tier.bound),
+            format_tier_value(baseline, baseline.value),
             "proven" if tier.proven else "",
         )
-        for tier, other in zip(found.optimal.tiers, found.heuristic.tiers, strict=True)
+        for tier, baseline in zip(answer.optimal.tiers, answer.heuristic.tiers, strict=True)
     ]
     columns = ("tier", "value", "bound", "one node at a time", "proof")
     return section("Tiers, most important first", columns, rows, (1, 2, 3))
@@ -91,6 +91,6 @@ def _bindings(plan: ConsolidationPlan) -> list[RenderableType]:
     return section("Newly scheduled pods", ("pod", "node"), rows, (), "pods")
 
 
-def _unmovable(found: Consolidation) -> list[RenderableType]:
-    rows = [(each.pod, each.node, each.reason) for each in found.unmovable]
+def _unmovable(answer: Consolidation) -> list[RenderableType]:
+    rows = [(each.pod, each.node, each.reason) for each in answer.unmovable]
     return section("Unmovable pods", ("pod", "node", "reason"), rows, (), "pods")

@@ -10,7 +10,7 @@ from ...framework.index.shortfalls import readable
 from ...models.results.drain import Drain, InNameOrder, Obstacle
 from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
-from ..terminal.section import Kind
+from ..terminal.section import RowGroup
 from ..terminal.text import count, listed
 from .execution import execution_lines
 
@@ -22,17 +22,17 @@ _VERDICTS: Final = {
 
 def drain_report(answer: Drain) -> RenderableType:
     """Return both verdicts, the obstacles, stages, moves and pods that stay."""
-    how = "all at once" if answer.rolling is None else f"at most {answer.rolling} at a time"
+    pace = "all at once" if answer.rolling is None else f"at most {answer.rolling} at a time"
     return Group(
-        Text.assemble((answer.instance, "bold"), f": drain of {count(len(answer.nodes), 'node')}, {how}"),
+        Text.assemble((answer.instance, "bold"), f": drain of {count(len(answer.nodes), 'node')}, {pace}"),
         Text(f"  kubestow:   {_verdict(answer)}", style="bold"),
-        Text(f"  name order: {_by_name(answer.in_name_order, len(answer.nodes))}"),
+        Text(f"  name order: {_baseline_summary(answer.in_name_order, len(answer.nodes))}"),
         *_uncordoned(answer),
         *_obstacles(answer),
         *_stages(answer),
         *_moves(answer),
-        *_stuck(answer.in_name_order),
-        *_staying(answer),
+        *_baseline_failures(answer.in_name_order),
+        *_unmoved_pods(answer),
         *assumptions_section(answer.assumptions),
         *execution_lines(answer),
     )
@@ -41,8 +41,8 @@ def drain_report(answer: Drain) -> RenderableType:
 def _uncordoned(answer: Drain) -> Iterator[RenderableType]:
     nodes = answer.uncordoned
     if nodes:
-        come = "node is cordoned now and comes" if len(nodes) == 1 else "nodes are cordoned now and come"
-        yield Text(f"  {len(nodes)} {come} back schedulable: {listed(nodes, 3)}")
+        phrase = "node is cordoned now and comes" if len(nodes) == 1 else "nodes are cordoned now and come"
+        yield Text(f"  {len(nodes)} {phrase} back schedulable: {listed(nodes, 3)}")
 
 
 def _verdict(answer: Drain) -> str:
@@ -59,38 +59,46 @@ def _verdict(answer: Drain) -> str:
     return f"possible: {count(answer.moves, 'move')} {in_batches}{waits}; every PDB holds at every step"
 
 
-def _by_name(by_name: InNameOrder, nodes: int) -> str:
-    if by_name.finished:
-        return f"possible: {count(by_name.moves, 'move')}"
-    parts = [f"{len(by_name.emptied)} of {count(nodes, 'node')} emptied"]
-    if by_name.stranded:
-        parts.append(_evicted(len(by_name.stranded)))
-    if by_name.refused:
-        parts.append(f"stuck at {count(len(by_name.refused), 'pod')} blocked by PDBs")
-    if by_name.blocked:
-        parts.append(f"refused because of {count(by_name.blocked, 'pod')} that may not move")
+def _baseline_summary(baseline: InNameOrder, nodes: int) -> str:
+    if baseline.finished:
+        return f"possible: {count(baseline.moves, 'move')}"
+    parts = [f"{len(baseline.emptied)} of {count(nodes, 'node')} emptied"]
+    if baseline.stranded:
+        parts.append(_stranded_text(len(baseline.stranded)))
+    if baseline.refused:
+        parts.append(f"stuck at {count(len(baseline.refused), 'pod')} blocked by PDBs")
+    if baseline.blocked:
+        parts.append(f"refused because of {count(baseline.blocked, 'pod')} that may not move")
     return "; ".join(parts)
 
 
-def _evicted(number: int) -> str:
+def _stranded_text(number: int) -> str:
     return f"{count(number, 'pod')} evicted that {'fits' if number == 1 else 'fit'} nowhere"
 
 
 def _obstacles(answer: Drain) -> list[RenderableType]:
     rows: list[tuple[str, ...]] = [
-        (listed(each.nodes, 3), listed(each.pods, 3), why(each), ", or ".join(r.words for r in each.remedies))
-        for each in answer.obstacles
+        (
+            listed(obstacle.nodes, 3),
+            listed(obstacle.pods, 3),
+            describe_obstacle(obstacle),
+            ", or ".join(r.words for r in obstacle.remedies),
+        )
+        for obstacle in answer.obstacles
     ]
     columns = ("node", "pods", "why", "remedy")
-    shown = len(columns) if any(row[-1] for row in rows) else len(columns) - 1
-    rows = [row[:shown] for row in rows]
+    column_count = len(columns) if any(row[-1] for row in rows) else len(columns) - 1
+    rows = [row[:column_count] for row in rows]
     parts = section(
         "Why no order exists" if answer.verdict == "impossible" else "Obstacles",
-        columns[:shown],
+        columns[:column_count],
         rows,
         (),
         "obstacles",
-        kinds=[Kind(each.nodes, ("", *row[2:])) for each, row in zip(answer.obstacles, rows, strict=True)],
+        row_groups=[
+            RowGroup(obstacle.nodes, ("", *row[2:]))
+            for obstacle, row in zip(answer.obstacles, rows, strict=True)
+        ],
         noun="node",
     )
     if answer.once_open is not None:
@@ -98,9 +106,9 @@ def _obstacles(answer: Drain) -> list[RenderableType]:
     return parts
 
 
-def why(obstacle: Obstacle) -> str:
+def describe_obstacle(obstacle: Obstacle) -> str:
     """Describe an obstacle."""
-    short = obstacle.shortage
+    shortage = obstacle.shortage
     match obstacle.kind:
         case "unmovable":
             return "may not move (below)"
@@ -110,16 +118,16 @@ def why(obstacle: Obstacle) -> str:
             return f"PDB {obstacle.budget} never allows a disruption"
         case "order":
             return "all orders were tried"
-    must = f"{obstacle.needed} must move" + (f" (PDB {obstacle.budget})" if obstacle.budget else "")
-    if short is None:
-        return f"{must}; at most {obstacle.fit} can, proven"
-    if not short.nodes:
-        return f"{must}; they fit on no node"
-    where = f"{count(len(short.nodes), 'node')} eligible for them"
-    if short.resource == "pods":
-        return f"{must}; {where}: capacity for {short.free}"
-    asked, free = readable(short.resource, short.asked), readable(short.resource, short.free)
-    return f"they request {asked} {short.resource}; {where}: {free} free"
+    demand = f"{obstacle.needed} must move" + (f" (PDB {obstacle.budget})" if obstacle.budget else "")
+    if shortage is None:
+        return f"{demand}; at most {obstacle.fit} can, proven"
+    if not shortage.nodes:
+        return f"{demand}; they fit on no node"
+    eligible = f"{count(len(shortage.nodes), 'node')} eligible for them"
+    if shortage.resource == "pods":
+        return f"{demand}; {eligible}: capacity for {shortage.free}"
+    requested, free = readable(shortage.resource, shortage.asked), readable(shortage.resource, shortage.free)
+    return f"they request {requested} {shortage.resource}; {eligible}: {free} free"
 
 
 def _stages(answer: Drain) -> list[RenderableType]:
@@ -138,7 +146,7 @@ def _stages(answer: Drain) -> list[RenderableType]:
 
 
 def _moves(answer: Drain) -> list[RenderableType]:
-    rows = list(_rows_of_moves(answer))
+    rows = list(_move_rows(answer))
     columns = ("stage", "batch", "pod", "from", "to")
     first = 0 if answer.rolling else 1
     return section(
@@ -150,25 +158,25 @@ def _moves(answer: Drain) -> list[RenderableType]:
     )
 
 
-def _rows_of_moves(answer: Drain) -> Iterator[tuple[str, ...]]:
-    for number, stage in enumerate(answer.stages, 1):
-        for turn, batch in enumerate(stage.batches, 1):
+def _move_rows(answer: Drain) -> Iterator[tuple[str, ...]]:
+    for stage_number, stage in enumerate(answer.stages, 1):
+        for batch_number, batch in enumerate(stage.batches, 1):
             for move in batch.moves:
-                yield str(number), str(turn), move.pod, move.source, move.target
+                yield str(stage_number), str(batch_number), move.pod, move.source, move.target
 
 
-def _stuck(by_name: InNameOrder) -> list[RenderableType]:
-    rows = [(each.pod, each.node, f"evicted; then {each.message}") for each in by_name.stranded]
-    rows += [(each.pod, each.node, f"PDB {each.budget} refuses its eviction") for each in by_name.refused]
+def _baseline_failures(baseline: InNameOrder) -> list[RenderableType]:
+    rows = [(pod.pod, pod.node, f"evicted; then {pod.message}") for pod in baseline.stranded]
+    rows += [(pod.pod, pod.node, f"PDB {pod.budget} refuses its eviction") for pod in baseline.refused]
     columns = ("pod", "node", "blocked by")
     return section("Failures of a drain in name order", columns, rows, (), "pods")
 
 
-def _staying(answer: Drain) -> list[RenderableType]:
+def _unmoved_pods(answer: Drain) -> list[RenderableType]:
     rows = [
-        (each.pod, each.node, each.words, "yes" if each.blocks else "no")
-        for each in sorted(answer.staying, key=lambda each: not each.blocks)
+        (pod.pod, pod.node, pod.words, "yes" if pod.blocks else "no")
+        for pod in sorted(answer.staying, key=lambda pod: not pod.blocks)
     ]
-    kinds = [Kind((row[0],), ("", *row[2:])) for row in rows]
+    kinds = [RowGroup((row[0],), ("", *row[2:])) for row in rows]
     columns = ("pod", "node", "why", "blocks the drain")
-    return section("Pods that stay", columns, rows, (), "pods", kinds=kinds)
+    return section("Pods that stay", columns, rows, (), "pods", row_groups=kinds)

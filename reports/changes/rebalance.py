@@ -17,20 +17,20 @@ from ..terminal.view import EVERYTHING, View
 from .execution import execution_lines
 
 
-def rebalance_report(found: Rebalance, view: View = EVERYTHING) -> RenderableType:
+def rebalance_report(answer: Rebalance, view: View = EVERYTHING) -> RenderableType:
     """Return the report: the headline, tiers of both plans, the front, moves, bindings, freed nodes."""
     return Group(
-        *_headline(found),
-        *view.remark,
-        *_tiers(found),
-        *_front(found),
-        *_moves(found.optimal, view),
-        *_bindings(found.optimal, view),
-        *_freed(found, view),
-        *_unmovable(found, view),
-        *protected_section(found.protected),
-        *assumptions_section(found.assumptions),
-        *execution_lines(found),
+        *_headline(answer),
+        *view.filter_note,
+        *_tiers(answer),
+        *_front(answer),
+        *_moves(answer.optimal, view),
+        *_bindings(answer.optimal, view),
+        *_freed(answer, view),
+        *_unmovable(answer, view),
+        *protected_section(answer.protected),
+        *assumptions_section(answer.assumptions),
+        *execution_lines(answer),
     )
 
 
@@ -39,61 +39,61 @@ def protected_section(nodes: Iterable[Protected]) -> list[RenderableType]:
     return section("Protected nodes", ("node", "reason"), [(n.node, n.reason) for n in nodes], (), "nodes")
 
 
-def _headline(found: Rebalance) -> list[RenderableType]:
-    best = found.optimal
-    most = "" if found.max_moves is None else f", at most {count(found.max_moves, 'move')}"
+def _headline(answer: Rebalance) -> list[RenderableType]:
+    best = answer.optimal
+    limit = "" if answer.max_moves is None else f", at most {count(answer.max_moves, 'move')}"
     batches = "1 batch" if best.batches == 1 else f"{best.batches} batches"
-    what = [count(len(best.moves), "move") + (f" in {batches}" if best.moves else "")]
-    if found.goal == "admit":
-        what.append(f"{count(len(best.bindings), 'pending pod')} placed")
+    effects = [count(len(best.moves), "move") + (f" in {batches}" if best.moves else "")]
+    if answer.goal == "admit":
+        effects.append(f"{count(len(best.bindings), 'pending pod')} placed")
     elif best.freed:
-        what.append(f"{count(len(best.freed), 'node')} emptied")
-    proof = "proven optimal" if best.proven else _gap(found)
-    replayed = f"{found.stats.wall_seconds:.1f} s, replayed in {count(len(best.steps), 'step')}"
+        effects.append(f"{count(len(best.freed), 'node')} emptied")
+    proof = "proven optimal" if best.proven else _gap(answer)
+    replayed = f"{answer.stats.wall_seconds:.1f} s, replayed in {count(len(best.steps), 'step')}"
     return [
-        Text.assemble((found.instance, "bold"), f": {found.goal}{most}"),
-        Text(", ".join(what), style="bold green" if best.proven else "bold"),
+        Text.assemble((answer.instance, "bold"), f": {answer.goal}{limit}"),
+        Text(", ".join(effects), style="bold green" if best.proven else "bold"),
         Text(f"{proof}, {replayed}"),
     ]
 
 
-def _gap(found: Rebalance) -> str:
-    tier = next(tier for tier in found.optimal.tiers if not tier.proven)
-    value = _amount(found, tier, tier.value)
+def _gap(answer: Rebalance) -> str:
+    tier = next(tier for tier in answer.optimal.tiers if not tier.proven)
+    value = _amount(answer, tier, tier.value)
     if tier.bound is None:
         return f"not proven: {tier.name} is {value}, with no bound yet"
     side = "at most" if tier.sense == "max" else "at least"
-    return f"not proven: {tier.name} is {value}, {side} {_amount(found, tier, tier.bound)}"
+    return f"not proven: {tier.name} is {value}, {side} {_amount(answer, tier, tier.bound)}"
 
 
-def _amount(found: Rebalance, tier: Tier, value: int) -> str:
-    if tier.name == tiers.PRICE and found.price_unit is not None:
-        return str(value * Decimal(found.price_unit))
+def _amount(answer: Rebalance, tier: Tier, value: int) -> str:
+    if tier.name == tiers.PRICE and answer.price_unit is not None:
+        return str(value * Decimal(answer.price_unit))
     return str(value)
 
 
-def _tiers(found: Rebalance) -> list[RenderableType]:
+def _tiers(answer: Rebalance) -> list[RenderableType]:
     rows: list[tuple[str | Text, ...]] = [
         (
             tier.name,
-            _amount(found, tier, tier.value),
-            "" if tier.bound is None else _amount(found, tier, tier.bound),
-            _amount(found, other, other.value),
+            _amount(answer, tier, tier.value),
+            "" if tier.bound is None else _amount(answer, tier, tier.bound),
+            _amount(answer, baseline, baseline.value),
             Text("proven", style="green") if tier.proven else "",
         )
-        for tier, other in zip(found.optimal.tiers, found.heuristic.tiers, strict=True)
-        if tier.value or other.value or tier.bound or tier.sense == "max"
+        for tier, baseline in zip(answer.optimal.tiers, answer.heuristic.tiers, strict=True)
+        if tier.value or baseline.value or tier.bound or tier.sense == "max"
     ]
-    columns = ("tier", "value", "bound", found.rule, "")
+    columns = ("tier", "value", "bound", answer.rule, "")
     return section("Tiers, most important first", columns, rows, (1, 2, 3), "tiers")
 
 
-def _front(found: Rebalance) -> list[RenderableType]:
-    if not found.front:
+def _front(answer: Rebalance) -> list[RenderableType]:
+    if not answer.front:
         return []
-    names = [tier.name for tier in found.front[0].tiers if _is_informative(found.front, tier.name)]
+    names = [tier.name for tier in answer.front[0].tiers if _is_informative(answer.front, tier.name)]
     rows: list[tuple[str | Text, ...]] = [
-        (str(point.max_moves), *_gains(found, point, names), _proof(point)) for point in found.front
+        (str(point.max_moves), *_gains(answer, point, names), _proof(point)) for point in answer.front
     ]
     columns = ["moves"]
     for name in names:
@@ -108,12 +108,12 @@ def _is_informative(front: tuple[FrontPoint, ...], name: str) -> bool:
     return front[0].tiers[0].name == name or values != {0}
 
 
-def _gains(found: Rebalance, point: FrontPoint, names: list[str]) -> list[str]:
+def _gains(answer: Rebalance, point: FrontPoint, names: list[str]) -> list[str]:
     cells = []
     for tier in point.tiers:
         if tier.name in names:
-            bound = "" if tier.bound is None else _amount(found, tier, tier.bound)
-            cells += [_amount(found, tier, tier.value), bound]
+            bound = "" if tier.bound is None else _amount(answer, tier, tier.bound)
+            cells += [_amount(answer, tier, tier.value), bound]
     return cells
 
 
@@ -124,34 +124,37 @@ def _proof(point: FrontPoint) -> Text:
 def _moves(best: Rebalancing, view: View) -> list[RenderableType]:
     moves = [move for move in best.moves if view.shows(move.pod)]
     rows = [
-        (move.pod, *view.of_pod(move.pod), move.source, move.target, *view.of_node(move.target))
+        (move.pod, *view.pod_cells(move.pod), move.source, move.target, *view.node_cells(move.target))
         for move in moves
     ]
-    columns = ("pod", *view.about_pod, "from", "to", *view.about_node)
+    columns = ("pod", *view.pod_columns, "from", "to", *view.node_columns)
     return section("Moves", columns, rows, view.numbers, "moves")
 
 
 def _bindings(best: Rebalancing, view: View) -> list[RenderableType]:
     bindings = [each for each in best.bindings if view.shows(each.pod)]
-    rows = [(each.pod, *view.of_pod(each.pod), each.node, *view.of_node(each.node)) for each in bindings]
-    columns = ("pod", *view.about_pod, "node", *view.about_node)
+    rows = [
+        (each.pod, *view.pod_cells(each.pod), each.node, *view.node_cells(each.node)) for each in bindings
+    ]
+    columns = ("pod", *view.pod_columns, "node", *view.node_columns)
     return section("Newly scheduled pods", columns, rows, view.numbers, "pods")
 
 
-def _freed(found: Rebalance, view: View) -> list[RenderableType]:
-    freed = found.optimal.freed
-    if found.goal not in ("free-nodes", "cheapest") or not freed:
+def _freed(answer: Rebalance, view: View) -> list[RenderableType]:
+    freed = answer.optimal.freed
+    if answer.goal not in ("free-nodes", "cheapest") or not freed:
         return []
     return [Text(""), Text(f"Emptied: {view.listed(freed)}")]
 
 
-def _unmovable(found: Rebalance, view: View) -> list[RenderableType]:
-    reasons = Counter(each.reason for each in found.unmovable)
+def _unmovable(answer: Rebalance, view: View) -> list[RenderableType]:
+    reasons = Counter(each.reason for each in answer.unmovable)
     if not view.wide:
         return [Text(f"{count(number, 'pod')} may not move: {reason}") for reason, number in reasons.items()]
-    pods = [each for each in found.unmovable if view.shows(each.pod)]
+    pods = [each for each in answer.unmovable if view.shows(each.pod)]
     rows = [
-        (each.pod, *view.of_pod(each.pod), each.node, *view.of_node(each.node), each.reason) for each in pods
+        (each.pod, *view.pod_cells(each.pod), each.node, *view.node_cells(each.node), each.reason)
+        for each in pods
     ]
-    columns = ("pod", *view.about_pod, "node", *view.about_node, "reason")
+    columns = ("pod", *view.pod_columns, "node", *view.node_columns, "reason")
     return section("Unmovable pods", columns, rows, view.numbers, "pods")

@@ -9,39 +9,40 @@ from ...framework.hints.verdicts import EventVerdict, Verdict
 from ...models.inputs.recordings import HintCase
 from ...models.kubernetes.meta import KubeObject
 from ..terminal.output import section
-from ..terminal.section import Kind
+from ..terminal.section import RowGroup
 from ..terminal.text import count
 from ..terminal.view import EVERYTHING, View
 
 
-def hints_report(judged: Sequence[tuple[HintCase, Verdict]], view: View = EVERYTHING) -> RenderableType:
+def hints_report(verdicts: Sequence[tuple[HintCase, Verdict]], view: View = EVERYTHING) -> RenderableType:
     """Return the report of `kubestow hints`: a row for each case."""
-    requeued = sum(verdict.queue for _, verdict in judged)
-    shown = [(case, verdict) for case, verdict in judged if view.shows(case.pod.key)]
+    requeued = sum(verdict.queue for _, verdict in verdicts)
+    shown = [(case, verdict) for case, verdict in verdicts if view.shows(case.pod.key)]
     rows: list[tuple[RenderableType, ...]] = [
         (
             case.name,
             case.pod.key,
-            *view.of_pod(case.pod.key),
+            *view.pod_cells(case.pod.key),
             case.plugin,
             _change(case),
             Text("requeued", style="green") if verdict.queue else Text("skipped", style="dim"),
-            _why(verdict),
+            _verdict_reason(verdict),
         )
         for case, verdict in shown
     ]
-    columns = ("case", "pod", *view.about_pod, "rejected by", "change", "result", "because")
-    blanks = ("",) * len(("pod", *view.about_pod))
+    columns = ("case", "pod", *view.pod_columns, "rejected by", "change", "result", "because")
+    blanks = ("",) * len(("pod", *view.pod_columns))
     kinds = [
-        Kind(
-            [case.name], (*blanks, case.plugin, "", "requeued" if verdict.queue else "skipped", _why(verdict))
+        RowGroup(
+            [case.name],
+            (*blanks, case.plugin, "", "requeued" if verdict.queue else "skipped", _verdict_reason(verdict)),
         )
         for case, verdict in shown
     ]
     return Group(
-        Text(f"{count(len(judged), 'case')}: {requeued} requeued, {len(judged) - requeued} skipped"),
-        *view.remark,
-        *section("Cases", columns, rows, rest="cases", kinds=kinds, noun="case"),
+        Text(f"{count(len(verdicts), 'case')}: {requeued} requeued, {len(verdicts) - requeued} skipped"),
+        *view.filter_note,
+        *section("Cases", columns, rows, plural_noun="cases", row_groups=kinds, noun="case"),
     )
 
 
@@ -50,14 +51,14 @@ def _change(case: HintCase) -> str:
     if item is None:
         return "an object of a kind that the scheduler does not watch"
     verb = "added" if case.old is None else "deleted" if case.new is None else "updated"
-    return f"{_named(item)} {verb}"
+    return f"{_object_name(item)} {verb}"
 
 
-def _named(item: KubeObject) -> str:
+def _object_name(item: KubeObject) -> str:
     return f"{item.kind} {item.key}"
 
 
-def _why(verdict: Verdict) -> str:
+def _verdict_reason(verdict: Verdict) -> str:
     """Describe the deciding event, or else the verdict on each event."""
     if not verdict.events:
         return "no event for the scheduler"

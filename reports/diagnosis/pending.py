@@ -8,12 +8,12 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...models.pending import PendingCause, PendingSummary
-from ..terminal.text import count, cut, listed
+from ..terminal.text import count, listed, truncate
 from ..terminal.view import EVERYTHING, View
 from ..terminal.workloads import by_workload
 
-_CAUSES_ALONE: Final = 10
-_CAUSES_IN_REPORT: Final = 3
+_MAX_CAUSES: Final = 10
+_MAX_EMBEDDED_CAUSES: Final = 3
 
 _COMMANDS: Final = {
     "order": "compare {source}",
@@ -27,7 +27,7 @@ _COMMANDS: Final = {
 
 
 def next_command(cause: PendingCause, source: str = "INSTANCE") -> str:
-    """Return the command that takes a cause further; `source` is the arguments that select the input."""
+    """Return the next command to run for a cause. `source` holds the arguments that select the input."""
     template = _COMMANDS.get(cause.kind, "explain {source} {pod}")
     return "kubestow " + template.format(source=source, pod=shlex.quote(cause.pods[0]))
 
@@ -42,8 +42,8 @@ def pending_report(summary: PendingSummary, view: View = EVERYTHING) -> Renderab
     )
     return Group(
         Text.assemble((summary.instance, "bold"), ": ", headline if summary.pending else "no pod is pending"),
-        *view.remark,
-        *causes_section("Why pods stay pending", summary.causes, view, _CAUSES_ALONE),
+        *view.filter_note,
+        *causes_section("Why pods stay pending", summary.causes, view, _MAX_CAUSES),
         *([] if summary.complete else _unfinished_search(summary, view)),
     )
 
@@ -63,21 +63,21 @@ def causes_section(
     title: str,
     causes: Sequence[PendingCause],
     view: View,
-    limit: int = _CAUSES_IN_REPORT,
+    limit: int = _MAX_EMBEDDED_CAUSES,
     *,
     comparing: bool = False,
 ) -> list[RenderableType]:
-    """Return the causes with the most pods. The order is always among them, since it needs no change."""
+    """Return the causes with the most pods. Queue order is always listed: fixing it needs no change."""
     filtered = (cause.model_copy(update={"pods": tuple(view.shown(cause.pods))}) for cause in causes)
     ranked = sorted((cause for cause in filtered if cause.pods), key=lambda cause: -len(cause.pods))
     if not ranked:
         return []
-    shown = list(ranked if view.whole else cut(ranked, limit)[0])
+    shown = list(ranked if view.show_all else truncate(ranked, limit)[0])
     shown += [cause for cause in ranked[len(shown) :] if cause.kind == "order"]
     lines: list[RenderableType] = [Text(""), Text(title, "bold")]
     for cause in shown:
         workloads = by_workload(cause.pods)
-        names = ", ".join(cause.pods) if view.whole else listed(workloads, 4)
+        names = ", ".join(cause.pods) if view.show_all else listed(workloads, 4)
         lines += [
             Text.assemble(f"  {count(len(cause.pods), 'pod')}: ", (cause.text, "yellow")),
             Text(f"    {names}", "dim"),

@@ -16,7 +16,7 @@ def queue_report(documents: Sequence[Mapping[str, Any]], view: View = EVERYTHING
 
     Steps of pods that the view does not show have no row, and other rows do not name them.
     """
-    parts: list[RenderableType] = [Text(count(len(documents), "script")), *view.remark]
+    parts: list[RenderableType] = [Text(count(len(documents), "script")), *view.filter_note]
     columns = ("at", "step", "active", "backoff", "unschedulable", "in flight")
     for document in documents:
         title = document["name"] + (f": {document['what']}" if document.get("what") else "")
@@ -26,7 +26,7 @@ def queue_report(documents: Sequence[Mapping[str, Any]], view: View = EVERYTHING
                 _step(step),
                 view.listed(_keys(step["active"], view)),
                 view.listed(_backing_off(step, view)),
-                view.listed(_waiting(step, view)),
+                view.listed(_unschedulable(step, view)),
                 view.listed(_keys(step["inFlight"], view)),
             )
             for step in document["trace"]
@@ -44,7 +44,7 @@ def left_in_queue(document: Mapping[str, Any]) -> list[str]:
     return [key for place in ("active", "backoff", "unschedulable", "inFlight") for key in last[place]]
 
 
-def _short(key: str) -> str:
+def _short_name(key: str) -> str:
     return key.removeprefix("default/")
 
 
@@ -63,22 +63,22 @@ def _key(item: Mapping[str, Any]) -> str:
 
 
 def _keys(keys: Sequence[str], view: View) -> list[str]:
-    return [_short(key) for key in view.shown(keys)]
+    return [_short_name(key) for key in view.shown(keys)]
 
 
 def _step(step: Mapping[str, Any]) -> Text:
     """Describe a step; automatic steps are dimmed."""
     operation = step["op"]
-    pod = _short(step.get("pod", ""))
+    pod = _short_name(step.get("pod", ""))
     if operation == "event":
         item = step.get("new") or step["old"]
         events = ", ".join(step["events"]) or "no event"
-        return Text(f"{item['kind']} {_short(_key(item))}: {events}")
+        return Text(f"{item['kind']} {_short_name(_key(item))}: {events}")
     if operation == "pop":
         if step["poppedFrom"] == "nothing":
             return Text("pop: no pod is ready", style="dim")
         early = step["poppedFrom"] == "backoff"
-        return Text(f"pop {_short(step['popped'])}" + (", before its backoff expires" if early else ""))
+        return Text(f"pop {_short_name(step['popped'])}" + (", before its backoff expires" if early else ""))
     if operation == "fail":
         return Text(f"{pod} fails: {_rejectors(step)}", style="red")
     if operation == "bound":
@@ -95,12 +95,12 @@ def _rejectors(step: Mapping[str, Any]) -> str:
 
 def _backing_off(step: Mapping[str, Any], view: View) -> list[str]:
     expirations = step["backoffExpiration"]
-    return [f"{_short(key)} until {expirations[key]:g}" for key in view.shown(step["backoff"])]
+    return [f"{_short_name(key)} until {expirations[key]:g}" for key in view.shown(step["backoff"])]
 
 
-def _waiting(step: Mapping[str, Any], view: View) -> list[str]:
+def _unschedulable(step: Mapping[str, Any], view: View) -> list[str]:
     gates = dict(entry.rsplit(":", 1) for entry in step["gated"])
     return [
-        f"{_short(key)} (gated by {gates[key]})" if key in gates else _short(key)
+        f"{_short_name(key)} (gated by {gates[key]})" if key in gates else _short_name(key)
         for key in view.shown(step["unschedulable"])
     ]

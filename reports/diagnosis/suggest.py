@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ...models.results.suggest import SuggestDocument, Suggestion, Suggestions
 
 _STYLES = {"placed": "green", "suggestions": "yellow"}
-_COUNTED: Final = {
+_OUTCOME_LABELS: Final = {
     "suggestions": "would run after a change",
     "placed": "would run without one",
     "nothing": "cannot be helped",
@@ -45,7 +45,7 @@ def suggest_report(document: SuggestDocument) -> RenderableType:
 
 def _headline(document: SuggestDocument) -> Text:
     answers: Counter[str] = Counter(answer.answer for answer in document.answers)
-    counts = ", ".join(f"{answers[key]} {text}" for key, text in _COUNTED.items() if answers[key])
+    counts = ", ".join(f"{answers[key]} {text}" for key, text in _OUTCOME_LABELS.items() if answers[key])
     total = f"{len(document.answers)} pod classes and groups"
     return Text.assemble((document.instance, "bold"), f": of {total}, {counts}")
 
@@ -60,7 +60,7 @@ def _overview(document: SuggestDocument) -> list[RenderableType]:
             if answer.suggestions
             else _verdict(answer),
         )
-        for answer in sorted(document.answers, key=lambda each: (not each.suggestions, -len(each.alike)))
+        for answer in sorted(document.answers, key=lambda entry: (not entry.suggestions, -len(entry.alike)))
     ]
     undecided = any(answer.answer == "open" for answer in document.answers)
     return [
@@ -108,13 +108,13 @@ def _verdict(answer: Suggestions) -> str:
 def _table(answer: Suggestions) -> list[RenderableType]:
     rows = [
         (
-            str(number) if not place else "",
-            str(suggestion.cost) if not place else "",
+            str(number) if not position else "",
+            str(suggestion.cost) if not position else "",
             step.text,
             step.object,
         )
         for number, suggestion in enumerate(answer.suggestions, start=1)
-        for place, step in enumerate(suggestion.steps)
+        for position, step in enumerate(suggestion.steps)
     ]
     return section("Suggested changes", ("", "cost", "step", "of"), rows, (0, 1), "steps")
 
@@ -138,20 +138,20 @@ def _details(number: int, suggestion: Suggestion) -> list[RenderableType]:
 
 
 def _proof(document: SuggestDocument, answer: Suggestions) -> str:
-    menu = f"The search considered {count(answer.menu, 'step')}."
+    steps_text = f"The search considered {count(answer.menu, 'step')}."
     if answer.answer == "nothing":
         others = "" if document.others_may_wait else "--others-may-wait allows displacing pods, "
         return (
-            f"No set of these steps helps. {menu} Beyond them, {others}rebalance moves several pods, and "
-            "provision adds several nodes."
+            f"No set of these steps helps. {steps_text} Beyond them, {others}rebalance moves several pods, "
+            "and provision adds several nodes."
         )
     if not answer.suggestions:
         remedy = _MORE_TIME if len(document.answers) > 1 else "Raise --time-limit to search longer."
-        return f"{menu} {remedy}" if answer.menu else remedy
+        return f"{steps_text} {remedy}" if answer.menu else remedy
     claim = "The first is the cheapest that helps"
     if not document.others_may_wait:
         claim += " and leaves no other pod worse off"
     if not answer.suggestions[0].cheapest:
         claim = "A cheaper one than the first may exist"
     end = "; there is no further alternative" if answer.complete else ""
-    return f"{claim}{end}. {menu}"
+    return f"{claim}{end}. {steps_text}"

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 _VICTIM_RULES = ("preemptionPolicy", "guard", "budget", "terminating")
 """Kinds of rules that decide which running pods stay."""
 
-_RULES = ("rule", "of", "without it")
+_RULE_COLUMNS = ("rule", "of", "without it")
 
 _STYLES = {"placed": "green", "atACost": "yellow", "placeable": "green"}
 
@@ -32,7 +32,10 @@ def why_report(document: Mapping[str, Any]) -> RenderableType:
         case "atACost":
             parts = _at_a_cost(document)
         case "placeable":
-            parts = [Text(f"{_place(document)}."), Text("The cost to other pods was not computed.", "dim")]
+            parts = [
+                Text(f"{_placement_text(document)}."),
+                Text("The cost to other pods was not computed.", "dim"),
+            ]
         case _:
             parts = _impossible(document)
     return Group(_title(document), *parts)
@@ -46,7 +49,7 @@ def headline(document: Mapping[str, Any]) -> str:
         case "atACost":
             sentence = _displaced(document)
         case "placeable":
-            sentence = f"{_place(document)}."
+            sentence = f"{_placement_text(document)}."
         case _:
             sentence = _headline(document) if document.get("core") else ""
     claim = f"{_name(document)} {_verdict(document)}"
@@ -67,20 +70,20 @@ def _name(document: Mapping[str, Any]) -> str:
 
 
 def _verdict(document: Mapping[str, Any]) -> str:
-    group = not document["subject"].startswith("Pod ")
+    is_group = not document["subject"].startswith("Pod ")
     match document["answer"]:
         case "placed":
             nodes = sorted(set(document["placed"].values()))
-            where = "the optimal plan" if document["status"] == "OPTIMAL" else "the best plan found"
-            return f"{'starts' if group else 'runs'} in {where}, on {listed(nodes, 4)}"
+            plan_name = "the optimal plan" if document["status"] == "OPTIMAL" else "the best plan found"
+            return f"{'starts' if is_group else 'runs'} in {plan_name}, on {listed(nodes, 4)}"
         case "atACost":
             if document["status"] == "OPTIMAL" or (document["tier"] or {}).get("certain"):
-                return f"can {'start' if group else 'run'}, but at a cost to other pods"
-            return f"can {'start' if group else 'run'}; the cost to other pods is not proven"
+                return f"can {'start' if is_group else 'run'}, but at a cost to other pods"
+            return f"can {'start' if is_group else 'run'}; the cost to other pods is not proven"
         case "placeable":
-            return f"can {'start' if group else 'run'}"
+            return f"can {'start' if is_group else 'run'}"
         case "impossible":
-            return f"cannot {'start' if group else 'run'} in any plan"
+            return f"cannot {'start' if is_group else 'run'} in any plan"
         case _:
             if document.get("beside"):
                 return (
@@ -99,11 +102,11 @@ def _placed(document: Mapping[str, Any]) -> list[RenderableType]:
         lines.append(Text(f"{listed(evicted)} would be evicted for it."))
     if terminating:
         lines.append(Text(f"It waits for {listed(terminating)} to finish terminating."))
-    missed = [pod for pod, node in document["greedy"].items() if node is None]
-    if not missed:
+    unplaced = [pod for pod, node in document["greedy"].items() if node is None]
+    if not unplaced:
         lines.append(Text("kube-scheduler also places it."))
     else:
-        lines.append(Text(f"kube-scheduler does not place {listed(missed)}."))
+        lines.append(Text(f"kube-scheduler does not place {listed(unplaced)}."))
     lines += [Text(f"  {message}") for message in dict.fromkeys(document["greedyMessages"].values())]
     return lines
 
@@ -113,7 +116,7 @@ def _placed(document: Mapping[str, Any]) -> list[RenderableType]:
 
 def _at_a_cost(document: Mapping[str, Any]) -> list[RenderableType]:
     lines: list[RenderableType] = [Text(_displaced(document), "bold")]
-    lines.append(Text(_difference(document["status"], document["tier"])))
+    lines.append(Text(_cost_text(document["status"], document["tier"])))
     nodes = sorted(set(document["placed"].values()))
     lines.append(Text(f"It would be on {listed(nodes, 4)}."))
     return lines
@@ -121,35 +124,35 @@ def _at_a_cost(document: Mapping[str, Any]) -> list[RenderableType]:
 
 def _displaced(document: Mapping[str, Any]) -> str:
     """Name the pods that a placement displaces."""
-    left, evicted = document["leftOut"], document["evicted"]
-    paying = []
-    if left:
-        paying.append(f"{listed(left)} would be left unscheduled")
+    unscheduled, evicted = document["leftOut"], document["evicted"]
+    effects = []
+    if unscheduled:
+        effects.append(f"{listed(unscheduled)} would be left unscheduled")
     if evicted:
-        paying.append(f"{listed(evicted)} would be evicted")
-    return f"{', and '.join(paying) or 'Others would move'}."
+        effects.append(f"{listed(evicted)} would be evicted")
+    return f"{', and '.join(effects) or 'Others would move'}."
 
 
-def _difference(status: str, tier: Mapping[str, Any] | None) -> str:
+def _cost_text(status: str, tier: Mapping[str, Any] | None) -> str:
     """Describe the cost of the placement and its proof status."""
     if tier is None and status == "OPTIMAL":
         return "No tier gets worse: an equally good plan places it instead."
     if tier is None:
         return "No tier of the best plan found gets worse; time ran out before that plan was proven optimal."
-    name, best, with_it = tier["name"], tier["best"], tier["with"]
+    name, best, with_pod = tier["name"], tier["best"], tier["with"]
     if tier["proven"]:
-        return f"{name}: {best} at best, {with_it} with it."
+        return f"{name}: {best} at best, {with_pod} with it."
     bound = "" if tier["withBound"] is None else f" (bound {tier['withBound']})"
-    some = "; a nonzero cost is proven" if tier["certain"] else ""
-    return f"{name}: {best} in the best plan found, {with_it} with it{bound}: time ran out{some}."
+    suffix = "; a nonzero cost is proven" if tier["certain"] else ""
+    return f"{name}: {best} in the best plan found, {with_pod} with it{bound}: time ran out{suffix}."
 
 
-def place_found(document: Mapping[str, Any]) -> str:
+def describe_placement(document: Mapping[str, Any]) -> str:
     """Describe a placement whose cost is not yet known."""
-    return f"{_name(document)} {_verdict(document)}: {_place(document)}"
+    return f"{_name(document)} {_verdict(document)}: {_placement_text(document)}"
 
 
-def _place(document: Mapping[str, Any]) -> str:
+def _placement_text(document: Mapping[str, Any]) -> str:
     nodes = sorted(set(document["placed"].values()))
     evicted = f", {listed(document['evicted'], 3)} evicted" if document["evicted"] else ""
     return f"a plan places it on {listed(nodes, 4)}{evicted}"
@@ -163,26 +166,26 @@ def _impossible(document: Mapping[str, Any]) -> list[RenderableType]:
     if not core:
         return [Text("No removable rule blocks it: see `kubestow explain` without --why.")]
     lines: list[RenderableType] = [Text(_headline(document), "bold")]
-    rows = [(_rule(row), row["object"], _without(row)) for row in core]
+    rows = [(_rule(row), row["object"], _outcome_without_rule(row)) for row in core]
     title = "Blocking rules; lifting any one lets it run"
     if len(core) == 1:
         title = "Blocking rules"
-    parts = section(title, _RULES, rows, (), "rules")
-    every = [core, *(other["core"] for other in document.get("otherCores", ()))]
-    if any(row["without"]["others"] == "lifted" for rows in every for row in rows):
+    parts = section(title, _RULE_COLUMNS, rows, (), "rules")
+    all_cores = [core, *(other["core"] for other in document.get("otherCores", ()))]
+    if any(row["without"]["others"] == "lifted" for rows in all_cores for row in rows):
         parts.append(Text("  * if the rules not listed here are also lifted", "dim"))
     for row in core:
         if "counts" in row:
             parts += _counts(row["counts"])
-    return [*lines, *parts, *_others(document), *_domains(document), *_nodes(document), _proof(document)]
+    return [*lines, *parts, *_other_cores(document), *_domains(document), *_nodes(document), _proof(document)]
 
 
-def _others(document: Mapping[str, Any]) -> list[RenderableType]:
+def _other_cores(document: Mapping[str, Any]) -> list[RenderableType]:
     """Show further minimal sets of rules, if requested."""
     parts: list[RenderableType] = []
     for number, other in enumerate(document.get("otherCores", ()), start=2):
-        rows = [(_rule(row), row["object"], _without(row)) for row in other["core"]]
-        parts += section(f"Set {number} of blocking rules", _RULES, rows, (), "rules")
+        rows = [(_rule(row), row["object"], _outcome_without_rule(row)) for row in other["core"]]
+        parts += section(f"Set {number} of blocking rules", _RULE_COLUMNS, rows, (), "rules")
     if "allCores" in document:
         more = "There is no other set." if document["allCores"] else "There may be other sets."
         parts.append(Text(f"\n{more}", "dim"))
@@ -193,7 +196,7 @@ def _rule(row: Mapping[str, Any]) -> str:
     return f"{row['text']} ({row['location']})" if "location" in row else str(row["text"])
 
 
-def _without(row: Mapping[str, Any]) -> str:
+def _outcome_without_rule(row: Mapping[str, Any]) -> str:
     placed, evicted = row["without"]["placed"], row["without"]["evicted"]
     nodes = sorted(set(placed.values()))
     if not nodes:
@@ -209,58 +212,64 @@ def _without(row: Mapping[str, Any]) -> str:
 def _headline(document: Mapping[str, Any]) -> str:
     """Summarise the counting proof if there is one, or else the rules."""
     core, proof = document["core"], document["proof"]
-    if proof["kind"] == "counting" and (sentence := _sum(core, proof)):
+    if proof["kind"] == "counting" and (sentence := _counting_summary(core, proof)):
         return sentence
     if proof["kind"] == "countingByDomain":
         nearest = min(proof["domains"], key=lambda row: (row["short"], row["domain"]))
-        where = f"{nearest['key']}={nearest['domain']}" if nearest["key"] else "the whole cluster"
+        location = f"{nearest['key']}={nearest['domain']}" if nearest["key"] else "the whole cluster"
         limit = f" ({nearest['limitedBy']})" if nearest["limitedBy"] else ""
         if nearest["running"] >= nearest["needed"]:
-            return f"The group runs in {where}, which has no capacity{limit} for one more."
-        more = f" in addition to the {nearest['running']} running there" if nearest["running"] else ""
-        where = f"the best domain, {where}," if nearest["key"] else where
+            return f"The group runs in {location}, which has no capacity{limit} for one more."
+        suffix = f" in addition to the {nearest['running']} running there" if nearest["running"] else ""
+        location = f"the best domain, {location}," if nearest["key"] else location
         return (
-            f"{nearest['needed']} pods must start together; {where} has capacity{limit} for "
-            f"{nearest['room']}{more}: {nearest['short']} short."
+            f"{nearest['needed']} pods must start together; {location} has capacity{limit} for "
+            f"{nearest['room']}{suffix}: {nearest['short']} short."
         )
-    return f"{_sentence(core)}."
+    return f"{_rules_summary(core)}."
 
 
-def _sentence(core: Sequence[Mapping[str, Any]]) -> str:
-    texts = [f"{_rule(row)}{_fewest(row)}" for row in core]
-    together = "; and ".join(texts)
-    return together[0].upper() + together[1:]
+def _rules_summary(core: Sequence[Mapping[str, Any]]) -> str:
+    texts = [f"{_rule(row)}{_minimum_domains_text(row)}" for row in core]
+    joined = "; and ".join(texts)
+    return joined[0].upper() + joined[1:]
 
 
-def _fewest(row: Mapping[str, Any]) -> str:
+def _minimum_domains_text(row: Mapping[str, Any]) -> str:
     """Name a spread constraint's minimum domains; empty for other rules."""
     counts = row.get("counts")
     if counts is None:
         return ""
-    at = counts["minimumAt"]
-    where = f"in {listed(at, 3)}" if at else f"as there are fewer than {counts['minDomains']} domains"
-    return f" (the minimum is {counts['minimum']} now, {where})"
+    minimum_domains = counts["minimumAt"]
+    location = (
+        f"in {listed(minimum_domains, 3)}"
+        if minimum_domains
+        else f"as there are fewer than {counts['minDomains']} domains"
+    )
+    return f" (the minimum is {counts['minimum']} now, {location})"
 
 
-def _sum(core: Sequence[Mapping[str, Any]], proof: Mapping[str, Any]) -> str:
+def _counting_summary(core: Sequence[Mapping[str, Any]], proof: Mapping[str, Any]) -> str:
     """Compare the request with the capacity that can be freed; empty without amounts."""
-    short = [row for row in proof["nodes"] if "free" in row]
-    if not short:
+    shortfalls = [row for row in proof["nodes"] if "free" in row]
+    if not shortfalls:
         return ""
     sentences = []
-    for resource in dict.fromkeys(row["resource"] for row in short):
-        mine = [row for row in short if row["resource"] == resource]
-        free = max(parse_quantity(row["free"]) for row in mine)
-        most, wanted = (_amount(resource, value) for value in (free, parse_quantity(mine[0]["wanted"])))
-        nodes = f"{mine[0]['node']}" if len(mine) == 1 else f"any of {count(len(mine), 'node')}"
-        sentences.append(f"{wanted} {resource} requested, at most {most} can be freed on {nodes}")
+    for resource in dict.fromkeys(row["resource"] for row in shortfalls):
+        rows = [row for row in shortfalls if row["resource"] == resource]
+        free = max(parse_quantity(row["free"]) for row in rows)
+        available, requested = (
+            _amount(resource, value) for value in (free, parse_quantity(rows[0]["wanted"]))
+        )
+        nodes = f"{rows[0]['node']}" if len(rows) == 1 else f"any of {count(len(rows), 'node')}"
+        sentences.append(f"{requested} {resource} requested, at most {available} can be freed on {nodes}")
     sentences += [f"{row['object']}: {row['text']}" for row in core if row["kind"] in _VICTIM_RULES]
     others = Counter(row["reason"] for row in proof["nodes"] if "free" not in row)
-    rest = [
-        f"{count(number, 'other node')}: {core[place]['text']}{_fewest(core[place])}"
-        for place, number in sorted(others.items())
+    other_reasons = [
+        f"{count(number, 'other node')}: {core[index]['text']}{_minimum_domains_text(core[index])}"
+        for index, number in sorted(others.items())
     ]
-    return f"{'; '.join((*sentences, *rest))}."
+    return f"{'; '.join((*sentences, *other_reasons))}."
 
 
 def _amount(resource: str, value: Any) -> str:
@@ -299,7 +308,7 @@ def _domains(document: Mapping[str, Any]) -> list[RenderableType]:
 
 
 def _nodes(document: Mapping[str, Any]) -> list[RenderableType]:
-    """List the amounts of a counting proof, the nodes with most first."""
+    """List the amounts of a counting proof, by descending free capacity."""
     rows = [row for row in document["proof"].get("nodes", ()) if "free" in row]
     rows.sort(key=lambda row: (-parse_quantity(row["free"]), row["node"]))
     cells = [
@@ -311,10 +320,10 @@ def _nodes(document: Mapping[str, Any]) -> list[RenderableType]:
 
 
 def _proof(document: Mapping[str, Any]) -> RenderableType:
-    asked = count(document["roundsAsked"], "round")
+    rounds = count(document["roundsAsked"], "round")
     phrase = {
         "counting": "Proven by counting",
         "countingByDomain": "Proven by counting per domain",
         "search": "Proven by the solver",
     }[document["proof"]["kind"]]
-    return Text(f"\n{phrase}; {asked} solved to show that the set is minimal.", "dim")
+    return Text(f"\n{phrase}; {rounds} solved to show that the set is minimal.", "dim")

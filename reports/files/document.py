@@ -36,7 +36,7 @@ def read_document(file: str, data: bytes) -> dict[str, Any]:
         If it is not one object.
     """
     try:
-        document = _parsed(data)
+        document = _parse(data)
     except orjson.JSONDecodeError as error:
         raise InputError(file, "", "", f"is not JSON: {error}") from None
     except (yaml.YAMLError, UnicodeDecodeError) as error:
@@ -49,7 +49,7 @@ def read_document(file: str, data: bytes) -> dict[str, Any]:
     return document
 
 
-def _parsed(data: bytes) -> Any:
+def _parse(data: bytes) -> Any:
     if data.lstrip()[:1] in (b"{", b"["):
         return orjson.loads(data)
     return yaml.load(data, Loader=yaml.CSafeLoader)
@@ -74,8 +74,8 @@ def comparison_in(name: str, document: Mapping[str, Any]) -> Comparison:
     try:
         return Comparison.model_validate(document)
     except ValidationError as error:
-        fault = error.errors()[0]
-        field = ".".join(map(str, fault["loc"]))
+        first_error = error.errors()[0]
+        field = ".".join(map(str, first_error["loc"]))
         raise InputError(
-            name, "", field, f"not valid output of `kubestow compare -o json`: {fault['msg']}"
+            name, "", field, f"not valid output of `kubestow compare -o json`: {first_error['msg']}"
         ) from None

@@ -9,7 +9,7 @@ import orjson
 from ...models.errors import KubestowError
 from ...models.output_file import output_file
 from ...models.progress import ProgressListener, ignore_progress
-from .snapshot_file import packed, snapshot_file
+from .snapshot_file import compressing_writer, snapshot_file
 from .yaml_text import yaml_text
 
 if TYPE_CHECKING:
@@ -20,7 +20,10 @@ _PROGRESS_EVERY = 1000
 
 
 def write_manifests(
-    objects: Iterable[Mapping[str, Any]], path: str, form: str, watch: ProgressListener = ignore_progress
+    objects: Iterable[Mapping[str, Any]],
+    path: str,
+    file_format: str,
+    watch: ProgressListener = ignore_progress,
 ) -> None:
     """Write objects to a file atomically; `-` is standard output.
 
@@ -28,7 +31,7 @@ def write_manifests(
     ----------
     path : str
         Compressed if it ends in .gz.
-    form : str
+    file_format : str
         `yaml` or `json`.
 
     Raises
@@ -39,17 +42,17 @@ def write_manifests(
         If standard output cannot.
     """
     tracked = _with_progress(objects, watch)
-    if form == "json":
+    if file_format == "json":
         with snapshot_file(path) as items:
             for item in tracked:
                 items.add(item)
         return
-    with output_file(path) as file, packed(path, file) as write:
+    with output_file(path) as file, compressing_writer(path, file) as write:
         for item in tracked:
             write(_document(item))
 
 
-def form_of(path: str) -> str:
+def format_of(path: str) -> str:
     """Return the format implied by a file name; YAML by default."""
     return "json" if path.removesuffix(".gz").endswith(".json") else "yaml"
 
@@ -64,13 +67,13 @@ def prepare_folder(folder: Path, names: Sequence[str], force: bool) -> None:
     """
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        there = {entry.name for entry in folder.iterdir()}
+        existing = {entry.name for entry in folder.iterdir()}
     except OSError as error:
         raise KubestowError(f"{folder}: cannot be used as a folder: {error.strerror}") from None
-    if others := sorted(there - set(names)):
-        raise KubestowError(f"{folder}: contains the unrelated file {others[0]}; choose another folder")
-    if there and not force:
-        raise KubestowError(f"{folder}: already contains {min(there)}; --force overwrites it")
+    if unrelated := sorted(existing - set(names)):
+        raise KubestowError(f"{folder}: contains the unrelated file {unrelated[0]}; choose another folder")
+    if existing and not force:
+        raise KubestowError(f"{folder}: already contains {min(existing)}; --force overwrites it")
 
 
 def _with_progress(

@@ -17,10 +17,10 @@ if TYPE_CHECKING:
 
 _HEAD: Final = b'{"apiVersion":"v1","kind":"List","items":[\n'
 _TAIL: Final = b"\n]}\n"
-_GZIP: Final = 31
-_LEVEL: Final = 6
-_IN_MEMORY: Final = 16 << 20
-_PIECE: Final = 1 << 20
+_GZIP_WBITS: Final = 31
+_COMPRESSION_LEVEL: Final = 6
+_MAX_MEMORY_BYTES: Final = 16 << 20
+_CHUNK_BYTES: Final = 1 << 20
 
 
 class SnapshotFile:
@@ -65,30 +65,30 @@ def snapshot_file(path: str) -> Iterator[SnapshotFile]:
     OSError
         If standard output cannot.
     """
-    made = _collected if path == STANDARD_OUTPUT else partial(packed, path)
-    with output_file(path) as file, made(file) as write:
+    open_writer = _buffered_writer if path == STANDARD_OUTPUT else partial(compressing_writer, path)
+    with output_file(path) as file, open_writer(file) as write:
         items = SnapshotFile(write)
         yield items
         items.close()
 
 
 @contextmanager
-def _collected(file: OutputFile) -> Iterator[Callable[[bytes], object]]:
+def _buffered_writer(file: OutputFile) -> Iterator[Callable[[bytes], object]]:
     """Buffer all output until the end, in a temporary file if it is large."""
-    with SpooledTemporaryFile(_IN_MEMORY) as parts:
-        yield parts.write
-        parts.seek(0)
-        for piece in iter(partial(parts.read, _PIECE), b""):
-            file.write_bytes(piece)
+    with SpooledTemporaryFile(_MAX_MEMORY_BYTES) as buffer:
+        yield buffer.write
+        buffer.seek(0)
+        for chunk in iter(partial(buffer.read, _CHUNK_BYTES), b""):
+            file.write_bytes(chunk)
 
 
 @contextmanager
-def packed(path: str, file: OutputFile) -> Iterator[Callable[[bytes], object]]:
+def compressing_writer(path: str, file: OutputFile) -> Iterator[Callable[[bytes], object]]:
     """Yield a write function that compresses if the name ends in .gz."""
     if not path.endswith(".gz"):
         yield file.write_bytes
         return
     # Not `gzip.open`: that would write the time, and two snapshots of one state would differ.
-    packer = zlib.compressobj(_LEVEL, zlib.DEFLATED, _GZIP)
-    yield lambda content: file.write_bytes(packer.compress(content))
-    file.write_bytes(packer.flush())
+    compressor = zlib.compressobj(_COMPRESSION_LEVEL, zlib.DEFLATED, _GZIP_WBITS)
+    yield lambda content: file.write_bytes(compressor.compress(content))
+    file.write_bytes(compressor.flush())

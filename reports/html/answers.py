@@ -10,7 +10,7 @@ from ..rounds.comparison import comparison_conclusion
 from ..rounds.conditions import condition_text
 from ..rounds.plan import inadmissible_text, summary, verdict, violation_price
 from ..rounds.upgrade import upgrade_conclusion
-from ..terminal.text import listed, reason
+from ..terminal.text import listed, without_node_counts
 from ..terminal.workloads import by_workload
 from .tables import Table
 
@@ -88,14 +88,14 @@ def tier_rows(rounds: Rounds) -> list[dict[str, Any]]:
                 "gap": None if best.bound is None else abs(best.bound - best.value),
                 "proven": best.proven,
                 "first": best.name == first,
-                "zero": all(_trivial(tier) for tier in tiers),
+                "zero": all(_is_trivial(tier) for tier in tiers),
             }
         )
     return rows
 
 
 def _changed_tiers(upgrade: Upgrade) -> list[dict[str, Any]]:
-    """Return the tiers of two releases, as `tier_rows`; nothing is proven of greedy's plans."""
+    """Return the tiers of two releases like `tier_rows`. Greedy plans have no bounds."""
     return [
         {
             "name": tier.name,
@@ -111,7 +111,7 @@ def _changed_tiers(upgrade: Upgrade) -> list[dict[str, Any]]:
     ]
 
 
-def _trivial(tier: Tier) -> bool:
+def _is_trivial(tier: Tier) -> bool:
     return tier.value == 0 and tier.sense == "min" and tier.bound in (0, None)
 
 
@@ -125,28 +125,30 @@ def evictions(plans: Mapping[str, Plan]) -> list[dict[str, Any]]:
     return list(rows.values())
 
 
-def left_out(plans: Mapping[str, Plan], whys: Mapping[str, str] | None = None) -> list[dict[str, Any]]:
+def unscheduled_groups(
+    plans: Mapping[str, Plan], whys: Mapping[str, str] | None = None
+) -> list[dict[str, Any]]:
     """Return each plan's unscheduled pods grouped by reason, largest group first.
 
     `message` is kube-scheduler's for the group's first pod, and `reason` is the same without node counts.
     `why` holds their entries in `whys`.
     """
-    proven = whys or {}
+    headlines = whys or {}
     rows = []
     for name, plan in plans.items():
         by_reason: dict[tuple[tuple[str, ...], str], list[tuple[str, str]]] = defaultdict(list)
         for item in plan.unschedulable:
-            by_reason[item.blocked_by, reason(item.message)].append((item.pod, item.message))
+            by_reason[item.blocked_by, without_node_counts(item.message)].append((item.pod, item.message))
         rows += [
             {
                 "plan": name,
                 "blockedBy": list(blocked_by),
                 "reason": text,
-                "message": found[0][1],
-                "pods": [pod for pod, _ in found],
-                "why": {pod: proven[pod] for pod, _ in found if pod in proven},
+                "message": entries[0][1],
+                "pods": [pod for pod, _ in entries],
+                "why": {pod: headlines[pod] for pod, _ in entries if pod in headlines},
             }
-            for (blocked_by, text), found in sorted(by_reason.items(), key=lambda item: -len(item[1]))
+            for (blocked_by, text), entries in sorted(by_reason.items(), key=lambda item: -len(item[1]))
         ]
     return rows
 

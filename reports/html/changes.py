@@ -44,7 +44,7 @@ class _Change:
 
     transfers: list[Transfer]
     added: Mapping[str, tuple[str, str]] = field(default_factory=dict)
-    gone: Collection[str] = ()
+    removed: Collection[str] = ()
     status: str = "removed"
     suffix: str = ""
 
@@ -60,15 +60,15 @@ def content(answer: Planned, snapshot: Snapshot | None) -> tuple[list[str], list
         body = [_batches(answer.optimal) if isinstance(b, Table) and b.title == "Moves" else b for b in body]
     pods = snapshot.pods if snapshot else ()
     ignored = {pod.key for pod in pods if _is_ignored(pod)}
-    homes = {pod.key: pod.spec.node_name for pod in pods}
+    initial_nodes = {pod.key: pod.spec.node_name for pod in pods}
     if isinstance(answer, WhatIf):  # scenarios are compared with the outcome of the unchanged round
-        homes |= answer.before.optimal.placed()
+        initial_nodes |= answer.before.optimal.placed()
         for eviction in answer.before.optimal.evictions:
-            homes.pop(eviction.pod, None)
-    before = Counter(node for pod, node in homes.items() if node and pod not in ignored)
+            initial_nodes.pop(eviction.pod, None)
+    before = Counter(node for pod, node in initial_nodes.items() if node and pod not in ignored)
     tables = [t for change in _changes(answer) for t in _nodes(change, snapshot, before, ignored) if t.rows]
-    lead = 1 if isinstance(answer, WhatIf) else 0  # its verdict is its first table
-    return headline, [*body[:lead], *tables, *body[lead:]]
+    leading_blocks = 1 if isinstance(answer, WhatIf) else 0  # its verdict is its first table
+    return headline, [*body[:leading_blocks], *tables, *body[leading_blocks:]]
 
 
 def _report(answer: Planned) -> RenderableType:
@@ -96,10 +96,10 @@ def _changes(answer: Planned) -> Iterator[_Change]:
     match answer:
         case Drain():
             moves = [move for stage in answer.stages for batch in stage.batches for move in batch.moves]
-            gone = answer.nodes if answer.verdict == "possible" and answer.rolling is None else ()
-            yield _Change([(m.pod, m.source, m.target) for m in moves], gone=gone, status="drained")
+            drained = answer.nodes if answer.verdict == "possible" and answer.rolling is None else ()
+            yield _Change([(m.pod, m.source, m.target) for m in moves], removed=drained, status="drained")
         case Rebalance():
-            yield _Change(_transfers(answer.optimal), gone=answer.optimal.freed, status="emptied")
+            yield _Change(_transfers(answer.optimal), removed=answer.optimal.freed, status="emptied")
         case Consolidation():
             plan = answer.optimal
             yield _Change(_transfers(plan), _added(plan.bought), [item.node for item in plan.returned])
@@ -125,8 +125,8 @@ def _transfers(plan: Rebalancing | ConsolidationPlan) -> list[Transfer]:
     ]
 
 
-def _added(bought: Iterable[BoughtNodes]) -> dict[str, tuple[str, str]]:
-    return {node: (item.group, item.zone or UNKNOWN) for item in bought for node in item.nodes}
+def _added(new_nodes: Iterable[BoughtNodes]) -> dict[str, tuple[str, str]]:
+    return {node: (item.group, item.zone or UNKNOWN) for item in new_nodes for node in item.nodes}
 
 
 def _nodes(
@@ -135,13 +135,13 @@ def _nodes(
     transfers = [transfer for transfer in change.transfers if transfer[0] not in ignored]
     leaving = Counter(old for _, old, _ in transfers if old)
     arriving = Counter(new for _, _, new in transfers if new)
-    status = dict.fromkeys(change.added, "added") | dict.fromkeys(change.gone, change.status)
+    status = dict.fromkeys(change.added, "added") | dict.fromkeys(change.removed, change.status)
     changed = sorted({*status, *leaving, *arriving})
     columns = ["node", "change", "pods leaving", "pods arriving"]
     rows = [[node, status.get(node, ""), str(leaving[node]), str(arriving[node])] for node in changed]
     if snapshot is not None:
-        places = {node.name: pool_and_zone(node) for node in snapshot.nodes} | dict(change.added)
-        if missing := [node for node in changed if node not in places]:
+        pool_of = {node.name: pool_and_zone(node) for node in snapshot.nodes} | dict(change.added)
+        if missing := [node for node in changed if node not in pool_of]:
             raise KubestowError(
                 f"{snapshot.name}: has no node {missing[0]}; pass the answer's input as --instance"
             )
@@ -149,9 +149,9 @@ def _nodes(
         columns += ["pods before", "pods after"]
         rows = [[*row, str(before[row[0]]), str(after[row[0]])] for row in rows]
         pools = defaultdict(list)
-        for node, place in places.items():
-            pools[place].append(
-                (node not in change.added, node not in change.gone, before[node], after[node])
+        for node, pool in pool_of.items():
+            pools[pool].append(
+                (node not in change.added, node not in change.removed, before[node], after[node])
             )
         yield Table(
             TITLE + change.suffix,

@@ -12,7 +12,7 @@ from ...framework.rules.groups import group_of
 from ...framework.state.state import State
 from ...models.kubernetes.node import ZONE
 from ...models.kubernetes.requests import pod_requests, running_pod_requests
-from ..placement.domains import chosen_key
+from ..placement.domains import default_topology_key
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Mapping
@@ -24,11 +24,11 @@ if TYPE_CHECKING:
 BEFORE: Final = "before"
 """The name of the initial state; the others are named after their schedulers."""
 
-NOWHERE: Final = -1
+NO_INDEX: Final = -1
 
 
-class Shared:
-    """Values that are written once and referred to by number."""
+class LookupTable:
+    """Distinct values, each stored once and referenced by index."""
 
     def __init__(self) -> None:
         self._numbers: dict[Hashable, int] = {}
@@ -71,12 +71,12 @@ def cluster_data(cluster: Cluster, states: Mapping[str, State], key: str | None 
         `keys` (zone and rack), `resources`, `nodes` (with `requested` by state, in the order of `resources`),
         `pods` (columns; nodes are indices, -1 for none), and the lookup tables `groups` and `requests`.
     """
-    chosen = key or chosen_key(cluster)
-    rack = None if chosen == ZONE else chosen
-    shown = resources_shown(cluster)
+    topology_key = key or default_topology_key(cluster)
+    rack = None if topology_key == ZONE else topology_key
+    resources = resources_shown(cluster)
     return {
         "keys": {"zone": ZONE, "rack": rack},
-        "resources": [cluster.resources[r] for r in shown],
+        "resources": [cluster.resources[r] for r in resources],
         "nodes": [
             {
                 "name": node.name,
@@ -84,9 +84,9 @@ def cluster_data(cluster: Cluster, states: Mapping[str, State], key: str | None 
                 "rack": node.metadata.labels.get(rack) if rack else None,
                 "cordoned": node.spec.unschedulable,
                 "taints": [f"{t.key}={t.value or ''}:{t.effect}" for t in node.spec.taints],
-                "allocatable": [int(cluster.allocatable[r][n]) for r in shown],
+                "allocatable": [int(cluster.allocatable[r][n]) for r in resources],
                 "requested": {
-                    name: [int(state.requested[r][n]) for r in shown] for name, state in states.items()
+                    name: [int(state.requested[r][n]) for r in resources] for name, state in states.items()
                 },
             }
             for n, node in enumerate(cluster.nodes)
@@ -96,18 +96,22 @@ def cluster_data(cluster: Cluster, states: Mapping[str, State], key: str | None 
 
 
 def _pods(cluster: Cluster, states: Mapping[str, State]) -> dict[str, Any]:
-    groups, requests = Shared(), Shared()
+    groups, requests = LookupTable(), LookupTable()
     columns: dict[str, list[Any]] = {"pod": [], "priority": [], "group": [], "requests": []}
     for info in cluster.pods:
         group = group_of(cluster, info.index)
-        asked = (running_pod_requests if info.initial_node >= 0 else pod_requests)(info.pod)
-        text = ", ".join(f"{readable(resource, number)} {resource}" for resource, number in asked.items())
+        amounts = (running_pod_requests if info.initial_node >= 0 else pod_requests)(info.pod)
+        text = ", ".join(f"{readable(resource, number)} {resource}" for resource, number in amounts.items())
         columns["pod"].append(info.key)
         columns["priority"].append(info.priority)
-        columns["group"].append(NOWHERE if group is None else groups.number(group.key))
+        columns["group"].append(NO_INDEX if group is None else groups.number(group.key))
         columns["requests"].append(requests.number(text))
-    where = {name: state.node_of.tolist() for name, state in states.items()}
-    return {"pods": {**columns, "where": where}, "groups": groups.values, "requests": requests.values}
+    nodes_by_state = {name: state.node_of.tolist() for name, state in states.items()}
+    return {
+        "pods": {**columns, "where": nodes_by_state},
+        "groups": groups.values,
+        "requests": requests.values,
+    }
 
 
 def totals(cluster: Cluster, states: Mapping[str, State]) -> list[dict[str, Any]]:
@@ -115,15 +119,15 @@ def totals(cluster: Cluster, states: Mapping[str, State]) -> list[dict[str, Any]
     rows = []
     for r in resources_shown(cluster):
         name = cluster.resources[r]
-        there = int(cluster.allocatable[r].sum())
+        allocatable = int(cluster.allocatable[r].sum())
         rows.append(
             {
                 "resource": name,
-                "allocatable": _total(name, there),
+                "allocatable": _total(name, allocatable),
                 "requested": {
-                    of: {"text": _total(name, taken), "share": taken / there}
-                    for of, state in states.items()
-                    for taken in (int(state.requested[r].sum()),)
+                    state_name: {"text": _total(name, requested), "share": requested / allocatable}
+                    for state_name, state in states.items()
+                    for requested in (int(state.requested[r].sum()),)
                 },
             }
         )
@@ -139,40 +143,40 @@ def _total(resource: str, number: int) -> str:
 
 def cluster_of_plans(plans: Mapping[str, Plan]) -> dict[str, Any]:
     """Return the plans' pods and nodes like `cluster_data`, without resource amounts."""
-    nodes, pods = Shared(), Shared()
+    nodes, pods = LookupTable(), LookupTable()
     for plan in plans.values():
         for pod, node in (*plan.placed().items(), *((e.pod, e.node) for e in plan.evictions)):
             pods.number(pod)
             nodes.number(node)
-        for left in plan.unschedulable:
-            pods.number(left.pod)
-    waiting = {pod for plan in plans.values() for pod in _waiting(plan)}
-    homes = {e.pod: e.node for plan in plans.values() for e in plan.evictions if e.pod not in waiting}
-    where = {BEFORE: _where(pods.values, homes, nodes)}
+        for unscheduled in plan.unschedulable:
+            pods.number(unscheduled.pod)
+    pending = {pod for plan in plans.values() for pod in _pending_pods(plan)}
+    initial_nodes = {e.pod: e.node for plan in plans.values() for e in plan.evictions if e.pod not in pending}
+    nodes_by_state = {BEFORE: _node_indices(pods.values, initial_nodes, nodes)}
     for name, plan in plans.items():
-        gone = {e.pod for e in plan.evictions}
-        there = {pod: node for pod, node in homes.items() if pod not in gone}
-        where[name] = _where(pods.values, {**there, **plan.placed()}, nodes)
-    number = len(pods.values)
+        evicted = {e.pod for e in plan.evictions}
+        remaining = {pod: node for pod, node in initial_nodes.items() if pod not in evicted}
+        nodes_by_state[name] = _node_indices(pods.values, {**remaining, **plan.placed()}, nodes)
+    pod_count = len(pods.values)
     return {
         "keys": {"zone": ZONE, "rack": None},
         "resources": [],
         "nodes": [{"name": name, "allocatable": [], "requested": {}} for name in nodes.values],
         "pods": {
             "pod": pods.values,
-            "priority": [None] * number,
-            "group": [NOWHERE] * number,
-            "requests": [NOWHERE] * number,
-            "where": where,
+            "priority": [None] * pod_count,
+            "group": [NO_INDEX] * pod_count,
+            "requests": [NO_INDEX] * pod_count,
+            "where": nodes_by_state,
         },
         "groups": [],
         "requests": [],
     }
 
 
-def _waiting(plan: Plan) -> Iterable[str]:
-    return (*plan.placed(), *(left.pod for left in plan.unschedulable))
+def _pending_pods(plan: Plan) -> Iterable[str]:
+    return (*plan.placed(), *(unscheduled.pod for unscheduled in plan.unschedulable))
 
 
-def _where(pods: Iterable[str], places: Mapping[str, str], nodes: Shared) -> list[int]:
-    return [nodes.number(places[pod]) if pod in places else NOWHERE for pod in pods]
+def _node_indices(pods: Iterable[str], placements: Mapping[str, str], nodes: LookupTable) -> list[int]:
+    return [nodes.number(placements[pod]) if pod in placements else NO_INDEX for pod in pods]

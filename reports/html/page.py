@@ -27,10 +27,10 @@ from .answers import (
     conclusion,
     evictions,
     headlines,
-    left_out,
     other_decisions,
     search_progress,
     tier_rows,
+    unscheduled_groups,
 )
 from .changes import content
 from .cluster import BEFORE, cluster_data, cluster_of_plans, states_of, totals
@@ -59,7 +59,7 @@ _SCRIPTS: Final = {
 }
 """The scripts that follow `report.js`, by kind of page."""
 
-_CHARTED: Final = {"round": "progress.js", "simulation": "simulation.js"}
+_CHART_SCRIPTS: Final = {"round": "progress.js", "simulation": "simulation.js"}
 """Further scripts for pages with charts."""
 
 
@@ -86,11 +86,11 @@ def round_page(
         "kind": "round",
         "plans": list(plans),
         "evictions": evictions(plans),
-        "leftOut": left_out(plans, whys),
+        "leftOut": unscheduled_groups(plans, whys),
         "progress": search_progress(plans),
         **other_decisions(plans),
     }
-    facts: dict[str, Any] = {
+    variables: dict[str, Any] = {
         "title": rounds.instance,
         "headlines": headlines(rounds),
         "conclusion": conclusion(rounds),
@@ -103,10 +103,10 @@ def round_page(
     else:
         cluster = next(iter(solved.values())).cluster
         states = states_of(solved)
-        seen = groups_and_devices(solved, key)
-        data |= cluster_data(cluster, states, seen["key"])
-        data |= {"podGroups": seen["groups"], "devices": seen["devices"]}
-        facts |= {
+        topology_data = groups_and_devices(solved, key)
+        data |= cluster_data(cluster, states, topology_data["key"])
+        data |= {"podGroups": topology_data["groups"], "devices": topology_data["devices"]}
+        variables |= {
             "pools": pool_summary(cluster, states),
             "totals": totals(cluster, states),
             # Two releases may evaluate constraints differently.
@@ -115,28 +115,28 @@ def round_page(
         }
     charts = bool(data["progress"])
     return _page(
-        "round.html.j2", data, facts, charts=charts, states=[BEFORE, *plans], whole=solved is not None
+        "round.html.j2", data, variables, charts=charts, states=[BEFORE, *plans], whole=solved is not None
     )
 
 
 def changes_page(answer: Planned, snapshot: Snapshot | None = None) -> str:
     """Return the page of a drain, rebalancing, purchase, consolidation or what-if answer."""
     (title, *lines), body = content(answer, snapshot)
-    facts = {
+    variables = {
         "title": title,
         "conclusion": lines[0].removeprefix("kubestow:").strip() if lines else "",
         "lines": [line.replace("name order:", "Baseline (drain in name order):") for line in lines[1:]],
         "notes": answer.notes or (),
         "body": groupby(body, lambda block: isinstance(block, str)),
     }
-    return _page("changes.html.j2", {"kind": "changes"}, facts, whole=snapshot is not None)
+    return _page("changes.html.j2", {"kind": "changes"}, variables, whole=snapshot is not None)
 
 
 def study_page(study: Study) -> str:
     """Return the page of a study."""
-    facts = {"title": "Study", "conclusion": study_conclusion(study)}
+    variables = {"title": "Study", "conclusion": study_conclusion(study)}
     rows = [item.model_dump(by_alias=True) for item in study.instances]
-    return _page("study.html.j2", {"kind": "study", "instances": rows}, facts)
+    return _page("study.html.j2", {"kind": "study", "instances": rows}, variables)
 
 
 def statistics_page(report: StudyReport, figures: Mapping[str, bytes]) -> str:
@@ -149,22 +149,22 @@ def statistics_page(report: StudyReport, figures: Mapping[str, bytes]) -> str:
         SVG by title.
     """
     images = {title: base64.b64encode(image).decode() for title, image in figures.items()}
-    facts = {
+    variables = {
         "title": report.study,
         "conclusion": statistics_conclusion(report),
         "tables": tables(report),
         "images": images,
     }
-    return _page("statistics.html.j2", {"kind": "statistics"}, facts)
+    return _page("statistics.html.j2", {"kind": "statistics"}, variables)
 
 
 def simulation_page(simulated: Simulated, timelines: Mapping[str, Timeline] | None = None) -> str:
     """Return the page of a simulation, with charts if its log is given."""
     runs = {name: run.model_dump(by_alias=True) for name, run in simulated.runs.items()}
     lines = timelines or {}
-    drawn = {name: line.document() for name, line in lines.items()}
+    series = {name: line.document() for name, line in lines.items()}
     notes = list(dict.fromkeys(note for run in simulated.runs.values() for note in run.notes))
-    facts = {
+    variables = {
         "title": simulated.scenario,
         "conclusion": simulated.title or "",
         "rows": outcome_rows(runs),
@@ -174,24 +174,24 @@ def simulation_page(simulated: Simulated, timelines: Mapping[str, Timeline] | No
         "seed": simulated.seed,
         "notes": notes,
     }
-    charts = bool(drawn)
-    return _page("simulation.html.j2", {"kind": "simulation", "timelines": drawn}, facts, charts=charts)
+    charts = bool(series)
+    return _page("simulation.html.j2", {"kind": "simulation", "timelines": series}, variables, charts=charts)
 
 
 def _page(
     template: str,
     data: Mapping[str, Any],
-    facts: Mapping[str, Any],
+    variables: Mapping[str, Any],
     *,
     charts: bool = False,
-    **more: Any,
+    **extra_variables: Any,
 ) -> str:
     kind = data["kind"]
     names = ("report.css", "report.js", *_SCRIPTS[kind])
     if charts:
-        names = (*names, "charts.js", _CHARTED[kind])
-    styles = [_text(name) for name in names if name.endswith(".css")]
-    scripts = [_text(name) for name in names if name.endswith(".js")]
+        names = (*names, "charts.js", _CHART_SCRIPTS[kind])
+    styles = [_read_asset(name) for name in names if name.endswith(".css")]
+    scripts = [_read_asset(name) for name in names if name.endswith(".js")]
     return (
         _environment()
         .get_template(template)
@@ -201,8 +201,8 @@ def _page(
             scripts=[Markup(script) for script in scripts],
             hashes=[_hash(script) for script in scripts],
             version=__version__,
-            **facts,
-            **more,
+            **variables,
+            **extra_variables,
         )
     )
 
@@ -210,7 +210,7 @@ def _page(
 @cache
 def _environment() -> jinja2.Environment:
     environment = jinja2.Environment(
-        loader=jinja2.FunctionLoader(_text),
+        loader=jinja2.FunctionLoader(_read_asset),
         autoescape=True,
         undefined=jinja2.StrictUndefined,
         trim_blocks=True,
@@ -221,7 +221,7 @@ def _environment() -> jinja2.Environment:
     return environment
 
 
-def _text(name: str) -> str:
+def _read_asset(name: str) -> str:
     return _FOLDER.joinpath(name).read_text(encoding="utf-8")
 
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 TITLE: Final = "Summary by pool and zone"
 UNKNOWN: Final = "-"
-SMALL: Final = 60
+MAX_NODES_WITHOUT_SUMMARY: Final = 60
 """Above this many nodes, a page opens with the summary and map.js collapses the map."""
 
 _POOL_LABELS: Final = (
@@ -38,7 +38,7 @@ def pool_and_zone(node: Node) -> tuple[str, str]:
 
 def pool_summary(cluster: Cluster, states: Mapping[str, State]) -> Table | None:
     """Return pod counts and utilisation in each state, or None for a small cluster."""
-    if len(cluster.nodes) <= SMALL:
+    if len(cluster.nodes) <= MAX_NODES_WITHOUT_SUMMARY:
         return None
     pools: dict[tuple[str, str], list[int]] = defaultdict(list)
     for n, node in enumerate(cluster.nodes):
@@ -51,5 +51,10 @@ def pool_summary(cluster: Cluster, states: Mapping[str, State]) -> Table | None:
             total = cluster.allocatable[r][nodes].sum()
             row += [f"{s.requested[r][nodes].sum() / total:.0%}" if total else "" for s in states.values()]
         rows.append(row)
-    columns = ["pool", "zone", "nodes", *(f"{what}, {s}" for what in ("pods", *resources) for s in states)]
+    columns = [
+        "pool",
+        "zone",
+        "nodes",
+        *(f"{measure}, {s}" for measure in ("pods", *resources) for s in states),
+    ]
     return Table(TITLE, columns, rows, range(2, len(columns)))

@@ -22,13 +22,13 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 
-class _Part(BaseModel):
+class _DocumentPart(BaseModel):
     """Part of a document; unknown fields are kept."""
 
     model_config = ConfigDict(alias_generator=to_camel, extra="allow")
 
 
-class WrittenDevice(_Part):
+class DeviceEntry(_DocumentPart):
     """A device in a plan's allocations."""
 
     request: str
@@ -37,21 +37,21 @@ class WrittenDevice(_Part):
     device: str
 
 
-class WrittenAllocation(_Part):
+class AllocationEntry(_DocumentPart):
     """The allocation of one claim."""
 
     claim: str
     node: str | None = None
-    devices: tuple[WrittenDevice, ...]
+    devices: tuple[DeviceEntry, ...]
 
 
-class WrittenAllocations(_Part):
+class AllocationList(_DocumentPart):
     """A plan's device allocations."""
 
-    allocations: tuple[WrittenAllocation, ...]
+    allocations: tuple[AllocationEntry, ...]
 
 
-class RunPods(_Part):
+class RunPods(_DocumentPart):
     """Pod counts of a run, by outcome."""
 
     created: int
@@ -60,7 +60,7 @@ class RunPods(_Part):
     deleted: int
 
 
-class Waits(_Part):
+class WaitTimes(_DocumentPart):
     """Seconds from creation to binding; None if no pod was bound."""
 
     p50: float | None
@@ -68,26 +68,26 @@ class Waits(_Part):
     max: float | None
 
 
-class Attempts(_Part):
+class Attempts(_DocumentPart):
     """Counts of all and of failed scheduling attempts."""
 
     total: int
     wasted: int
 
 
-class HintCounts(_Part):
+class HintCounts(_DocumentPart):
     """Counts of queueing hint calls and of Queue results."""
 
     asked: int
     queue: int
 
 
-class SimulatedRun(_Part):
+class SimulatedRun(_DocumentPart):
     """The summary of one scheduler's run (`simulation.summary`)."""
 
     seconds: float
     pods: RunPods
-    time_to_schedule: Waits
+    time_to_schedule: WaitTimes
     attempts: Attempts
     evictions: int
     violations: int
@@ -97,7 +97,7 @@ class SimulatedRun(_Part):
     notes: tuple[str, ...] = ()
 
 
-class Simulated(_Part):
+class Simulated(_DocumentPart):
     """The document of `kubestow simulate`."""
 
     scenario: str
@@ -143,12 +143,12 @@ Planned = Drain | Rebalance | Provision | Consolidation | WhatIf
 INSTALL: Final = "pip install 'kubestow[report]'"
 """The command that installs the dependencies of pages and figures."""
 
-WANTED: Final = (
+EXPECTED_DOCUMENT: Final = (
     "a document that solve, compare, drain, rebalance, provision, what-if, study or simulate "
     "prints with -o json, or the folder of study --into"
 )
 
-OF_A_POD: Final = "is output of explain --why; pass it with a plan: `kubestow report PLAN --why FILE`"
+WHY_OUTPUT_ERROR: Final = "is output of explain --why; pass it with a plan: `kubestow report PLAN --why FILE`"
 
 _KINDS: Final[dict[str, tuple[str, type[BaseModel]]]] = {
     "inNameOrder": ("drain", Drain),
@@ -165,14 +165,14 @@ _KINDS: Final[dict[str, tuple[str, type[BaseModel]]]] = {
 """The command and model of a document, by the first of these fields that it has."""
 
 
-def read_document(name: str, found: Any) -> Document | Planned:
+def read_document(name: str, raw: Any) -> Document | Planned:
     """Recognise a document of `-o json` or `-o yaml`.
 
     Parameters
     ----------
     name : str
         The source, for error messages.
-    found : object
+    raw : object
         The parsed document.
 
     Raises
@@ -180,44 +180,46 @@ def read_document(name: str, found: Any) -> Document | Planned:
     InputError
         If it is not a supported result.
     """
-    check_version(name, found)
-    if isinstance(found, dict) and "answer" in found:
-        raise InputError(name, "", "", OF_A_POD)
-    kinds = [field for field in _KINDS if isinstance(found, dict) and field in found]
-    if not kinds or "podsPerCopy" in found:  # a result of `fit` also has `optimal`
-        raise InputError(name, "", "", f"is not {WANTED}")
-    return _validated(name, *_KINDS[kinds[0]], found)
+    check_version(name, raw)
+    if isinstance(raw, dict) and "answer" in raw:
+        raise InputError(name, "", "", WHY_OUTPUT_ERROR)
+    kinds = [field for field in _KINDS if isinstance(raw, dict) and field in raw]
+    if not kinds or "podsPerCopy" in raw:  # a result of `fit` also has `optimal`
+        raise InputError(name, "", "", f"is not {EXPECTED_DOCUMENT}")
+    return _validate(name, *_KINDS[kinds[0]], raw)
 
 
-def _plans(read: BaseModel) -> tuple[Plan, ...]:
-    if isinstance(read, Comparison):
-        return read.optimal, read.greedy
-    if isinstance(read, Upgrade):
-        return read.before, read.after
-    return (read,) if isinstance(read, Plan) else ()
+def _plans(document: BaseModel) -> tuple[Plan, ...]:
+    if isinstance(document, Comparison):
+        return document.optimal, document.greedy
+    if isinstance(document, Upgrade):
+        return document.before, document.after
+    return (document,) if isinstance(document, Plan) else ()
 
 
-def _validated(name: str, command: str, kind: type[BaseModel], found: Any) -> Document | Planned:
+def _validate(name: str, command: str, kind: type[BaseModel], raw: Any) -> Document | Planned:
     try:
-        read = kind.model_validate(found)
-        for plan in _plans(read):
-            WrittenAllocations.model_validate({"allocations": plan.allocations})
+        document = kind.model_validate(raw)
+        for plan in _plans(document):
+            AllocationList.model_validate({"allocations": plan.allocations})
     except ValidationError as error:
-        fault = error.errors()[0]
-        field = ".".join(map(str, fault["loc"]))
-        why = f"not valid output of `kubestow {command} -o json`: {fault['msg']}"
-        raise InputError(name, "", field, why) from None
-    if isinstance(read, Comparison):
-        if read.hindsight is not None:
+        first_error = error.errors()[0]
+        field = ".".join(map(str, first_error["loc"]))
+        message = f"not valid output of `kubestow {command} -o json`: {first_error['msg']}"
+        raise InputError(name, "", field, message) from None
+    if isinstance(document, Comparison):
+        if document.hindsight is not None:
             raise InputError(name, "", "hindsight", "cannot be rendered; compare without --reschedule")
-        if [tier.name for tier in read.optimal.tiers] != [tier.name for tier in read.greedy.tiers]:
+        if [tier.name for tier in document.optimal.tiers] != [tier.name for tier in document.greedy.tiers]:
             raise InputError(name, "", "greedy.tiers", "do not match the tiers of optimal")
-        return Rounds({"optimal": read.optimal, "greedy": read.greedy}, read)
-    if isinstance(read, Upgrade):
-        if read.kube_version == read.against:
+        return Rounds({"optimal": document.optimal, "greedy": document.greedy}, document)
+    if isinstance(document, Upgrade):
+        if document.kube_version == document.against:
             raise InputError(name, "", "against", "must differ from the release before the upgrade")
-        return Rounds({read.kube_version: read.before, read.against: read.after}, upgrade=read)
-    if isinstance(read, Plan):
-        return Rounds({read.scheduler: read})
-    assert isinstance(read, Study | Simulated | Planned)
-    return read
+        return Rounds(
+            {document.kube_version: document.before, document.against: document.after}, upgrade=document
+        )
+    if isinstance(document, Plan):
+        return Rounds({document.scheduler: document})
+    assert isinstance(document, Study | Simulated | Planned)
+    return document

@@ -9,7 +9,7 @@ from ...framework.index.shortfalls import selected
 from ...framework.planning.measures.skew import domain_counts
 from ...framework.rules.budgets import budgets
 from ...framework.rules.spread import SpreadConstraint, constraints_of, group_key
-from ..placement.domains import natural, topology
+from ..placement.domains import natural_sort_key, topology
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Mapping
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ...models.topology import SeatedDevice, Topology
     from ...solver.plans.outcome import SolvedRound
 
-_MOST_DOMAINS: Final = 12
+_MAX_DOMAINS: Final = 12
 """The most domains listed individually; more are grouped by count."""
 
 
@@ -30,26 +30,26 @@ def spread_rows(cluster: Cluster, states: Mapping[str, State]) -> list[dict[str,
     Equivalent constraints share a row. `skew` is the largest count minus the global minimum, which is 0 below
     `minDomains`; it is None if no node is eligible.
     """
-    carriers: dict[Hashable, list[int]] = {}
+    pods: dict[Hashable, list[int]] = {}
     parsed: dict[Hashable, SpreadConstraint] = {}
     for i in cluster.pending:
         for constraint in constraints_of(cluster, i):
             key = (group_key(cluster, i, constraint), constraint.is_hard)
             parsed.setdefault(key, constraint)
-            carriers.setdefault(key, []).append(i)
-    return [_spread_row(cluster, states, carriers[key], constraint) for key, constraint in parsed.items()]
+            pods.setdefault(key, []).append(i)
+    return [_spread_row(cluster, states, pods[key], constraint) for key, constraint in parsed.items()]
 
 
 def _spread_row(
-    cluster: Cluster, states: Mapping[str, State], carriers: list[int], constraint: SpreadConstraint
+    cluster: Cluster, states: Mapping[str, State], pods: list[int], constraint: SpreadConstraint
 ) -> dict[str, Any]:
     values = cluster.domains(constraint.topology_key).values
-    found = {}
+    by_state = {}
     for name, state in states.items():
-        now = domain_counts(cluster, state, carriers[0], constraint)
-        found[name] = {
-            "counts": _domains({values[d]: number for d, number in now.counts.items()}),
-            "skew": max(now.counts.values()) - now.minimum if now.counts else None,
+        current = domain_counts(cluster, state, pods[0], constraint)
+        by_state[name] = {
+            "counts": _domains({values[d]: number for d, number in current.counts.items()}),
+            "skew": max(current.counts.values()) - current.minimum if current.counts else None,
         }
     return {
         "namespace": constraint.namespace,
@@ -60,14 +60,14 @@ def _spread_row(
         "hard": constraint.is_hard,
         "maxSkew": constraint.max_skew,
         "minDomains": constraint.min_domains,
-        "carriers": len(carriers),
-        "states": found,
+        "carriers": len(pods),
+        "states": by_state,
     }
 
 
 def _domains(counts: Mapping[str, int]) -> list[str]:
-    if len(counts) <= _MOST_DOMAINS:
-        return [f"{domain}: {counts[domain]}" for domain in sorted(counts, key=natural)]
+    if len(counts) <= _MAX_DOMAINS:
+        return [f"{domain}: {counts[domain]}" for domain in sorted(counts, key=natural_sort_key)]
     by_count = Counter(counts.values())
     return [f"{by_count[number]} domains with {number}" for number in sorted(by_count, reverse=True)]
 
@@ -87,14 +87,18 @@ def budget_rows(cluster: Cluster, plans: Mapping[str, Plan]) -> list[dict[str, A
 
 def groups_and_devices(rounds: Mapping[str, SolvedRound], key: str | None) -> dict[str, Any]:
     """Return pod groups and devices after each plan, as `solve --show topology` has them."""
-    seen = {name: topology(solved, key) for name, solved in rounds.items()}
-    return {"groups": _groups(seen), "devices": _devices(seen), "key": next(iter(seen.values())).key}
+    topologies = {name: topology(solved, key) for name, solved in rounds.items()}
+    return {
+        "groups": _groups(topologies),
+        "devices": _devices(topologies),
+        "key": next(iter(topologies.values())).key,
+    }
 
 
-def _groups(seen: Mapping[str, Topology]) -> list[dict[str, Any]]:
+def _groups(topologies: Mapping[str, Topology]) -> list[dict[str, Any]]:
     rows: dict[str, dict[str, Any]] = {}
-    for name, picture in seen.items():
-        for group in picture.groups:
+    for name, layout in topologies.items():
+        for group in layout.groups:
             row = rows.setdefault(
                 group.pod_group,
                 {
@@ -112,12 +116,12 @@ def _groups(seen: Mapping[str, Topology]) -> list[dict[str, Any]]:
     return list(rows.values())
 
 
-def _devices(seen: Mapping[str, Topology]) -> list[dict[str, Any]]:
+def _devices(topologies: Mapping[str, Topology]) -> list[dict[str, Any]]:
     rows: dict[tuple[str, str], dict[str, Any]] = {}
-    for name, picture in seen.items():
-        for place, device in _located_devices(picture):
+    for name, layout in topologies.items():
+        for location, device in _located_devices(layout):
             row = rows.setdefault(
-                (place, device.device), {"device": device.device, "place": place, "after": {}}
+                (location, device.device), {"device": device.device, "place": location, "after": {}}
             )
             row["after"][name] = {
                 "state": device.state,
@@ -127,9 +131,9 @@ def _devices(seen: Mapping[str, Topology]) -> list[dict[str, Any]]:
     return list(rows.values())
 
 
-def _located_devices(picture: Topology) -> Iterator[tuple[str, SeatedDevice]]:
-    for domain in picture.domains:
+def _located_devices(layout: Topology) -> Iterator[tuple[str, SeatedDevice]]:
+    for domain in layout.domains:
         for node in domain.nodes:
             yield from ((node.node, device) for device in node.devices)
         yield from ((domain.domain or "", device) for device in domain.devices)
-    yield from (("", device) for device in picture.devices)
+    yield from (("", device) for device in layout.devices)

@@ -16,17 +16,17 @@ if TYPE_CHECKING:
 
     from .reading import Simulated
 
-WAITING: Final = "pods pending"
+PENDING: Final = "pods pending"
 BOUND: Final = "pods bound so far"
 NODES: Final = "nodes"
 EVICTED: Final = "evictions so far"
 WASTED: Final = "failed attempts so far"
-SERIES: Final = (WAITING, BOUND, NODES, EVICTED, WASTED)
+SERIES: Final = (PENDING, BOUND, NODES, EVICTED, WASTED)
 
 #: The fixed effects of each kind of event.
 _CHANGES: Final[Mapping[str, tuple[tuple[str, int], ...]]] = {
-    "PodCreated": ((WAITING, 1),),
-    "PodBound": ((WAITING, -1), (BOUND, 1)),
+    "PodCreated": ((PENDING, 1),),
+    "PodBound": ((PENDING, -1), (BOUND, 1)),
     "NodeAdded": ((NODES, 1),),
     "NodeDeleted": ((NODES, -1),),
     "PodEvicted": ((EVICTED, 1),),
@@ -80,16 +80,16 @@ def timelines(simulated: Simulated, name: str, content: bytes) -> dict[str, Time
         If the log is invalid, or its pod counts differ from the document's.
     """
     entries: dict[str, list[Mapping[str, Any]]] = {run: [] for run in simulated.runs}
-    only = next(iter(simulated.runs)) if len(simulated.runs) == 1 else None
+    default_run = next(iter(simulated.runs)) if len(simulated.runs) == 1 else None
     for number, entry in _entries(name, content):
-        scheduler = entry.get("scheduler", only)
+        scheduler = entry.get("scheduler", default_run)
         if scheduler not in entries:
             raise InputError(name, f"line {number}", "scheduler", "matches no run in the document")
         entries[scheduler].append(entry)
-    found = {run: _timeline(entries[run], simulated.runs[run].seconds) for run in entries}
-    for run, timeline in found.items():
-        _compare(name, run, timeline, simulated)
-    return found
+    by_run = {run: _timeline(entries[run], simulated.runs[run].seconds) for run in entries}
+    for run, timeline in by_run.items():
+        _check_pod_counts(name, run, timeline, simulated)
+    return by_run
 
 
 def _entries(name: str, content: bytes) -> Iterator[tuple[int, Mapping[str, Any]]]:
@@ -108,7 +108,7 @@ def _entries(name: str, content: bytes) -> Iterator[tuple[int, Mapping[str, Any]
 
 
 def _timeline(entries: Iterable[Mapping[str, Any]], end: float) -> Timeline:
-    now = dict.fromkeys(SERIES, 0)
+    current = dict.fromkeys(SERIES, 0)
     seconds: list[float] = []
     series: dict[str, list[int]] = {name: [] for name in SERIES}
     events: Counter[str] = Counter()
@@ -118,17 +118,17 @@ def _timeline(entries: Iterable[Mapping[str, Any]], end: float) -> Timeline:
         changes = _changes(entry, unbound)
         if not changes:
             continue
-        for which, by in changes:
-            now[which] += by
+        for name, delta in changes:
+            current[name] += delta
         if not seconds or seconds[-1] != entry["t"]:
             seconds.append(entry["t"])
             for values in series.values():
                 values.append(0)
-        for which, values in series.items():
-            values[-1] = now[which]
+        for name, values in series.items():
+            values[-1] = current[name]
     seconds.append(end)
-    for which, values in series.items():
-        values.append(now[which])
+    for name, values in series.items():
+        values.append(current[name])
     return Timeline(seconds, series, events)
 
 
@@ -141,18 +141,18 @@ def _changes(entry: Mapping[str, Any], unbound: set[str]) -> tuple[tuple[str, in
         unbound.discard(pod)
     elif event == "PodGone" and pod in unbound:
         unbound.discard(pod)
-        return ((WAITING, -1),)
+        return ((PENDING, -1),)
     elif event == "Attempt" and entry.get("result") != "scheduled":
         return ((WASTED, 1),)
     return _CHANGES.get(event, ())
 
 
-def _compare(name: str, run: str, timeline: Timeline, simulated: Simulated) -> None:
-    stated = simulated.runs[run].pods
-    for what, counted, expected in (
-        ("created", timeline.events.get("PodCreated", 0), stated.created),
-        ("pending at the end", timeline.series[WAITING][-1], stated.waiting),
+def _check_pod_counts(name: str, run: str, timeline: Timeline, simulated: Simulated) -> None:
+    expected_pods = simulated.runs[run].pods
+    for label, counted, expected in (
+        ("created", timeline.events.get("PodCreated", 0), expected_pods.created),
+        ("pending at the end", timeline.series[PENDING][-1], expected_pods.waiting),
     ):
         if counted != expected:
-            counts = f"{counted} pods {what}, but {expected} in the document ({run})"
+            counts = f"{counted} pods {label}, but {expected} in the document ({run})"
             raise InputError(name, "", "", f"is the log of a different run: {counts}")

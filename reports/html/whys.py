@@ -29,7 +29,7 @@ def read_whys(documents: Iterable[tuple[str, Any]], rounds: Rounds) -> dict[str,
     InputError
         If an answer is invalid, or its instance or eviction limits differ from the plans'.
     """
-    found: dict[str, str] = {}
+    headlines: dict[str, str] = {}
     for name, document in documents:
         check_version(name, document)
         if not isinstance(document, dict) or "answer" not in document:
@@ -49,5 +49,5 @@ def read_whys(documents: Iterable[tuple[str, Any]], rounds: Rounds) -> dict[str,
             raise InputError(name, "", "instance", message)
         if any(plan.limits != limits for plan in rounds.plans.values()):
             raise InputError(name, "", "limits", "do not match the plan's eviction limits")
-        found |= dict.fromkeys(document["pods"], line)
-    return found
+        headlines |= dict.fromkeys(document["pods"], line)
+    return headlines

@@ -19,39 +19,39 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.state.state import State
 
-Seats = tuple[SeatedDevice, ...]
+DeviceList = tuple[SeatedDevice, ...]
 
 
-class DeviceSeats(NamedTuple):
+class DeviceLocations(NamedTuple):
     """Devices accessible from one node, from several nodes of a domain, and from several domains."""
 
-    of_node: Mapping[int, Seats]
-    of_domain: Mapping[str | None, Seats]
-    of_all: Seats
+    by_node: Mapping[int, DeviceList]
+    by_domain: Mapping[str | None, DeviceList]
+    cross_domain: DeviceList
 
 
-def seat_devices(cluster: Cluster, state: State, of_node: Sequence[str | None]) -> DeviceSeats:
+def locate_devices(cluster: Cluster, state: State, node_domains: Sequence[str | None]) -> DeviceLocations:
     """Return the location of each device, and the pods that hold it.
 
     Parameters
     ----------
     cluster, state : Cluster, State
         The state is the end of the round.
-    of_node : sequence of str or None
+    node_domains : sequence of str or None
         The domain of each node.
     """
     index = device_index(cluster)
     if index is None or state.claims is None:
-        return DeviceSeats({}, {}, ())
+        return DeviceLocations({}, {}, ())
     inventory = index.inventory
     holders: dict[DeviceId, dict[str, bool]] = {}
-    given = index.initial_allocations
+    initial_allocations = index.initial_allocations
     for key, allocation in state.claims.allocations.items():
         names = [_holder(cluster, consumer) for consumer in state.claims.reserved.get(key, ())]
-        placed = given.get(key) is not allocation
+        is_new = initial_allocations.get(key) is not allocation
         for result in (result for result in allocation.results if not result.admin):
             for name in sorted(names) or [f"claim {key}"]:
-                holders.setdefault(result.id, {})[name] = placed
+                holders.setdefault(result.id, {})[name] = is_new
     nodes: dict[int, list[int]] = defaultdict(list)
     devices: dict[int, Device] = {}
     for n in range(cluster.n_nodes):
@@ -60,49 +60,51 @@ def seat_devices(cluster: Cluster, state: State, of_node: Sequence[str | None]) 
                 if device.nodes is None or device.nodes[n]:
                     devices[device.number] = device
                     nodes[device.number].append(n)
-    taken = {inventory.identify(id_) for id_ in holders}
-    own: dict[int, list[SeatedDevice]] = defaultdict(list)
-    shared: dict[str | None, list[SeatedDevice]] = defaultdict(list)
-    wide: list[SeatedDevice] = []
+    allocated = {inventory.identify(id_) for id_ in holders}
+    node_local: dict[int, list[SeatedDevice]] = defaultdict(list)
+    domain_local: dict[str | None, list[SeatedDevice]] = defaultdict(list)
+    cross_domain: list[SeatedDevice] = []
     for number, device in sorted(devices.items()):
-        seat = _seat(inventory, device, holders.get(device.id, {}), taken)
-        homes = nodes[number]
-        domains = {of_node[n] for n in homes}
-        if len(homes) == 1:
-            own[homes[0]].append(seat)
+        entry = _describe_device(inventory, device, holders.get(device.id, {}), allocated)
+        accessible_nodes = nodes[number]
+        domains = {node_domains[n] for n in accessible_nodes}
+        if len(accessible_nodes) == 1:
+            node_local[accessible_nodes[0]].append(entry)
         elif len(domains) == 1:
-            shared[domains.pop()].append(seat)
+            domain_local[domains.pop()].append(entry)
         else:
-            wide.append(seat)
-    return DeviceSeats(
-        {n: tuple(found) for n, found in own.items()},
-        {domain: tuple(found) for domain, found in shared.items()},
-        tuple(wide),
+            cross_domain.append(entry)
+    return DeviceLocations(
+        {n: tuple(entries) for n, entries in node_local.items()},
+        {domain: tuple(entries) for domain, entries in domain_local.items()},
+        tuple(cross_domain),
     )
 
 
 def _holder(cluster: Cluster, consumer: Consumer) -> str:
-    """Name a pod's group, else the pod; a group's own reservation is the group's."""
+    """Return the name of a consumer's pod group, or of the pod if it has no group."""
     if isinstance(consumer, int):
         group = group_of(cluster, consumer)
         return cluster.pods[consumer].key if group is None else group.key
     return consumer.removeprefix("podgroups ")
 
 
-def _seat(inventory: Inventory, device: Device, holders: Mapping[str, bool], taken: set[int]) -> SeatedDevice:
+def _describe_device(
+    inventory: Inventory, device: Device, holders: Mapping[str, bool], allocated: set[int]
+) -> SeatedDevice:
     name = f"{device.id.pool}/{device.id.device}"
     if holders:
         return SeatedDevice(
             device=name, state="taken", placed=any(holders.values()), holders=tuple(sorted(holders))
         )
-    return SeatedDevice(device=name, state="spent" if _spent(inventory, device, taken) else "free")
+    return SeatedDevice(device=name, state="spent" if _is_exhausted(inventory, device, allocated) else "free")
 
 
-def _spent(inventory: Inventory, device: Device, taken: set[int]) -> bool:
+def _is_exhausted(inventory: Inventory, device: Device, allocated: set[int]) -> bool:
     """Whether a counter of the device is used up by others."""
     counters = inventory.counters
     for number, amount in device.counters:
-        used = sum((a for i, a in counters.consumers[number].items() if i in taken), Fraction(0))
+        used = sum((a for i, a in counters.consumers[number].items() if i in allocated), Fraction(0))
         if used + amount > counters.values[number]:
             return True
     return False

@@ -23,36 +23,36 @@ from ...models.topology import (
     SeatingNode,
     Topology,
 )
-from ..rounds.plan import headline, left_out
+from ..rounds.plan import headline, unscheduled_section
 from ..terminal.boxes import Boxes
 from ..terminal.output import section
 from ..terminal.text import listed
 from ..terminal.view import EVERYTHING, View
 
 #: Above these sizes, each domain becomes one table row.
-MOST_DOMAINS: Final = 32
-MOST_NODES: Final = 128
+MAX_DOMAINS: Final = 32
+MAX_NODES: Final = 128
 
 #: Pods or devices of one node that are drawn one by one; more are counted.
-MOST_SYMBOLS: Final = 16
+MAX_SYMBOLS: Final = 16
 
 NEW: Final = "●"
-OLD: Final = "○"
-GONE: Final = "×"
+RUNNING: Final = "○"
+EVICTED: Final = "×"
 FREE: Final = "·"
-SPENT: Final = "-"
+EXHAUSTED: Final = "-"
 _COLOURS: Final = ("cyan", "magenta", "yellow", "green", "blue", "bright_red")
 _LETTERS: Final = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 MEMBER: Final = "A"
-OLD_MEMBER: Final = "a"
+RUNNING_MEMBER: Final = "a"
 _MEANINGS: Final = {
     MEMBER: "newly placed member",
-    OLD_MEMBER: "running member",
+    RUNNING_MEMBER: "running member",
     NEW: "other newly placed pod",
-    OLD: "other running pod",
-    GONE: "evicted pod",
+    RUNNING: "other running pod",
+    EVICTED: "evicted pod",
     FREE: "free device",
-    SPENT: "device whose counters are used up",
+    EXHAUSTED: "device whose counters are used up",
 }
 
 Symbol = tuple[str, str]
@@ -61,19 +61,19 @@ Symbol = tuple[str, str]
 
 def topology_report(plan: Plan, topology: Topology, view: View = EVERYTHING) -> RenderableType:
     """Return a plan's headline, diagram, pod groups, legend and unscheduled pods."""
-    signs = _Signs(topology.groups)
-    large = len(topology.domains) > MOST_DOMAINS or sum(len(d.nodes) for d in topology.domains) > MOST_NODES
+    symbol_set = _SymbolSet(topology.groups)
+    large = len(topology.domains) > MAX_DOMAINS or sum(len(d.nodes) for d in topology.domains) > MAX_NODES
     return Group(
         *headline(plan),
-        *view.remark,
-        *(_rows(topology, signs) if large else _boxes(topology, signs)),
-        *_groups(topology, signs),
-        *_legend(topology, signs),
-        *left_out(plan, view),
+        *view.filter_note,
+        *(_rows(topology, symbol_set) if large else _boxes(topology, symbol_set)),
+        *_groups(topology, symbol_set),
+        *_legend(topology, symbol_set),
+        *unscheduled_section(plan, view),
     )
 
 
-class _Signs:
+class _SymbolSet:
     """Draws pods and devices, and records the symbols used for the legend."""
 
     def __init__(self, groups: Sequence[SeatedGroup]) -> None:
@@ -90,49 +90,49 @@ class _Signs:
 
     def of_pod(self, pod: SeatedPod) -> Symbol:
         if pod.state == "evicted":
-            return self._use(GONE, "red")
+            return self._use(EVICTED, "red")
         if pod.pod_group in self.letters:
             return self._member(pod.pod_group, new=pod.state == "placed")
-        return self._use(NEW, "bold") if pod.state == "placed" else self._use(OLD, "dim")
+        return self._use(NEW, "bold") if pod.state == "placed" else self._use(RUNNING, "dim")
 
     def of_device(self, device: SeatedDevice) -> Symbol:
         if device.state != "taken":
-            return self._use(FREE if device.state == "free" else SPENT, "dim")
+            return self._use(FREE if device.state == "free" else EXHAUSTED, "dim")
         group = next((holder for holder in device.holders if holder in self.letters), None)
         if group is not None:
             return self._member(group, new=device.placed)
-        return self._use(NEW, "bold") if device.placed else self._use(OLD, "dim")
+        return self._use(NEW, "bold") if device.placed else self._use(RUNNING, "dim")
 
     def _member(self, key: str, *, new: bool) -> Symbol:
-        self.used[MEMBER if new else OLD_MEMBER] = None
+        self.used[MEMBER if new else RUNNING_MEMBER] = None
         return self.of_group(key, new=new)
 
-    def _use(self, sign: str, style: str) -> Symbol:
-        self.used[sign] = None
-        return sign, style
+    def _use(self, character: str, style: str) -> Symbol:
+        self.used[character] = None
+        return character, style
 
 
 def _letter(k: int) -> str:
     """Count A to Z, then A2 to Z2 and so on."""
-    turn = k // len(_LETTERS)
-    return _LETTERS[k % len(_LETTERS)] + (str(turn + 1) if turn else "")
+    cycle = k // len(_LETTERS)
+    return _LETTERS[k % len(_LETTERS)] + (str(cycle + 1) if cycle else "")
 
 
-def _drawn(symbols: Sequence[Symbol]) -> Text:
+def _draw_symbols(symbols: Sequence[Symbol]) -> Text:
     """Draw symbols one by one; many, or those with more than a letter, are counted."""
     text = Text()
-    if len(symbols) <= MOST_SYMBOLS and all(len(sign) == 1 for sign, _ in symbols):
-        for sign, style in symbols:
-            text.append(sign, style)
+    if len(symbols) <= MAX_SYMBOLS and all(len(character) == 1 for character, _ in symbols):
+        for character, style in symbols:
+            text.append(character, style)
         return text
-    return _counted(symbols)
+    return _count_symbols(symbols)
 
 
-def _counted(symbols: Sequence[Symbol]) -> Text:
+def _count_symbols(symbols: Sequence[Symbol]) -> Text:
     text = Text()
-    for (sign, style), number in Counter(symbols).items():
+    for (character, style), number in Counter(symbols).items():
         text.append(" " if text else "")
-        text.append(f"{number} {sign}", style)
+        text.append(f"{number} {character}", style)
     return text
 
 
@@ -150,9 +150,9 @@ def _amounts(amounts: Iterable[Amount]) -> str:
 # -- a box for each domain --
 
 
-def _boxes(topology: Topology, signs: _Signs) -> list[RenderableType]:
+def _boxes(topology: Topology, symbol_set: _SymbolSet) -> list[RenderableType]:
     wide, narrow = (
-        [_box(topology.key, domain, contents(domain, signs)) for domain in topology.domains]
+        [_box(topology.key, domain, contents(domain, symbol_set)) for domain in topology.domains]
         for contents in (_lines, _paragraphs)
     )
     parts: list[RenderableType] = [
@@ -163,7 +163,7 @@ def _boxes(topology: Topology, signs: _Signs) -> list[RenderableType]:
         parts.append(Boxes(wide, narrow))
     if topology.devices:
         caption = ("  devices of several domains ", "dim")
-        parts.append(Text.assemble(caption, _devices(topology.devices, signs)))
+        parts.append(Text.assemble(caption, _devices(topology.devices, symbol_set)))
     return parts
 
 
@@ -175,43 +175,43 @@ def _box(key: str | None, domain: SeatingDomain, contents: RenderableType) -> Re
     return Panel(contents, title=_heading(key, domain), title_align="left", box=box.ROUNDED, expand=False)
 
 
-def _lines(domain: SeatingDomain, signs: _Signs) -> RenderableType:
+def _lines(domain: SeatingDomain, symbol_set: _SymbolSet) -> RenderableType:
     """Draw a line for each node."""
     table = Table.grid(padding=(0, 2, 0, 0), pad_edge=False)
     devices = any(node.devices for node in domain.nodes)
     for _ in range(4 if devices else 3):
         table.add_column(no_wrap=True)
     for node in domain.nodes:
-        cells = [Text(node.node), Text(_amounts(node.amounts), style="dim"), _pods(node, signs)]
-        table.add_row(*cells, *([_devices(node.devices, signs)] if devices else []))
+        cells = [Text(node.node), Text(_amounts(node.amounts), style="dim"), _pods(node, symbol_set)]
+        table.add_row(*cells, *([_devices(node.devices, symbol_set)] if devices else []))
     parts: list[RenderableType] = [table]
     if domain.devices:
-        parts.append(Text.assemble(("devices ", "dim"), _devices(domain.devices, signs)))
+        parts.append(Text.assemble(("devices ", "dim"), _devices(domain.devices, symbol_set)))
     return Group(*parts)
 
 
-def _paragraphs(domain: SeatingDomain, signs: _Signs) -> RenderableType:
+def _paragraphs(domain: SeatingDomain, symbol_set: _SymbolSet) -> RenderableType:
     """Draw each node's name, with its contents on the next line."""
     table = Table.grid()
     table.add_column(no_wrap=True)
     for node in domain.nodes:
         amounts = [Text(_amounts([amount]), style="dim") for amount in node.amounts]
-        parts = [*amounts, _pods(node, signs), _devices(node.devices, signs)]
+        parts = [*amounts, _pods(node, symbol_set), _devices(node.devices, symbol_set)]
         for cell in (Text(node.node), *(Text.assemble("  ", part) for part in parts if part)):
             table.add_row(cell)
     if domain.devices:
-        table.add_row(Text.assemble(("devices ", "dim"), _devices(domain.devices, signs)))
+        table.add_row(Text.assemble(("devices ", "dim"), _devices(domain.devices, symbol_set)))
     return table
 
 
-def _pods(node: SeatingNode, signs: _Signs) -> Text:
-    return _drawn([signs.of_pod(pod) for pod in _in_order(node.pods)])
+def _pods(node: SeatingNode, symbol_set: _SymbolSet) -> Text:
+    return _draw_symbols([symbol_set.of_pod(pod) for pod in _drawing_order(node.pods)])
 
 
-def _devices(devices: Sequence[SeatedDevice], signs: _Signs) -> Text:
+def _devices(devices: Sequence[SeatedDevice], symbol_set: _SymbolSet) -> Text:
     if not devices:
         return Text("")
-    return Text.assemble("[", _drawn([signs.of_device(device) for device in devices]), "]")
+    return Text.assemble("[", _draw_symbols([symbol_set.of_device(device) for device in devices]), "]")
 
 
 def _heading(key: str | None, domain: SeatingDomain) -> Text:
@@ -222,7 +222,7 @@ def _heading(key: str | None, domain: SeatingDomain) -> Text:
     )
 
 
-def _in_order(pods: Sequence[SeatedPod]) -> list[SeatedPod]:
+def _drawing_order(pods: Sequence[SeatedPod]) -> list[SeatedPod]:
     """Draw group members first, then other pods, then victims."""
     return sorted(pods, key=lambda p: (p.state == "evicted", p.pod_group is None, p.pod_group or "", p.state))
 
@@ -230,41 +230,41 @@ def _in_order(pods: Sequence[SeatedPod]) -> list[SeatedPod]:
 # -- a row for each domain --
 
 
-def _rows(topology: Topology, signs: _Signs) -> list[RenderableType]:
+def _rows(topology: Topology, symbol_set: _SymbolSet) -> list[RenderableType]:
     rows = []
     for domain in topology.domains:
-        pods = [signs.of_pod(pod) for node in domain.nodes for pod in _in_order(node.pods)]
+        pods = [symbol_set.of_pod(pod) for node in domain.nodes for pod in _drawing_order(node.pods)]
         devices = [*domain.devices, *(device for node in domain.nodes for device in node.devices)]
-        taken = sum(device.state == "taken" for device in devices)
+        allocated = sum(device.state == "taken" for device in devices)
         rows.append(
             (
                 _heading(topology.key, domain),
                 str(len(domain.nodes)),
-                _amounts(_summed(domain)),
-                f"{taken}/{len(devices)}" if devices else "",
-                _counted(pods),
+                _amounts(_total_amounts(domain)),
+                f"{allocated}/{len(devices)}" if devices else "",
+                _count_symbols(pods),
             )
         )
     columns = ("domain", "nodes", "requested", "devices allocated", "pods")
     return section(_title(topology), columns, rows, (1,), "domains")
 
 
-def _summed(domain: SeatingDomain) -> list[Amount]:
-    sums: dict[str, tuple[int, int]] = {}
+def _total_amounts(domain: SeatingDomain) -> list[Amount]:
+    totals: dict[str, tuple[int, int]] = {}
     for amount in (amount for node in domain.nodes for amount in node.amounts):
-        requested, allocatable = sums.get(amount.resource, (0, 0))
-        sums[amount.resource] = (requested + amount.requested, allocatable + amount.allocatable)
-    return [Amount(resource=r, requested=a, allocatable=b) for r, (a, b) in sums.items()]
+        requested, allocatable = totals.get(amount.resource, (0, 0))
+        totals[amount.resource] = (requested + amount.requested, allocatable + amount.allocatable)
+    return [Amount(resource=r, requested=a, allocatable=b) for r, (a, b) in totals.items()]
 
 
 # -- below the picture --
 
 
-def _groups(topology: Topology, signs: _Signs) -> list[RenderableType]:
+def _groups(topology: Topology, symbol_set: _SymbolSet) -> list[RenderableType]:
     divided = topology.key is not None
     rows: list[Sequence[RenderableType]] = [
         (
-            Text(*signs.of_group(group.pod_group, new=True)),
+            Text(*symbol_set.of_group(group.pod_group, new=True)),
             group.pod_group,
             f"{group.placed} of {group.waiting}",
             str(group.standing),
@@ -277,8 +277,10 @@ def _groups(topology: Topology, signs: _Signs) -> list[RenderableType]:
     return section("Pod groups", headings, rows, (2, 3, 4), "groups")
 
 
-def _legend(topology: Topology, signs: _Signs) -> list[RenderableType]:
-    caption = [f"{sign} {meaning}" for sign, meaning in _MEANINGS.items() if sign in signs.used]
+def _legend(topology: Topology, symbol_set: _SymbolSet) -> list[RenderableType]:
+    caption = [
+        f"{character} {meaning}" for character, meaning in _MEANINGS.items() if character in symbol_set.used
+    ]
     if not topology.groups:
-        caption = [word.replace("other ", "") for word in caption]
+        caption = [entry.replace("other ", "") for entry in caption]
     return [Text(""), Text("  " + ", ".join(caption), style="dim")] if caption else []

@@ -19,7 +19,7 @@ from ...models.topology import (
     SeatingNode,
     Topology,
 )
-from .devices import seat_devices
+from .devices import locate_devices
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ...models.plan import Plan
     from ...solver.plans.outcome import SolvedRound
 
-ZONES: Final = (ZONE, "topology.kubernetes.io/region")
+FALLBACK_KEYS: Final = (ZONE, "topology.kubernetes.io/region")
 STANDARD_RESOURCES: Final = frozenset({"cpu", "memory", "ephemeral-storage"})
 
 
@@ -39,9 +39,9 @@ def topology(solved: SolvedRound, key: str | None = None) -> Topology:
     Parameters
     ----------
     solved : SolvedRound
-        By either scheduler.
+        The result of either scheduler.
     key : str, optional
-        The node label that makes the domains; without it the one that the round turns on (`chosen_key`).
+        The node label that defines the domains; by default `default_topology_key`.
 
     Raises
     ------
@@ -50,46 +50,48 @@ def topology(solved: SolvedRound, key: str | None = None) -> Topology:
     """
     cluster = solved.cluster
     if key is not None and not cluster.domains(key).size:
-        known = ", ".join(sorted({label for node in cluster.nodes for label in node.metadata.labels}))
+        available = ", ".join(sorted({label for node in cluster.nodes for label in node.metadata.labels}))
         raise InputError(
-            cluster.snapshot.name, "", "", f"no node has the label {key}; available: {known or 'none'}"
+            cluster.snapshot.name, "", "", f"no node has the label {key}; available: {available or 'none'}"
         )
-    key = key or chosen_key(cluster)
-    return _Seating(cluster, solved.end, solved.plan, key).topology()
+    key = key or default_topology_key(cluster)
+    return _TopologyBuilder(cluster, solved.end, solved.plan, key).topology()
 
 
-def chosen_key(cluster: Cluster) -> str | None:
+def default_topology_key(cluster: Cluster) -> str | None:
     """Return the most relevant topology key; None if no label divides the nodes.
 
     The order of preference is: keys required by pod groups with pending members, keys they prefer, keys that
     select devices, keys in pending pods' spread or affinity, zones, regions. Ties go to the key that is named
     most often, then to the one with the most domains.
     """
-    for keys in _keys_by_weight(cluster):
-        known = {key: number for key, number in keys.items() if key != HOSTNAME and cluster.domains(key).size}
-        if known:
-            return min(known, key=lambda key: (-known[key], -cluster.domains(key).size, key))
-    return next((key for key in ZONES if cluster.domains(key).size), None)
+    for keys in _key_counts_by_preference(cluster):
+        usable = {
+            key: number for key, number in keys.items() if key != HOSTNAME and cluster.domains(key).size
+        }
+        if usable:
+            return min(usable, key=lambda key: (-usable[key], -cluster.domains(key).size, key))
+    return next((key for key in FALLBACK_KEYS if cluster.domains(key).size), None)
 
 
-def _keys_by_weight(cluster: Cluster) -> Iterator[Counter[str]]:
-    waiting = [group for group in groups(cluster) if group.pending]
-    yield Counter(key for group in waiting for key in group.topology_keys)
-    yield Counter(key for group in waiting for key in group.preferred_keys)
+def _key_counts_by_preference(cluster: Cluster) -> Iterator[Counter[str]]:
+    pending_groups = [group for group in groups(cluster) if group.pending]
+    yield Counter(key for group in pending_groups for key in group.topology_keys)
+    yield Counter(key for group in pending_groups for key in group.preferred_keys)
     selectors = [item.spec.node_selector for item in cluster.snapshot.resource_slices]
     terms = [term for selector in selectors if selector for term in selector.node_selector_terms]
-    yield Counter(asked.key for term in terms for asked in term.match_expressions)
+    yield Counter(requirement.key for term in terms for requirement in term.match_expressions)
     pods = [cluster.pods[i] for i in cluster.pending]
     spread = [c.topology_key for info in pods for c in info.pod.spec.topology_spread_constraints]
-    drawn = [
+    affinity = [
         term.topology_key
         for info in pods
         for term in (*info.terms.required_affinity, *info.terms.required_anti_affinity)
     ]
-    yield Counter((*spread, *drawn))
+    yield Counter((*spread, *affinity))
 
 
-class _Seating:
+class _TopologyBuilder:
     def __init__(self, cluster: Cluster, state: State, plan: Plan, key: str | None) -> None:
         self._cluster = cluster
         self._state = state
@@ -102,30 +104,30 @@ class _Seating:
 
     def topology(self) -> Topology:
         cluster = self._cluster
-        of_node = [self._domain(n) for n in range(cluster.n_nodes)]
-        seats = seat_devices(cluster, self._state, of_node)
+        node_domains = [self._domain(n) for n in range(cluster.n_nodes)]
+        devices = locate_devices(cluster, self._state, node_domains)
         members: dict[str | None, list[int]] = {}
-        for n, domain in enumerate(of_node):
+        for n, domain in enumerate(node_domains):
             members.setdefault(domain, []).append(n)
-        amounts = self._resources()
+        resources = self._resources()
         domains = [
             SeatingDomain(
                 domain=domain,
                 within=self._within(members[domain]),
                 nodes=tuple(
-                    self._node(n, amounts, seats.of_node.get(n, ()))
-                    for n in sorted(members[domain], key=lambda n: natural(cluster.node_names[n]))
+                    self._node(n, resources, devices.by_node.get(n, ()))
+                    for n in sorted(members[domain], key=lambda n: natural_sort_key(cluster.node_names[n]))
                 ),
-                devices=seats.of_domain.get(domain, ()),
+                devices=devices.by_domain.get(domain, ()),
             )
-            for domain in sorted(members, key=lambda domain: (domain is None, natural(domain or "")))
+            for domain in sorted(members, key=lambda domain: (domain is None, natural_sort_key(domain or "")))
         ]
-        found = [self._group(group, of_node) for group in groups(cluster)]
+        pod_groups = [self._group(group, node_domains) for group in groups(cluster)]
         return Topology(
             key=self._key,
             domains=tuple(domains),
-            devices=seats.of_all,
-            groups=tuple(group for group in found if group.standing or group.waiting),
+            devices=devices.cross_domain,
+            groups=tuple(group for group in pod_groups if group.standing or group.waiting),
         )
 
     def _domain(self, n: int) -> str | None:
@@ -135,34 +137,36 @@ class _Seating:
         keys = dict.fromkeys(
             key for group in groups(self._cluster) for key in (*group.topology_keys, *group.preferred_keys)
         )
-        found: dict[str, str] = {}
+        common_labels: dict[str, str] = {}
         labels: list[Mapping[str, str]] = [self._cluster.nodes[n].metadata.labels for n in nodes]
         for key in keys:
             values = {label.get(key) for label in labels}
             value = values.pop()
             if key not in (self._key, HOSTNAME) and not values and value is not None:
-                found[key] = value
-        return found
+                common_labels[key] = value
+        return common_labels
 
     def _resources(self) -> list[int]:
-        """Cpu, and the extended resources of nodes that a waiting pod asks for."""
+        """Return CPU and the extended resources that some pending pod requests."""
         cluster = self._cluster
-        asked = cluster.usage[list(cluster.pending)].sum(axis=0) if cluster.pending else None
+        pending_requests = cluster.usage[list(cluster.pending)].sum(axis=0) if cluster.pending else None
         return [
             r
             for r, name in enumerate(cluster.resources)
             if name == "cpu"
             or (
                 name not in STANDARD_RESOURCES
-                and asked is not None
-                and asked[r] > 0
+                and pending_requests is not None
+                and pending_requests[r] > 0
                 and cluster.allocatable[r].any()
             )
         ]
 
-    def _node(self, n: int, amounts: list[int], devices: tuple[SeatedDevice, ...]) -> SeatingNode:
+    def _node(self, n: int, resources: list[int], devices: tuple[SeatedDevice, ...]) -> SeatingNode:
         cluster, state = self._cluster, self._state
-        standing = [self._pod(i, "placed" if i in self._new else "running") for i in sorted(state.pods_on(n))]
+        pods_on_node = [
+            self._pod(i, "placed" if i in self._new else "running") for i in sorted(state.pods_on(n))
+        ]
         return SeatingNode(
             node=cluster.node_names[n],
             amounts=tuple(
@@ -171,9 +175,9 @@ class _Seating:
                     requested=int(state.requested[r][n]),
                     allocatable=int(cluster.allocatable[r][n]),
                 )
-                for r in amounts
+                for r in resources
             ),
-            pods=(*standing, *(self._pod(i, "evicted") for i in self._evicted.get(n, ()))),
+            pods=(*pods_on_node, *(self._pod(i, "evicted") for i in self._evicted.get(n, ()))),
             devices=devices,
         )
 
@@ -183,19 +187,21 @@ class _Seating:
             pod=self._cluster.pods[i].key, state=state, pod_group=None if group is None else group.key
         )
 
-    def _group(self, group: Group, of_node: list[str | None]) -> SeatedGroup:
-        standing = [n for i in group.members if (n := int(self._state.node_of[i])) >= 0]
-        domains = {of_node[n] for n in standing}
+    def _group(self, group: Group, node_domains: list[str | None]) -> SeatedGroup:
+        member_nodes = [n for i in group.members if (n := int(self._state.node_of[i])) >= 0]
+        domains = {node_domains[n] for n in member_nodes}
         return SeatedGroup(
             pod_group=group.key,
             placed=sum(i in self._new for i in group.members),
             waiting=len(group.pending) + len(group.gated),
-            standing=len(standing),
+            standing=len(member_nodes),
             min_count=group.min_count,
-            domains=tuple(sorted(domains, key=lambda domain: (domain is None, natural(domain or "")))),
+            domains=tuple(
+                sorted(domains, key=lambda domain: (domain is None, natural_sort_key(domain or "")))
+            ),
         )
 
 
-def natural(name: str) -> list[tuple[int, str]]:
+def natural_sort_key(name: str) -> list[tuple[int, str]]:
     """Sort `r2` before `r10`."""
     return [(int(part), "") if part.isdigit() else (-1, part) for part in re.split(r"(\d+)", name)]

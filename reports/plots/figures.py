@@ -12,7 +12,7 @@ from ..html.answers import search_progress, tier_rows
 from ..html.cluster import BEFORE, resources_shown, states_of
 from ..html.reading import Rounds, Simulated
 from ..html.timeline import SERIES, Timeline
-from .images import empty, save
+from .images import new_figure, save
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -31,12 +31,12 @@ TIMELINE: Final = "timeline"
 PROGRESS: Final = "progress"
 
 _COLOURS: Final = {BEFORE: "#8a97a8", "optimal": "#0a7f7a", "greedy": "#b8561c"}
-_MOST_PANELS: Final = 4
+_MAX_PANELS: Final = 4
 
 
 def draw(
     path: str,
-    read: Document,
+    document: Document,
     figure: str | None,
     solved: Mapping[str, SolvedRound] | None,
     timelines: Mapping[str, Timeline] | None,
@@ -58,10 +58,10 @@ def draw(
     KubestowError
         If the extension is unsupported, or the document lacks the figure's data.
     """
-    save(path, lambda: _figure(read, figure, solved, timelines))
+    save(path, lambda: _figure(document, figure, solved, timelines))
 
 
-def draw_front(path: str, found: Rebalance) -> None:
+def draw_front(path: str, answer: Rebalance) -> None:
     """Plot the first tier's value and bound for each number of moves to a file.
 
     Raises
@@ -69,49 +69,49 @@ def draw_front(path: str, found: Rebalance) -> None:
     KubestowError
         If the extension is unsupported.
     """
-    save(path, lambda: front(found))
+    save(path, lambda: front(answer))
 
 
 def _figure(
-    read: Document,
+    document: Document,
     figure: str | None,
     solved: Mapping[str, SolvedRound] | None,
     timelines: Mapping[str, Timeline] | None,
 ) -> Figure:
-    offers: dict[str, Callable[[], Figure]] = {}
-    if isinstance(read, Rounds):
+    available: dict[str, Callable[[], Figure]] = {}
+    if isinstance(document, Rounds):
         if solved is not None:
-            offers[UTILISATION] = lambda: utilisation(solved)
-        offers[TIERS] = lambda: tiers(read)
-        if rows := search_progress(read.plans):
-            offers[PROGRESS] = lambda: progress(rows)
-    elif isinstance(read, Simulated):
+            available[UTILISATION] = lambda: utilisation(solved)
+        available[TIERS] = lambda: tiers(document)
+        if rows := search_progress(document.plans):
+            available[PROGRESS] = lambda: progress(rows)
+    elif isinstance(document, Simulated):
         if timelines is not None:
-            offers[TIMELINE] = lambda: timeline(timelines)
+            available[TIMELINE] = lambda: timeline(timelines)
     else:
-        offers[TIERS] = lambda: gaps(read)
-    wanted = figure or next(iter(offers), TIMELINE)
-    if wanted not in offers:
-        lacks = {
+        available[TIERS] = lambda: gaps(document)
+    name = figure or next(iter(available), TIMELINE)
+    if name not in available:
+        requirements = {
             UTILISATION: "needs a plan and its --instance",
             TIMELINE: "needs a simulation and its --log",
             PROGRESS: "needs a plan with recorded search progress (stats.progress)",
         }
-        raise KubestowError(f"--figure {wanted}: {lacks.get(wanted, 'is not of a simulation')}")
-    return offers[wanted]()
+        raise KubestowError(f"--figure {name}: {requirements.get(name, 'is not of a simulation')}")
+    return available[name]()
 
 
 def utilisation(solved: Mapping[str, SolvedRound]) -> Figure:
     """Plot node utilisation in descending order: a panel per resource, a line per plan."""
     cluster = next(iter(solved.values())).cluster
     states = states_of(solved)
-    shown = resources_shown(cluster)[:_MOST_PANELS]
-    figure = empty(width=3.6 * len(shown), height=3.2)
-    for place, r in enumerate(shown, start=1):
-        axes = figure.add_subplot(1, len(shown), place)
-        there = cluster.allocatable[r] > 0
+    resources = resources_shown(cluster)[:_MAX_PANELS]
+    figure = new_figure(width=3.6 * len(resources), height=3.2)
+    for position, r in enumerate(resources, start=1):
+        axes = figure.add_subplot(1, len(resources), position)
+        has_resource = cluster.allocatable[r] > 0
         for name, state in states.items():
-            shares = state.requested[r][there] / cluster.allocatable[r][there]
+            shares = state.requested[r][has_resource] / cluster.allocatable[r][has_resource]
             fullest_first = sorted(shares.tolist(), reverse=True)
             axes.stairs(fullest_first, color=_COLOURS.get(name), label=name, linewidth=1.5, baseline=None)
         axes.set_title(cluster.resources[r])
@@ -126,15 +126,19 @@ def utilisation(solved: Mapping[str, SolvedRound]) -> Figure:
 def tiers(rounds: Rounds) -> Figure:
     """Plot each nonzero tier: a bar per plan, and the bound if there is one."""
     rows = [row for row in tier_rows(rounds) if any(row["values"].values())]
-    figure = empty(width=6.5, height=0.8 + 0.45 * max(1, len(rows)))
+    figure = new_figure(width=6.5, height=0.8 + 0.45 * max(1, len(rows)))
     axes = figure.add_subplot()
     height = 0.8 / len(rounds.plans)
     for number, name in enumerate(rounds.plans):
-        at = [place + (number - (len(rounds.plans) - 1) / 2) * height for place in range(len(rows))]
-        axes.barh(at, [row["values"][name] for row in rows], height, color=_COLOURS.get(name), label=name)
-    known = [(place, row["bound"]) for place, row in enumerate(rows) if row["bound"] is not None]
-    if known:
-        marks = [bound for _, bound in known], [place for place, _ in known]
+        offsets = [
+            position + (number - (len(rounds.plans) - 1) / 2) * height for position in range(len(rows))
+        ]
+        axes.barh(
+            offsets, [row["values"][name] for row in rows], height, color=_COLOURS.get(name), label=name
+        )
+    bounds = [(position, row["bound"]) for position, row in enumerate(rows) if row["bound"] is not None]
+    if bounds:
+        marks = [bound for _, bound in bounds], [position for position, _ in bounds]
         axes.scatter(*marks, marker="|", s=260, color="black", label="bound")
     axes.set_yticks(range(len(rows)), [row["name"] for row in rows])
     axes.invert_yaxis()
@@ -151,15 +155,15 @@ def progress(rows: Sequence[Mapping[str, Any]]) -> Figure:
     rows : sequence of mapping
         Of `search_progress`.
     """
-    figure = empty(width=6.5, height=2.0 * len(rows))
-    for place, row in enumerate(rows, start=1):
-        axes = figure.add_subplot(len(rows), 1, place)
+    figure = new_figure(width=6.5, height=2.0 * len(rows))
+    for position, row in enumerate(rows, start=1):
+        axes = figure.add_subplot(len(rows), 1, position)
         for name, style in (("values", "-"), ("bounds", "--")):
-            known = [(s, v) for s, v in zip(row["seconds"], row[name], strict=True) if v is not None]
+            points = [(s, v) for s, v in zip(row["seconds"], row[name], strict=True) if v is not None]
             label = "best plan" if name == "values" else "bound"
             colour = _COLOURS["optimal"] if name == "values" else "black"
-            if known:
-                axes.step(*zip(*known, strict=True), style, where="post", color=colour, label=label)
+            if points:
+                axes.step(*zip(*points, strict=True), style, where="post", color=colour, label=label)
         axes.set_title(row["tier"], fontsize=9)
         axes.yaxis.set_major_locator(_integer_ticks())
     figure.axes[0].legend(frameon=False)
@@ -175,15 +179,15 @@ def gaps(study: Study) -> Figure:
         for tier in item.tiers
         if tier.name == item.first_difference
     ]
-    figure = empty(width=6.5, height=1.0 + 0.3 * max(1, len(rows)))
+    figure = new_figure(width=6.5, height=1.0 + 0.3 * max(1, len(rows)))
     axes = figure.add_subplot()
     if not rows:
         axes.set_title("The schedulers agree on every instance")
         axes.set_axis_off()
         return figure
-    for by, name in ((-0.2, "optimal"), (0.2, "greedy")):
+    for offset, name in ((-0.2, "optimal"), (0.2, "greedy")):
         values = [abs(tier.bound - (tier.optimal if name == "optimal" else tier.greedy)) for _, tier in rows]
-        axes.barh([k + by for k in range(len(rows))], values, 0.4, color=_COLOURS[name], label=name)
+        axes.barh([k + offset for k in range(len(rows))], values, 0.4, color=_COLOURS[name], label=name)
     axes.set_yticks(range(len(rows)), [f"{instance}\n{tier.name}" for instance, tier in rows], fontsize=7)
     axes.invert_yaxis()
     axes.set_xlabel("gap to the bound")
@@ -194,9 +198,9 @@ def gaps(study: Study) -> Figure:
 def timeline(timelines: Mapping[str, Timeline]) -> Figure:
     """Plot each nonzero counter over virtual time."""
     shown = [name for name in SERIES if any(any(line.series[name]) for line in timelines.values())]
-    figure = empty(width=6.5, height=1.7 * max(1, len(shown)))
-    for place, name in enumerate(shown, start=1):
-        axes = figure.add_subplot(len(shown), 1, place)
+    figure = new_figure(width=6.5, height=1.7 * max(1, len(shown)))
+    for position, name in enumerate(shown, start=1):
+        axes = figure.add_subplot(len(shown), 1, position)
         for run, line in timelines.items():
             axes.step(line.seconds, line.series[name], where="post", color=_COLOURS.get(run), label=run)
         axes.set_ylabel(name, fontsize=8)
@@ -208,18 +212,18 @@ def timeline(timelines: Mapping[str, Timeline]) -> Figure:
     return figure
 
 
-def front(found: Rebalance) -> Figure:
+def front(answer: Rebalance) -> Figure:
     """Draw the best value of the first tier for each number of moves, with its bound."""
-    points = found.front or ()
-    figure = empty(width=6.5, height=3.6)
+    points = answer.front or ()
+    figure = new_figure(width=6.5, height=3.6)
     axes = figure.add_subplot()
     moves = [point.max_moves for point in points]
     values = [point.tiers[0].value for point in points]
     axes.step(moves, values, where="post", marker="o", color=_COLOURS["optimal"], label="optimal")
-    known = [(point.max_moves, point.tiers[0].bound) for point in points]
-    bounds = [(most, bound) for most, bound in known if bound is not None]
+    all_bounds = [(point.max_moves, point.tiers[0].bound) for point in points]
+    bounds = [(limit, bound) for limit, bound in all_bounds if bound is not None]
     if bounds:
-        marks = [most for most, _ in bounds], [bound for _, bound in bounds]
+        marks = [limit for limit, _ in bounds], [bound for _, bound in bounds]
         axes.scatter(*marks, marker="_", s=160, color="black", label="bound")
     axes.set_xlabel("move limit")
     axes.set_ylabel(points[0].tiers[0].name if points else "")

@@ -20,7 +20,7 @@ _FORMATS: Final = (".svg", ".png", ".pdf")
 _DATES: Final = {".svg": "Date", ".pdf": "CreationDate"}
 
 
-def save(path: str, make: Callable[[], Figure]) -> None:
+def save(path: str, build_figure: Callable[[], Figure]) -> None:
     """Write a figure to a file, whose extension selects the format.
 
     Raises
@@ -31,15 +31,15 @@ def save(path: str, make: Callable[[], Figure]) -> None:
     if not path.lower().endswith(_FORMATS):
         raise KubestowError(f"{path}: the file name must end in {', '.join(_FORMATS[:-1])} or .pdf")
     try:
-        import matplotlib  # noqa: F401 - what needs it says so before anything is computed
+        import matplotlib  # noqa: F401 - report a missing package before computing anything
     except ImportError:
         raise KubestowError(f"--plot needs matplotlib: {INSTALL}") from None
 
-    write_file(path, drawn(make(), Path(path).suffix.lower()))
+    write_file(path, render_figure(build_figure(), Path(path).suffix.lower()))
 
 
-def drawn(figure: Figure, ending: str) -> bytes:
-    """Return a figure in the format of a file's ending."""
+def render_figure(figure: Figure, suffix: str) -> bytes:
+    """Render a figure in the format that a file suffix selects."""
     import matplotlib as mpl
     from matplotlib.text import Text
 
@@ -50,12 +50,12 @@ def drawn(figure: Figure, ending: str) -> bytes:
     # The same input makes the same file: no date, no random ids.
     # Publishers reject the default Type 3 fonts; 42 is TrueType.
     with mpl.rc_context({"svg.hashsalt": "kubestow", "pdf.fonttype": 42}):
-        undated = {} if ending == ".png" else {_DATES[ending]: None}
-        figure.savefig(image, format=ending[1:], metadata=undated, dpi=200)
+        undated = {} if suffix == ".png" else {_DATES[suffix]: None}
+        figure.savefig(image, format=suffix[1:], metadata=undated, dpi=200)
     return image.getvalue()
 
 
-def empty(*, width: float, height: float) -> Figure:
+def new_figure(*, width: float, height: float) -> Figure:
     """Return a figure of this size in inches."""
     from matplotlib.figure import Figure
 

@@ -18,8 +18,8 @@ _DRY_RUN = "Nothing is sent; -o script prints a script for kubectl, which is a d
 
 def operations_report(instance: str, operations: Sequence[Operation]) -> RenderableType:
     """Return the report of the operations that apply a move answer."""
-    rows = [(str(number), LongText(each.about)) for number, each in enumerate(operations, start=1)]
-    by_action = _counted(operation.action for operation in operations)
+    rows = [(str(number), LongText(operation.about)) for number, operation in enumerate(operations, start=1)]
+    by_action = _action_counts(operation.action for operation in operations)
     return Group(
         Text.assemble((instance, "bold"), f": {count(len(operations), 'operation')}"),
         *([Text(f"By action: {by_action}")] if len(operations) > ROWS else []),
@@ -30,10 +30,10 @@ def operations_report(instance: str, operations: Sequence[Operation]) -> Rendera
 
 def apply_report(plan: Plan, requests: Sequence[Request]) -> RenderableType:
     """Return the report of the requests that apply a plan, in order."""
-    made = Counter(request.verb for request in requests)
-    reads = made.pop("get", 0)
-    by_action = _counted(request.action for request in requests)
-    verbs = "".join(f", {number} {verb}" for verb, number in sorted(made.items()))
+    verb_counts = Counter(request.verb for request in requests)
+    reads = verb_counts.pop("get", 0)
+    by_action = _action_counts(request.action for request in requests)
+    verbs = "".join(f", {number} {verb}" for verb, number in sorted(verb_counts.items()))
     rows = [
         (
             "" if request.step is None else str(request.step),
@@ -42,7 +42,7 @@ def apply_report(plan: Plan, requests: Sequence[Request]) -> RenderableType:
         )
         for request in requests
     ]
-    headline = f": {count(sum(made.values()), 'request')}{verbs}; {count(reads, 'read')}"
+    headline = f": {count(sum(verb_counts.values()), 'request')}{verbs}; {count(reads, 'read')}"
     return Group(
         Text.assemble((plan.instance, "bold"), headline),
         *([Text(f"By action: {by_action}")] if len(requests) > ROWS else []),
@@ -51,5 +51,5 @@ def apply_report(plan: Plan, requests: Sequence[Request]) -> RenderableType:
     )
 
 
-def _counted(actions: Iterable[str]) -> str:
+def _action_counts(actions: Iterable[str]) -> str:
     return ", ".join(f"{number} {action}" for action, number in Counter(actions).most_common())

@@ -19,14 +19,14 @@ _LABELS = {True: ("holds", "green"), False: ("does not hold", "red"), None: ("no
 def check_report(document: Mapping[str, Any]) -> RenderableType:
     """Return the report of a check."""
     claims = document["claims"]
-    wrong = sum(item["holds"] is False for item in claims)
-    open_ = sum(item["holds"] is None for item in claims)
-    right = len(claims) - wrong - open_
-    parts = [f"{count(right, 'claim')} of {len(claims)} checked and true"]
-    parts += [f"{wrong} wrong"] if wrong else []
-    parts += [f"{open_} not checked"] if open_ else []
+    failed = sum(item["holds"] is False for item in claims)
+    unchecked = sum(item["holds"] is None for item in claims)
+    verified = len(claims) - failed - unchecked
+    parts = [f"{count(verified, 'claim')} of {len(claims)} checked and true"]
+    parts += [f"{failed} wrong"] if failed else []
+    parts += [f"{unchecked} not checked"] if unchecked else []
     title = Text.assemble(
-        (f"{document['instance']}: ", "bold"), (", ".join(parts), "red" if wrong else "green")
+        (f"{document['instance']}: ", "bold"), (", ".join(parts), "red" if failed else "green")
     )
     rows = [(item["claim"], Text(*_LABELS[item["holds"]]), item["how"]) for item in claims]
     return Group(title, *section("Claims", ("claim", "", "how"), rows, (), "claims"))

@@ -7,30 +7,38 @@ from ...models import tiers as names
 from ...models.plan import ComparedPod, ComparedTier, Comparison
 from ..diagnosis.pending import causes_section
 from ..terminal.output import section
-from ..terminal.section import Kind
+from ..terminal.section import RowGroup
 from ..terminal.text import count, listed
 from ..terminal.view import EVERYTHING, View
-from .given_placement import given_findings, given_label, settled_advice
-from .plan import limited, summary, verdict, violation_price
+from .given_placement import given_findings, given_label, move_advice
+from .plan import describe_limits, summary, verdict, violation_price
 
 
 def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> RenderableType:
     """Return both summaries, the conclusion, the tiers and the pods that differ."""
-    optimal, greedy, spared = comparison.optimal, comparison.greedy, comparison.without_evictions
+    optimal, greedy, no_evictions = comparison.optimal, comparison.greedy, comparison.without_evictions
     parts: list[RenderableType] = [
         Text(optimal.instance, style="bold"),
         Text(f"  optimal: {summary(optimal)} ({verdict(optimal)})"),
         Text(f"  greedy:  {summary(greedy)}"),
         *([Text(f"  {given_label(comparison)}:   {summary(comparison.given)}")] if comparison.given else []),
-        *([Text(f"  without evictions: {summary(spared.plan)} ({verdict(spared.plan)})")] if spared else []),
-        *([Text(f"  eviction limits: {limited(optimal.limits)}")] if optimal.limits is not None else []),
-        *view.remark,
+        *(
+            [Text(f"  without evictions: {summary(no_evictions.plan)} ({verdict(no_evictions.plan)})")]
+            if no_evictions
+            else []
+        ),
+        *(
+            [Text(f"  eviction limits: {describe_limits(optimal.limits)}")]
+            if optimal.limits is not None
+            else []
+        ),
+        *view.filter_note,
         Text(""),
         *(Text(line, style="bold") for line in given_findings(comparison)),
         Text(
             comparison_conclusion(comparison), style="bold" if comparison.first_difference else "bold green"
         ),
-        *map(Text, settled_advice(comparison)),
+        *map(Text, move_advice(comparison)),
         *(Text(line, "yellow") for line in violation_price(optimal)),
     ]
     if not greedy.stats.admissible:
@@ -70,35 +78,35 @@ def comparison_conclusion(comparison: Comparison) -> str:
         return "Equal in every tier so far; unproven tiers may still improve."
     match = names.OF_LEVEL.fullmatch(tier.name)
     if match is None:
-        return _other(tier)
+        return _preference_conclusion(tier)
     kind, priority, victim = match.groups()
     if kind == "weight":
-        what = f"{comparison.optimal.weight_by} at priority {priority}"
-        return f"Weighted by {what}, greedy places {tier.greedy}; {tier.optimal} is possible."
+        measure = f"{comparison.optimal.weight_by} at priority {priority}"
+        return f"Weighted by {measure}, greedy places {tier.greedy}; {tier.optimal} is possible."
     if kind == "scheduled":
         stranded = [p.pod for p in comparison.pods if p.greedy is None and p.optimal is not None]
         pods = f": {listed(stranded)}" if len(stranded) == tier.optimal - tier.greedy else ""
-        lost = count(tier.optimal - tier.greedy, "pod")
-        return f"Greedy strands {lost} of priority {priority} that can run{pods}."
+        stranded_count = count(tier.optimal - tier.greedy, "pod")
+        return f"Greedy strands {stranded_count} of priority {priority} that can run{pods}."
     if kind == "violations":
         evictions = count(tier.greedy, "eviction")
-        return f"Greedy violates PDBs with {evictions} for priority {priority}; {_enough(tier)}."
-    return f"Greedy evicts {count(tier.greedy, 'pod')} of priority {victim}; {_enough(tier)}."
+        return f"Greedy violates PDBs with {evictions} for priority {priority}; {_sufficient_count(tier)}."
+    return f"Greedy evicts {count(tier.greedy, 'pod')} of priority {victim}; {_sufficient_count(tier)}."
 
 
-def _enough(tier: ComparedTier) -> str:
+def _sufficient_count(tier: ComparedTier) -> str:
     if tier.optimal == 0:
         return "none is needed"
     return f"{tier.optimal} is enough" if tier.optimal == 1 else f"{tier.optimal} are enough"
 
 
-def _other(tier: ComparedTier) -> str:
-    what = {
+def _preference_conclusion(tier: ComparedTier) -> str:
+    description = {
         names.FALLBACK: "Greedy violates fallback constraints by a skew of",
         names.FIRST_AVAILABLE: "Greedy's device choices are further from first choice:",
         names.DESIRED_COUNT: "Greedy leaves less capacity for the groups' desiredCount:",
     }.get(tier.name, f"Both place the same pods, but differ in the preference '{tier.name}':")
-    return f"{what} {tier.greedy} against {tier.optimal}."
+    return f"{description} {tier.greedy} against {tier.optimal}."
 
 
 def _tiers(comparison: Comparison) -> list[RenderableType]:
@@ -113,15 +121,15 @@ def _tiers(comparison: Comparison) -> list[RenderableType]:
 
 
 def _soft_constraints(comparison: Comparison) -> list[RenderableType]:
-    ours, theirs = comparison.optimal.unmet_soft_constraints, comparison.greedy.unmet_soft_constraints
-    if ours is None or theirs is None:
+    optimal, greedy = comparison.optimal.unmet_soft_constraints, comparison.greedy.unmet_soft_constraints
+    if optimal is None or greedy is None:
         return []
     counts = {
-        "preferred node affinity": (ours.node_affinity, theirs.node_affinity),
-        "PreferNoSchedule taint": (ours.taints, theirs.taints),
-        "preferred pod affinity": (ours.pod_affinity, theirs.pod_affinity),
-        "preferred pod anti-affinity": (ours.pod_anti_affinity, theirs.pod_anti_affinity),
-        "ScheduleAnyway topology spread": (ours.topology_spread, theirs.topology_spread),
+        "preferred node affinity": (optimal.node_affinity, greedy.node_affinity),
+        "PreferNoSchedule taint": (optimal.taints, greedy.taints),
+        "preferred pod affinity": (optimal.pod_affinity, greedy.pod_affinity),
+        "preferred pod anti-affinity": (optimal.pod_anti_affinity, greedy.pod_anti_affinity),
+        "ScheduleAnyway topology spread": (optimal.topology_spread, greedy.topology_spread),
     }
     rows: list[tuple[RenderableType, ...]] = [
         (kind, str(a), str(b)) for kind, (a, b) in counts.items() if a or b
@@ -144,45 +152,45 @@ def _tier_row(tier: ComparedTier, first: bool, given: int | None) -> tuple[Rende
     )
 
 
-def differing(comparison: Comparison) -> list[ComparedPod]:
+def differing_pods(comparison: Comparison) -> list[ComparedPod]:
     """Return the pods that differ; those that only one of the two places come first."""
     return sorted(comparison.pods, key=lambda p: (p.greedy is not None and p.optimal is not None, p.pod))
 
 
 def _pods(comparison: Comparison, view: View) -> list[RenderableType]:
-    pods = [pod for pod in differing(comparison) if view.shows(pod.pod)]
+    pods = [pod for pod in differing_pods(comparison) if view.shows(pod.pod)]
     rows: list[tuple[RenderableType, ...]] = [
         (
             pod.pod,
-            *view.of_pod(pod.pod),
-            _place(pod.greedy),
-            *view.of_node(pod.greedy),
-            _place(pod.optimal),
-            *view.of_node(pod.optimal),
-            _meaning(pod),
+            *view.pod_cells(pod.pod),
+            _node_cell(pod.greedy),
+            *view.node_cells(pod.greedy),
+            _node_cell(pod.optimal),
+            *view.node_cells(pod.optimal),
+            _difference_text(pod),
         )
         for pod in pods
     ]
-    zone = view.about_node
-    columns = ("pod", *view.about_pod, "greedy", *zone, "optimal", *zone, "")
-    kinds = [Kind([pod.pod], (*("",) * (len(columns) - 2), _meaning(pod))) for pod in pods]
-    return section("Pods that differ", columns, rows, view.numbers, "pods", kinds=kinds)
+    zone = view.node_columns
+    columns = ("pod", *view.pod_columns, "greedy", *zone, "optimal", *zone, "")
+    kinds = [RowGroup([pod.pod], (*("",) * (len(columns) - 2), _difference_text(pod))) for pod in pods]
+    return section("Pods that differ", columns, rows, view.numbers, "pods", row_groups=kinds)
 
 
 def _without_evictions(comparison: Comparison, view: View) -> list[RenderableType]:
     """List the pods placed by preemption, with their outcome without evictions."""
-    found = comparison.without_evictions
-    pods = [pod for pod in found.pods if view.shows(pod.pod)] if found is not None else []
-    rows = [(pod.pod, pod.optimal, _place(pod.without_evictions)) for pod in pods]
+    no_evictions = comparison.without_evictions
+    pods = [pod for pod in no_evictions.pods if view.shows(pod.pod)] if no_evictions is not None else []
+    rows = [(pod.pod, pod.optimal, _node_cell(pod.without_evictions)) for pod in pods]
     columns = ("pod", "optimal", "without evictions")
     return section("Pods placed by preemption", columns, rows, (), "pods")
 
 
-def _place(node: str | None) -> Text:
+def _node_cell(node: str | None) -> Text:
     return Text("pending", style="red") if node is None else Text(node)
 
 
-def _meaning(pod: ComparedPod) -> str:
+def _difference_text(pod: ComparedPod) -> str:
     if pod.greedy is None:
         return "runs only in the optimum"
     return "runs only with greedy" if pod.optimal is None else "different node"

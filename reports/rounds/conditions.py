@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 from rich.console import Group
 from rich.text import Text
 
-from ..terminal.text import count, cut, listed
+from ..terminal.text import count, listed, truncate
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -30,13 +30,13 @@ def with_conditions(report: RenderableType, conditions: Sequence[VerdictConditio
     """Append the first cause to a report's first line, and put the others below it."""
     if not conditions:
         return report
-    shown, hidden = cut(list(map(condition_text, conditions)), _MAX_CAUSES)
+    shown, hidden = truncate(list(map(condition_text, conditions)), _MAX_CAUSES)
     lines = [Text(f"conditional: {text}", "yellow") for text in shown]
     if hidden:
         lines.append(Text(f"and {count(hidden, 'more condition')} (-o json has all of them)", "dim"))
-    rest = [report]
-    while isinstance(rest[0], Group) and rest[0].renderables:
-        rest[:1] = rest[0].renderables
-    if isinstance(rest[0], Text):
-        lines[0] = Text.assemble(rest.pop(0), "; ", lines[0])  # type: ignore[arg-type]
-    return Group(*lines, *rest)
+    parts = [report]
+    while isinstance(parts[0], Group) and parts[0].renderables:
+        parts[:1] = parts[0].renderables
+    if isinstance(parts[0], Text):
+        lines[0] = Text.assemble(parts.pop(0), "; ", lines[0])  # type: ignore[arg-type]
+    return Group(*lines, *parts)

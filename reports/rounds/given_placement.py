@@ -16,10 +16,13 @@ def given_findings(comparison: Comparison) -> list[str]:
     if (given := comparison.given) is None:
         return []
     best = "the optimum" if comparison.optimal.status == "OPTIMAL" else "the best plan found"
-    return [_against(given, comparison.optimal, best), _against(given, comparison.greedy, "greedy")]
+    return [
+        _compare_plans(given, comparison.optimal, best),
+        _compare_plans(given, comparison.greedy, "greedy"),
+    ]
 
 
-def settled_advice(comparison: Comparison) -> list[str]:
+def move_advice(comparison: Comparison) -> list[str]:
     """Point to moves if no plan places any of the pending pods."""
     best = comparison.optimal
     if comparison.given or best.placed() or not best.unschedulable:
@@ -31,21 +34,25 @@ def settled_advice(comparison: Comparison) -> list[str]:
     ]
 
 
-def _against(given: Plan, other: Plan, name: str) -> str:
-    for ours, theirs in zip(given.tiers, other.tiers, strict=True):
-        if ours.value != theirs.value:
+def _compare_plans(given: Plan, other: Plan, name: str) -> str:
+    for given_tier, other_tier in zip(given.tiers, other.tiers, strict=True):
+        if given_tier.value != other_tier.value:
             relation = "ahead of" if given.vector() < other.vector() else "behind"
-            return f"The given plan is {relation} {name} in {ours.name}: {ours.value} against {theirs.value}."
+            values = f"{given_tier.value} against {other_tier.value}"
+            return f"The given plan is {relation} {name} in {given_tier.name}: {values}."
     return f"The given plan equals {name} in every tier."
 
 
-def _hindsight(found: Hindsight) -> list[str]:
-    names = f": {listed(found.admitted)}" if found.admitted else ""
-    moved, admitted = count(len(found.rescheduled), "running pod"), count(len(found.admitted), "pending pod")
+def _hindsight(hindsight: Hindsight) -> list[str]:
+    names = f": {listed(hindsight.admitted)}" if hindsight.admitted else ""
+    moved, admitted = (
+        count(len(hindsight.rescheduled), "running pod"),
+        count(len(hindsight.admitted), "pending pod"),
+    )
     lines = [f"With {moved} rescheduled, {admitted} could run{names}."]
-    if displaced := found.displaced:
+    if displaced := hindsight.displaced:
         lines.append(
             f"In exchange, {count(len(displaced), 'running pod')} would be pending: {listed(displaced)}."
         )
-    used = count(found.nodes_used, "node")
-    return [*lines, f"Today's running pods use {used}; {found.nodes_sufficient} would suffice."]
+    used = count(hindsight.nodes_used, "node")
+    return [*lines, f"Today's running pods use {used}; {hindsight.nodes_sufficient} would suffice."]

@@ -35,8 +35,8 @@ def group_rows(document: Mapping[str, Any], view: View) -> Iterator[tuple[str, s
             continue
         victims = entry["victims"]
         evicted = f"evicts {view.listed(victims)}" if victims else ""
-        because = ": ".join(part for part in (entry.get("message", ""), evicted) if part)
-        yield (*_cells(entry, "", str(len(entry["pods"])), entry["result"]), because)
+        reason = ": ".join(part for part in (entry.get("message", ""), evicted) if part)
+        yield (*_cells(entry, "", str(len(entry["pods"])), entry["result"]), reason)
         for node in entry.get("groups", ()):
             if _name(node) != _name(entry):
                 yield (*_cells(node, "  ", "", node["status"]), node.get("message", ""))
@@ -44,8 +44,8 @@ def group_rows(document: Mapping[str, Any], view: View) -> Iterator[tuple[str, s
 
 def _cells(entry: Mapping[str, Any], indent: str, pods: str, result: str) -> tuple[str, str, Text, str]:
     placement = entry["placement"]
-    where = "" if placement is None else placement or "everywhere"
-    return f"{indent}{_name(entry)}", pods, Text(result, style=_STYLES[result]), where
+    domain = "" if placement is None else placement or "everywhere"
+    return f"{indent}{_name(entry)}", pods, Text(result, style=_STYLES[result]), domain
 
 
 def _name(entry: Mapping[str, Any]) -> str:

@@ -11,8 +11,8 @@ from ...models.tiers import OF_LEVEL
 from ..diagnosis.pending import causes_section
 from ..terminal.output import section
 from ..terminal.page import ROWS
-from ..terminal.section import Kind
-from ..terminal.text import count, listed, reason
+from ..terminal.section import RowGroup
+from ..terminal.text import count, listed, without_node_counts
 from ..terminal.view import EVERYTHING, View
 
 INADMISSIBLE: Final = (
@@ -28,7 +28,7 @@ def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
     """Return a plan's headline, tiers, placements, evictions, fallbacks and unscheduled pods."""
     return Group(
         *headline(plan),
-        *view.remark,
+        *view.filter_note,
         *causes_section("Why pods stay pending", plan.pending_causes, view),
         *_tiers(plan),
         *(_placed_pods(plan, view) if view.wide else _placements(plan, view)),
@@ -36,7 +36,7 @@ def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
         *_groups(plan, view),
         *_allocations(plan, view),
         *_fallbacks(plan, view),
-        *left_out(plan, view),
+        *unscheduled_section(plan, view),
     )
 
 
@@ -92,7 +92,7 @@ def headline(plan: Plan) -> list[RenderableType]:
     ]
     lines += [Text(line, "yellow") for line in violation_price(plan)]
     if plan.limits is not None:
-        lines.append(Text(f"limits: {limited(plan.limits)}"))
+        lines.append(Text(f"limits: {describe_limits(plan.limits)}"))
     if not plan.stats.admissible:
         lines.append(Text(inadmissible_text(plan), style="yellow"))
     return lines
@@ -100,20 +100,22 @@ def headline(plan: Plan) -> list[RenderableType]:
 
 def violation_price(plan: Plan) -> list[str]:
     """Return a line with the outcome of the best plan without PDB violations, or with how to get it."""
-    if (other := plan.without_violations) is None:
+    if (alternative := plan.without_violations) is None:
         violates = plan.scheduler == "optimal" and any(eviction.violates for eviction in plan.evictions)
         return ["For the best plan without PDB violations, add --max-violations 0."] if violates else []
-    best = "the best plan" if other.proven else "a plan"
-    caveat = "" if other.proven else "; a search with that option may do better"
+    best = "the best plan" if alternative.proven else "a plan"
+    caveat = "" if alternative.proven else "; a search with that option may do better"
     difference = ""
-    if match := OF_LEVEL.fullmatch(other.first_difference or ""):
-        difference = f", {abs(other.loss)} {'fewer' if other.loss > 0 else 'more'} at priority {match[2]}"
-    pods = count(other.scheduled, "pod")
+    if match := OF_LEVEL.fullmatch(alternative.first_difference or ""):
+        difference = (
+            f", {abs(alternative.loss)} {'fewer' if alternative.loss > 0 else 'more'} at priority {match[2]}"
+        )
+    pods = count(alternative.scheduled, "pod")
     return [f"Without PDB violations (--max-violations 0), {best} places {pods}{difference}{caveat}."]
 
 
 def inadmissible_text(plan: Plan) -> str:
-    """Explain an outcome that is not admissible, and how it can be the best all the same."""
+    """Explain why an outcome is inadmissible, and why it is reported anyway."""
     if plan.scheduler != "optimal":
         return INADMISSIBLE
     better = (
@@ -122,7 +124,7 @@ def inadmissible_text(plan: Plan) -> str:
     return f"{INADMISSIBLE}. It is shown because it is kube-scheduler's own outcome, which {better}."
 
 
-def limited(limits: Limits) -> str:
+def describe_limits(limits: Limits) -> str:
     """Return the limits on evictions in one line."""
     parts = []
     if limits.max_evictions is not None:
@@ -134,11 +136,11 @@ def limited(limits: Limits) -> str:
     return "; ".join(parts)
 
 
-def _at_most(most: int, what: str) -> str:
-    return f"at most {count(most, what)}" if most else f"no {what}s"
+def _at_most(limit: int, noun: str) -> str:
+    return f"at most {count(limit, noun)}" if limit else f"no {noun}s"
 
 
-def _trivial(tier: Tier) -> bool:
+def _is_trivial(tier: Tier) -> bool:
     return tier.value == 0 and tier.sense == "min" and tier.bound in (0, None)
 
 
@@ -151,7 +153,7 @@ def _tiers(plan: Plan) -> list[RenderableType]:
             Text("proven", style="green") if tier.proven else "",
         )
         for tier in plan.tiers
-        if not _trivial(tier)
+        if not _is_trivial(tier)
     ]
     return section("Tiers, most important first", ("tier", "value", "bound", ""), rows, (1, 2), "tiers")
 
@@ -166,7 +168,7 @@ def _placements(plan: Plan, view: View) -> list[RenderableType]:
     rows = [(node, str(len(pods)), view.listed(pods)) for node, pods in sorted(on_node.items())]
     cause = "an eviction" if plan.evictions else "a terminating pod is gone"
     title = "Placements" + (f" (* nominated: after {cause})" if nominated else "")
-    if len(rows) > ROWS and not view.whole:
+    if len(rows) > ROWS and not view.show_all:
         return _placed_workloads(plan, view)
     return section(title, ("node", "pods", ""), rows, (1,), "nodes")
 
@@ -181,31 +183,31 @@ def _placed_pods(plan: Plan, view: View) -> list[RenderableType]:
     """Return a row for each pod."""
     victims = {nomination.pod: nomination.victims for nomination in plan.nominations}
     rows = [
-        (pod, *view.of_pod(pod), node, *view.of_node(node), ", ".join(victims.get(pod, ())))
+        (pod, *view.pod_cells(pod), node, *view.node_cells(node), ", ".join(victims.get(pod, ())))
         for pod, node in sorted(plan.placed().items(), key=lambda item: (item[1], item[0]))
         if view.shows(pod)
     ]
-    columns = ("pod", *view.about_pod, "node", *view.about_node, "victims")
+    columns = ("pod", *view.pod_columns, "node", *view.node_columns, "victims")
     return section("Placements", columns, rows, view.numbers, "pods")
 
 
 def _evictions(plan: Plan, view: View) -> list[RenderableType]:
     rows: list[tuple[RenderableType, ...]] = []
-    kinds: list[Kind] = []
+    kinds: list[RowGroup] = []
     for eviction in plan.evictions:
         preemptor, violates = eviction.preemptor or "", listed(eviction.violates)
         if not (view.shows(eviction.pod) or (preemptor and view.shows(preemptor))):
             continue
-        about, zone = view.of_pod(eviction.pod), view.of_node(eviction.node)
+        pod_cells, zone = view.pod_cells(eviction.pod), view.node_cells(eviction.node)
         beneficiary = preemptor or "none (wasted)"
         red = Text(violates, style="red")
-        row: tuple[RenderableType, ...] = (eviction.pod, *about, eviction.node, *zone, beneficiary, red)
+        row: tuple[RenderableType, ...] = (eviction.pod, *pod_cells, eviction.node, *zone, beneficiary, red)
         rows.append(row)
         displaced_by = "" if preemptor else beneficiary
         blanks = ("",) * (len(row) - 3)
-        kinds.append(Kind([eviction.pod], (*blanks, displaced_by, violates)))
-    columns = ("pod", *view.about_pod, "node", *view.about_node, "preemptor", "violates")
-    return section("Evictions", columns, rows, view.numbers, "evictions", kinds=kinds)
+        kinds.append(RowGroup([eviction.pod], (*blanks, displaced_by, violates)))
+    columns = ("pod", *view.pod_columns, "node", *view.node_columns, "preemptor", "violates")
+    return section("Evictions", columns, rows, view.numbers, "evictions", row_groups=kinds)
 
 
 def _groups(plan: Plan, view: View) -> list[RenderableType]:
@@ -228,14 +230,14 @@ def _allocations(plan: Plan, view: View) -> list[RenderableType]:
         for a in plan.allocations
         if view.shows_namespace(a["claim"])
     ]
-    return section("Devices", ("claim", "node", "devices"), rows, rest="claims")
+    return section("Devices", ("claim", "node", "devices"), rows, plural_noun="claims")
 
 
 def _device(result: dict[str, Any]) -> str:
     return f"{result['request']}={result['pool']}/{result['device']}"
 
 
-def _applied(fallback: Fallback) -> str:
+def _fallback_text(fallback: Fallback) -> str:
     if not fallback.applied:
         return "not needed"
     if fallback.skew is None:
@@ -248,29 +250,32 @@ def _fallbacks(plan: Plan, view: View) -> list[RenderableType]:
     for fallback in plan.fallbacks:
         if not view.shows(fallback.pod):
             continue
-        cells = (fallback.topology_key, listed(fallback.criteria), _applied(fallback))
+        cells = (fallback.topology_key, listed(fallback.criteria), _fallback_text(fallback))
         rows.append((fallback.pod, *cells))
-        kinds.append(Kind([fallback.pod], cells))
+        kinds.append(RowGroup([fallback.pod], cells))
     columns = ("pod", "topology key", "criteria", "applied")
-    return section("Fallbacks", columns, rows, rest="fallbacks", kinds=kinds)
+    return section("Fallbacks", columns, rows, plural_noun="fallbacks", row_groups=kinds)
 
 
-def left_out(plan: Plan, view: View = EVERYTHING) -> list[RenderableType]:
+def unscheduled_section(plan: Plan, view: View = EVERYTHING) -> list[RenderableType]:
     """List the unscheduled pods; those with the same reason share a row."""
-    waiting = [pod for pod in plan.unschedulable if view.shows(pod.pod)]
+    unscheduled = [pod for pod in plan.unschedulable if view.shows(pod.pod)]
     columns = ("blocked by", "kube-scheduler's message")
     if view.wide:
-        single = [(p.pod, *view.of_pod(p.pod), ", ".join(p.blocked_by), p.message) for p in waiting]
-        return section("Unscheduled pods", ("pod", *view.about_pod, *columns), single, view.numbers, "pods")
+        pod_rows = [(p.pod, *view.pod_cells(p.pod), ", ".join(p.blocked_by), p.message) for p in unscheduled]
+        return section(
+            "Unscheduled pods", ("pod", *view.pod_columns, *columns), pod_rows, view.numbers, "pods"
+        )
     groups: dict[tuple[str, tuple[str, ...]], list[str]] = defaultdict(list)
-    for pod in waiting:
+    for pod in unscheduled:
         groups[pod.message, pod.blocked_by].append(pod.pod)
-    if plan.pending_causes and len(groups) > _MAX_MESSAGES and not view.whole:
+    if plan.pending_causes and len(groups) > _MAX_MESSAGES and not view.show_all:
         return [Text(""), Text("--all shows kube-scheduler's message for each unscheduled pod.", "dim")]
     rows = [
         (view.pod_list(pods), listed(blocked_by), message) for (message, blocked_by), pods in groups.items()
     ]
     kinds = [
-        Kind(pods, (listed(blocked_by), reason(message))) for (message, blocked_by), pods in groups.items()
+        RowGroup(pods, (listed(blocked_by), without_node_counts(message)))
+        for (message, blocked_by), pods in groups.items()
     ]
-    return section("Unscheduled pods", ("pods", *columns), rows, rest="reasons", kinds=kinds)
+    return section("Unscheduled pods", ("pods", *columns), rows, plural_noun="reasons", row_groups=kinds)

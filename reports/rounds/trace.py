@@ -8,8 +8,8 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ..terminal.output import section
-from ..terminal.section import Kind
-from ..terminal.text import count, listed, reason
+from ..terminal.section import RowGroup
+from ..terminal.text import count, listed, without_node_counts
 from ..terminal.view import EVERYTHING, View
 from .group_cycles import GROUP_COLUMNS, group_rows
 
@@ -25,28 +25,28 @@ def trace_report(instance: str, document: Mapping[str, Any], view: View = EVERYT
     rows = [
         (
             cycle["pod"],
-            *view.of_pod(cycle["pod"]),
+            *view.pod_cells(cycle["pod"]),
             Text(cycle["result"], style=_STYLES[cycle["result"]]),
             cycle["node"] or "",
-            *view.of_node(cycle["node"]),
+            *view.node_cells(cycle["node"]),
             _score(cycle),
             _outcome(cycle),
         )
         for cycle in shown
     ]
-    columns = ("pod", *view.about_pod, "result", "node", *view.about_node, "score", "because")
-    before, between = ("",) * len(view.about_pod), ("",) * len(("node", *view.about_node, "score"))
-    kinds = [Kind([c["pod"]], (*before, c["result"], *between, _kind(c))) for c in shown]
+    columns = ("pod", *view.pod_columns, "result", "node", *view.node_columns, "score", "because")
+    before, between = ("",) * len(view.pod_columns), ("",) * len(("node", *view.node_columns, "score"))
+    kinds = [RowGroup([c["pod"]], (*before, c["result"], *between, _kind(c))) for c in shown]
     return Group(
         Text.assemble((instance, "bold"), f": {count(len(cycles), 'cycle')}{headline}"),
-        *view.remark,
+        *view.filter_note,
         *section(
             "Cycles, in queue order",
             columns,
             rows,
             (*view.numbers, columns.index("score")),
             "cycles",
-            kinds=kinds,
+            row_groups=kinds,
         ),
         *section("Pod group cycles", GROUP_COLUMNS, list(group_rows(document, view)), (1,), "groups"),
     )
@@ -60,7 +60,7 @@ def _score(cycle: Mapping[str, Any]) -> str:
 def _kind(cycle: Mapping[str, Any]) -> str:
     """Return a cycle's reason in a form that similar cycles share."""
     if cycle["result"] == "unschedulable":
-        return reason(_outcome(cycle))
+        return without_node_counts(_outcome(cycle))
     return "evicts pods" if cycle.get("victims") else ""
 
 

@@ -8,12 +8,12 @@ from rich.text import Text
 
 from ...models.plan import ChangedPod, PodChange, Upgrade
 from ..terminal.output import section
-from ..terminal.section import Kind
+from ..terminal.section import RowGroup
 from ..terminal.text import count
 from ..terminal.view import EVERYTHING, View
 from .plan import summary
 
-_MEANING: Final[dict[PodChange, tuple[str, str]]] = {
+_EFFECT_TEXTS: Final[dict[PodChange, tuple[str, str]]] = {
     "starts": ("start", "runs only after the upgrade"),
     "waits": ("stay pending", "runs only before the upgrade"),
     "moves": ("move", "goes to another node"),
@@ -30,7 +30,7 @@ def upgrade_report(upgrade: Upgrade, view: View = EVERYTHING) -> RenderableType:
         Text(upgrade.before.instance, style="bold"),
         Text(f"  {old}: {summary(upgrade.before)}"),
         Text(f"  {new}: {summary(upgrade.after)}"),
-        *view.remark,
+        *view.filter_note,
         Text(""),
         Text(upgrade_conclusion(upgrade), style="bold"),
     ]
@@ -44,7 +44,7 @@ def upgrade_conclusion(upgrade: Upgrade) -> str:
     numbers = Counter(pod.change for pod in upgrade.pods)
     effects = [
         f"{count(numbers[change], 'pod')} would {verb}"
-        for change, (verb, _) in _MEANING.items()
+        for change, (verb, _) in _EFFECT_TEXTS.items()
         if numbers[change]
     ]
     return f"After the upgrade {', '.join(effects)}."
@@ -65,23 +65,24 @@ def _tiers(upgrade: Upgrade) -> list[RenderableType]:
     return section("Tiers, most important first", columns, rows, (1, 2), "tiers")
 
 
-def changed(upgrade: Upgrade) -> list[ChangedPod]:
+def changed_pods(upgrade: Upgrade) -> list[ChangedPod]:
     """Return the pods that differ; those that only move come last."""
     return sorted(upgrade.pods, key=lambda pod: (pod.change == "moves", pod.pod))
 
 
 def _pods(upgrade: Upgrade, view: View) -> list[RenderableType]:
-    pods = [pod for pod in changed(upgrade) if view.shows(pod.pod)]
+    pods = [pod for pod in changed_pods(upgrade) if view.shows(pod.pod)]
     rows: list[tuple[RenderableType, ...]] = [
-        (pod.pod, *view.of_pod(pod.pod), *_places(pod), _MEANING[pod.change][1]) for pod in pods
+        (pod.pod, *view.pod_cells(pod.pod), *_outcome_cells(pod), _EFFECT_TEXTS[pod.change][1])
+        for pod in pods
     ]
-    columns = ("pod", *view.about_pod, str(upgrade.kube_version), str(upgrade.against), "")
+    columns = ("pod", *view.pod_columns, str(upgrade.kube_version), str(upgrade.against), "")
     blanks = ("",) * (len(columns) - 2)
-    kinds = [Kind([pod.pod], (*blanks, _MEANING[pod.change][1])) for pod in pods]
-    return section("Pods that differ", columns, rows, view.numbers, "pods", kinds=kinds)
+    kinds = [RowGroup([pod.pod], (*blanks, _EFFECT_TEXTS[pod.change][1])) for pod in pods]
+    return section("Pods that differ", columns, rows, view.numbers, "pods", row_groups=kinds)
 
 
-def _places(pod: ChangedPod) -> tuple[Text, Text]:
+def _outcome_cells(pod: ChangedPod) -> tuple[Text, Text]:
     if pod.change in ("evicted", "spared"):
         return (
             Text("evicted", style="red") if pod.change == "spared" else Text("runs"),

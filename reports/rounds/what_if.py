@@ -21,12 +21,12 @@ from ...models.results.what_if import (
 from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
 from ..terminal.page import Details
-from ..terminal.section import Kind
+from ..terminal.section import RowGroup
 from ..terminal.text import count, listed
 from ..terminal.view import EVERYTHING, View
 from .plan import first_gap
 
-_MEANING: Final[dict[Fate, tuple[str, str]]] = {
+_EFFECT_TEXTS: Final[dict[Fate, tuple[str, str]]] = {
     "starts": ("newly scheduled", "scheduled only with the change"),
     "comes": ("created and scheduled", "new pod, scheduled"),
     "waits": ("left pending", "pending after the change"),
@@ -39,7 +39,7 @@ _MEANING: Final[dict[Fate, tuple[str, str]]] = {
 }
 """Each effect on a pod, worded for the summary and for the table, most important first."""
 
-_ORDER: Final = {kind: number for number, kind in enumerate(_MEANING)}
+_ORDER: Final = {kind: number for number, kind in enumerate(_EFFECT_TEXTS)}
 
 
 def what_if_report(answer: WhatIf, view: View = EVERYTHING) -> RenderableType:
@@ -47,7 +47,7 @@ def what_if_report(answer: WhatIf, view: View = EVERYTHING) -> RenderableType:
     parts: list[RenderableType] = [
         Text(answer.instance, style="bold"),
         Text(f"  {_headline(answer)}", style="bold"),
-        *view.remark,
+        *view.filter_note,
     ]
     details = _rounds(answer)
     for scenario in answer.scenarios:
@@ -61,7 +61,7 @@ def _ranking(answer: WhatIf) -> list[RenderableType]:
     rows = [_round("before", answer.before, "")]
     rows += [
         _round(each.name, each.after, _summary(each.pods) or _recreated_in_place(each) or "none")
-        for each in sorted(answer.scenarios, key=_harm, reverse=True)
+        for each in sorted(answer.scenarios, key=_impact, reverse=True)
     ]
     columns = ("", "scheduled", "evictions", "violations", "greedy", "effect in the best plan", "proof")
     return [
@@ -71,7 +71,7 @@ def _ranking(answer: WhatIf) -> list[RenderableType]:
     ]
 
 
-def _harm(scenario: WhatIfScenario) -> tuple[int, int, int]:
+def _impact(scenario: WhatIfScenario) -> tuple[int, int, int]:
     """Return the numbers of hanging rollouts, of pods that do not run, and of all affected pods."""
     stopped = sum(pod.change in ("waits", "queues", "evicted", "lost") for pod in scenario.pods)
     return sum(not rollout.completes for rollout in scenario.rollouts), stopped, len(scenario.pods)
@@ -175,7 +175,7 @@ def _recreated_in_place(scenario: WhatIfScenario) -> str:
 def _summary(pods: tuple[WhatIfPod, ...]) -> str:
     """Return `1 pod left pending, 2 on another node`; empty for none."""
     numbers = Counter(pod.change for pod in pods)
-    counts = [(numbers[change], effect) for change, (effect, _) in _MEANING.items() if numbers[change]]
+    counts = [(numbers[change], effect) for change, (effect, _) in _EFFECT_TEXTS.items() if numbers[change]]
     if not counts:
         return ""
     (number, effect), *others = counts
@@ -214,7 +214,7 @@ def _values(value: TierValue | None) -> tuple[Text, Text, Text]:
     )
 
 
-def changed(scenario: WhatIfScenario) -> list[WhatIfPod]:
+def affected_pods(scenario: WhatIfScenario) -> list[WhatIfPod]:
     """Return the pods affected in the optimum, with those that only change nodes last."""
     return _sorted(scenario.pods)
 
@@ -228,7 +228,7 @@ def _pods(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
     optimal = {*scenario.pods}
     greedy = _sorted(pod for pod in scenario.greedy_pods if pod not in optimal)
     return [
-        *_table("Affected pods", changed(scenario), view),
+        *_table("Affected pods", affected_pods(scenario), view),
         *_table("Affected pods with greedy, if different", greedy, view),
     ]
 
@@ -238,20 +238,20 @@ def _table(title: str, affected: Iterable[WhatIfPod], view: View) -> list[Render
     rows: list[tuple[RenderableType, ...]] = [
         (
             pod.pod,
-            *view.of_pod(pod.pod),
-            _place(pod.before),
-            *view.of_node(pod.before),
-            _place(pod.after),
-            *view.of_node(pod.after),
-            _MEANING[pod.change][1],
+            *view.pod_cells(pod.pod),
+            _node_cell(pod.before),
+            *view.node_cells(pod.before),
+            _node_cell(pod.after),
+            *view.node_cells(pod.after),
+            _EFFECT_TEXTS[pod.change][1],
         )
         for pod in pods
     ]
-    columns = ("pod", *view.about_pod, "before", *view.about_node, "after", *view.about_node, "")
+    columns = ("pod", *view.pod_columns, "before", *view.node_columns, "after", *view.node_columns, "")
     blanks = ("",) * (len(columns) - 2)
-    kinds = [Kind([pod.pod], (*blanks, _MEANING[pod.change][1])) for pod in pods]
-    return section(title, columns, rows, view.numbers, "pods", kinds=kinds)
+    kinds = [RowGroup([pod.pod], (*blanks, _EFFECT_TEXTS[pod.change][1])) for pod in pods]
+    return section(title, columns, rows, view.numbers, "pods", row_groups=kinds)
 
 
-def _place(node: str | None) -> Text:
+def _node_cell(node: str | None) -> Text:
     return Text("-", style="red") if node is None else Text(node)

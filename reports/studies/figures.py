@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
 from ...models.tiers import importance
-from ..plots.images import add_legend, drawn, empty
+from ..plots.images import add_legend, new_figure, render_figure
 from .tables import scored_schedulers
 
 if TYPE_CHECKING:
@@ -41,9 +41,9 @@ def figure_of(report: StudyReport, name: str, parameter: str | None = None) -> F
     """
     if name == "sweep":
         return sweep(report, parameter)
-    draw, shown, lacks = _all(report)[name]
-    if not shown:
-        raise KubestowError(f"--figure {name}: {lacks}")
+    draw, has_data, reason = _figure_specs(report)[name]
+    if not has_data:
+        raise KubestowError(f"--figure {name}: {reason}")
     return draw(report)
 
 
@@ -61,11 +61,13 @@ def images_of(report: StudyReport) -> dict[str, bytes]:
     titles = {"gaps": "Gap by tier", "survival": "Time to proof", "profiles": "Performance profiles"}
     if len(_tier_rows(report)) > _MAX_ROWS_ON_A_PAGE:
         del titles["gaps"]
-    figures |= {title: figure_of(report, name) for name, title in titles.items() if _all(report)[name][1]}
-    return {title: drawn(figure, ".svg") for title, figure in figures.items()}
+    figures |= {
+        title: figure_of(report, name) for name, title in titles.items() if _figure_specs(report)[name][1]
+    }
+    return {title: render_figure(figure, ".svg") for title, figure in figures.items()}
 
 
-def _all(report: StudyReport) -> Mapping[str, tuple[Callable[[StudyReport], Figure], bool, str]]:
+def _figure_specs(report: StudyReport) -> Mapping[str, tuple[Callable[[StudyReport], Figure], bool, str]]:
     return {
         "survival": (survival, bool(report.survival), "the optimal scheduler has no completed run"),
         "profiles": (profiles, bool(report.profiles), "needs two variants of the optimal scheduler"),
@@ -132,17 +134,20 @@ def sweep(report: StudyReport, parameter: str | None = None) -> Figure:
         )
     columns = 2 if len(panels) == 4 else min(3, len(panels))
     rows = math.ceil(len(panels) / columns)
-    figure = empty(width=max(4.5, 3.0 * columns), height=0.7 + 2.4 * rows)
+    figure = new_figure(width=max(4.5, 3.0 * columns), height=0.7 + 2.4 * rows)
     styles = _scheduler_styles(report)
     for number, (title, shares) in enumerate(panels.items()):
         axes = figure.add_subplot(rows, columns, number + 1, sharey=figure.axes[0] if number else None)
         positions = _place_ticks(axes, list(dict.fromkeys(share.axes[parameter] for share in shares)))
         for scheduler, style in styles.items():
-            own = {positions[s.axes[parameter]]: s for s in shares if s.scheduler == scheduler}
-            points = [(own[x].gap or 0.0, own[x].gap_low, own[x].gap_high) for x in sorted(own)]
+            by_position = {positions[s.axes[parameter]]: s for s in shares if s.scheduler == scheduler}
+            points = [
+                (by_position[x].gap or 0.0, by_position[x].gap_low, by_position[x].gap_high)
+                for x in sorted(by_position)
+            ]
             if points:
                 means = [mean for mean, _, _ in points]
-                axes.errorbar(sorted(own), means, yerr=_error_bars(points), capsize=3, **style)
+                axes.errorbar(sorted(by_position), means, yerr=_error_bars(points), capsize=3, **style)
         axes.set_title(" ".join(title.split()), fontsize=9)
         axes.set_xlabel(parameter)
         axes.grid(axis="y", color="#e4e4e4")
@@ -174,7 +179,7 @@ def _place_ticks(axes: Axes, values: Sequence[str]) -> dict[str, float]:
 
 def survival(report: StudyReport) -> Figure:
     """Draw the share of runs without a proof over seconds, a step line for each variant."""
-    figure = empty(width=5.0, height=3.2)
+    figure = new_figure(width=5.0, height=3.2)
     axes = figure.add_subplot()
     lines: dict[str, Artist] = {}
     longest = max((step.seconds for curve in report.survival for step in curve.steps), default=1.0)
@@ -195,7 +200,7 @@ def survival(report: StudyReport) -> Figure:
 
 def profiles(report: StudyReport) -> Figure:
     """Draw the share of problems proven over the performance ratio, a step line for each variant."""
-    figure = empty(width=5.0, height=3.2)
+    figure = new_figure(width=5.0, height=3.2)
     axes = figure.add_subplot()
     lines: dict[str, Artist] = {}
     longest = max((point.ratio for profile in report.profiles for point in profile.points), default=1.0)
@@ -226,16 +231,18 @@ def gaps(report: StudyReport) -> Figure:
     """Draw each scheduler's mean gap, with its interval, in the tiers in which one is ever behind."""
     rows = {row: number for number, row in enumerate(_tier_rows(report))}
     styles = _scheduler_styles(report)
-    figure = empty(width=6.5, height=min(100.0, 1.2 + max(0.35, 0.15 * len(styles)) * len(rows)))
+    figure = new_figure(width=6.5, height=min(100.0, 1.2 + max(0.35, 0.15 * len(styles)) * len(rows)))
     axes = figure.add_subplot()
     for number, (scheduler, style) in enumerate(styles.items()):
         offset = 0.6 * ((number + 0.5) / len(styles) - 0.5)
-        own = [g for g in report.gaps if g.scheduler == scheduler and (g.variant, g.family, g.tier) in rows]
-        if own:
+        scheduler_gaps = [
+            g for g in report.gaps if g.scheduler == scheduler and (g.variant, g.family, g.tier) in rows
+        ]
+        if scheduler_gaps:
             axes.errorbar(
-                [gap.mean for gap in own],
-                [rows[gap.variant, gap.family, gap.tier] + offset for gap in own],
-                xerr=_error_bars([(gap.mean, gap.low, gap.high) for gap in own]),
+                [gap.mean for gap in scheduler_gaps],
+                [rows[gap.variant, gap.family, gap.tier] + offset for gap in scheduler_gaps],
+                xerr=_error_bars([(gap.mean, gap.low, gap.high) for gap in scheduler_gaps]),
                 capsize=2,
                 **{**style, "linestyle": "none"},
             )

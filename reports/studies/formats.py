@@ -41,7 +41,7 @@ def statistics_report(report: StudyReport) -> RenderableType:
     parts: list[RenderableType] = [Text(conclusion(report), style="bold")]
     for table in tables(report):
         parts += section(
-            table.title, table.columns, table.rows, range(table.words, len(table.columns)), "rows"
+            table.title, table.columns, table.rows, range(table.text_columns, len(table.columns)), "rows"
         )
         if table.note:
             parts.append(Text(f"  {table.note}", style="dim"))
@@ -50,13 +50,13 @@ def statistics_report(report: StudyReport) -> RenderableType:
 
 def statistics_markdown(report: StudyReport) -> str:
     """Return all tables in GitHub's Markdown."""
-    parts = [f"# {_of_markdown(conclusion(report))}\n"]
+    parts = [f"# {_escape_markdown(conclusion(report))}\n"]
     for table in tables(report):
-        rules = ["---"] * table.words + ["---:"] * (len(table.columns) - table.words)
+        rules = ["---"] * table.text_columns + ["---:"] * (len(table.columns) - table.text_columns)
         lines = [table.columns, rules, *table.rows]
-        cells = "\n".join(f"| {' | '.join(map(_of_markdown, line))} |" for line in lines)
-        note = f"\n{_of_markdown(table.note)}\n" if table.note else ""
-        parts.append(f"## {_of_markdown(table.title)}\n\n{cells}\n{note}")
+        cells = "\n".join(f"| {' | '.join(map(_escape_markdown, line))} |" for line in lines)
+        note = f"\n{_escape_markdown(table.note)}\n" if table.note else ""
+        parts.append(f"## {_escape_markdown(table.title)}\n\n{cells}\n{note}")
     return "\n".join(parts)
 
 
@@ -75,8 +75,8 @@ def statistics_csv(report: StudyReport) -> str:
     for statistic in ("matchups", "shares", "gaps", "contests", "survival", "profiles"):
         for item in document[statistic]:
             names = {name: cell(item[name]) for name in _NAMES if item.get(name) is not None}
-            about = {"statistic": statistic, **names, "n": item["n"]}
-            writer.writerows({**about, **number} for number in _numbers(item))
+            labels = {"statistic": statistic, **names, "n": item["n"]}
+            writer.writerows({**labels, **number} for number in _numbers(item))
     return file.getvalue()
 
 
@@ -91,20 +91,20 @@ def _numbers(item: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
                     yield {"measure": measure, "at": point[axis], "value": number}
 
 
-def _of_markdown(text: str) -> str:
+def _escape_markdown(text: str) -> str:
     return re.sub(r"([\\`*_\[\]<>|])", r"\\\1", _one_line(text)) if text not in ("---", "---:") else text
 
 
 def _latex(table: Table) -> str:
-    columns = "l" * table.words + "r" * (len(table.columns) - table.words)
-    lines = [" & ".join(map(_of_latex, line)) + r" \\" for line in (table.columns, *table.rows)]
-    note = ["", rf"\par\smallskip\footnotesize {_of_latex(table.note)}"] if table.note else []
+    columns = "l" * table.text_columns + "r" * (len(table.columns) - table.text_columns)
+    lines = [" & ".join(map(_escape_latex, line)) + r" \\" for line in (table.columns, *table.rows)]
+    note = ["", rf"\par\smallskip\footnotesize {_escape_latex(table.note)}"] if table.note else []
     return "\n".join(
         [
             "",
             r"\begin{table}",
             r"\centering",
-            rf"\caption{{{_of_latex(table.title)}}}",
+            rf"\caption{{{_escape_latex(table.title)}}}",
             rf"\begin{{tabular}}{{{columns}}}",
             r"\toprule",
             lines[0],
@@ -118,8 +118,8 @@ def _latex(table: Table) -> str:
     )
 
 
-def _of_latex(text: str) -> str:
-    return "".join(_LATEX.get(sign, sign) for sign in _one_line(text))
+def _escape_latex(text: str) -> str:
+    return "".join(_LATEX.get(character, character) for character in _one_line(text))
 
 
 def _one_line(text: str) -> str:

@@ -11,7 +11,7 @@ from rich.text import Text
 from ...models.results.study import ERROR
 from ...studies.pace import Pace
 from ..terminal.output import console
-from ..terminal.text import shown
+from ..terminal.text import escape_unprintable
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ...studies.plan import Run
     from ...studies.rows import Solved
 
-_BETWEEN: Final = 15.0
+_LOG_INTERVAL: Final = 15.0
 """Seconds between lines about long runs if stderr is not a terminal."""
 
 
@@ -38,7 +38,7 @@ class StudyProgress(Pace):
         super().__init__()
         self._console = console(file)
         self._live = Live(
-            get_renderable=lambda: Text(shown(describe(self))),
+            get_renderable=lambda: Text(escape_unprintable(describe(self))),
             console=self._console,
             refresh_per_second=2,
             transient=True,
@@ -73,11 +73,11 @@ class StudyProgress(Pace):
             self._write(line(self, run, solved))
 
     def _log_periodically(self) -> None:
-        while not self._ended.wait(_BETWEEN):
+        while not self._ended.wait(_LOG_INTERVAL):
             self._write("; ".join(describe(self).splitlines()))
 
     def _write(self, message: str) -> None:
-        self._console.print(Text(f"kubestow: {shown(message)}"), soft_wrap=True)
+        self._console.print(Text(f"kubestow: {escape_unprintable(message)}"), soft_wrap=True)
 
 
 def line(study: Pace, run: Run, solved: Solved) -> str:
@@ -89,10 +89,10 @@ def line(study: Pace, run: Run, solved: Solved) -> str:
 
 def pace(study: Pace) -> str:
     """Return rate and time left, as far as they are known."""
-    if study.rate is None or study.left is None:
+    if study.rate is None or study.seconds_remaining is None:
         return "no run has finished yet"
     rate = f"{study.rate:.1f} runs/s" if study.rate >= 1 else f"{60 * study.rate:.1f} runs/min"
-    return f"{rate}, {duration(study.left)} left"
+    return f"{rate}, {duration(study.seconds_remaining)} left"
 
 
 def describe(study: Pace) -> str:
@@ -101,16 +101,16 @@ def describe(study: Pace) -> str:
         return "reading the study"
     lines = [f"{study.done} of {study.total} runs done; {pace(study)}"]
     lines += [
-        f"worker {number}: {run}, {duration(study.clock() - since)}"
-        for number, (run, since) in sorted(study.workers.items())
+        f"worker {number}: {run}, {duration(study.clock() - start)}"
+        for number, (run, start) in sorted(study.workers.items())
     ]
     return "\n".join(lines)
 
 
 def duration(seconds: float) -> str:
     """Return a duration in its largest two units."""
-    whole = round(seconds)
-    hours, minutes = whole // 3600, whole % 3600 // 60
+    total_seconds = round(seconds)
+    hours, minutes = total_seconds // 3600, total_seconds % 3600 // 60
     if hours:
         return f"{hours} h {minutes} min"
-    return f"{minutes} min {whole % 60} s" if minutes else f"{whole} s"
+    return f"{minutes} min {total_seconds % 60} s" if minutes else f"{total_seconds} s"

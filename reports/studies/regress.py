@@ -19,12 +19,12 @@ if TYPE_CHECKING:
 
     from ...models.results.regress import JudgedInstance, JudgedRound, JudgedTier, Regression, Timing
 
-_ORDER = (
+_VERDICT_ORDER = (
     *("contradiction", "worse", "missing", "failed", "changed", "dropped", "new", "incomplete"),
     "unchecked",
     *("better", "tighter", "equal"),
 )
-_LABELS = {
+_VERDICT_LABELS = {
     "contradiction": "in contradiction",
     "missing": "missing",
     "incomplete": "recorded with different tiers",
@@ -75,13 +75,17 @@ def verdict_of(item: JudgedInstance) -> str:
     """Return an instance's worst verdict, or its state if it has none."""
     if item.state != "compared":
         return item.state
-    return min((round_.verdict for round_ in item.rounds), key=_ORDER.index)
+    return min((round_.verdict for round_ in item.rounds), key=_VERDICT_ORDER.index)
 
 
 def conclusion(result: Regression) -> str:
     """Return a one-sentence conclusion."""
     verdicts = Counter(verdict_of(item) for item in result.instances)
-    counts = [f"{verdicts[word]} {_LABELS.get(word, word)}" for word in reversed(_ORDER) if verdicts[word]]
+    counts = [
+        f"{verdicts[verdict]} {_VERDICT_LABELS.get(verdict, verdict)}"
+        for verdict in reversed(_VERDICT_ORDER)
+        if verdicts[verdict]
+    ]
     return (
         f"{count(len(result.instances), 'instance')} of {result.suite}: {', '.join(counts) or 'none'}"
         f"{'; too slow' if result.timing and result.timing.slower else ''}"
@@ -92,7 +96,11 @@ def conclusion(result: Regression) -> str:
 def failures(result: Regression) -> str:
     """Return how many instances do not pass a check, and why, in a line."""
     verdicts = Counter(verdict_of(item) for item in result.instances if not item.holds)
-    counts = [f"{verdicts[word]} {_LABELS.get(word, word)}" for word in _ORDER if verdicts[word]]
+    counts = [
+        f"{verdicts[verdict]} {_VERDICT_LABELS.get(verdict, verdict)}"
+        for verdict in _VERDICT_ORDER
+        if verdicts[verdict]
+    ]
     timing = result.timing
     if timing is not None and timing.slower:
         counts.append(f"time ratio above {timing.max_ratio:g}: {', '.join(timing.slower)}")
@@ -123,10 +131,10 @@ def _rows(item: JudgedInstance, wide: bool) -> Iterator[tuple[str, ...]]:
 
 def _verdict(round_: JudgedRound, tier: JudgedTier) -> str:
     """Return the verdict if it concerns this tier."""
-    about = round_.first_difference
+    first_difference = round_.first_difference
     if round_.verdict == "incomplete":
         return "not recorded" if tier.known is None else "vanished" if tier.value is None else ""
-    return round_.verdict if about in (tier.name, None) and _differs(tier) else ""
+    return round_.verdict if first_difference in (tier.name, None) and _differs(tier) else ""
 
 
 def _differs(tier: JudgedTier) -> bool:

@@ -134,8 +134,8 @@ def _row(item: StudiedInstance, wide: bool) -> tuple[str, ...]:
 
 def _shown_tier(item: StudiedInstance) -> StudiedTier | None:
     """Return the first tier that differs, or else the first unproven one."""
-    wanted = (t for t in item.tiers if t.name == item.first_difference)
-    return next(wanted, next((t for t in item.tiers if not t.proven), None))
+    differing = (t for t in item.tiers if t.name == item.first_difference)
+    return next(differing, next((t for t in item.tiers if not t.proven), None))
 
 
 def session_report(session: StudySession) -> RenderableType:

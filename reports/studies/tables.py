@@ -22,26 +22,26 @@ class Table(NamedTuple):
         The optional note explains the numbers.
     columns : sequence of str
     rows : sequence of sequences of str
-    words : int
+    text_columns : int
         The number of leading text columns; the rest are numeric.
     """
 
     title: str
     columns: Sequence[str]
     rows: Sequence[Sequence[str]]
-    words: int
+    text_columns: int
     note: str = ""
 
 
 def conclusion(report: StudyReport) -> str:
     """Return one sentence: the user's first scheduler against greedy, or else greedy against the optimum."""
     findings = "".join(f"{finding}; " for finding in _findings(report))
-    words = f"{report.study}: {findings}{report.done} of {count(report.planned, 'run')} done"
+    sentence = f"{report.study}: {findings}{report.done} of {count(report.planned, 'run')} done"
     if report.failed:
-        words += f", {len(report.failed)} failed"
+        sentence += f", {len(report.failed)} failed"
     if report.beside:
-        words += f"; {report.beside} more in the folder are no longer part of the study"
-    return words
+        sentence += f"; {report.beside} more in the folder are no longer part of the study"
+    return sentence
 
 
 def scored_schedulers(report: StudyReport) -> list[str]:
@@ -56,7 +56,7 @@ def _findings(report: StudyReport) -> Iterator[str]:
     if lead.second != "optimal":
         several = len({matchup.variant for matchup in report.matchups}) > 1
         scope = f" in variant {lead.variant}" if several else ""
-        test = "" if lead.p is None else f" (p {'' if lead.p < 0.001 else '= '}{_p(lead.p)})"
+        test = "" if lead.p is None else f" (p {'' if lead.p < 0.001 else '= '}{_format_p_value(lead.p)})"
         yield (
             f"{lead.first} against {lead.second}{scope} wins {lead.wins}, ties {lead.ties} "
             f"and loses {lead.losses}{test}"
@@ -73,7 +73,7 @@ def tables(report: StudyReport) -> list[Table]:
     split = {(share.variant, share.scheduler) for share in report.shares if share.family is None}
     by_family = [s for s in report.shares if s.family is not None and (s.variant, s.scheduler) in split]
     overall = [s for s in report.shares if s.family is None or (s.variant, s.scheduler) not in split]
-    found = [
+    all_tables = [
         _matchups(report, by_family=False),
         _shares(report, overall, by_family=False),
         _matchups(report, by_family=True),
@@ -84,16 +84,16 @@ def tables(report: StudyReport) -> list[Table]:
         _profiles(report),
         _failed(report),
     ]
-    return [_without_single_variant(report, table) for table in found if table.rows]
+    return [_without_single_variant(report, table) for table in all_tables if table.rows]
 
 
 def _without_single_variant(report: StudyReport, table: Table) -> Table:
     """Drop a leading column of variants if the study has only one."""
     variants = {item.variant for item in report.matchups} | {item.variant for item in report.survival}
-    if len(variants) != 1 or table.columns[0] != "variant" or table.words == 1:
+    if len(variants) != 1 or table.columns[0] != "variant" or table.text_columns == 1:
         return table
     return table._replace(
-        columns=table.columns[1:], rows=[row[1:] for row in table.rows], words=table.words - 1
+        columns=table.columns[1:], rows=[row[1:] for row in table.rows], text_columns=table.text_columns - 1
     )
 
 
@@ -103,7 +103,7 @@ def _matchups(report: StudyReport, *, by_family: bool) -> Table:
         (
             *(item.variant, item.first, item.second, item.family or "")[: len(names)],
             *map(str, (item.n, item.wins, item.ties, item.losses)),
-            *("" if p is None else _p(p) for p in (item.p, item.adjusted_p)),
+            *("" if p is None else _format_p_value(p) for p in (item.p, item.adjusted_p)),
         )
         for item in report.matchups
         if (item.family is not None) == by_family
@@ -154,8 +154,8 @@ def _interval(share: GreedyShare) -> str:
 
 
 def _gaps(report: StudyReport, scheduler: str) -> Table:
-    own = [gap for gap in report.gaps if gap.scheduler == scheduler]
-    behind = [gap for gap in own if gap.largest]
+    scheduler_gaps = [gap for gap in report.gaps if gap.scheduler == scheduler]
+    behind = [gap for gap in scheduler_gaps if gap.largest]
     rows = [
         (
             gap.variant,
@@ -170,13 +170,13 @@ def _gaps(report: StudyReport, scheduler: str) -> Table:
         for gap in behind
     ]
     level = f"{100 * report.confidence:g} % interval"
-    how = f"{report.resamples} bootstrap resamples, seed {report.seed}"
+    method = f"{report.resamples} bootstrap resamples, seed {report.seed}"
     return Table(
         f"How far {scheduler} is behind, by tier",
         ("variant", "family", "tier", "n", "mean gap", level, "largest", "not proven"),
         rows,
         3,
-        f"n: instances that agree in all higher tiers; {how}; only tiers with a gap",
+        f"n: instances that agree in all higher tiers; {method}; only tiers with a gap",
     )
 
 
@@ -191,7 +191,7 @@ def _contests(report: StudyReport) -> Table:
             str(contest.ties),
             str(contest.losses),
             str(contest.incomparable),
-            "" if contest.p is None else _p(contest.p),
+            "" if contest.p is None else _format_p_value(contest.p),
         )
         for contest in report.contests
     ]
@@ -204,7 +204,7 @@ def _contests(report: StudyReport) -> Table:
     )
 
 
-def _p(value: float) -> str:
+def _format_p_value(value: float) -> str:
     return f"{value:.3f}" if value >= 0.001 else "< 0.001"
 
 

@@ -28,15 +28,15 @@ class Boxes:
         self._wide = wide
         self._narrow = narrow
 
-    def __rich_console__(self, target: Console, options: ConsoleOptions) -> RenderResult:
+    def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
         """Render the boxes, as wide as they must be."""
         available = options.max_width - _INDENT
-        boxes = self._wide if _widest(target, self._wide) <= available else self._narrow
-        width = max(available, _widest(target, boxes))
-        whole = options.update(width=width + _INDENT)
-        yield from target.render(Padding(Columns(boxes, padding=(0, 1)), (0, 0, 0, _INDENT)), whole)
+        boxes = self._wide if _widest(console, self._wide) <= available else self._narrow
+        width = max(available, _widest(console, boxes))
+        full_width = options.update(width=width + _INDENT)
+        yield from console.render(Padding(Columns(boxes, padding=(0, 1)), (0, 0, 0, _INDENT)), full_width)
 
 
-def _widest(target: Console, boxes: Sequence[RenderableType]) -> int:
-    wide = target.options.update(width=ANY_WIDTH)
-    return max((Measurement.get(target, wide, box).maximum for box in boxes), default=0)
+def _widest(console: Console, boxes: Sequence[RenderableType]) -> int:
+    wide = console.options.update(width=ANY_WIDTH)
+    return max((Measurement.get(console, wide, box).maximum for box in boxes), default=0)

@@ -10,9 +10,9 @@ from rich.segment import Segment, Segments
 from rich.text import Text
 
 from .page import LINES, ROWS, Layout, Page
-from .rows import folds
-from .section import Kind, Section
-from .text import shown
+from .rows import wraps_rows
+from .section import RowGroup, Section
+from .text import escape_unprintable
 
 #: The width of diagrams outside a terminal; COLUMNS overrides it.
 PLAIN_WIDTH = 120
@@ -26,10 +26,10 @@ def console(file: IO[str], layout: Layout | None = None) -> Page:
     FORCE_COLOR treats a pipe as a terminal. NO_COLOR and TERM=dumb select plain text.
     """
     terminal = file.isatty() or bool(os.environ.get("FORCE_COLOR"))
-    wanted = not os.environ.get("NO_COLOR") and os.environ.get("TERM", "").lower() not in ("dumb", "unknown")
+    styled = not os.environ.get("NO_COLOR") and os.environ.get("TERM", "").lower() not in ("dumb", "unknown")
     width = None if file.isatty() or "COLUMNS" in os.environ else PLAIN_WIDTH
     return Page(
-        layout or Layout(), file=file, width=width, highlight=False, force_terminal=terminal and wanted
+        layout or Layout(), file=file, width=width, highlight=False, force_terminal=terminal and styled
     )
 
 
@@ -42,22 +42,22 @@ def show(report: RenderableType, file: IO[str], layout: Layout | None = None) ->
     _shrink_listings(report, target)
     if target.is_terminal:
         parts = target.render(report)
-        visible = Segments(Segment(shown(part.text), part.style, part.control) for part in parts)
+        visible = Segments(Segment(escape_unprintable(part.text), part.style, part.control) for part in parts)
         target.print(visible, crop=False)
         return
     with target.capture() as capture:
-        if folds(target):
+        if wraps_rows(target):
             target.print(report, crop=False)
         else:
             target.print(report, crop=False, no_wrap=True, overflow="ignore")
-    file.writelines(line.rstrip() + "\n" for line in shown(capture.get()).split("\n")[:-1])
+    file.writelines(line.rstrip() + "\n" for line in escape_unprintable(capture.get()).split("\n")[:-1])
 
 
 def _shrink_listings(report: RenderableType, target: Page) -> None:
     """Set the most detailed layout with which the report fits `LINES`, or else the least detailed."""
-    if target.layout.whole:
+    if target.layout.show_all:
         return
-    options = target.options if folds(target) else target.options.update(no_wrap=True, overflow="ignore")
+    options = target.options if wraps_rows(target) else target.options.update(no_wrap=True, overflow="ignore")
     for brief, rows in product((False, True), _LISTING_ROWS):
         target.brief, target.listing_rows = brief, rows
         lengths = accumulate(part.text.count("\n") for part in target.render(report, options))
@@ -69,10 +69,10 @@ def section(
     title: str,
     columns: Sequence[str],
     rows: Sequence[Sequence[RenderableType]],
-    numbers: Iterable[int] = (),
-    rest: str = "",
-    most: int | None = None,
-    kinds: Sequence[Kind] = (),
+    right_aligned: Iterable[int] = (),
+    plural_noun: str = "",
+    max_rows: int | None = None,
+    row_groups: Sequence[RowGroup] = (),
     noun: str = "pod",
 ) -> list[RenderableType]:
     """Return a blank line and a titled table, or nothing if there are no rows.
@@ -81,18 +81,27 @@ def section(
     ----------
     columns, rows : sequences
         Headings and cells; a cell is text or anything that rich renders.
-    numbers : iterable of int
+    right_aligned : iterable of int
         Columns to align on the right.
-    rest : str
+    plural_noun : str
         The plural noun for omitted rows.
-    most : int, optional
+    max_rows : int, optional
         The row limit; by default the page's.
-    kinds : sequence of Kind
+    row_groups : sequence of RowGroup
         One per row. If given, excess rows are grouped by kind instead of counted.
     noun : str
-        The singular noun for the names in `kinds`.
+        The singular noun for the names in `row_groups`.
     """
     if not rows:
         return []
-    table = Section(title, columns, rows, right=set(numbers), rest=rest, kinds=kinds, noun=noun, most=most)
+    table = Section(
+        title,
+        columns,
+        rows,
+        right=set(right_aligned),
+        plural_noun=plural_noun,
+        row_groups=row_groups,
+        noun=noun,
+        max_rows=max_rows,
+    )
     return [Text(""), table]

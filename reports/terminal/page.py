@@ -10,7 +10,7 @@ from rich.console import Console, ConsoleOptions, RenderableType, RenderResult
 ROWS: Final = 40
 
 #: The row limit on very short terminals.
-LEAST_ROWS: Final = 10
+MIN_ROWS: Final = 10
 
 #: The length of a report, which listings of pods and nodes shrink to meet.
 LINES: Final = 60
@@ -25,13 +25,13 @@ class Layout:
 
     Attributes
     ----------
-    whole : bool
+    show_all : bool
         Whether every row is shown, however many there are.
     headers : bool
         Whether tables have titles and headings.
     """
 
-    whole: bool = False
+    show_all: bool = False
     headers: bool = True
 
 
@@ -50,11 +50,11 @@ class Page(Console):
     @property
     def rows(self) -> int | None:
         """The row limit: the terminal's height, at most `ROWS`; None for no limit."""
-        if self.layout.whole:
+        if self.layout.show_all:
             return None
         if not self.file.isatty():
             return ROWS
-        return max(LEAST_ROWS, min(ROWS, self.size.height - _RESERVED_LINES))
+        return max(MIN_ROWS, min(ROWS, self.size.height - _RESERVED_LINES))
 
 
 @dataclass(frozen=True)

@@ -32,14 +32,14 @@ class Step(NamedTuple):
 
     def __str__(self) -> str:
         """Format the completed and total counts, if known."""
-        what, colon, unit = self.phase.rpartition(": ")
+        activity, colon, unit = self.phase.rpartition(": ")
         if not self.done and not self.total:
-            return what if colon else self.phase
+            return activity if colon else self.phase
         if unit == "bytes":
             done, total, unit = f"{self.done / _MIB:.0f}", f"{self.total / _MIB:.0f}", "MiB"
         else:
             done, total = f"{self.done:,}", f"{self.total:,}"
-        return f"{what}: {done} of {total} {unit}" if self.total else f"{what}: {done} {unit}"
+        return f"{activity}: {done} of {total} {unit}" if self.total else f"{activity}: {done} {unit}"
 
 
 class Listener(Protocol):
@@ -52,7 +52,7 @@ class Listener(Protocol):
         """Receive a phase's progress, as a `models.progress.ProgressListener`."""
 
 
-class Silence:
+class SilentListener:
     """A listener that prints nothing."""
 
     def __call__(self, progress: Progress) -> None:
@@ -78,8 +78,8 @@ class ProgressReport:
 
     def __init__(self, file: IO[str], pace: tuple[float, float] | None = None) -> None:
         self._console = console(file)
-        usual = TERMINAL_PACE if self._console.is_terminal else PLAIN_PACE
-        self._pace = usual if pace is None else pace
+        default_pace = TERMINAL_PACE if self._console.is_terminal else PLAIN_PACE
+        self._pace = default_pace if pace is None else pace
         self._latest: tuple[Progress | Step | None, float] = None, time.monotonic()
         self._done = threading.Event()
         self._thread = threading.Thread(target=self._write, daemon=True)
@@ -105,19 +105,19 @@ class ProgressReport:
         self._latest = Step(phase, done, total), time.monotonic()
 
     def _write(self) -> None:
-        first, between = self._pace
+        first, interval = self._pace
         start = time.monotonic()
         if self._done.wait(first):
             return
         if self._console.is_terminal:
             with self._console.status("") as status:
-                self._repeat(between, status.update, start)
+                self._repeat(interval, status.update, start)
         else:
-            self._repeat(between, self._console.print, start)
+            self._repeat(interval, self._console.print, start)
 
-    def _repeat(self, between: float, show: Callable[[Text], None], start: float) -> None:
+    def _repeat(self, interval: float, show: Callable[[Text], None], start: float) -> None:
         show(self._line(start))
-        while not self._done.wait(between):
+        while not self._done.wait(interval):
             show(self._line(start))
 
     def _line(self, start: float) -> Text:
@@ -136,11 +136,11 @@ def describe(progress: Progress | Step | None, seconds: float, age: float = 0.0)
         if age > STALE_AFTER:
             return f"{seconds:.0f} s  working (last step: {Step(progress.phase)})"
         return f"{seconds:.0f} s  {progress}"
-    known = [
+    values = [
         f"{name} {value}"
         for name, value in (("best", progress.incumbent), ("bound", progress.bound), ("gap", progress.gap))
         if value is not None
     ]
-    if not known and age > STALE_AFTER:
+    if not values and age > STALE_AFTER:
         return f"{seconds:.0f} s  searching"
-    return f"{seconds:.0f} s  {progress.tier}" + (": " + ", ".join(known) if known else "")
+    return f"{seconds:.0f} s  {progress.tier}" + (": " + ", ".join(values) if values else "")

@@ -19,7 +19,7 @@ ANY_WIDTH: Final = 100_000
 """A console width large enough to measure unwrapped cells."""
 
 
-def folds(target: Console) -> bool:
+def wraps_rows(target: Console) -> bool:
     """Whether to wrap rows. Piped output keeps one line per row, for `grep` and `awk`."""
     return target.is_terminal or "COLUMNS" in os.environ
 
@@ -52,7 +52,7 @@ class Rows:
 
     def __rich_console__(self, target: Console, options: ConsoleOptions) -> RenderResult:
         """Render the table, as wide as it must be."""
-        widths = self._widths(target, options.max_width if folds(target) else ANY_WIDTH)
+        widths = self._widths(target, options.max_width if wraps_rows(target) else ANY_WIDTH)
         table = Table(box=box.SIMPLE_HEAD, pad_edge=False, padding=(0, 2, 0, 0), show_edge=False)
         table.show_header = self._headings
         for index, (heading, width) in enumerate(zip(self._columns, widths, strict=True)):
@@ -60,26 +60,26 @@ class Rows:
             table.add_column(heading, justify=justify, width=width, overflow="fold", header_style="dim")
         for row in self._rows:
             table.add_row(*row)
-        whole = options.update(width=_INDENT + sum(widths) + _GAP * len(widths))
-        yield from target.render(Padding(table, (0, 0, 0, _INDENT)), whole)
+        full_width = options.update(width=_INDENT + sum(widths) + _GAP * len(widths))
+        yield from target.render(Padding(table, (0, 0, 0, _INDENT)), full_width)
 
-    def _widths(self, target: Console, most: int) -> list[int]:
+    def _widths(self, target: Console, max_width: int) -> list[int]:
         """Return column widths, shrunk if needed but never below the longest word."""
         wide = target.options.update(width=ANY_WIDTH)
         cells = [[Text(heading) for heading in self._columns], *self._rows]
-        asked = [
+        measurements = [
             [Measurement.get(target, wide, cell) for cell in column] for column in zip(*cells, strict=True)
         ]
-        least = [max(cell.minimum for cell in column) for column in asked]
-        widths = [max(cell.maximum for cell in column) for column in asked]
-        available = most - _INDENT - _GAP * (len(widths) - 1)
+        min_widths = [max(cell.minimum for cell in column) for column in measurements]
+        widths = [max(cell.maximum for cell in column) for column in measurements]
+        available = max_width - _INDENT - _GAP * (len(widths) - 1)
         while sum(widths) > available:
             # Shrink the widest shrinkable column until another is the widest.
-            open_ = [k for k, width in enumerate(widths) if width > least[k]]
-            if not open_:
+            shrinkable = [k for k, width in enumerate(widths) if width > min_widths[k]]
+            if not shrinkable:
                 break
-            widest = max(open_, key=widths.__getitem__)
-            lower = max((widths[k] for k in open_ if widths[k] < widths[widest]), default=0)
-            enough = widths[widest] - (sum(widths) - available)
-            widths[widest] = max(least[widest], enough, min(lower, widths[widest] - 1))
+            widest = max(shrinkable, key=widths.__getitem__)
+            next_widest = max((widths[k] for k in shrinkable if widths[k] < widths[widest]), default=0)
+            fitting_width = widths[widest] - (sum(widths) - available)
+            widths[widest] = max(min_widths[widest], fitting_width, min(next_widest, widths[widest] - 1))
         return widths

@@ -9,13 +9,13 @@ from rich.text import Text
 
 from .page import ROWS, Layout, Page
 from .rows import Rows
-from .text import LongText, count, cut, listed
+from .text import LongText, count, listed, truncate
 from .workloads import by_workload, workload_of
 
-_ALONE: Final = 10
+_UNGROUPED_ROWS: Final = 10
 """The number of leading rows that are never grouped."""
 
-_EXAMPLES: Final = 3
+_MAX_EXAMPLES: Final = 3
 _EXAMPLES_WIDTH: Final = 48
 """The number of example names per kind; one is shown if they are wider than this."""
 
@@ -43,10 +43,10 @@ _LISTINGS: Final = frozenset(
 )
 """The nouns of the tables that grow with the cluster, and shrink to fit a report on a page."""
 
-_EVERY_ROW: Final = "--all shows every row"
+_SHOW_ALL_HINT: Final = "--all shows every row"
 
 
-class Kind(NamedTuple):
+class RowGroup(NamedTuple):
     """The grouping key of a row.
 
     Attributes
@@ -73,13 +73,13 @@ class Section:
         Cells: text or anything that rich renders.
     right : collection of int
         Columns that are aligned on the right.
-    rest : str
+    plural_noun : str
         The plural noun for omitted rows.
-    kinds : sequence of Kind
+    row_groups : sequence of RowGroup
         One per row, or empty to disable grouping.
     noun : str
-        The singular noun for the names in `kinds`.
-    most : int or None
+        The singular noun for the names in `row_groups`.
+    max_rows : int or None
         The row limit; None uses the page's.
     """
 
@@ -90,48 +90,48 @@ class Section:
         rows: Sequence[Sequence[RenderableType]],
         *,
         right: Collection[int],
-        rest: str,
-        kinds: Sequence[Kind],
+        plural_noun: str,
+        row_groups: Sequence[RowGroup],
         noun: str,
-        most: int | None,
+        max_rows: int | None,
     ) -> None:
         self.title = title
         self.columns = columns
         self.rows = rows
         self.right = right
-        self._rest = rest
-        self._kinds = kinds
+        self._plural_noun = plural_noun
+        self._row_groups = row_groups
         self._noun = noun
-        self._most = most
+        self._max_rows = max_rows
 
     def __rich_console__(self, target: Console, options: ConsoleOptions) -> RenderResult:
         """Render the title, the table and a count of omitted rows."""
-        layout, most = (target.layout, target.rows) if isinstance(target, Page) else (Layout(), ROWS)
-        if self._most is not None:
-            most = self._most
-        elif most is not None and isinstance(target, Page) and self._rest in _LISTINGS:
-            most = min(most, target.listing_rows)
-        rows, last = self.rows, ""
-        if most is not None and self._kinds and len(rows) > most + 1:
-            rows, last = self._grouped(most)
-        elif most is not None and len(rows) > most + 1 and (workloads := self._workloads):
-            rows, hidden = cut(workloads, most)
-            beyond = f", {hidden} more workloads omitted" if hidden else ""
-            last = f"{len(self.rows)} {self._rest} grouped by workload{beyond} ({_EVERY_ROW})"
-        elif most is not None:
-            rows, hidden = cut(rows, most)
-            last = f"and {hidden} more {self._rest} ({_EVERY_ROW})" if hidden else ""
+        layout, limit = (target.layout, target.rows) if isinstance(target, Page) else (Layout(), ROWS)
+        if self._max_rows is not None:
+            limit = self._max_rows
+        elif limit is not None and isinstance(target, Page) and self._plural_noun in _LISTINGS:
+            limit = min(limit, target.listing_rows)
+        rows, footer = self.rows, ""
+        if limit is not None and self._row_groups and len(rows) > limit + 1:
+            rows, footer = self._grouped(limit)
+        elif limit is not None and len(rows) > limit + 1 and (workloads := self._workloads):
+            rows, hidden = truncate(workloads, limit)
+            omitted = f", {hidden} more workloads omitted" if hidden else ""
+            footer = f"{len(self.rows)} {self._plural_noun} grouped by workload{omitted} ({_SHOW_ALL_HINT})"
+        elif limit is not None:
+            rows, hidden = truncate(rows, limit)
+            footer = f"and {hidden} more {self._plural_noun} ({_SHOW_ALL_HINT})" if hidden else ""
         if layout.headers:
             yield Text(self.title, style="bold")
-        if most is not None:
+        if limit is not None:
             rows = [
                 [cell.shortened() if isinstance(cell, LongText) else cell for cell in row] for row in rows
             ]
         # Plain text becomes Text: a tier's square brackets are not rich's markup.
         cells = [[Text(str(cell)) if isinstance(cell, str) else cell for cell in row] for row in rows]
         yield Rows(self.columns, cells, self.right, headings=layout.headers)
-        if last:
-            yield Text(f"  {last}", style="dim")
+        if footer:
+            yield Text(f"  {footer}", style="dim")
 
     @cached_property
     def _workloads(self) -> list[Sequence[RenderableType]]:
@@ -152,27 +152,27 @@ class Section:
             for rows in sorted(members.values(), key=len, reverse=True)
         ]
 
-    def _grouped(self, most: int) -> tuple[list[Sequence[RenderableType]], str]:
+    def _grouped(self, limit: int) -> tuple[list[Sequence[RenderableType]], str]:
         """Return the first rows, a row for each kind of the others, and the line below them."""
-        alone = min(_ALONE, most // 2) if most >= _ALONE else 0
-        kinds = _by_kind(self._kinds[alone:])
+        ungrouped = min(_UNGROUPED_ROWS, limit // 2) if limit >= _UNGROUPED_ROWS else 0
+        kinds = _by_kind(self._row_groups[ungrouped:])
         frequent = sorted(kinds.items(), key=lambda item: -len(item[1]))  # stable: ties keep their order
-        shown, hidden = cut(frequent, most - alone)
+        shown, hidden = truncate(frequent, limit - ungrouped)
         grouped = [(self._example(names), *cells) for cells, names in shown]
         total = sum(len(names) for names in kinds.values())
-        beyond = f", {hidden} kinds omitted" if hidden else ""
-        last = f"{count(total, self._noun)} grouped by kind{beyond} ({_EVERY_ROW})"
-        return [*self.rows[:alone], *grouped], last
+        omitted = f", {hidden} kinds omitted" if hidden else ""
+        footer = f"{count(total, self._noun)} grouped by kind{omitted} ({_SHOW_ALL_HINT})"
+        return [*self.rows[:ungrouped], *grouped], footer
 
     def _example(self, names: Sequence[str]) -> str:
-        examples = by_workload(names) if self._noun == "pod" and len(names) > _EXAMPLES else names
-        shown = _EXAMPLES if len(", ".join(examples[:_EXAMPLES])) <= _EXAMPLES_WIDTH else 1
+        examples = by_workload(names) if self._noun == "pod" and len(names) > _MAX_EXAMPLES else names
+        shown = _MAX_EXAMPLES if len(", ".join(examples[:_MAX_EXAMPLES])) <= _EXAMPLES_WIDTH else 1
         first = ", ".join(examples[:shown])
-        such = "such as " if len(examples) > shown else ""
-        return f"{count(len(names), self._noun)}: {such}{first}"
+        prefix = "such as " if len(examples) > shown else ""
+        return f"{count(len(names), self._noun)}: {prefix}{first}"
 
 
-def _by_kind(kinds: Sequence[Kind]) -> Mapping[tuple[str, ...], list[str]]:
+def _by_kind(kinds: Sequence[RowGroup]) -> Mapping[tuple[str, ...], list[str]]:
     """Return the names of each kind, in order of first appearance."""
     grouped: dict[tuple[str, ...], list[str]] = {}
     for kind in kinds:

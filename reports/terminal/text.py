@@ -8,7 +8,7 @@ T = TypeVar("T")
 
 _MAX_ITEMS: Final = 8
 
-_COUNTED: Final = re.compile(r"(?<=: |, )\d+ ")
+_NODE_COUNTS: Final = re.compile(r"(?<=: |, )\d+ ")
 """Matches the node counts in kube-scheduler's messages."""
 
 
@@ -25,19 +25,19 @@ def listed(items: Iterable[str], limit: int = 6) -> str:
     return ", ".join(names[: limit - 1]) + f" and {len(names) - limit + 1} more"
 
 
-def cut(rows: Sequence[T], limit: int) -> tuple[Sequence[T], int]:
+def truncate(rows: Sequence[T], limit: int) -> tuple[Sequence[T], int]:
     """Return the first rows and the number omitted, which is never 1."""
     if len(rows) <= limit + 1:
         return rows, 0
     return rows[:limit], len(rows) - limit
 
 
-def reason(message: str) -> str:
+def without_node_counts(message: str) -> str:
     """Remove the node counts from kube-scheduler's message, so that equal reasons compare equal."""
-    return _COUNTED.sub("", message)
+    return _NODE_COUNTS.sub("", message)
 
 
-def shown(text: str) -> str:
+def escape_unprintable(text: str) -> str:
     """Escape all unprintable characters except newlines."""
     return "".join(c if c.isprintable() or c == "\n" else repr(c)[1:-1] for c in text)
 

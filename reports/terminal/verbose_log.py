@@ -13,7 +13,7 @@ from ...solver.options import Progress
 from .progress import Step, describe
 from .text import count
 
-_BETWEEN: Final = 1.0
+_LOG_INTERVAL: Final = 1.0
 """Seconds between two lines about the same tier."""
 
 
@@ -23,8 +23,8 @@ def describe_input(snapshot: Snapshot) -> str:
     objects = [item for part in parts if isinstance(part, tuple) for item in part]
     kinds = Counter(item.kind for item in objects if isinstance(item, KubeObject))
     counts = ", ".join(f"{number} {kind}" for kind, number in kinds.items()) or "nothing"
-    waiting = sum(not pod.spec.node_name and not pod.is_terminal for pod in snapshot.pods)
-    return f"{snapshot.name}: read {counts}; {count(waiting, 'pod')} without a node"
+    pending = sum(not pod.spec.node_name and not pod.is_terminal for pod in snapshot.pods)
+    return f"{snapshot.name}: read {counts}; {count(pending, 'pod')} without a node"
 
 
 def describe_solve(plan: Plan) -> str:
@@ -43,7 +43,7 @@ def describe_solve(plan: Plan) -> str:
     return "\n".join((summary, *methods))
 
 
-class Narrator:
+class VerboseLogger:
     """Logs each phase once, and changes of each tier's incumbent and bound.
 
     Parameters
@@ -57,7 +57,7 @@ class Narrator:
         self._start = time.monotonic()
         self._last: tuple[str, int | None, int | None] | None = None
         self._next = self._start
-        self._withheld = ""
+        self._deferred_line = ""
         self._phase = ""
 
     def __call__(self, progress: Progress) -> None:
@@ -68,11 +68,11 @@ class Narrator:
         if state == self._last:
             return
         if same_tier and now < self._next:
-            self._withheld = describe(progress, now - self._start)
+            self._deferred_line = describe(progress, now - self._start)
             return
-        if self._withheld and not same_tier:
-            self._write(self._withheld)
-        self._last, self._next, self._withheld = state, now + _BETWEEN, ""
+        if self._deferred_line and not same_tier:
+            self._write(self._deferred_line)
+        self._last, self._next, self._deferred_line = state, now + _LOG_INTERVAL, ""
         self._write(describe(progress, now - self._start))
 
     def watch(self, phase: str, done: int = 0, total: int = 0) -> None:

@@ -19,7 +19,7 @@ from ...models.kubernetes.requests import held_requests, pod_requests
 from .text import listed
 from .workloads import listed_pods
 
-_ABOUT: Final = ("priority", "class", "requests")
+_POD_COLUMNS: Final = ("priority", "class", "requests")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -36,7 +36,7 @@ class View:
         Show only pods that match.
     wide : bool
         Whether priorities, requests, zones and the like are shown.
-    whole : bool
+    show_all : bool
         Whether lists of names are never truncated.
     source : str
         The command-line arguments that select the input, for suggested commands.
@@ -49,7 +49,7 @@ class View:
     namespace: str | None = None
     selector: CompiledSelector | None = None
     wide: bool = False
-    whole: bool = False
+    show_all: bool = False
     source: str = "INSTANCE"
     gates: FeatureGates = field(default_factory=FeatureGates)
 
@@ -71,12 +71,12 @@ class View:
         return [key for key in keys if self.shows(key)]
 
     def listed(self, names: Iterable[str], limit: int = 6) -> str:
-        """Join names with commas, truncated to `limit` unless the view is whole."""
-        return ", ".join(names) if self.whole else listed(names, limit)
+        """Join names with commas, truncated to `limit` unless `show_all` is set."""
+        return ", ".join(names) if self.show_all else listed(names, limit)
 
     def pod_list(self, pods: Iterable[str]) -> str:
-        """Join pod names; a long list is grouped by workload unless the view is whole."""
-        return ", ".join(pods) if self.whole else listed_pods(pods)
+        """Join pod names; a long list is grouped by workload unless `show_all` is set."""
+        return ", ".join(pods) if self.show_all else listed_pods(pods)
 
     @property
     def filter(self) -> str:
@@ -87,7 +87,7 @@ class View:
         return " ".join(parts)
 
     @property
-    def remark(self) -> list[RenderableType]:
+    def filter_note(self) -> list[RenderableType]:
         """A reminder that rows are filtered but totals are not."""
         return (
             [Text(f"(showing pods {self.filter}; totals include all pods)", style="dim")]
@@ -98,9 +98,9 @@ class View:
     # -- extra columns of wide tables --
 
     @property
-    def about_pod(self) -> tuple[str, ...]:
+    def pod_columns(self) -> tuple[str, ...]:
         """Headings of the extra pod columns."""
-        return _ABOUT if self.wide else ()
+        return _POD_COLUMNS if self.wide else ()
 
     @property
     def numbers(self) -> tuple[int, ...]:
@@ -108,24 +108,24 @@ class View:
         return (1,) if self.wide else ()
 
     @property
-    def about_node(self) -> tuple[str, ...]:
+    def node_columns(self) -> tuple[str, ...]:
         """Headings of the extra node columns."""
         return ("zone",) if self.wide else ()
 
-    def of_pod(self, key: str) -> tuple[str, ...]:
+    def pod_cells(self, key: str) -> tuple[str, ...]:
         """Return a pod's priority, priority class and requests."""
         if not self.wide:
             return ()
         pod = self.pods.get(key)
         if pod is None:
-            return ("",) * len(_ABOUT)
+            return ("",) * len(_POD_COLUMNS)
         spec = pod.spec
-        asked = held_requests(pod, self.gates) if spec.node_name else pod_requests(pod)
-        requests = [f"{readable(resource, number)} {resource}" for resource, number in asked.items()]
+        amounts = held_requests(pod, self.gates) if spec.node_name else pod_requests(pod)
+        requests = [f"{readable(resource, number)} {resource}" for resource, number in amounts.items()]
         priority = "" if spec.priority is None else str(spec.priority)
         return priority, spec.priority_class_name or "", ", ".join(requests)
 
-    def of_node(self, name: str | None) -> tuple[str, ...]:
+    def node_cells(self, name: str | None) -> tuple[str, ...]:
         """Return a node's zone."""
         node = self.nodes.get(name or "")
         return ("" if node is None else node.metadata.labels.get(ZONE, ""),) if self.wide else ()

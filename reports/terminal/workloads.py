@@ -28,7 +28,7 @@ def by_workload(pods: Iterable[str]) -> list[str]:
     for pod in pods:
         members[workload_of(pod)].append(pod)
     groups = sorted(members.items(), key=lambda group: -len(group[1]))
-    return [f"{name} ({len(same)})" if len(same) > 1 else same[0] for name, same in groups]
+    return [f"{name} ({len(names)})" if len(names) > 1 else names[0] for name, names in groups]
 
 
 def listed_pods(pods: Iterable[str], limit: int = 6) -> str:

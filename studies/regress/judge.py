@@ -19,10 +19,10 @@ if TYPE_CHECKING:
     from ...models.plan import Sense, Tier
 
 
-def judged(
+def judge_vector(
     scheduler: Literal["greedy", "optimal", "given"],
-    known: Sequence[KnownTier],
-    now: Sequence[Tier],
+    recorded: Sequence[KnownTier],
+    current: Sequence[Tier],
     version: str,
     limits: Sequence[Limit] = (),
 ) -> JudgedRound:
@@ -33,27 +33,30 @@ def judged(
     limits : sequence of Limit
         Bounds on every plan of the round, including greedy's; see `limits_of`.
     """
-    changed = first_difference(known, now)
-    shared = comparable(now, changed.name if changed else None)
-    wrong = (*_contradictions(known, shared, version), *_beyond(limits, scheduler, known, now, version))
-    before = {tier.name: tier for tier in known}
+    difference = first_difference(recorded, current)
+    shared = comparable(current, difference.name if difference else None)
+    contradictions = (
+        *_contradictions(recorded, shared, version),
+        *_bound_violations(limits, scheduler, recorded, current, version),
+    )
+    recorded_by_name = {tier.name: tier for tier in recorded}
     verdict: Verdict = "equal"
-    if wrong:
+    if contradictions:
         verdict = "contradiction"
-    elif changed and changed.is_worse:
+    elif difference and difference.is_worse:
         verdict = "worse"
-    elif before.keys() != {tier.name for tier in now}:
+    elif recorded_by_name.keys() != {tier.name for tier in current}:
         verdict = "incomplete"
-    elif changed:
+    elif difference:
         verdict = "better"
-    elif any(is_tighter(tier.sense, tier.bound, before[tier.name].bound) for tier in now):
+    elif any(is_tighter(tier.sense, tier.bound, recorded_by_name[tier.name].bound) for tier in current):
         verdict = "tighter"
     return JudgedRound(
         scheduler=scheduler,
         verdict=verdict,
-        first_difference=changed.name if changed else None,
-        contradictions=wrong,
-        tiers=tuple(_tiers(known, now)),
+        first_difference=difference.name if difference else None,
+        contradictions=contradictions,
+        tiers=tuple(_tiers(recorded, current)),
     )
 
 
@@ -71,19 +74,19 @@ class Difference(NamedTuple):
     is_worse: bool
 
 
-def first_difference(known: Sequence[KnownTier], now: Sequence[Tier]) -> Difference | None:
+def first_difference(recorded: Sequence[KnownTier], current: Sequence[Tier]) -> Difference | None:
     """Return the first tier whose value differs from the recorded one, in the new order.
 
     A tier that only one vector has always differs. Vanished tiers come last.
     """
-    before = {tier.name: tier for tier in known}
-    for tier in now:
-        then = before.pop(tier.name, None)
-        if then is None:
+    recorded_by_name = {tier.name: tier for tier in recorded}
+    for tier in current:
+        previous = recorded_by_name.pop(tier.name, None)
+        if previous is None:
             return Difference(tier.name, is_worse=False)
-        if then.value != tier.value:
-            return Difference(tier.name, is_worse=is_worse(tier, then.value))
-    return next((Difference(name, is_worse=False) for name in before), None)
+        if previous.value != tier.value:
+            return Difference(tier.name, is_worse=is_worse(tier, previous.value))
+    return next((Difference(name, is_worse=False) for name in recorded_by_name), None)
 
 
 class Limit(NamedTuple):
@@ -95,38 +98,38 @@ class Limit(NamedTuple):
         The value of each tier down to this one, by name; the last one is that of the tier itself.
     sense : str
     bound : int
-    words : str
+    description : str
         A clause that names the bound and its source.
     """
 
     values: dict[str, int]
     sense: Sense
     bound: int
-    words: str
+    description: str
 
 
-def limits_of(known: Sequence[KnownTier], now: Sequence[Tier], version: str) -> list[Limit]:
+def limits_of(recorded: Sequence[KnownTier], current: Sequence[Tier], version: str) -> list[Limit]:
     """Return the optimal scheduler's recorded and new bounds."""
-    stored = [(tier, f"the bound {tier.bound} that {tier.bound_by} proved") for tier in known]
-    found = [(tier, f"the bound {tier.bound} that {version} proves") for tier in now]
+    stored = [(tier, f"the bound {tier.bound} that {tier.bound_by} proved") for tier in recorded]
+    new = [(tier, f"the bound {tier.bound} that {version} proves") for tier in current]
     limits: list[Limit] = []
-    for vector in (stored, found):
+    for vector in (stored, new):
         values: dict[str, int] = {}
-        for tier, words in vector:
+        for tier, phrase in vector:
             values = {**values, tier.name: tier.value}
             if tier.bound is not None:
-                limits.append(Limit(values, tier.sense, tier.bound, words))
+                limits.append(Limit(values, tier.sense, tier.bound, phrase))
     return limits
 
 
-def comparable(now: Sequence[Tier], differs: str | None) -> list[Tier]:
+def comparable(current: Sequence[Tier], differing_tier: str | None) -> list[Tier]:
     """Return the tiers down to the first difference, whose bounds apply to both vectors."""
-    found = []
-    for tier in now:
-        found.append(tier)
-        if tier.name == differs:
+    tiers = []
+    for tier in current:
+        tiers.append(tier)
+        if tier.name == differing_tier:
             break
-    return found
+    return tiers
 
 
 def is_tighter(sense: Sense, bound: int | None, other: int | None) -> bool:
@@ -136,34 +139,38 @@ def is_tighter(sense: Sense, bound: int | None, other: int | None) -> bool:
     return violates_bound(sense, other, bound)
 
 
-def _contradictions(known: Sequence[KnownTier], shared: Sequence[Tier], version: str) -> Iterator[str]:
-    before = {tier.name: tier for tier in known}
-    for now in shared:
-        then = before.get(now.name)
-        if then is None:
+def _contradictions(recorded: Sequence[KnownTier], shared: Sequence[Tier], version: str) -> Iterator[str]:
+    recorded_by_name = {tier.name: tier for tier in recorded}
+    for current in shared:
+        previous = recorded_by_name.get(current.name)
+        if previous is None:
             continue
-        if then.bound is not None and violates_bound(now.sense, now.value, then.bound):
+        if previous.bound is not None and violates_bound(current.sense, current.value, previous.bound):
             yield (
-                f"{now.name} is {now.value} by {version}, "
-                f"beyond the bound {then.bound} that {then.bound_by} proved"
+                f"{current.name} is {current.value} by {version}, "
+                f"beyond the bound {previous.bound} that {previous.bound_by} proved"
             )
-        if now.bound is not None and violates_bound(now.sense, then.value, now.bound):
+        if current.bound is not None and violates_bound(current.sense, previous.value, current.bound):
             yield (
-                f"{now.name} was {then.value} by {then.by}, "
-                f"beyond the bound {now.bound} that {version} proves"
+                f"{current.name} was {previous.value} by {previous.by}, "
+                f"beyond the bound {current.bound} that {version} proves"
             )
 
 
-def _beyond(
-    limits: Sequence[Limit], scheduler: str, known: Sequence[KnownTier], now: Sequence[Tier], version: str
+def _bound_violations(
+    limits: Sequence[Limit],
+    scheduler: str,
+    recorded: Sequence[KnownTier],
+    current: Sequence[Tier],
+    version: str,
 ) -> Iterator[str]:
     """Describe each recorded or new value that beats a bound."""
     reported = set()
     vectors = (
-        ({tier.name: tier.value for tier in now}, f"is %d by {version}"),
-        ({tier.name: tier.value for tier in known}, "was %d"),
+        ({tier.name: tier.value for tier in current}, f"is %d by {version}"),
+        ({tier.name: tier.value for tier in recorded}, "was %d"),
     )
-    for values, words in vectors:
+    for values, phrase in vectors:
         for limit in limits:
             *above, name = limit.values
             value = values.get(name)
@@ -172,32 +179,32 @@ def _beyond(
                 if (name, value, limit.bound) in reported:
                     continue
                 reported.add((name, value, limit.bound))
-                yield f"{scheduler}'s {name} {words % value}, beyond {limit.words} of any plan"
+                yield f"{scheduler}'s {name} {phrase % value}, beyond {limit.description} of any plan"
 
 
 def _bound(tier: KnownTier | None) -> int | None:
     return None if tier is None else tier.bound
 
 
-def _tiers(known: Sequence[KnownTier], now: Sequence[Tier]) -> Iterator[JudgedTier]:
+def _tiers(recorded: Sequence[KnownTier], current: Sequence[Tier]) -> Iterator[JudgedTier]:
     """Yield the new tiers in order, then the vanished ones."""
-    before = {tier.name: tier for tier in known}
-    for tier in now:
-        then = before.pop(tier.name, None)
+    recorded_by_name = {tier.name: tier for tier in recorded}
+    for tier in current:
+        previous = recorded_by_name.pop(tier.name, None)
         yield JudgedTier(
             name=tier.name,
             sense=tier.sense,
-            known=None if then is None else then.value,
-            known_bound=_bound(then),
+            known=None if previous is None else previous.value,
+            known_bound=_bound(previous),
             value=tier.value,
             bound=tier.bound,
         )
-    for then in before.values():
+    for previous in recorded_by_name.values():
         yield JudgedTier(
-            name=then.name,
-            sense=then.sense,
-            known=then.value,
-            known_bound=then.bound,
+            name=previous.name,
+            sense=previous.sense,
+            known=previous.value,
+            known_bound=previous.bound,
             value=None,
             bound=None,
         )

@@ -10,7 +10,7 @@ from ...models.plan import Tier
 from ...models.results.regress import JudgedInstance, JudgedRound
 from ...models.results.study import ERROR
 from ..batch import study
-from .judge import judged, limits_of
+from .judge import judge_vector, limits_of
 from .update import best_of, first_known
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ class SolvedSuite:
     """Both schedulers' results, incomplete after an interrupt."""
 
     rounds: tuple[SuiteRound, ...]
-    found: Mapping[str, StudiedInstance]
+    results: Mapping[str, StudiedInstance]
     interrupted: bool
 
 
@@ -40,36 +40,36 @@ def solve_suite(
     watch: Callable[[StudiedInstance], None],
     scheduler: ExternalScheduler | None = None,
 ) -> SolvedSuite:
-    """Solve the rounds that were read as `study` does; `watch` is called with each when it is done."""
+    """Solve the loaded rounds as `study` does, and call `watch` with each result."""
     snapshots = [round_.snapshot for round_ in rounds if round_.snapshot is not None]
     # A change of the user's scheduler must not change the optimal scheduler's unproven values.
     result = study(snapshots, options, watch, scheduler=scheduler, warm_start=False)
-    found = {row.instance: row for row in result.instances if not row.interrupted}
-    return SolvedSuite(tuple(rounds), found, result.interrupted)
+    results = {row.instance: row for row in result.instances if not row.interrupted}
+    return SolvedSuite(tuple(rounds), results, result.interrupted)
 
 
 def judge_suite(
-    solved: SolvedSuite, known: Mapping[str, KnownInstance], version: str, *, whole: bool
+    solved: SolvedSuite, recorded: Mapping[str, KnownInstance], version: str, *, complete_suite: bool
 ) -> tuple[JudgedInstance, ...]:
-    """Judge every round that was solved or could not be.
+    """Judge every round that was solved or that failed.
 
     Parameters
     ----------
     version : str
         The current kubestow version.
-    whole : bool
+    complete_suite : bool
         Whether the whole suite ran, so that other recorded rounds count as dropped.
     """
     rows = [
-        _judge_round(round_, solved.found.get(round_.name), known.get(round_.name), version)
+        _judge_round(round_, solved.results.get(round_.name), recorded.get(round_.name), version)
         for round_ in solved.rounds
-        if round_.snapshot is None or round_.name in solved.found
+        if round_.snapshot is None or round_.name in solved.results
     ]
-    if whole:
+    if complete_suite:
         names = {round_.name for round_ in solved.rounds}
         rows += [
             JudgedInstance(instance=name, state="dropped", reason="is recorded, but not in the suite")
-            for name in sorted(known)
+            for name in sorted(recorded)
             if name not in names
         ]
     return tuple(rows)
@@ -78,7 +78,7 @@ def judge_suite(
 def best_known(
     solved: SolvedSuite,
     judgements: Sequence[JudgedInstance],
-    known: Mapping[str, KnownInstance],
+    recorded: Mapping[str, KnownInstance],
     version: str,
     *,
     accept_worse: bool,
@@ -92,23 +92,27 @@ def best_known(
     accept_worse : bool
         Also record worse results, changed rounds and removals.
     """
-    best = dict(known)
+    best = dict(recorded)
     rounds = {round_.name: round_ for round_ in solved.rounds}
     for item in judgements:
         name = item.instance
         if item.state == "dropped" and accept_worse:
             del best[name]
         elif item.state == "new" or (item.state == "changed" and accept_worse):
-            now = vectors(solved.found[name])
-            first: Tiers = {scheduler: first_known(found, version) for scheduler, found in now.items()}
+            current = vectors(solved.results[name])
+            first: Tiers = {scheduler: first_known(tiers, version) for scheduler, tiers in current.items()}
             best[name] = KnownInstance(input=rounds[name].input, rules=rounds[name].rules, tiers=first)
         elif item.state == "compared" and not any(r.contradictions for r in item.rounds):
-            then = known[name]
+            previous = recorded[name]
             better: Tiers = {
-                scheduler: best_of(then.tiers.get(scheduler, ()), found, version, accept_worse=accept_worse)
-                for scheduler, found in vectors(solved.found[name]).items()
+                scheduler: best_of(
+                    previous.tiers.get(scheduler, ()), tiers, version, accept_worse=accept_worse
+                )
+                for scheduler, tiers in vectors(solved.results[name]).items()
             }
-            best[name] = KnownInstance(input=then.input, rules=then.rules, tiers={**then.tiers, **better})
+            best[name] = KnownInstance(
+                input=previous.input, rules=previous.rules, tiers={**previous.tiers, **better}
+            )
     return best
 
 
@@ -128,39 +132,41 @@ def vectors(row: StudiedInstance) -> Vectors:
         )
         for tier in row.tiers
     )
-    found: Vectors = {"greedy": tuple(greedy), "optimal": tuple(optimal)}
+    by_scheduler: Vectors = {"greedy": tuple(greedy), "optimal": tuple(optimal)}
     if row.given_admissible is not None:
-        found["given"] = tuple(
+        by_scheduler["given"] = tuple(
             Tier(name=t.name, sense=t.sense, value=t.given or 0, bound=None, proven=False) for t in row.tiers
         )
-    return found
+    return by_scheduler
 
 
 def _judge_round(
-    round_: SuiteRound, row: StudiedInstance | None, known: KnownInstance | None, version: str
+    round_: SuiteRound, row: StudiedInstance | None, recorded: KnownInstance | None, version: str
 ) -> JudgedInstance:
     if row is None:
         state: Literal["missing", "failed"] = "missing" if round_.missing else "failed"
         return JudgedInstance(instance=round_.name, state=state, reason=round_.error)
     if row.status == ERROR:
         return JudgedInstance(instance=round_.name, state="failed", reason=row.error)
-    if known is None:
+    if recorded is None:
         return JudgedInstance(instance=round_.name, state="new", reason="no result is recorded")
-    if known.input != round_.input:
-        reason = f"its files changed: {known.input[:19]} was recorded, {round_.input[:19]} was found"
+    if recorded.input != round_.input:
+        reason = f"its files changed: {recorded.input[:19]} was recorded, {round_.input[:19]} was found"
         return JudgedInstance(instance=round_.name, state="changed", reason=reason)
-    if known.rules != round_.rules:
-        reason = f"its rules differ: {known.rules} was recorded, {round_.rules} is requested"
+    if recorded.rules != round_.rules:
+        reason = f"its rules differ: {recorded.rules} was recorded, {round_.rules} is requested"
         return JudgedInstance(instance=round_.name, state="changed", reason=reason)
-    found = vectors(row)
+    current = vectors(row)
     # Bounds do not apply to an inadmissible greedy outcome, which is then the answer.
-    limits = limits_of(known.tiers["optimal"], found["optimal"], version) if row.admissible else []
+    limits = limits_of(recorded.tiers["optimal"], current["optimal"], version) if row.admissible else []
     bounded = {"optimal": False, "greedy": True, "given": row.given_admissible}
     judgements = tuple(
-        judged(scheduler, known.tiers.get(scheduler, ()), now, version, limits if bounded[scheduler] else ())
-        for scheduler, now in found.items()
+        judge_vector(
+            scheduler, recorded.tiers.get(scheduler, ()), tiers, version, limits if bounded[scheduler] else ()
+        )
+        for scheduler, tiers in current.items()
     )
-    if "given" in known.tiers and "given" not in found:
+    if "given" in recorded.tiers and "given" not in current:
         judgements += (
             JudgedRound(
                 scheduler="given", verdict="unchecked", first_difference=None, contradictions=(), tiers=()

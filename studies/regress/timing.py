@@ -79,8 +79,8 @@ def other_kubestow(path: str) -> Installed:
     )
 
 
-def in_turns(
-    ours: Installed,
+def time_installations(
+    current: Installed,
     other: Installed,
     calls: Mapping[str, Sequence[str]],
     *,
@@ -103,13 +103,13 @@ def in_turns(
     """
     first, second = (
         _Version(install.version, f"kubestow {install.version}", partial(_call_seconds, install, calls))
-        for install in (ours, other)
+        for install in (current, other)
     )
     return _alternate(first, second, names=calls, repeats=repeats, max_ratio=max_ratio, watch=watch)
 
 
-def schedulers_in_turns(
-    ours: ExternalScheduler,
+def time_schedulers(
+    current: ExternalScheduler,
     other: ExternalScheduler,
     snapshots: Mapping[str, Snapshot],
     *,
@@ -117,9 +117,9 @@ def schedulers_in_turns(
     max_ratio: float | None,
     watch: Callable[[TimedInstance], None],
 ) -> Timing:
-    """Time two schedulers on the same rounds, alternately; the arguments are as for `in_turns`."""
+    """Time two schedulers alternately on the same rounds; the arguments are as for `time_installations`."""
     timing = _alternate(
-        _Version("now", "the scheduler", lambda name: ours.timed_place(snapshots[name])[1]),
+        _Version("now", "the scheduler", lambda name: current.timed_place(snapshots[name])[1]),
         _Version("before", "the earlier scheduler", lambda name: other.timed_place(snapshots[name])[1]),
         names=snapshots,
         repeats=repeats,
@@ -139,7 +139,7 @@ class _Version(NamedTuple):
 
 
 def _alternate(
-    ours: _Version,
+    current: _Version,
     other: _Version,
     *,
     names: Iterable[str],
@@ -151,13 +151,13 @@ def _alternate(
     """Time each round; one that takes at most `tolerance` seconds longer is never slower."""
     rows = []
     for name in names:
-        row = _timed(name, ours, other, repeats)
+        row = _time_round(name, current, other, repeats)
         watch(row)
         rows.append(row)
-    good = [row for row in rows if row.error is None]
-    if good:
-        seconds = sum(row.seconds or 0.0 for row in good)
-        other_seconds = sum(row.other_seconds or 0.0 for row in good)
+    timed_rows = [row for row in rows if row.error is None]
+    if timed_rows:
+        seconds = sum(row.seconds or 0.0 for row in timed_rows)
+        other_seconds = sum(row.other_seconds or 0.0 for row in timed_rows)
         rows.append(_row(None, seconds, other_seconds))
     slower = tuple(
         row.instance or "all together"
@@ -167,7 +167,7 @@ def _alternate(
         and (not tolerance or row.seconds > row.other_seconds + tolerance)
     )
     return Timing(
-        version=ours.column,
+        version=current.column,
         other_version=other.column,
         repeats=repeats,
         max_ratio=max_ratio,
@@ -176,10 +176,10 @@ def _alternate(
     )
 
 
-def _timed(name: str, ours: _Version, other: _Version, repeats: int) -> TimedInstance:
-    seconds: dict[_Version, list[float]] = {ours: [], other: []}
-    for turn in range(repeats):
-        for version in (ours, other) if turn % 2 == 0 else (other, ours):
+def _time_round(name: str, current: _Version, other: _Version, repeats: int) -> TimedInstance:
+    seconds: dict[_Version, list[float]] = {current: [], other: []}
+    for repeat in range(repeats):
+        for version in (current, other) if repeat % 2 == 0 else (other, current):
             try:
                 seconds[version].append(version.measure(name))
             except KubestowError as error:
@@ -187,7 +187,7 @@ def _timed(name: str, ours: _Version, other: _Version, repeats: int) -> TimedIns
                 return TimedInstance(
                     instance=name, seconds=None, other_seconds=None, ratio=None, error=message
                 )
-    return _row(name, median(seconds[ours]), median(seconds[other]))
+    return _row(name, median(seconds[current]), median(seconds[other]))
 
 
 def _call_seconds(install: Installed, calls: Mapping[str, Sequence[str]], name: str) -> float:

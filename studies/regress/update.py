@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ...models.plan import Tier
 
 
-def first_known(now: Sequence[Tier], version: str) -> tuple[KnownTier, ...]:
+def first_known(current: Sequence[Tier], version: str) -> tuple[KnownTier, ...]:
     """Return the record of a new vector."""
     return tuple(
         KnownTier(
@@ -24,12 +24,12 @@ def first_known(now: Sequence[Tier], version: str) -> tuple[KnownTier, ...]:
             bound=tier.bound,
             bound_by="" if tier.bound is None else version,
         )
-        for tier in now
+        for tier in current
     )
 
 
 def best_of(
-    known: Sequence[KnownTier], now: Sequence[Tier], version: str, *, accept_worse: bool
+    recorded: Sequence[KnownTier], current: Sequence[Tier], version: str, *, accept_worse: bool
 ) -> tuple[KnownTier, ...]:
     """Return the better vector, with the tighter of each pair of comparable bounds.
 
@@ -41,27 +41,27 @@ def best_of(
     accept_worse : bool
         Record the new values even if they are worse.
     """
-    changed = first_difference(known, now)
-    differs = changed.name if changed else None
-    shared = {tier.name: tier for tier in comparable(now, differs)}
-    before = {tier.name: tier for tier in known}
-    stays = changed is not None and changed.is_worse and not accept_worse
-    found = []
-    for tier in known if stays else first_known(now, version):
-        other, then = shared.get(tier.name), before.get(tier.name)
-        value_of, bound_of = tier, tier
-        if other is not None and then is not None:
-            value_of = then if then.value == tier.value else tier
-            new_bound = is_tighter(tier.sense, other.bound, then.bound)
-            bound_of = first_known([other], version)[0] if new_bound else then
-        found.append(
+    difference = first_difference(recorded, current)
+    differing_tier = difference.name if difference else None
+    shared = {tier.name: tier for tier in comparable(current, differing_tier)}
+    recorded_by_name = {tier.name: tier for tier in recorded}
+    keep_recorded = difference is not None and difference.is_worse and not accept_worse
+    merged = []
+    for tier in recorded if keep_recorded else first_known(current, version):
+        other, previous = shared.get(tier.name), recorded_by_name.get(tier.name)
+        value_source, bound_source = tier, tier
+        if other is not None and previous is not None:
+            value_source = previous if previous.value == tier.value else tier
+            new_bound = is_tighter(tier.sense, other.bound, previous.bound)
+            bound_source = first_known([other], version)[0] if new_bound else previous
+        merged.append(
             KnownTier(
                 name=tier.name,
                 sense=tier.sense,
                 value=tier.value,
-                by=value_of.by,
-                bound=bound_of.bound,
-                bound_by=bound_of.bound_by,
+                by=value_source.by,
+                bound=bound_source.bound,
+                bound_by=bound_source.bound_by,
             )
         )
-    return tuple(found)
+    return tuple(merged)

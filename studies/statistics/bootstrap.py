@@ -36,12 +36,12 @@ class Bootstrap:
 
     def interval(self, values: Sequence[float]) -> tuple[float, float]:
         """Return both ends of the interval of the mean of at least one value."""
-        different, times = np.unique(np.asarray(values, dtype=float), return_counts=True)
+        distinct, counts = np.unique(np.asarray(values, dtype=float), return_counts=True)
         # How often each value is drawn is multinomial, and there are far fewer values than cases.
-        n = times.sum()
+        n = counts.sum()
         random = np.random.default_rng(self.seed)
-        batches = (min(1000, left) for left in range(self.resamples, 0, -1000))  # bounds the memory
-        means = np.concatenate([random.multinomial(n, times / n, size) @ different / n for size in batches])
+        batches = (min(1000, remaining) for remaining in range(self.resamples, 0, -1000))  # bounds the memory
+        means = np.concatenate([random.multinomial(n, counts / n, size) @ distinct / n for size in batches])
         tail = (1 - self.confidence) / 2
         low, high = np.quantile(means, [tail, 1 - tail])
         return float(low), float(high)

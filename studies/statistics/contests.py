@@ -25,17 +25,17 @@ if TYPE_CHECKING:
 
     from ..results import Result
 
-_Of = dict[str, dict[int | None, "Result"]]
+_VariantRuns = dict[str, dict[int | None, "Result"]]
 """By instance and seed."""
 
 
 def contests(results: Sequence[Result], weights: Mapping[str, str] | None = None) -> tuple[Contest, ...]:
     """Return the contest of every two variants, for each scheduler, unless their `weights` differ."""
-    runs: dict[str, dict[str, _Of]] = {}
+    runs: dict[str, dict[str, _VariantRuns]] = {}
     for result in results:
         row = result.first
-        of_variant = runs.setdefault(row.scheduler, {}).setdefault(row.variant, {})
-        of_variant.setdefault(row.instance, {})[row.seed] = result
+        variant_runs = runs.setdefault(row.scheduler, {}).setdefault(row.variant, {})
+        variant_runs.setdefault(row.instance, {})[row.seed] = result
     return tuple(
         _contest(scheduler, first, second, variants)
         for scheduler, variants in runs.items()
@@ -53,12 +53,14 @@ def sign_test(wins: int, losses: int) -> float | None:
     return min(1.0, tail / (1 << (n - 1)))
 
 
-def _contest(scheduler: str, first: str, second: str, variants: Mapping[str, _Of]) -> Contest:
+def _contest(scheduler: str, first: str, second: str, variants: Mapping[str, _VariantRuns]) -> Contest:
     balances = []
     incomparable = 0
     for instance in variants[first].keys() & variants[second].keys():
-        ours, theirs = variants[first][instance], variants[second][instance]
-        outcomes = [outcome(ours[seed], theirs[seed]) for seed in ours.keys() & theirs.keys()]
+        first_runs, second_runs = variants[first][instance], variants[second][instance]
+        outcomes = [
+            outcome(first_runs[seed], second_runs[seed]) for seed in first_runs.keys() & second_runs.keys()
+        ]
         if None in outcomes:
             incomparable += 1
         elif outcomes:

@@ -38,7 +38,7 @@ def gaps(answers: Sequence[CaseResults], bootstrap: Bootstrap) -> tuple[TierGap,
         for gap in _gaps(answer):
             key = answer.scheduler, answer.variant, answer.family, gap.row.tier or ""
             grouped.setdefault(key, []).append(gap)
-    return tuple(_summary(*key, found, bootstrap) for key, found in grouped.items())
+    return tuple(_summary(*key, tier_gaps, bootstrap) for key, tier_gaps in grouped.items())
 
 
 def _gaps(answer: CaseResults) -> Iterator[_Gap]:
@@ -54,9 +54,9 @@ def _gaps(answer: CaseResults) -> Iterator[_Gap]:
 
 
 def _summary(
-    scheduler: str, variant: str, family: str, tier: str, found: Sequence[_Gap], bootstrap: Bootstrap
+    scheduler: str, variant: str, family: str, tier: str, tier_gaps: Sequence[_Gap], bootstrap: Bootstrap
 ) -> TierGap:
-    sizes = [gap.size for gap in found]
+    sizes = [gap.size for gap in tier_gaps]
     low, high = bootstrap.interval(sizes) if len(sizes) > 1 else (None, None)
     priority = _PRIORITY.search(tier)
     return TierGap(
@@ -65,9 +65,9 @@ def _summary(
         scheduler=scheduler,
         tier=tier,
         priority=int(priority[1]) if priority else None,
-        sense=found[0].row.sense or "max",
-        n=len(found),
-        unproven=sum(not gap.proven for gap in found),
+        sense=tier_gaps[0].row.sense or "max",
+        n=len(tier_gaps),
+        unproven=sum(not gap.proven for gap in tier_gaps),
         mean=sum(sizes) / len(sizes),
         low=low,
         high=high,

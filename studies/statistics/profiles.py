@@ -37,10 +37,16 @@ def profiles(results: Sequence[Result]) -> tuple[Profile, ...]:
         return ()
     first, *others = costs.values()
     problems = [problem for problem in first if all(problem in other for other in others)]
-    fastest = {problem: min(of[problem] for of in costs.values()) for problem in problems}
+    fastest = {
+        problem: min(variant_costs[problem] for variant_costs in costs.values()) for problem in problems
+    }
     return tuple(
-        _profile(variant, [of[p] / fastest[p] for p in problems if isfinite(of[p])], len(problems))
-        for variant, of in costs.items()
+        _profile(
+            variant,
+            [variant_costs[p] / fastest[p] for p in problems if isfinite(variant_costs[p])],
+            len(problems),
+        )
+        for variant, variant_costs in costs.items()
     )
 
 

@@ -48,12 +48,12 @@ def placement_gap(best: Result, scored: Result) -> float:
     weighted = any((name or "").startswith("weight[") for name in best.names)
     prefix = "weight[" if weighted else "scheduled["
     values = [
-        (ours.value or 0, theirs.value or 0)
-        for ours, theirs in zip(best.tiers, scored.tiers, strict=True)
-        if (ours.tier or "").startswith(prefix)
+        (best_value.value or 0, scored_value.value or 0)
+        for best_value, scored_value in zip(best.tiers, scored.tiers, strict=True)
+        if (best_value.tier or "").startswith(prefix)
     ]
-    shortfall = max(accumulate((ours - theirs for ours, theirs in values), initial=0))
-    return shortfall / sum(ours for ours, _ in values) if shortfall else 0.0
+    shortfall = max(accumulate((best_value - scored_value for best_value, scored_value in values), initial=0))
+    return shortfall / sum(best_value for best_value, _ in values) if shortfall else 0.0
 
 
 def _share(family: str | None, answers: Sequence[CaseResults], bootstrap: Bootstrap) -> GreedyShare:

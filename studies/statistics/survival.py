@@ -33,13 +33,15 @@ def survival(results: Sequence[Result]) -> tuple[Survival, ...]:
 
 def _curve(variant: str, times: Sequence[tuple[float, bool]]) -> Survival:
     steps: list[SurvivalStep] = []
-    left, at_risk = 1.0, len(times)
+    unproven_share, at_risk = 1.0, len(times)
     for seconds, group in groupby(sorted(times), lambda time: time[0]):
         ended = [proven for _, proven in group]
         proofs = sum(ended)
         if proofs:
-            left *= 1 - proofs / at_risk
-            steps.append(SurvivalStep(seconds=seconds, at_risk=at_risk, proofs=proofs, unproven=left))
+            unproven_share *= 1 - proofs / at_risk
+            steps.append(
+                SurvivalStep(seconds=seconds, at_risk=at_risk, proofs=proofs, unproven=unproven_share)
+            )
         at_risk -= len(ended)
     return Survival(
         variant=variant,

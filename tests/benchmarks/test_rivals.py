@@ -124,7 +124,7 @@ def test_a_run_is_taken_up_where_it_ended(tmp_path, monkeypatch):
         measured.append(case["n"])
         return {**case, "square": case["n"] ** 2}
 
-    monkeypatch.setattr(runner, "_apart", apart)
+    monkeypatch.setattr(runner, "_run_in_process", apart)
     cases = tuple({"n": n} for n in (1, 2, 3))
     spec = registry.BenchSpec("squares", "Squares", "", cases, cases[:1], lambda n: {}, ())
     first = runner.run(spec)

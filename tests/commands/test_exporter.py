@@ -53,7 +53,7 @@ def samples(text):
 
 def test_the_metrics_of_a_round():
     metrics = Metrics()
-    metrics.begun()
+    metrics.record_start()
     metrics.solved(MEASURES, 1.5, 1000.0)
     assert {name for name, *_ in samples(metrics.text())} == EXPORTED
     assert samples(metrics.text()) == {

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 import kubestow
 from kubestow.cli import main
-from kubestow.commands.group import BAD_INPUT, BUG, DONE, INCOMPLETE, INTERRUPTED, UNREAD
+from kubestow.commands.group import BAD_INPUT, BROKEN_PIPE, BUG, DONE, INCOMPLETE, INTERRUPTED
 from kubestow.instances import catalogue, scenarios
 from kubestow.instances.dump import DUMP, DUMP_TO_FILE, resource
 from kubestow.models.kubernetes.kinds import KINDS
@@ -47,7 +47,7 @@ def test_every_command_explains_every_option(command):
 def test_help_has_every_exit_code():
     text = run("--help")
     told = {int(code) for code in re.findall(r"^ +(\d+) +", text.partition("Exit codes:")[2], re.MULTILINE)}
-    assert told == {DONE, INCOMPLETE, BAD_INPUT, BUG, INTERRUPTED, UNREAD}
+    assert told == {DONE, INCOMPLETE, BAD_INPUT, BUG, INTERRUPTED, BROKEN_PIPE}
 
 
 def test_versions():

@@ -350,7 +350,7 @@ def test_an_interrupted_timing_leaves_what_was_judged(suite, tmp_path, monkeypat
     def interrupt(*_, **__):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("kubestow.api.suites.in_turns", interrupt)
+    monkeypatch.setattr("kubestow.api.suites.time_installations", interrupt)
     answer = run("check", suite, "--against", other_version(tmp_path, "exit 0"), "-q", code=130)
     assert unfolded(answer.stdout) == f"3 instances of {suite}: 3 as best known; interrupted"
 

@@ -99,7 +99,7 @@ def test_events_and_tables_follow_the_pod_level_resize_gate(version, held, actio
     old, new = (snapshot_of([raw | {"status": {"resources": cpu(n)}}]).pods[0] for n in (4, 2))
     gates = FeatureGates().known_to(KubeVersion(version))
     assert [event.action for event in pod_events(old, new, gates)] == [action]
-    assert View(pods={old.key: old}, wide=True, gates=gates).of_pod(old.key)[2] == held
+    assert View(pods={old.key: old}, wide=True, gates=gates).pod_cells(old.key)[2] == held
 
 
 @pytest.mark.parametrize("static", [True, False])

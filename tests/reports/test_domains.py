@@ -19,7 +19,7 @@ from support.runners.groups import rack
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import InputError
-from kubestow.reports.placement.domains import chosen_key, topology
+from kubestow.reports.placement.domains import default_topology_key, topology
 from kubestow.solver.api import SolveOptions, solve_greedy_round, solve_round
 
 OPTIONS = SolveOptions(workers=1)
@@ -89,7 +89,7 @@ KEYS_OF_ROUNDS = {
 @pytest.mark.parametrize("name", KEYS_OF_ROUNDS)
 def test_the_key_is_what_the_round_turns_on(name):
     objects, key = KEYS_OF_ROUNDS[name]
-    assert chosen_key(build_cluster(cluster(objects))) == key
+    assert default_topology_key(build_cluster(cluster(objects))) == key
 
 
 def test_domains_and_nodes_are_in_the_order_of_their_numbers():

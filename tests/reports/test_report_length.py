@@ -39,21 +39,21 @@ def test_workload_is_the_name_without_its_generated_suffix(pod, workload):
 
 
 def test_listings_shrink_to_a_page_and_tiers_do_not():
-    tiers = section("Tiers", ("tier",), [(f"tier {k}",) for k in range(15)], rest="tiers")
-    parts = [*tiers, *section("Pods", ("pod", "node"), PODS, rest="pods") * 3]
+    tiers = section("Tiers", ("tier",), [(f"tier {k}",) for k in range(15)], plural_noun="tiers")
+    parts = [*tiers, *section("Pods", ("pod", "node"), PODS, plural_noun="pods") * 3]
     lines = printed(parts)
     assert len(lines) <= LINES
     assert "tier 14" in lines
     assert "shop/app0-* (20) node-0 and 19 more" in lines
     assert lines[-1] == "1000 pods grouped by workload, 43 more workloads omitted (--all shows every row)"
-    assert len(printed(parts, Layout(whole=True))) > 3 * len(PODS)
+    assert len(printed(parts, Layout(show_all=True))) > 3 * len(PODS)
 
 
 def test_cell_of_many_pods_is_grouped_unless_every_row_is_shown():
     names = ", ".join(f"shop/web-{k}" for k in range(9))
     table = section("Nodes", ("names",), [(PodNames(names),)])
     assert printed(table)[-1] == "shop/web-* (9)"
-    assert printed(table, Layout(whole=True))[-1] == names
+    assert printed(table, Layout(show_all=True))[-1] == names
 
 
 def test_drain_obstacles_with_the_same_reason_share_a_row():
@@ -80,4 +80,4 @@ def test_long_script_opens_with_counts_and_shortens_its_lists_of_nodes():
     lines = printed([report])
     assert lines[:2] == ["big: 100 operations", "By action: 99 evict, 1 cordon"]
     assert "1 cordon n0, n1, (496 more), n498, n499" in lines
-    assert cordon.about in " ".join(printed([report], Layout(whole=True)))
+    assert cordon.about in " ".join(printed([report], Layout(show_all=True)))

@@ -7,7 +7,7 @@ from rich.console import Group
 
 from kubestow.reports.terminal.output import section, show
 from kubestow.reports.terminal.page import Layout
-from kubestow.reports.terminal.section import Kind
+from kubestow.reports.terminal.section import RowGroup
 
 
 class Terminal(io.StringIO):
@@ -17,14 +17,14 @@ class Terminal(io.StringIO):
 
 def printed(rows, kinds=(), layout=None, file=None, **more):
     file = file or io.StringIO()
-    show(Group(*section("Pods", ("pod", "why"), rows, (), "pods", kinds=kinds, **more)), file, layout)
+    show(Group(*section("Pods", ("pod", "why"), rows, (), "pods", row_groups=kinds, **more)), file, layout)
     return file.getvalue().splitlines()[1:]
 
 
 def pods(number, reasons=1):
     """Rows of pods, each for one of some reasons in turn, with a number of its own in it."""
     rows = [(f"p{k}", f"reason {k % reasons}, {k}") for k in range(number)]
-    return rows, [Kind([f"p{k}"], (f"reason {k % reasons}",)) for k in range(number)]
+    return rows, [RowGroup([f"p{k}"], (f"reason {k % reasons}",)) for k in range(number)]
 
 
 @pytest.mark.parametrize("number", [0, 1, 40, 41])
@@ -52,7 +52,7 @@ def words(lines):
 
 def test_the_most_frequent_kind_comes_first_and_the_rarest_are_left_out():
     rows, kinds = pods(100, reasons=60)
-    rare = Kind(["x", "y", "z"], ("three times",))
+    rare = RowGroup(["x", "y", "z"], ("three times",))
     text = printed([*rows, ("x, y, z", "three times")], [*kinds, rare])
     alone, grouped = text[3:13], text[13:-1]
     assert [line.split()[0] for line in alone] == [f"p{k}" for k in range(10)]
@@ -63,7 +63,7 @@ def test_the_most_frequent_kind_comes_first_and_the_rarest_are_left_out():
 
 def test_names_of_a_row_count_and_not_rows():
     rows = [(f"p{k}, q{k}", f"{k}") for k in range(60)]
-    kinds = [Kind([f"p{k}", f"q{k}"], ("all alike",)) for k in range(60)]
+    kinds = [RowGroup([f"p{k}", f"q{k}"], ("all alike",)) for k in range(60)]
     assert words(printed(rows, kinds)[-2:-1]) == ["100 pods: such as p10, q10, p11 all alike"]
 
 
@@ -75,7 +75,7 @@ def test_rows_without_kinds_are_counted():
 @pytest.mark.parametrize("kinds", [True, False], ids=["grouped", "counted"])
 def test_all_shows_every_row(kinds):
     rows, of_rows = pods(200, reasons=3)
-    text = printed(rows, of_rows if kinds else (), Layout(whole=True))
+    text = printed(rows, of_rows if kinds else (), Layout(show_all=True))
     assert [line.split()[0] for line in text[3:]] == [f"p{k}" for k in range(200)]
 
 

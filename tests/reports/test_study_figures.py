@@ -6,7 +6,7 @@ from click.testing import CliRunner
 import kubestow as ks
 from kubestow.cli import main
 from kubestow.models.errors import KubestowError
-from kubestow.reports.plots.images import drawn
+from kubestow.reports.plots.images import render_figure
 from kubestow.reports.studies.figures import figure_of
 from kubestow.reports.studies.formats import statistics_latex, statistics_markdown
 
@@ -58,7 +58,7 @@ def test_each_scheduler_has_its_own_colour_in_all_legends(report):
 
 
 def test_a_pdf_embeds_truetype_fonts(report):
-    pdf = drawn(figure_of(report, "sweep"), ".pdf")
+    pdf = render_figure(figure_of(report, "sweep"), ".pdf")
     assert b"/FontFile2" in pdf
     assert b"/Type3" not in pdf
 

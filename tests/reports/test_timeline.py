@@ -12,7 +12,7 @@ from kubestow.cli import main
 from kubestow.models.errors import InputError
 from kubestow.reports.html.page import simulation_page
 from kubestow.reports.html.reading import read_document
-from kubestow.reports.html.timeline import BOUND, EVICTED, NODES, SERIES, WAITING, WASTED, timelines
+from kubestow.reports.html.timeline import BOUND, EVICTED, NODES, PENDING, SERIES, WASTED, timelines
 
 
 def run(**pods):
@@ -61,7 +61,7 @@ def test_every_number_is_counted_from_its_events():
     found = timelines(simulated(greedy=run(created=2)), "log", log(*STORY))["greedy"]
     assert found.seconds == [0.0, 1.0, 2.0, 3.0, 4.0, 5.0, 60.0]
     assert found.series == {
-        WAITING: [1, 2, 1, 1, 0, 0, 0],
+        PENDING: [1, 2, 1, 1, 0, 0, 0],
         BOUND: [0, 0, 1, 1, 1, 1, 1],
         NODES: [1, 1, 1, 1, 1, 0, 0],
         EVICTED: [0, 0, 0, 1, 1, 1, 1],
@@ -74,7 +74,7 @@ def test_runs_are_told_apart_by_their_scheduler():
     pods = {"created": 1, "waiting": 1}
     found = timelines(simulated(greedy=run(**pods), optimal=run(**pods)), "log", log(*entries))
     assert found["greedy"] == found["optimal"]
-    assert found["greedy"].series[WAITING] == [1, 1]
+    assert found["greedy"].series[PENDING] == [1, 1]
 
 
 @pytest.mark.parametrize(
@@ -121,7 +121,7 @@ def test_no_pod_waits_that_was_not_created(events):
     waiting = sum(value == "waits" for value in state.values())
     pods = {"created": len(state), "waiting": waiting}
     found = timelines(simulated(greedy=run(**pods)), "log", log(*entries))["greedy"]
-    assert min(found.series[WAITING]) >= 0
+    assert min(found.series[PENDING]) >= 0
     assert found.series[BOUND][-1] == sum(value == "PodBound" for value in state.values())
     assert {len(values) for values in found.series.values()} == {len(found.seconds)}
 
@@ -153,7 +153,7 @@ def test_what_is_counted_ends_at_the_sums_of_the_document(scenario, tmp_path):
     series = timelines(document, "log", file.read_bytes())["greedy"].series
     sums = document.runs["greedy"]
     assert {name: values[-1] for name, values in series.items() if name != NODES} == {
-        WAITING: sums.pods.waiting,
+        PENDING: sums.pods.waiting,
         BOUND: sums.pods.scheduled,
         EVICTED: sums.evictions,
         WASTED: sums.attempts.wasted,

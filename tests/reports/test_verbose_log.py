@@ -5,7 +5,7 @@ from support.builders.core import budget, cluster, node, pod
 
 from kubestow.models.plan import Plan
 from kubestow.reports.terminal import verbose_log
-from kubestow.reports.terminal.verbose_log import Narrator, describe_input, describe_solve
+from kubestow.reports.terminal.verbose_log import VerboseLogger, describe_input, describe_solve
 from kubestow.solver.options import Progress
 
 
@@ -42,7 +42,7 @@ def test_a_search_is_told_tier_by_tier_and_within_one_now_and_then(monkeypatch):
     clock = [100.0]
     monkeypatch.setattr(verbose_log.time, "monotonic", lambda: clock[0])
     lines = []
-    narrator = Narrator(lines.append)
+    narrator = VerboseLogger(lines.append)
 
     def at(seconds, tier, incumbent, bound=None):
         clock[0] = 100 + seconds

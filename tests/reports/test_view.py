@@ -4,7 +4,7 @@ import pytest
 from support.builders.core import cluster, node, pod
 
 from kubestow.models.selector_text import parse_selector
-from kubestow.reports.terminal.text import reason
+from kubestow.reports.terminal.text import without_node_counts
 from kubestow.reports.terminal.view import EVERYTHING, View
 
 GPU = {"cpu": "250m", "memory": "1Gi", "x.io/gpu": "2"}
@@ -45,8 +45,8 @@ def test_groups_and_claims_have_a_namespace_and_no_labels():
 
 def test_beside_a_name_there_is_nothing_in_a_narrow_table():
     narrow = view()
-    assert (narrow.about_pod, narrow.of_pod("shop/web"), narrow.numbers) == ((), (), ())
-    assert (narrow.about_node, narrow.of_node("n")) == ((), ())
+    assert (narrow.pod_columns, narrow.pod_cells("shop/web"), narrow.numbers) == ((), (), ())
+    assert (narrow.node_columns, narrow.node_cells("n")) == ((), ())
 
 
 @pytest.mark.parametrize(
@@ -58,18 +58,18 @@ def test_beside_a_name_there_is_nothing_in_a_narrow_table():
     ],
 )
 def test_beside_a_pod_there_are_priority_class_and_requests_in_a_wide_table(key, about):
-    assert view(wide=True).of_pod(key) == about
+    assert view(wide=True).pod_cells(key) == about
 
 
 @pytest.mark.parametrize("name, zone", [("n", "east"), ("bare", ""), ("gone", ""), (None, "")])
 def test_beside_a_node_there_is_its_zone_in_a_wide_table(name, zone):
-    assert view(wide=True).of_node(name) == (zone,)
+    assert view(wide=True).node_cells(name) == (zone,)
 
 
 def test_lists_are_cut_unless_they_are_to_be_whole():
     names = [f"p{k}" for k in range(10)]
     assert EVERYTHING.listed(names) == "p0, p1, p2, p3, p4 and 5 more"
-    assert view(whole=True).listed(names) == ", ".join(names)
+    assert view(show_all=True).listed(names) == ", ".join(names)
 
 
 @pytest.mark.parametrize(
@@ -89,4 +89,4 @@ def test_lists_are_cut_unless_they_are_to_be_whole():
     ],
 )
 def test_what_equal_reasons_have_in_common(message, common):
-    assert reason(message) == common
+    assert without_node_counts(message) == common

@@ -87,7 +87,7 @@ def test_many_scenarios_get_a_row_each_with_the_most_harmful_first():
     assert "2 pods left pending" in lines[7]
     assert lines[-1].startswith("--all shows each scenario's")
     file = io.StringIO()
-    show(what_if_report(many), file, Layout(whole=True))
+    show(what_if_report(many), file, Layout(show_all=True))
     assert file.getvalue().count("Tiers, most important first") == 71
 
 

@@ -20,7 +20,7 @@ from kubestow.studies.pace import Pace
 from kubestow.studies.parts import COLUMNS, decode, encode
 from kubestow.studies.plan import plan_of
 from kubestow.studies.report import report_of
-from kubestow.studies.rows import Solved, about_run, failed
+from kubestow.studies.rows import Solved, failed, run_fields
 
 VERSIONS = {"kubestow": "1", "ortools": "2"}
 STUDY = StudyFile.model_validate(
@@ -35,7 +35,7 @@ RUNS = plan_of(STUDY, "study.yaml")
 
 
 def rows_of(run, **more):
-    return (StudyRow(**about_run(run, "") | {"status": "OPTIMAL", **more}),)
+    return (StudyRow(**run_fields(run, "") | {"status": "OPTIMAL", **more}),)
 
 
 def opened(place, form="csv", versions=VERSIONS, runs=RUNS, **more):
@@ -74,7 +74,7 @@ texts = {name: st.text(min_size=1) for name in ("instance", "family", "variant",
 def test_rows_are_the_same_when_they_are_read_again(form, changes):
     if form == "parquet":
         pytest.importorskip("pyarrow")
-    rows = [StudyRow(**about_run(RUNS[0], "") | {"status": ""} | change) for change in changes]
+    rows = [StudyRow(**run_fields(RUNS[0], "") | {"status": ""} | change) for change in changes]
     assert decode(encode(rows, form), form) == rows
 
 

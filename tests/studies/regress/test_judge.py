@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from kubestow.models.inputs.suite import KnownTier
 from kubestow.models.plan import Tier
-from kubestow.studies.regress.judge import judged, limits_of
+from kubestow.studies.regress.judge import judge_vector, limits_of
 from kubestow.studies.regress.update import best_of, first_known
 
 NAMES = (("scheduled", "max"), ("violations", "min"), ("fallback", "min"))
@@ -26,7 +26,7 @@ def known(*cells):
 
 
 def verdict(before, now):
-    return judged("optimal", before, now, "2.0").verdict
+    return judge_vector("optimal", before, now, "2.0").verdict
 
 
 VERDICTS = [
@@ -64,9 +64,9 @@ def test_the_verdict(before, now, wanted):
 
 
 def test_a_contradiction_is_told_with_both_versions():
-    [words] = judged("optimal", known((3, 3)), vector(4), "2.0").contradictions
+    [words] = judge_vector("optimal", known((3, 3)), vector(4), "2.0").contradictions
     assert words == "scheduled is 4 by 2.0, beyond the bound 3 that 1.0 proved"
-    [words] = judged("optimal", known(4), vector((3, 3)), "2.0").contradictions
+    [words] = judge_vector("optimal", known(4), vector((3, 3)), "2.0").contradictions
     assert words == "scheduled was 4 by 1.0, beyond the bound 3 that 2.0 proves"
 
 
@@ -123,7 +123,7 @@ GREEDY = [
 )
 def test_greedy_is_held_against_the_bounds_of_any_plan(before, now, optimal_before, optimal_now, words):
     limits = limits_of(optimal_before, optimal_now, "2.0")
-    found = judged("greedy", before, now, "2.0", limits)
+    found = judge_vector("greedy", before, now, "2.0", limits)
     assert list(found.contradictions) == words
     assert (found.verdict == "contradiction") == bool(words)
 
@@ -205,7 +205,7 @@ def test_two_true_runs_never_contradict_and_the_better_one_stays(runs):
     assert verdict(after, second) != "contradiction"
     assert verdict(after, first) in ("equal", "worse")
     # greedy's plan is one of the round's, too: no bound of the others contradicts it
-    assert not judged("greedy", before, first, "2.0", limits_of(before, second, "2.0")).contradictions
+    assert not judge_vector("greedy", before, first, "2.0", limits_of(before, second, "2.0")).contradictions
     assert best_of(after, second, "2.0", accept_worse=False) == after
 
 

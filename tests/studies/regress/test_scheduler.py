@@ -12,7 +12,7 @@ from kubestow.instances.suites.file import load_suite
 from kubestow.models.errors import KubestowError
 from kubestow.studies.external import ExternalScheduler
 from kubestow.studies.regress.scheduler import earlier_scheduler
-from kubestow.studies.regress.timing import schedulers_in_turns
+from kubestow.studies.regress.timing import time_schedulers
 
 CLUSTER = ks.cluster(ks.node("a", cpu="2"), ks.pod("p"), ks.pod("q"))
 SCHEDULER = "--scheduler=cat 'my placements.csv'"
@@ -96,5 +96,5 @@ def test_a_base_checkout_without_the_module_is_refused():
 def test_a_scheduler_is_slower_beyond_the_ratio_and_the_noise(now, before, slower, monkeypatch):
     monkeypatch.setattr(ExternalScheduler, "timed_place", lambda self, _: (None, float(self.command[0])))
     ours, other = (ExternalScheduler.of(str(seconds), 1) for seconds in (now, before))
-    timing = schedulers_in_turns(ours, other, {"c": None}, repeats=3, max_ratio=1.5, watch=lambda row: None)
+    timing = time_schedulers(ours, other, {"c": None}, repeats=3, max_ratio=1.5, watch=lambda row: None)
     assert timing.slower == (("c", "all together") if slower else ())

@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from kubestow.models.errors import KubestowError
-from kubestow.studies.regress.timing import Installed, in_turns, other_kubestow
+from kubestow.studies.regress.timing import Installed, other_kubestow, time_installations
 
 BUSY = "i=0; while [ $i -lt 60000 ]; do i=$((i+1)); done"
 
@@ -16,7 +16,7 @@ def installed(script, version):
 
 
 def timed(ours, other, *, repeats=1, max_ratio=2.0, calls=("round",)):
-    return in_turns(
+    return time_installations(
         installed(ours, "2.0"),
         installed(other, "1.0"),
         {name: () for name in calls},

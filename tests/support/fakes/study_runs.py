@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kubestow.models.results.study_row import StudyRow
-from kubestow.studies.rows import Solved, about_run
+from kubestow.studies.rows import Solved, run_fields
 
 
 @dataclass(frozen=True)
@@ -17,4 +17,4 @@ class LoggingRunner:
         """Log the id, and return a placeholder row."""
         with self.log.open("a") as file:
             file.write(f"{run.id}\n")
-        return Solved((StudyRow(**about_run(run, ""), status="OPTIMAL"),))
+        return Solved((StudyRow(**run_fields(run, ""), status="OPTIMAL"),))
