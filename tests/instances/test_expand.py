@@ -140,9 +140,9 @@ CASES = [
 ]
 
 
-@pytest.mark.parametrize("objects, made", [row[1:] for row in CASES], ids=[row[0] for row in CASES])
-def test_expand_creates_missing_pods(objects, made):
-    assert pending(*objects) == made
+@pytest.mark.parametrize("objects, created", [row[1:] for row in CASES], ids=[row[0] for row in CASES])
+def test_expand_creates_missing_pods(objects, created):
+    assert pending(*objects) == created
 
 
 def test_no_pods_are_created_without_expand():

@@ -64,10 +64,10 @@ CASES = [
 ]
 
 
-@pytest.mark.parametrize("raw, left", CASES)
-def test_pruning_keeps_only_read_fields(raw, left):
-    assert pruned(Pod, raw) == left
-    assert list(unknown_fields(Pod, left)) == list(unknown_fields(Pod, raw))
+@pytest.mark.parametrize("raw, remaining", CASES)
+def test_pruning_keeps_only_read_fields(raw, remaining):
+    assert pruned(Pod, raw) == remaining
+    assert list(unknown_fields(Pod, remaining)) == list(unknown_fields(Pod, raw))
 
 
 def test_read_annotations_have_prefix_except_known_ones():

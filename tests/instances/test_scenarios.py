@@ -19,7 +19,7 @@ HUGE_DEPLOYMENT = (
 
 
 @pytest.mark.parametrize(
-    "text, field, words",
+    "text, field, message",
     [
         pytest.param("a: 1", "duration", "required", id="no duration"),
         pytest.param(GOOD + "sed: 1", "sed", "unknown field", id="a misspelt field"),
@@ -155,13 +155,13 @@ HUGE_DEPLOYMENT = (
         ),
     ],
 )
-def test_invalid_scenario_gives_one_line_error(tmp_path, text, field, words):
+def test_invalid_scenario_gives_one_line_error(tmp_path, text, field, message):
     path = tmp_path / "s.yaml"
     path.write_text(text if text.startswith("kind") or text.startswith("\n") else "kind: Scenario\n")
     with pytest.raises(InputError) as caught:
         load_scenario(path)
     assert caught.value.field == field
-    assert words in str(caught.value)
+    assert message in str(caught.value)
     assert "\n" not in str(caught.value)
 
 

@@ -82,9 +82,9 @@ REFUSED = {
 }
 
 
-@pytest.mark.parametrize("document, field, words", REFUSED.values(), ids=REFUSED)
-def test_invalid_export_raises(document, field, words):
+@pytest.mark.parametrize("document, field, message", REFUSED.values(), ids=REFUSED)
+def test_invalid_export_raises(document, field, message):
     with pytest.raises(InputError) as error:
         load(document)
     assert field in str(error.value)
-    assert words in str(error.value)
+    assert message in str(error.value)

@@ -106,13 +106,13 @@ REFUSED = {
 }
 
 
-@pytest.mark.parametrize("what, words", REFUSED.values(), ids=REFUSED)
-def test_invalid_trace_object_raises(tmp_path, what, words):
-    trace = write_simkube_trace(tmp_path / "t.sktrace", what)
+@pytest.mark.parametrize("bad_event, message", REFUSED.values(), ids=REFUSED)
+def test_invalid_trace_object_raises(tmp_path, bad_event, message):
+    trace = write_simkube_trace(tmp_path / "t.sktrace", bad_event)
     with pytest.raises(InputError) as error:
         pods_at(trace, 0)
     assert str(error.value).startswith(str(trace))
-    assert words in str(error.value)
+    assert message in str(error.value)
 
 
 @pytest.mark.parametrize(

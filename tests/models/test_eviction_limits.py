@@ -6,7 +6,7 @@ from kubestow.models.eviction_limits import EvictionLimits, PodSelector
 
 
 @pytest.mark.parametrize(
-    "text, holds",
+    "text, matches",
     [
         pytest.param("app=web", True, id="labels, in every namespace"),
         pytest.param("app in (db, web)", True, id="a list of values"),
@@ -19,14 +19,14 @@ from kubestow.models.eviction_limits import EvictionLimits, PodSelector
         pytest.param(" app=web ", True, id="blanks around it"),
     ],
 )
-def test_selector_matches_namespace_and_labels(text, holds):
+def test_selector_matches_namespace_and_labels(text, matches):
     selector = PodSelector.parse(text)
-    assert selector.matches("shop", {"app": "web"}) is holds
+    assert selector.matches("shop", {"app": "web"}) is matches
     assert PodSelector.parse(str(selector)) == selector
 
 
 @pytest.mark.parametrize(
-    "text, words",
+    "text, message",
     [
         pytest.param("", "selector is empty", id="nothing"),
         pytest.param("  ", "selector is empty", id="blanks"),
@@ -35,13 +35,13 @@ def test_selector_matches_namespace_and_labels(text, holds):
         pytest.param("app=web,", "found the end but", id="a comma at the end"),
     ],
 )
-def test_invalid_selector_raises(text, words):
-    with pytest.raises(ValueError, match=words):
+def test_invalid_selector_raises(text, message):
+    with pytest.raises(ValueError, match=message):
         PodSelector.parse(text)
 
 
 @pytest.mark.parametrize(
-    "limits, limited, spared",
+    "limits, limited, protected",
     [
         pytest.param(EvictionLimits(), False, False, id="no limit"),
         pytest.param(EvictionLimits(evictions=0), True, True, id="no evictions spare everybody"),
@@ -51,6 +51,6 @@ def test_invalid_selector_raises(text, words):
         pytest.param(EvictionLimits(never=(PodSelector("app=db"),)), True, False, id="others are named"),
     ],
 )
-def test_only_zero_evictions_or_matching_selector_protects_pod(limits, limited, spared):
+def test_only_zero_evictions_or_matching_selector_protects_pod(limits, limited, protected):
     assert bool(limits) is limited
-    assert limits.spares("shop", {"app": "web"}) is spared
+    assert limits.spares("shop", {"app": "web"}) is protected

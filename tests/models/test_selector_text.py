@@ -14,7 +14,7 @@ LABELS = {"app": "web", "tier": "front", "cores": "16", "empty": "", "in": "noti
 
 
 @pytest.mark.parametrize(
-    "text, holds",
+    "text, matches",
     [
         pytest.param("", True, id="nothing selects everything"),
         pytest.param("  ", True, id="blanks are nothing"),
@@ -49,8 +49,8 @@ LABELS = {"app": "web", "tier": "front", "cores": "16", "empty": "", "in": "noti
         pytest.param("\tapp\r\n=web", True, id="tabs and ends of lines are blanks"),
     ],
 )
-def test_parsed_selector_matches_labels(text, holds):
-    assert parse_selector(text).matches(LABELS) is holds
+def test_parsed_selector_matches_labels(text, matches):
+    assert parse_selector(text).matches(LABELS) is matches
 
 
 @pytest.mark.parametrize(

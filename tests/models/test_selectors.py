@@ -34,10 +34,10 @@ CONDITIONS = [
 
 
 @pytest.mark.parametrize(
-    "key, operator, values, holds", [row[1:] for row in CONDITIONS], ids=[row[0] for row in CONDITIONS]
+    "key, operator, values, matches", [row[1:] for row in CONDITIONS], ids=[row[0] for row in CONDITIONS]
 )
-def test_requirement_operators_match_labels(key, operator, values, holds):
-    assert requirement(key, operator, values).matches(LABELS) is holds
+def test_requirement_operators_match_labels(key, operator, values, matches):
+    assert requirement(key, operator, values).matches(LABELS) is matches
 
 
 def select(**fields):
@@ -130,10 +130,10 @@ NODES = [
 ]
 
 
-@pytest.mark.parametrize("terms, holds", [row[1:] for row in NODES], ids=[row[0] for row in NODES])
-def test_node_selector_terms_match_labels_and_fields(terms, holds):
+@pytest.mark.parametrize("terms, matches", [row[1:] for row in NODES], ids=[row[0] for row in NODES])
+def test_node_selector_terms_match_labels_and_fields(terms, matches):
     selector = NodeSelector.model_validate({"nodeSelectorTerms": terms})
-    assert selector.matches(LABELS, "n1") is holds
+    assert selector.matches(LABELS, "n1") is matches
 
 
 def test_term_that_upstream_cannot_parse_is_flagged():

@@ -78,11 +78,11 @@ PURCHASES = {
 }
 
 
-@pytest.mark.parametrize("objects, groups, bought, reason", PURCHASES.values(), ids=PURCHASES)
-def test_purchase_accounts_for_labels_taints_daemons_and_limits(objects, groups, bought, reason):
+@pytest.mark.parametrize("objects, groups, expected_groups, reason", PURCHASES.values(), ids=PURCHASES)
+def test_purchase_accounts_for_labels_taints_daemons_and_limits(objects, groups, expected_groups, reason):
     answer = kubestow.provision(cluster(*objects), offers(*groups), workers=1).answer
     assert ("".join(item.group * item.count for item in answer.purchase.bought), answer.status) == (
-        bought,
+        expected_groups,
         "OPTIMAL",
     )
     assert [reason in item.reason for item in answer.refusals] == [True] * bool(reason)

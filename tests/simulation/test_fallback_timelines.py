@@ -90,16 +90,16 @@ def test_successful_preemption_prevents_fallback():
 
 
 @pytest.mark.parametrize(
-    "timeout, second",
+    "timeout, expected_second",
     [
         pytest.param("2m", 150, id="d: two minutes after 0.001 s are noticed at 150 s"),
         pytest.param("5m", 330, id="d: five minutes at 330 s, as the flush of leftovers"),
     ],
 )
-def test_timeout_is_checked_every_thirty_seconds(tmp_path, timeout, second):
+def test_timeout_is_checked_every_thirty_seconds(tmp_path, timeout, expected_second):
     result = run(tmp_path, "NodeProvisioningFailed", extra=TIMEOUT.format(timeout=timeout))
     bound_at, node = result.bound("second")
-    assert (int(bound_at), node) == (second, "a-0")
+    assert (int(bound_at), node) == (expected_second, "a-0")
     assert len(result.of("Attempt")) == 2
 
 

@@ -34,7 +34,7 @@ def test_point_is_added_only_on_change():
 
 
 @pytest.mark.parametrize(
-    "points, left",
+    "points, expected",
     [
         pytest.param([], [], id="none"),
         pytest.param([(3, 1), (3, 2), (3, 3), (3, 4)], [(3, 1), (3, 4)], id="all of one moment"),
@@ -52,8 +52,8 @@ def test_point_is_added_only_on_change():
         ),
     ],
 )
-def test_thinning_limits_points_per_tier(points, left):
-    assert thinned([point(*item) for item in points], 3) == [point(*item) for item in left]
+def test_thinning_limits_points_per_tier(points, expected):
+    assert thinned([point(*item) for item in points], 3) == [point(*item) for item in expected]
 
 
 def test_thinning_keeps_first_and_last_point():
@@ -63,7 +63,7 @@ def test_thinning_keeps_first_and_last_point():
 
 
 @pytest.mark.parametrize(
-    "points, plan, told",
+    "points, plan, expected",
     [
         pytest.param([point(1, 9)], tier(9, 9), [], id="nothing where all was known from the beginning"),
         pytest.param([], tier(9, 9), [], id="nothing of a tier that was not followed"),
@@ -74,8 +74,8 @@ def test_thinning_keeps_first_and_last_point():
         pytest.param([point(1, 8)], tier(9, 9), [point(1, 8), point(5, 9)], id="what only the plan has"),
     ],
 )
-def test_progress_omits_tiers_proven_from_start(points, plan, told):
-    assert list(progress_of(points, [plan], 5.0004)) == told
+def test_progress_omits_tiers_proven_from_start(points, plan, expected):
+    assert list(progress_of(points, [plan], 5.0004)) == expected
 
 
 def test_points_are_sorted_by_time_and_tier():
@@ -111,11 +111,11 @@ def packed(rack):
 ROUND = cluster(*packed("r"), *packed("s"))
 
 
-@pytest.mark.parametrize("least", [NEVER_SPLIT, ALWAYS_SPLIT], ids=["as a whole", "by its parts"])
-def test_every_point_has_valid_value_and_bound(least):
+@pytest.mark.parametrize("min_weight", [NEVER_SPLIT, ALWAYS_SPLIT], ids=["as a whole", "by its parts"])
+def test_every_point_has_valid_value_and_bound(min_weight):
     index = build_cluster(ROUND)
     greedy, _ = greedy_outcome(index, "none")
-    result = search_round(index, greedy, OPTIONS, None, monotonic(), min_weight=least)
+    result = search_round(index, greedy, OPTIONS, None, monotonic(), min_weight=min_weight)
     tiers = result.valuation.tiers
     best = {t.name: t.value for t in tiers}
     latest, vectors = {}, []

@@ -209,11 +209,11 @@ REFUSED = {
 }
 
 
-@pytest.mark.parametrize("knobs, words", REFUSED.values(), ids=REFUSED)
-def test_invalid_parameter_raises(knobs, words):
+@pytest.mark.parametrize("parameters, message", REFUSED.values(), ids=REFUSED)
+def test_invalid_parameter_raises(parameters, message):
     with pytest.raises(KubestowError) as error:
-        generate("devices", **knobs)
-    assert str(error.value).startswith(words)
+        generate("devices", **parameters)
+    assert str(error.value).startswith(message)
 
 
 def test_unknown_family_raises():

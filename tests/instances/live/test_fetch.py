@@ -250,14 +250,14 @@ UNRECOVERABLE = [
 ]
 
 
-@pytest.mark.parametrize("faults, words", UNRECOVERABLE)
-def test_unrecoverable_failure_raises_clear_error(small_pages, monkeypatch, faults, words):
+@pytest.mark.parametrize("faults, message", UNRECOVERABLE)
+def test_unrecoverable_failure_raises_clear_error(small_pages, monkeypatch, faults, message):
     monkeypatch.setattr(pages, "_MAX_RESTARTS", 5)
     cluster = bundled()
-    if "expired" in words:  # every restart gets a first page
+    if "expired" in message:  # every restart gets a first page
         faults = [no_fault, expired()] * 5
     cluster.faults[PODS] += faults
-    with serving(cluster), pytest.raises(KubestowError, match=words):
+    with serving(cluster), pytest.raises(KubestowError, match=message):
         Fetched(cluster)
 
 
@@ -352,7 +352,7 @@ SECRET = "eyJhbGciOi.J9-_x/y+z="
 
 
 @pytest.mark.parametrize(
-    "words, told",
+    "message, redacted",
     [
         pytest.param(
             f"bad token Bearer {SECRET} here", "bad token Bearer … here", id="A header in a sentence"
@@ -366,9 +366,9 @@ SECRET = "eyJhbGciOi.J9-_x/y+z="
     ],
 )
 @pytest.mark.parametrize("status", [401, 403, 503])
-def test_credentials_in_server_error_are_redacted(words, told, status):
+def test_credentials_in_server_error_are_redacted(message, redacted, status):
     def repeating(handler):
-        handler.refuse(status, "Refused", words)
+        handler.refuse(status, "Refused", message)
         return True
 
     cluster = bundled()
@@ -376,11 +376,11 @@ def test_credentials_in_server_error_are_redacted(words, told, status):
     with serving(cluster), pytest.raises(KubestowError) as caught:
         Fetched(cluster)
     assert SECRET not in str(caught.value)
-    assert status == 403 or str(caught.value).endswith(told)
+    assert status == 403 or str(caught.value).endswith(redacted)
 
 
 @pytest.mark.parametrize(
-    "line, own",
+    "line, from_kubectl",
     [
         pytest.param(
             "2026/11/28 23:28:12 httputil: ReverseProxy read error during body copy: unexpected EOF",
@@ -394,8 +394,8 @@ def test_credentials_in_server_error_are_redacted(words, told, status):
         pytest.param("please look at your browser", False, id="A plugin that asks"),
     ],
 )
-def test_kubectl_log_lines_are_recognised(line, own):
-    assert bool(proxy._KUBECTL_MESSAGE.match(line)) == own  # noqa: SLF001
+def test_kubectl_log_lines_are_recognised(line, from_kubectl):
+    assert bool(proxy._KUBECTL_MESSAGE.match(line)) == from_kubectl  # noqa: SLF001
 
 
 class KueueDown:

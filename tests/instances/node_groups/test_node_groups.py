@@ -81,7 +81,7 @@ def test_bundled_groups_are_read_by_their_name(name):
 
 
 @pytest.mark.parametrize(
-    "group, words",
+    "group, message",
     [
         pytest.param(
             {"price": -1}, "price: must be a non-negative number, not -1", id="a price below nothing"
@@ -109,10 +109,10 @@ def test_bundled_groups_are_read_by_their_name(name):
         ),
     ],
 )
-def test_invalid_group_error_names_field(group, words):
+def test_invalid_group_error_names_field(group, message):
     with pytest.raises(InputError) as error:
         read(**group)
-    assert f"nodeGroups[0].{words}" in str(error.value)
+    assert f"nodeGroups[0].{message}" in str(error.value)
 
 
 def test_duplicate_group_name_raises():

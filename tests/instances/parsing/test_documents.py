@@ -5,7 +5,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kubestow.instances.parsing import documents as documents_room
+from kubestow.instances.parsing import documents as documents_module
 from kubestow.instances.parsing.documents import read_documents
 from kubestow.instances.parsing.json_text import read_json
 from kubestow.models.errors import InputError
@@ -160,16 +160,18 @@ BROKEN = [
 ]
 
 
-@pytest.mark.parametrize("text, complaint", [row[1:] for row in BROKEN], ids=[row[0] for row in BROKEN])
-def test_json_error_gives_position_and_reason(text, complaint):
-    with pytest.raises(InputError, match=f"f.json: .*{complaint}") as caught:
+@pytest.mark.parametrize("text, message", [row[1:] for row in BROKEN], ids=[row[0] for row in BROKEN])
+def test_json_error_gives_position_and_reason(text, message):
+    with pytest.raises(InputError, match=f"f.json: .*{message}") as caught:
         documents(text, file="f.json")
     assert len(str(caught.value)) < 200
 
 
-@pytest.mark.parametrize("text, words", [('{"a": [1', "JSON"), (DEEP, "JSON"), ("{a: [1, b: }", "YAML")])
-def test_syntax_error_names_likely_format(text, words):
-    with pytest.raises(InputError, match=f"-: line 1.*: is not {words}: "):
+@pytest.mark.parametrize(
+    "text, format_name", [('{"a": [1', "JSON"), (DEEP, "JSON"), ("{a: [1, b: }", "YAML")]
+)
+def test_syntax_error_names_likely_format(text, format_name):
+    with pytest.raises(InputError, match=f"-: line 1.*: is not {format_name}: "):
         documents(text, file="-")
 
 
@@ -245,18 +247,18 @@ def test_gzip_data_is_not_unpacked_by_read_documents():
         documents(gzip.compress(b"a: 1"))
 
 
-@pytest.mark.parametrize("piece", [1, 2, 3, 5, 1 << 20])
-def test_utf8_is_validated_with_any_chunk_size(piece, monkeypatch):
-    monkeypatch.setattr(documents_room, "_CHUNK", piece)
+@pytest.mark.parametrize("chunk_size", [1, 2, 3, 5, 1 << 20])
+def test_utf8_is_validated_with_any_chunk_size(chunk_size, monkeypatch):
+    monkeypatch.setattr(documents_module, "_CHUNK", chunk_size)
     text = "zoë – 日本 🚀"
     assert documents(json.dumps({"a": text}, ensure_ascii=False)) == [{"a": text}]
 
 
-@pytest.mark.parametrize("piece", [1, 2, 3, 5, 1 << 20])
+@pytest.mark.parametrize("chunk_size", [1, 2, 3, 5, 1 << 20])
 @pytest.mark.parametrize(
     "end", [b"\xff", b"\xc3", b"\xf0\x9f\x9a"], ids=["no letter", "half of one", "most of one"]
 )
-def test_invalid_utf8_error_gives_byte_offset(end, piece, monkeypatch):
-    monkeypatch.setattr(documents_room, "_CHUNK", piece)
+def test_invalid_utf8_error_gives_byte_offset(end, chunk_size, monkeypatch):
+    monkeypatch.setattr(documents_module, "_CHUNK", chunk_size)
     with pytest.raises(InputError, match=r"^f\.yaml: is not valid UTF-8: byte 10 cannot be decoded$"):
         documents("a: zoë 🚀".encode()[:-4] + b"##" + end)

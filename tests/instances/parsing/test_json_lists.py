@@ -147,7 +147,7 @@ def test_several_dumps_in_one_file_are_read_in_slices(monkeypatch):
 
 
 @pytest.mark.parametrize(
-    "text, words",
+    "text, message",
     [
         pytest.param(
             json.dumps(DUMP, indent=4).replace('"u7"', '"u7",, '),
@@ -176,7 +176,7 @@ def test_several_dumps_in_one_file_are_read_in_slices(monkeypatch):
         ),
     ],
 )
-def test_error_in_long_list_gives_location(text, words):
+def test_error_in_long_list_gives_location(text, message):
     with pytest.raises(InputError) as error:
         pods(text)
-    assert words in str(error.value)
+    assert message in str(error.value)

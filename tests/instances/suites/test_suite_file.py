@@ -53,7 +53,7 @@ def test_the_suite_of_the_catalogue_has_every_bundled_instance():
 
 
 @pytest.mark.parametrize(
-    "made, argument, files",
+    "existing, argument, files",
     [
         pytest.param("", "rounds", ("rounds/suite.yaml", "rounds/best-known.yaml"), id="a folder to be"),
         pytest.param("", "r.yaml", ("r.yaml", "r.best-known.yaml"), id="a file to be"),
@@ -69,11 +69,11 @@ def test_the_suite_of_the_catalogue_has_every_bundled_instance():
         ),
     ],
 )
-def test_argument_resolves_to_suite_and_best_known_files(made, argument, files, tmp_path, monkeypatch):
+def test_argument_resolves_to_suite_and_best_known_files(existing, argument, files, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    if made:
-        (tmp_path / made).parent.mkdir()
-        (tmp_path / made).touch()
+    if existing:
+        (tmp_path / existing).parent.mkdir()
+        (tmp_path / existing).touch()
     assert tuple(path.as_posix() for path in files_of(argument)) == files
 
 
@@ -96,12 +96,12 @@ WRONG = [
 ]  # fmt: skip
 
 
-@pytest.mark.parametrize("text, words", [row[1:] for row in WRONG], ids=[row[0] for row in WRONG])
-def test_invalid_suite_error_names_file_and_field(text, words):
+@pytest.mark.parametrize("text, message", [row[1:] for row in WRONG], ids=[row[0] for row in WRONG])
+def test_invalid_suite_error_names_file_and_field(text, message):
     with pytest.raises(InputError) as error:
         suite_of(text)
     assert str(error.value).startswith("rounds/suite.yaml: ")
-    assert words in str(error.value)
+    assert message in str(error.value)
 
 
 def test_missing_suite_error_suggests_regress_init(tmp_path):
@@ -169,7 +169,7 @@ def test_best_known_text_has_sorted_instances_and_one_line_per_tier():
 
 
 @pytest.mark.parametrize(
-    "tier, words",
+    "tier, message",
     [
         ("{tier: t, sense: up, value: 1, by: v}", "sense: must be max or min, not 'up'"),
         ("{tier: t, sense: max, value: x, by: v}", "value: must be an integer, not 'x'"),
@@ -178,12 +178,12 @@ def test_best_known_text_has_sorted_instances_and_one_line_per_tier():
         ("{tier: t, sense: max, value: 1, by: v, bond: 2}", "bond: unknown field"),
     ],
 )
-def test_invalid_best_known_tier_error_gives_path(tier, words, tmp_path):
+def test_invalid_best_known_tier_error_gives_path(tier, message, tmp_path):
     path = tmp_path / "best-known.yaml"
     path.write_text(f"instances: {{a: {{input: h, rules: r, greedy: [], optimal: [{tier}]}}}}")
     with pytest.raises(InputError) as error:
         load_known(str(path))
-    assert str(error.value).startswith(f"{path}: instances.a.optimal[0].{words}")
+    assert str(error.value).startswith(f"{path}: instances.a.optimal[0].{message}")
 
 
 def test_best_known_entry_without_optimal_raises(tmp_path):

@@ -124,7 +124,7 @@ def test_optional_columns_may_be_absent(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "row, complaint",
+    "row, message",
     [
         pytest.param("a,1000,x,0,0", "row 3: memory_mib: must be an integer, not 'x'", id="a word"),
         pytest.param("a,-1,1,0,0", "row 3: cpu_milli: must be an integer, not '-1'", id="below zero"),
@@ -148,16 +148,16 @@ def test_optional_columns_may_be_absent(tmp_path):
         pytest.param('"a,1,1,0,5', "row 3: is not CSV: unexpected end of data", id="an open quotation"),
     ],
 )
-def test_invalid_pod_row_is_named(row, complaint, tmp_path):
+def test_invalid_pod_row_is_named(row, message, tmp_path):
     pods = tmp_path / "pods.csv"
     pods.write_text(f"name,cpu_milli,memory_mib,num_gpu,gpu_milli\nweb,1,1,0,0\n{row}\n")
     with pytest.raises(InputError) as caught:
         load_openb(NODES, pods)
-    assert str(caught.value) == f"{pods}: {complaint}"
+    assert str(caught.value) == f"{pods}: {message}"
 
 
 @pytest.mark.parametrize(
-    "nodes, complaint",
+    "nodes, message",
     [
         pytest.param(b"", "row 1: sn: no such column in the header", id="empty"),
         pytest.param(b"sn,cpu_milli\n", "row 1: memory_mib: no such column in the header", id="short"),
@@ -169,12 +169,12 @@ def test_invalid_pod_row_is_named(row, complaint, tmp_path):
         ),
     ],
 )
-def test_invalid_node_file_is_named(nodes, complaint, tmp_path):
+def test_invalid_node_file_is_named(nodes, message, tmp_path):
     file = tmp_path / "nodes.csv"
     file.write_bytes(nodes)
     with pytest.raises(InputError) as caught:
         load_openb(file, PODS)
-    assert str(caught.value) == f"{file}: {complaint}"
+    assert str(caught.value) == f"{file}: {message}"
 
 
 def test_unknown_qos_class_raises(tmp_path):
@@ -204,7 +204,7 @@ def test_options_are_read(text, expected):
 
 
 @pytest.mark.parametrize(
-    "text, complaint",
+    "text, message",
     [
         ("gpu=summed", "unknown option 'gpu'"),
         ("gpus=none", "gpus=none: the value must be devices or summed"),
@@ -213,14 +213,14 @@ def test_options_are_read(text, expected):
         ("qos=yes", "qos=yes: the value must be true or false"),
     ],
 )
-def test_invalid_options_raise(text, complaint):
+def test_invalid_options_raise(text, message):
     with pytest.raises(KubestowError) as caught:
         OpenbOptions.parse(text)
-    assert str(caught.value).startswith(f"--format-options: {complaint}")
+    assert str(caught.value).startswith(f"--format-options: {message}")
 
 
 @pytest.mark.parametrize(
-    "arguments, words",
+    "arguments, message",
     [
         (["solve", "--format", "openb", str(NODES)], "takes two files, NODES.csv and PODS.csv, not 1"),
         (["solve", "--format-options", "nodes=1"], "requires --format openb"),
@@ -228,10 +228,10 @@ def test_invalid_options_raise(text, complaint):
         (["solve", "--format", "openb", str(NODES), "no-such.csv"], "no-such.csv: no such file or folder"),
     ],
 )
-def test_bad_usage_exits_with_2_and_no_output(arguments, words):
+def test_bad_usage_exits_with_2_and_no_output(arguments, message):
     result = CliRunner().invoke(main, arguments)
     assert result.exit_code == 2
-    assert words in result.stderr
+    assert message in result.stderr
     assert result.stdout == ""
 
 

@@ -154,14 +154,14 @@ REFUSED = {
 }
 
 
-@pytest.mark.parametrize("make, field, words", REFUSED.values(), ids=REFUSED)
-def test_invalid_trace_gives_one_line_error(make, field, words, trace):
+@pytest.mark.parametrize("make, field, message", REFUSED.values(), ids=REFUSED)
+def test_invalid_trace_gives_one_line_error(make, field, message, trace):
     make(trace)
     with pytest.raises(InputError) as error:
         load_sktrace(trace)
     assert str(error.value).startswith(str(trace))
     assert field in str(error.value)
-    assert words in str(error.value)
+    assert message in str(error.value)
     assert "\n" not in str(error.value)
 
 

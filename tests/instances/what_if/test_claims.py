@@ -26,7 +26,7 @@ def with_uid(item):
 
 
 @pytest.mark.parametrize(
-    "owner, claim, left",
+    "owner, claim, expected",
     [
         pytest.param("Job/j", device_claim("c", "p", owner="Pod/p"), (None, 0), id="its own is made again"),
         pytest.param("", device_claim("c", "p", owner="Pod/p"), None, id="that of a lost pod goes with it"),
@@ -36,15 +36,15 @@ def with_uid(item):
         pytest.param("Job/j", device_claim("c"), ("x", 0), id="and so is one that is idle"),
     ],
 )
-def test_node_removal_releases_resource_claims(owner, claim, left):
+def test_node_removal_releases_resource_claims(owner, claim, expected):
     before = cluster(node("n1"), node("n2"), with_uid(pod("p", "n1", owner)), with_uid(pod("q", "n2")), claim)
     claims = changed(before, {"remove": "n1"}).snapshot.resource_claims
-    if left is None:
+    if expected is None:
         assert claims == ()
         return
     [status] = [item.status for item in claims]
     device = status.allocation and status.allocation.devices.results[0].device
-    assert (device, len(status.reserved_for)) == left
+    assert (device, len(status.reserved_for)) == expected
 
 
 def volume_claim(name, owner=""):

@@ -63,7 +63,7 @@ def set_to(target, field, value):
 
 
 @pytest.mark.parametrize(
-    "change, found",
+    "change, is_applied",
     [
         pytest.param(set_to("pod/p", "spec.priority", 5), lambda s: s.pods[0].priority == 5, id="a number"),
         pytest.param(
@@ -111,9 +111,9 @@ def set_to(target, field, value):
         ),
     ],
 )  # fmt: skip
-def test_set_and_patch_change_field(change, found):
+def test_set_and_patch_change_field(change, is_applied):
     after = changed(CLUSTER, change)
-    assert found(after.snapshot)
+    assert is_applied(after.snapshot)
     assert after.snapshot != CLUSTER
     assert not after.notes
 
@@ -143,7 +143,7 @@ def test_ineffective_change_adds_note(change, note):
 
 
 @pytest.mark.parametrize(
-    "change, words",
+    "change, message",
     [
         (set_to("pod/q", "spec.priority", 1), "changes[0]: set: there is no Pod q in the input"),
         (
@@ -160,10 +160,10 @@ def test_ineffective_change_adds_note(change, note):
         ({"profile": {"kind": "KubeSchedulerConfiguration", "profiles": 3}}, "profiles: must be a list"),
     ],
 )
-def test_invalid_change_raises(change, words):
+def test_invalid_change_raises(change, message):
     with pytest.raises(KubestowError) as error:
         changed(CLUSTER, change)
-    assert words in str(error.value)
+    assert message in str(error.value)
 
 
 def elsewhere(item, namespace):

@@ -15,10 +15,10 @@ ON_N1 = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms":
     "item, fate",
     [
         pytest.param(
-            pod("p", "n1", "ReplicaSet/web"), "made again", id="a pod with a controller is made again"
+            pod("p", "n1", "ReplicaSet/web"), "recreated", id="a pod with a controller is made again"
         ),
         pytest.param(
-            pod("p", "n1", "Frob/web"), "made again", id="also where the controller is no known kind"
+            pod("p", "n1", "Frob/web"), "recreated", id="also where the controller is no known kind"
         ),
         pytest.param(pod("p", "n1"), "lost", id="a pod without a controller is lost"),
         pytest.param(pod("p", "n1", "DaemonSet/web"), "removed", id="a daemon goes with its node"),
@@ -38,7 +38,7 @@ ON_N1 = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms":
         ),
         pytest.param(
             pod("p", "n1", "StatefulSet/web", terminating=True),
-            "made again",
+            "recreated",
             id="but not of a StatefulSet's, which waits for the name",
         ),
         pytest.param(pod("p", "n2"), "stays", id="a pod elsewhere stays"),
@@ -51,11 +51,11 @@ def test_pod_on_removed_node_is_recreated_lost_or_removed(change, item, fate):
     after = changed(cluster(node("n1"), node("n2", "b"), STAYS, item), change)
     assert [each.name for each in after.snapshot.nodes] == ["n2"]
     assert after.lost_nodes == ("n1",)
-    assert after.recreated == ({"shop/p": "n1"} if fate == "made again" else {})
+    assert after.recreated == ({"shop/p": "n1"} if fate == "recreated" else {})
     assert after.lost == (("shop/p",) if fate == "lost" else ())
     assert after.removed == (("shop/p",) if fate == "removed" else ())
     remaining = {each.name: each for each in after.snapshot.pods}
-    assert ("p" in remaining) == (fate in ("made again", "stays"))
+    assert ("p" in remaining) == (fate in ("recreated", "stays"))
     assert remaining["far"].spec.node_name == "n2"
 
 
@@ -152,7 +152,7 @@ def test_new_nodes_get_unused_names():
 
 
 @pytest.mark.parametrize(
-    "change, words",
+    "change, message",
     [
         ({"remove": "n9"}, "test: changes[0]: remove: there is no Node n9 in the input"),
         ({"cordon": "n9"}, "there is no Node n9"),
@@ -162,7 +162,7 @@ def test_new_nodes_get_unused_names():
         ({"addNodes": "like:n1", "count": 0}, "cannot add 0 nodes"),
     ],
 )
-def test_invalid_node_change_raises(change, words):
+def test_invalid_node_change_raises(change, message):
     with pytest.raises(KubestowError) as error:
         changed(cluster(node("n1"), node("n2", "b"), workload("DaemonSet", "agent")), change)
-    assert words in str(error.value)
+    assert message in str(error.value)

@@ -11,13 +11,13 @@ from kubestow.models.errors import KubestowError
     [
         pytest.param(pod("p", "n1"), "lost", id="a pod without a controller is lost"),
         pytest.param(pod("p"), "lost", id="also one that waits"),
-        pytest.param(pod("p", "n1", "ReplicaSet/web"), "made again", id="with a controller it is made again"),
+        pytest.param(pod("p", "n1", "ReplicaSet/web"), "recreated", id="with a controller it is made again"),
         pytest.param(
             pod("p", "n1", terminating=True), "removed", id="one that is being deleted goes without loss"
         ),
         pytest.param(
             pod("p", "n1", "StatefulSet/web", terminating=True),
-            "made again",
+            "recreated",
             id="but a StatefulSet makes the next one only now",
         ),
     ],
@@ -27,10 +27,10 @@ def test_deleted_pod_is_recreated_lost_or_removed(item, fate):
     fates = {
         "lost": "shop/p" in after.lost,
         "removed": "shop/p" in after.removed,
-        "made again": "shop/p" in after.recreated,
+        "recreated": "shop/p" in after.recreated,
     }
     assert [name for name, holds in fates.items() if holds] == [fate]
-    assert [each.spec.node_name for each in after.snapshot.pods] == ([None] if fate == "made again" else [])
+    assert [each.spec.node_name for each in after.snapshot.pods] == ([None] if fate == "recreated" else [])
 
 
 def test_deleting_unknown_pod_raises():

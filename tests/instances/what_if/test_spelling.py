@@ -141,7 +141,7 @@ def test_documented_example_file_parses():
 
 
 @pytest.mark.parametrize(
-    "document, words",
+    "document, message",
     [
         ([], "f.yaml: must be a map"),
         ({}, "f.yaml: changes: required"),
@@ -155,7 +155,7 @@ def test_documented_example_file_parses():
         ({"nodeGroups": ["big"], "changes": [{"remove": "a"}]}, "nodeGroups[0]: is not a Kubernetes object"),
     ],
 )
-def test_invalid_change_file_raises(document, words):
+def test_invalid_change_file_raises(document, message):
     with pytest.raises(KubestowError) as error:
         read_changes("f.yaml", document)
-    assert words in str(error.value)
+    assert message in str(error.value)

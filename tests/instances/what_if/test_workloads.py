@@ -25,7 +25,7 @@ def names(keys):
 
 
 @pytest.mark.parametrize(
-    "objects, scale, replicas, made, gone",
+    "objects, scale, replicas, created, removed",
     [
         pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 5, {"web-0", "web-1"}, set(), id="more are made"),
         pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 3, set(), set(), id="as many change nothing"),
@@ -61,13 +61,13 @@ def names(keys):
         ),
     ],
 )  # fmt: skip
-def test_scaling_creates_and_removes_pods(objects, scale, replicas, made, gone):
+def test_scaling_creates_and_removes_pods(objects, scale, replicas, created, removed):
     before = cluster(*NODES, *objects)
     after = changed(before, {"scale": scale, "replicas": replicas})
-    assert names(after.new_pods) == made
-    assert names(after.removed) == gone
+    assert names(after.new_pods) == created
+    assert names(after.removed) == removed
     remaining = {item.name for item in after.snapshot.pods}
-    assert remaining == ({item.name for item in before.pods} | made) - gone
+    assert remaining == ({item.name for item in before.pods} | created) - removed
 
 
 def test_new_replica_is_admitted_and_pending():
@@ -93,7 +93,7 @@ def test_scaling_up_and_back_reports_no_missing_pod_as_new():
 
 
 @pytest.mark.parametrize(
-    "scale, replicas, words",
+    "scale, replicas, message",
     [
         ("deploy/wbe", 1, "there is no Deployment wbe in the input"),
         ("pod/old", 1, "'pod/old' must be a Deployment or ReplicaSet or StatefulSet or Job"),
@@ -102,7 +102,7 @@ def test_scaling_up_and_back_reports_no_missing_pod_as_new():
         ("web", 1, "'web' is not an object reference"),
     ],
 )
-def test_invalid_scale_raises(scale, replicas, words):
+def test_invalid_scale_raises(scale, replicas, message):
     with pytest.raises(KubestowError) as error:
         changed(cluster(*NODES, *DEPLOYMENT, *THREE), {"scale": scale, "replicas": replicas})
-    assert words in str(error.value)
+    assert message in str(error.value)

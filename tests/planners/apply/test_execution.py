@@ -266,12 +266,12 @@ CHANGED = [
 ]
 
 
-@pytest.mark.parametrize("name, kind, changed, fields, done", CHANGED)
-def test_concurrent_change_stops_execution(name, kind, changed, fields, done, tmp_path):
+@pytest.mark.parametrize("name, kind, changed, fields, n_writes", CHANGED)
+def test_concurrent_change_stops_execution(name, kind, changed, fields, n_writes, tmp_path):
     """No request follows the refused one."""
     documents, [plan, *_] = admissible_plans(manifest(ROUNDS[name]), tmp_path)
     change(documents, kind, changed, **fields)
     server = ApiServer(documents)
     with pytest.raises(UnexpectedResponse):
         apply_requests(server, plan)
-    assert len(server.log) == done
+    assert len(server.log) == n_writes

@@ -261,13 +261,13 @@ def test_a_damaged_answer_is_refused_in_one_line(load):
 
 
 @pytest.mark.parametrize(
-    "later, how",
+    "later, explanation",
     [(TIGHT[1:3], "n1 does not exist"), ([*TIGHT, pod("d", 1, "n1", owner=None)], "default/d stays")],
 )
-def test_a_drain_fails_its_check_against_a_later_snapshot(load, later, how):
+def test_a_drain_fails_its_check_against_a_later_snapshot(load, later, explanation):
     checked = ks.check(ks.drain(load(*TIGHT), ["n1"]), load(*later))
     assert not checked.holds
-    assert how in checked.document["claims"][0]["how"]
+    assert explanation in checked.document["claims"][0]["how"]
 
 
 @pytest.mark.parametrize(

@@ -85,18 +85,18 @@ REFUSED = [
 ]
 
 
-@pytest.mark.parametrize("change, words", REFUSED)
-def test_inapplicable_plan_is_refused_in_one_line(change, words, plans, tmp_path):
+@pytest.mark.parametrize("change, message", REFUSED)
+def test_inapplicable_plan_is_refused_in_one_line(change, message, plans, tmp_path):
     document = json.loads(json.dumps(plans[0]))
     change(document)
     result, file = run(document, tmp_path)
     assert result.exit_code == 2
-    assert result.stderr == f"kubestow: error: {file}: {words}\n"
+    assert result.stderr == f"kubestow: error: {file}: {message}\n"
     assert result.stdout == ""
 
 
 @pytest.mark.parametrize(
-    "text, words",
+    "text, message",
     [
         pytest.param("", "is empty; expected a plan, as `kubestow solve -o json` prints it", id="nothing"),
         pytest.param("[]", NOT_A_PLAN, id="a list"),
@@ -112,10 +112,10 @@ def test_inapplicable_plan_is_refused_in_one_line(change, words, plans, tmp_path
         ),
     ],
 )
-def test_non_plan_document_is_refused_in_one_line(text, words, tmp_path):
+def test_non_plan_document_is_refused_in_one_line(text, message, tmp_path):
     result, file = run(text, tmp_path)
     assert result.exit_code == 2
-    assert result.stderr == f"kubestow: error: {file}: {words}\n"
+    assert result.stderr == f"kubestow: error: {file}: {message}\n"
 
 
 @pytest.mark.parametrize(

@@ -48,7 +48,7 @@ def run_consolidate(objects, node_groups, **more):
 
 
 @pytest.mark.parametrize(
-    "objects, offered, price, bought, returned, moves",
+    "objects, node_groups, price, n_added, removed, moves",
     [
         pytest.param(
             [
@@ -192,13 +192,13 @@ def run_consolidate(objects, node_groups, **more):
         ),
     ],
 )
-def test_cheapest_node_set_is_proven_optimal(objects, offered, price, bought, returned, moves):
-    consolidation = run_consolidate(objects, offered)
+def test_cheapest_node_set_is_proven_optimal(objects, node_groups, price, n_added, removed, moves):
+    consolidation = run_consolidate(objects, node_groups)
     plan = consolidation.optimal
     assert consolidation.status == "OPTIMAL"
     assert plan.price == price
-    assert sum(item.count for item in plan.bought) == bought
-    assert {item.node for item in plan.returned} == returned
+    assert sum(item.count for item in plan.bought) == n_added
+    assert {item.node for item in plan.returned} == removed
     assert len(plan.moves) == moves
     assert not consolidation.waiting
 
@@ -237,7 +237,7 @@ def test_heuristic_replaces_node_with_cheaper_node():
 
 
 @pytest.mark.parametrize(
-    "labels, offered, group_label, owned",
+    "labels, node_groups, group_label, owned",
     [
         pytest.param({"size": "small"}, SMALL, "", True, id="a node has all labels of the template"),
         pytest.param({"size": "large"}, SMALL, "", False, id="another value is another group"),
@@ -259,9 +259,9 @@ def test_heuristic_replaces_node_with_cheaper_node():
         ),
     ],
 )
-def test_node_is_matched_to_group_by_labels(labels, offered, group_label, owned):
+def test_node_is_matched_to_group_by_labels(labels, node_groups, group_label, owned):
     snapshot = cluster(node("n", zone="z").label(**labels))
-    assert bool(owned_nodes(snapshot, groups(offered), group_label)) == owned
+    assert bool(owned_nodes(snapshot, groups(node_groups), group_label)) == owned
 
 
 def test_karpenter_catalogue_matches_instance_and_capacity_type():

@@ -56,7 +56,7 @@ def fit_options(**options):
 
 
 @pytest.mark.parametrize(
-    "snapshot, copied, wanted, copies",
+    "snapshot, copy_template, options, copies",
     [
         pytest.param(EMPTY, ONE, fit_options(), 5, id="as many as there are cores"),
         pytest.param(EMPTY, ONE, fit_options(most=4), 4, id="as many as are asked for"),
@@ -121,13 +121,13 @@ def fit_options(**options):
         pytest.param(cluster(node("a", cpu="40")), ONE, fit_options(), 40, id="more than are tried at first"),
     ],
 )
-def test_maximum_copies_are_proven(snapshot, copied, wanted, copies):
-    answer = fit(snapshot, copied, wanted, OPTIONS)
+def test_maximum_copies_are_proven(snapshot, copy_template, options, copies):
+    answer = fit(snapshot, copy_template, options, OPTIONS)
     assert answer.optimal.copies == answer.optimal.bound == copies
     assert answer.optimal.proven
-    assert sum(each.pods for each in answer.optimal.nodes) == copies * copied.size
+    assert sum(each.pods for each in answer.optimal.nodes) == copies * copy_template.size
     assert answer.greedy.bound is None
-    assert answer.enough is (copies == wanted.most)
+    assert answer.enough is (copies == options.most)
     assert (answer.optimal.next is None) is answer.enough
 
 

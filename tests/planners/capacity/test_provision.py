@@ -59,7 +59,7 @@ def purchased_counts(answer):
 
 
 @pytest.mark.parametrize(
-    "objects, offered, wanted, price",
+    "objects, node_groups, expected, price",
     [
         pytest.param([ONE.times(4)], [SMALL, LARGE], {"large/a": 1}, 1.7, id="one large, not two small"),
         pytest.param([ONE.times(5)], [SMALL, LARGE], {"large/a": 1, "small/a": 1}, 2.7, id="a mix of both"),
@@ -115,11 +115,11 @@ def purchased_counts(answer):
         ),
     ],
 )
-def test_cheapest_purchase_is_proven_optimal(objects, offered, wanted, price):
-    found = run_provision(cluster(*objects), groups(*offered))
+def test_cheapest_purchase_is_proven_optimal(objects, node_groups, expected, price):
+    found = run_provision(cluster(*objects), groups(*node_groups))
     assert found.status == "OPTIMAL"
     assert found.purchase.price == price
-    assert (purchased_counts(found) if isinstance(wanted, dict) else found.purchase.nodes) == wanted
+    assert (purchased_counts(found) if isinstance(expected, dict) else found.purchase.nodes) == expected
     assert not found.waiting
 
 

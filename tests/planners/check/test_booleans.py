@@ -74,7 +74,7 @@ HELD = [claim("held", has=[("r", "n", "x")], at="n", users=("v",)), user("v", "h
 
 
 @pytest.mark.parametrize(
-    "objects, place",
+    "objects, expected",
     [
         pytest.param([claim("c", request("r", mode="All"))], True, id="all devices are free"),
         pytest.param([claim("c", request("r", mode="All")), *HELD], False, id="of all devices one is held"),
@@ -114,8 +114,8 @@ HELD = [claim("held", has=[("r", "n", "x")], at="n", users=("v",)), user("v", "h
         ),
     ],
 )
-def test_boolean_model_decides_every_claim_kind(objects, place):
-    assert is_placeable(*objects, user("p", "c")) is place
+def test_boolean_model_decides_every_claim_kind(objects, expected):
+    assert is_placeable(*objects, user("p", "c")) is expected
 
 
 def test_pod_needs_access_to_its_allocated_devices():

@@ -184,7 +184,7 @@ def test_added_preemptor_refutes_core():
 
 
 @pytest.mark.parametrize(
-    "told, message",
+    "answer, message",
     [
         ({"answer": "impossible"}, "not valid output of `kubestow explain --why -o json`"),
         ({**IMPOSSIBLE, "subject": "Pod default/x"}, "there is no pod"),
@@ -202,9 +202,9 @@ def test_added_preemptor_refutes_core():
         ({"optimal": [1]}, "not valid output of `kubestow solve`"),
     ],
 )
-def test_malformed_document_raises(told, message):
+def test_malformed_document_raises(answer, message):
     with pytest.raises(KubestowError, match=message):
-        check_document(cluster(*GUARDED), told)
+        check_document(cluster(*GUARDED), answer)
 
 
 # -- plans --
@@ -395,7 +395,7 @@ def test_document_without_instance_is_one_line_error(text):
 
 
 @pytest.mark.parametrize(
-    "made, arguments, words",
+    "files, arguments, message",
     [
         pytest.param({}, ["guard-service", "plan.json"], "'guard-service' does not exist", id="an instance"),
         pytest.param(
@@ -409,12 +409,12 @@ def test_document_without_instance_is_one_line_error(text):
         ),
     ],
 )
-def test_swapped_arguments_are_explained_in_one_line(made, arguments, words, tmp_path, monkeypatch):
+def test_swapped_arguments_are_explained_in_one_line(files, arguments, message, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    for name, text in made.items():
+    for name, text in files.items():
         (tmp_path / name).write_text(text)
     result = CliRunner().invoke(main, ["check", *arguments])
     assert result.exit_code == 2
-    assert words in result.stderr
+    assert message in result.stderr
     assert "takes the result first, then its input" in result.stderr
     assert result.stderr.count("\n") == 1

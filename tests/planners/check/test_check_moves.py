@@ -14,7 +14,7 @@ REPLAY_CLAIM = "every step passes every filter and keeps every PDB"
 
 
 @pytest.fixture(scope="module")
-def told():
+def answer_of():
     """Return a function that gives a copy of a command's cached JSON output."""
     cache = {}
 
@@ -36,8 +36,8 @@ def run_check(document):
 
 
 @pytest.mark.parametrize("command", [DRAIN, ADMIT])
-def test_unmodified_moves_pass(command, told):
-    result, verdicts = run_check(told(command))
+def test_unmodified_moves_pass(command, answer_of):
+    result, verdicts = run_check(answer_of(command))
     assert result.exit_code == 0
     assert [
         claim for claim, holds in verdicts.items() if holds is None and "other than the steps" not in claim
@@ -99,8 +99,8 @@ def test_a_drain_that_is_impossible_is_not_checked():
         ),
     ],
 )
-def test_tampered_moves_fail(command, change, claim, told):
-    document = told(command)
+def test_tampered_moves_fail(command, change, claim, answer_of):
+    document = answer_of(command)
     change(document)
     result, verdicts = run_check(document)
     assert result.exit_code == 1

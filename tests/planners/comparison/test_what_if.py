@@ -211,7 +211,7 @@ def interrupted(monkeypatch, solve_number, *, within):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "at, within, number",
+    "solve_number, within, number",
     [
         pytest.param(1, True, 0, id="in the first round: nothing else is solved"),
         pytest.param(2, True, 1, id="in a scenario: its best plan stays"),
@@ -219,8 +219,8 @@ def interrupted(monkeypatch, solve_number, *, within):
         pytest.param(3, False, 1, id="in the last one: the one before it stays"),
     ],
 )
-def test_interrupt_keeps_solved_scenarios(monkeypatch, at, within, number):
-    outcome = interrupted(monkeypatch, at, within=within)
+def test_interrupt_keeps_solved_scenarios(monkeypatch, solve_number, within, number):
+    outcome = interrupted(monkeypatch, solve_number, within=within)
     assert (len(outcome.scenarios), outcome.interrupted) == (number, True)
 
 

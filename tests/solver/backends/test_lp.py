@@ -12,7 +12,7 @@ def raise_solver_error(*args, **kwargs):
 
 
 @pytest.fixture
-def worn_out(monkeypatch):
+def warm_start_failures(monkeypatch):
     """Make GLOP fail whenever it restarts from an earlier basis; return the list of failures."""
     solve, used, failures = mathopt.IncrementalSolver.solve, set(), []
 
@@ -33,12 +33,12 @@ def small():
     return program, program.variables[program.add_variable(1, lower=2)]
 
 
-def test_glop_restarts_cold_after_warm_start_failure(worn_out):
+def test_glop_restarts_cold_after_warm_start_failure(warm_start_failures):
     program, x = small()
     for lower_bound in (2.0, 3.0, 4.0):
         x.lower_bound = lower_bound
         assert program.optimize(AMPLE_SECONDS).objective == pytest.approx(lower_bound)
-    assert len(worn_out) == 2
+    assert len(warm_start_failures) == 2
 
 
 def test_glop_failure_on_cold_start_gives_no_solution(monkeypatch):

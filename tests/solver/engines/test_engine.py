@@ -245,14 +245,14 @@ def test_dask_worker_or_scheduler_without_workers_is_refused():
 
 
 @pytest.mark.parametrize(
-    "options, words",
+    "options, message",
     [
         ({"engine": "spark"}, "--engine: 'spark' is not one of local, dask"),
         ({"dask": "tcp://host:1"}, "--dask requires --engine dask"),
     ],
 )
-def test_invalid_engine_options_raise(options, words):
-    with pytest.raises(KubestowError, match=words):
+def test_invalid_engine_options_raise(options, message):
+    with pytest.raises(KubestowError, match=message):
         SolveOptions(**options)
 
 

@@ -37,10 +37,10 @@ def test_hostname_and_zone_spread_limit_each_other():
     assert bound(*nodes, web.times(50)) == 21
 
 
-@pytest.mark.parametrize("pods, most", [(60, 60), (61, 61), (130, 130)])
-def test_the_minimum_rises_once_every_node_has_a_pod(pods, most):
+@pytest.mark.parametrize("pods, expected", [(60, 60), (61, 61), (130, 130)])
+def test_the_minimum_rises_once_every_node_has_a_pod(pods, expected):
     nodes = [node(f"n{k}") for k in range(60)]
-    assert bound(*nodes, WEB.spread("hostname", select={"app": "x"}).times(pods)) == most
+    assert bound(*nodes, WEB.spread("hostname", select={"app": "x"}).times(pods)) == expected
 
 
 def test_a_higher_minimum_opens_no_domain_that_stays_above_the_skew():

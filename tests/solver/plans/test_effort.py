@@ -41,7 +41,7 @@ def clock(monkeypatch):
 
 
 @pytest.mark.parametrize(
-    "pods, room, greedy, seconds",
+    "pods, cpu, greedy, seconds",
     [
         pytest.param(10, 10, Duration(1, 1), 10 + 10, id="as many steps as are rehearsed"),
         pytest.param(600, 600, Duration(1, 1), MANY, id="more steps than are rehearsed"),
@@ -53,8 +53,8 @@ def clock(monkeypatch):
         pytest.param(10, 9, Duration(20, 20), 10 + 9 + 2, id="greedy took less to find out why"),
     ],
 )
-def test_estimate_extrapolates_sampled_steps(clock, pods, room, greedy, seconds):
-    nodes = node("a", cpu=str(room), pods="1000")
+def test_estimate_extrapolates_sampled_steps(clock, pods, cpu, greedy, seconds):
+    nodes = node("a", cpu=str(cpu), pods="1000")
     index, outcome = round_of(cluster(nodes, pod("p").req(cpu="1").times(pods)))
     assert seconds_to_finish(index, outcome, greedy) == pytest.approx(seconds)
 
@@ -68,8 +68,8 @@ def test_estimate_assumes_free_capacity_is_filled(clock):
     assert seconds_to_finish(index, outcome, Duration(80, 80)) == pytest.approx(MANY)
 
 
-@pytest.mark.parametrize("greedy, asked", [(1e6, 5), (900, 3), (100, 1)])
-def test_diagnosis_sampling_uses_one_percent_of_greedy_time(clock, greedy, asked, monkeypatch):
+@pytest.mark.parametrize("greedy, n_diagnoses", [(1e6, 5), (900, 3), (100, 1)])
+def test_diagnosis_sampling_uses_one_percent_of_greedy_time(clock, greedy, n_diagnoses, monkeypatch):
     diagnose, calls = effort.diagnose, []
 
     def heard(index, end, i):
@@ -80,7 +80,7 @@ def test_diagnosis_sampling_uses_one_percent_of_greedy_time(clock, greedy, asked
     unscheduled = [pod(f"p{k}").req(cpu=str(k)).times(2) for k in range(2, 7)]
     index, outcome = round_of(cluster(node("a", cpu="1"), *unscheduled))
     assert seconds_to_finish(index, outcome, Duration(greedy, greedy)) == pytest.approx(10 + 5 * 3)
-    assert len(calls) == asked
+    assert len(calls) == n_diagnoses
 
 
 def test_stretch_is_wall_time_over_cpu_time_and_at_least_one():

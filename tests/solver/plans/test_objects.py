@@ -32,7 +32,7 @@ def refusals(*parts):
 
 
 @pytest.mark.parametrize(
-    "parts, found",
+    "parts, expected",
     [
         pytest.param([web.on("a")], {"v": ([], False)}, id="a victim without a budget"),
         pytest.param(
@@ -71,8 +71,8 @@ def refusals(*parts):
         ),
     ],
 )
-def test_victim_lists_its_pdbs_and_eviction_refusal(parts, found):
-    assert refusals(node("a", cpu="1"), high.named("p").req(cpu="1"), *parts) == found
+def test_victim_lists_its_pdbs_and_eviction_refusal(parts, expected):
+    assert refusals(node("a", cpu="1"), high.named("p").req(cpu="1"), *parts) == expected
 
 
 def step(text):
@@ -81,7 +81,7 @@ def step(text):
 
 
 @pytest.mark.parametrize(
-    "given, wanted",
+    "given, expected_order",
     [
         pytest.param("mark v, mark w", "mark w, mark v", id="honoured marks come first"),
         pytest.param("mark w, mark x", "mark w, mark x", id="among equals the order of the plan holds"),
@@ -90,9 +90,9 @@ def step(text):
         pytest.param("bind p, bind q", "bind p, bind q", id="bindings keep their order"),
     ],
 )
-def test_adjacent_marks_put_non_violating_victims_first(given, wanted):
+def test_adjacent_marks_put_non_violating_victims_first(given, expected_order):
     """v violates its budget."""
-    steps, expected = ([step(text) for text in line.split(", ")] for line in (given, wanted))
+    steps, expected = ([step(text) for text in line.split(", ")] for line in (given, expected_order))
     assert in_request_order(steps, {"v"}) == expected
 
 

@@ -236,7 +236,7 @@ def test_core_names_volume_rules(objects, expected):
 
 
 @pytest.mark.parametrize(
-    "objects, expected, short",
+    "objects, expected, shortfalls",
     [
         pytest.param(
             [node("a", cpu="4"), group("g", gang=3), MEMBER.times(3)],
@@ -257,12 +257,12 @@ def test_core_names_volume_rules(objects, expected):
         ),
     ],
 )
-def test_blocked_gang_reports_shortfall_per_domain(objects, expected, short):
+def test_blocked_gang_reports_shortfall_per_domain(objects, expected, shortfalls):
     document = why(cluster(*objects), "g", OPTIONS)
     assert sorted(kinds(document)) == sorted(expected)
-    assert {row["domain"]: row["short"] for row in document["domains"]} == short
+    assert {row["domain"]: row["short"] for row in document["domains"]} == shortfalls
     assert document["proof"]["kind"] == "countingByDomain"
-    assert list(short.values()) == sorted(short.values())
+    assert list(shortfalls.values()) == sorted(shortfalls.values())
 
 
 # -- it can be placed --

@@ -30,10 +30,10 @@ CASES = {
 }
 
 
-@pytest.mark.parametrize("spec, healthy, broken, fields", CASES.values(), ids=CASES)
-def test_remedy_gives_smallest_change_per_field(spec, healthy, broken, fields):
+@pytest.mark.parametrize("spec, healthy, unready, fields", CASES.values(), ids=CASES)
+def test_remedy_gives_smallest_change_per_field(spec, healthy, unready, fields):
     pods = [WEB.named(f"web-{k}") for k in range(healthy)]
-    pods += [WEB.named(f"broken-{k}").condition("Ready", "False") for k in range(broken)]
+    pods += [WEB.named(f"broken-{k}").condition("Ready", "False") for k in range(unready)]
     bare = cluster(node("a"), *pods, pdb(**spec))
     by_field = {remedy.field: remedy for remedy in remedies(bare, bare.pod_disruption_budgets[0])}
     assert {name: remedy.value for name, remedy in by_field.items()} == fields
@@ -43,12 +43,13 @@ def test_remedy_gives_smallest_change_per_field(spec, healthy, broken, fields):
 
 
 @pytest.mark.parametrize(
-    "spec, healthy, broken, fields", [pytest.param(*case, id=name) for name, case in CASES.items() if case[3]]
+    "spec, healthy, unready, fields",
+    [pytest.param(*case, id=name) for name, case in CASES.items() if case[3]],
 )
-def test_remedy_allows_disruption_and_smaller_change_does_not(spec, healthy, broken, fields):
+def test_remedy_allows_disruption_and_smaller_change_does_not(spec, healthy, unready, fields):
     def allowed(field, value):
         pods = [WEB.named(f"web-{k}") for k in range(healthy + (value if field == "healthy" else 0))]
-        n_unready = broken - (value if field == "healthy" else 0)
+        n_unready = unready - (value if field == "healthy" else 0)
         pods += [WEB.named(f"broken-{k}").condition("Ready", "False") for k in range(n_unready)]
         if field == "replicas":
             pods = [WEB.named(f"web-{k}") for k in range(value)]

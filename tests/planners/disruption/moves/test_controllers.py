@@ -211,9 +211,9 @@ def test_a_database_switches_over_and_loses_one_instance_at_a_time():
     assert [len(batch.moves) for batch in answer.stages[0].batches] == [1, 1]
 
 
-@pytest.mark.parametrize("homes, verdict", [(["n1"], "impossible"), (["n1", "n1"], "undecided")])
-def test_a_database_needs_an_instance_to_switch_to(homes, verdict):
-    answer = drain(*postgres(*homes))
+@pytest.mark.parametrize("node_names, verdict", [(["n1"], "impossible"), (["n1", "n1"], "undecided")])
+def test_a_database_needs_an_instance_to_switch_to(node_names, verdict):
+    answer = drain(*postgres(*node_names))
     [obstacle] = answer.obstacles
     assert (answer.verdict, [item.words for item in obstacle.remedies]) == (
         verdict,

@@ -180,26 +180,26 @@ def run_drain(case):
     return drain(cluster(*case.objects), case.nodes.split(), options, SEARCH)
 
 
-@pytest.mark.parametrize("row", CASES.values(), ids=CASES)
-def test_drain_gives_expected_verdict_and_moves(row):
-    found = run_drain(row)
-    assert (found.verdict, found.moves, found.waits) == (row.verdict, row.moves, row.waits)
-    assert {each.kind for each in found.obstacles} == ({row.kind} if row.kind else set())
-    assert found.in_name_order.finished == row.by_name
-    assert found.stats.verified == (row.verdict == "possible")
+@pytest.mark.parametrize("case", CASES.values(), ids=CASES)
+def test_drain_gives_expected_verdict_and_moves(case):
+    answer = run_drain(case)
+    assert (answer.verdict, answer.moves, answer.waits) == (case.verdict, case.moves, case.waits)
+    assert {each.kind for each in answer.obstacles} == ({case.kind} if case.kind else set())
+    assert answer.in_name_order.finished == case.by_name
+    assert answer.stats.verified == (case.verdict == "possible")
 
 
 def test_stages_and_batches_match_steps():
-    found = run_drain(CASES["rolling through a cluster with one node's room"])
-    moves = [(move.pod, move.target) for s in found.stages for b in s.batches for move in b.moves]
-    bound = [(step.bind, step.node) for step in found.steps if step.bind]
+    answer = run_drain(CASES["rolling through a cluster with one node's room"])
+    moves = [(move.pod, move.target) for s in answer.stages for b in s.batches for move in b.moves]
+    bound = [(step.bind, step.node) for step in answer.steps if step.bind]
     assert [target for _, target in moves] == [node for _, node in bound]
-    assert [stage.nodes for stage in found.stages] == [("a",), ("b",)]
+    assert [stage.nodes for stage in answer.stages] == [("a",), ("b",)]
 
 
 def test_a_replacement_that_moves_again_keeps_its_name():
-    found = run_drain(CASES["rolling through a cluster with one node's room"])
-    moved = [(move.pod, move.replacement) for s in found.stages for b in s.batches for move in b.moves]
+    answer = run_drain(CASES["rolling through a cluster with one node's room"])
+    moved = [(move.pod, move.replacement) for s in answer.stages for b in s.batches for move in b.moves]
     assert ("default/v", "default/v-moved") in moved
     assert ("default/v-moved", "default/v-moved") in moved
 
@@ -229,14 +229,14 @@ def test_fragmented_capacity_is_proven_by_search():
 
 
 @pytest.mark.parametrize(
-    "room, kinds, once_open",
+    "cpu, kinds, once_open",
     [
         pytest.param("4", {"budget"}, "possible", id="only the budget is in the way"),
         pytest.param("1", {"budget", "room"}, None, id="there is no room either"),
     ],
 )
-def test_answer_gives_verdict_once_pdbs_allow_disruption(room, kinds, once_open):
-    snapshot = cluster(node("a"), node("b", cpu=room), V, W, budget("web", allowed=0, app="web"))
+def test_answer_gives_verdict_once_pdbs_allow_disruption(cpu, kinds, once_open):
+    snapshot = cluster(node("a"), node("b", cpu=cpu), V, W, budget("web", allowed=0, app="web"))
     answer = drain(snapshot, ["a"], DrainOptions(), SEARCH)
     assert {each.kind for each in answer.obstacles} == kinds
     assert answer.once_open == once_open
@@ -286,7 +286,7 @@ TWO = (node("a"), node("b"), node("c"), V)
 
 
 @pytest.mark.parametrize(
-    "rolling, steps, fault",
+    "rolling, steps, error",
     [
         pytest.param(None, "", "a is not emptied", id="nothing was done"),
         pytest.param(None, "c0 m l b1", None, id="a drain"),
@@ -301,7 +301,7 @@ TWO = (node("a"), node("b"), node("c"), V)
         pytest.param(1, "c0 m l u0 b0 c1 u1", None, id="a pod waits for its node"),
     ],
 )
-def test_drain_check_reports_invalid_steps(rolling, steps, fault):
+def test_drain_check_reports_invalid_steps(rolling, steps, error):
     nodes = ["a", "b"] if rolling else ["a"]
     task = task_of(cluster(*TWO), nodes, DrainOptions(rolling=rolling), ignore_progress)
     index = task.moving.cluster.pod_index
@@ -314,10 +314,10 @@ def test_drain_check_reports_invalid_steps(rolling, steps, fault):
         "u": Uncordon,
     }
     changes = [constructors[word[0]](int(word[1:] or 0)) for word in steps.split()]
-    if fault is None:
+    if error is None:
         check_drained(task, changes, ignore_progress)
         return
-    assert any(fault in message for message in drain_errors(task, changes))
+    assert any(error in message for message in drain_errors(task, changes))
     with pytest.raises(ReplayFailure):
         check_drained(task, changes, ignore_progress)
 

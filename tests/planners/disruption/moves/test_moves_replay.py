@@ -67,11 +67,11 @@ def test_valid_moves_replay(text):
     replay(moving_of(*ROUND), steps(text))
 
 
-@pytest.mark.parametrize("text, fault", BAD.values(), ids=BAD)
-def test_invalid_moves_fail_replay(text, fault):
+@pytest.mark.parametrize("text, error", BAD.values(), ids=BAD)
+def test_invalid_moves_fail_replay(text, error):
     with pytest.raises(ReplayFailure) as caught:
         replay(moving_of(*ROUND), steps(text))
-    assert f"the moves fail their replay: {fault}" in str(caught.value)
+    assert f"the moves fail their replay: {error}" in str(caught.value)
 
 
 @pytest.mark.parametrize(

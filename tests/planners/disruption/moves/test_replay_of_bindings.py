@@ -31,7 +31,7 @@ def test_pending_pods_are_bound_with_admit(text):
 
 
 @pytest.mark.parametrize(
-    "text, admit, fault",
+    "text, admit, error",
     [
         pytest.param(
             "bind p b", False, "step 0 binds default/p to b, which replaces no evicted pod", id="not told to"
@@ -42,7 +42,7 @@ def test_pending_pods_are_bound_with_admit(text):
         pytest.param("bind m b", True, "gang default/g has only 1 of 2 members", id="a part of a gang"),
     ],
 )
-def test_invalid_binding_fails_replay(text, admit, fault):
+def test_invalid_binding_fails_replay(text, admit, error):
     with pytest.raises(ReplayFailure) as caught:
         replay(moving_of(*ROUND), steps(text), admit=admit)
-    assert fault in str(caught.value)
+    assert error in str(caught.value)

@@ -179,7 +179,7 @@ def test_most_expensive_node_is_freed_first():
 
 
 @pytest.mark.parametrize(
-    "price, words",
+    "price, message",
     [
         pytest.param(None, "no label or annotation example.com/price", id="a node without a price"),
         pytest.param("cheap", "'cheap' is not a price", id="a word"),
@@ -187,9 +187,9 @@ def test_most_expensive_node_is_freed_first():
         pytest.param("NaN", "'NaN' is not a price", id="no number"),
     ],
 )
-def test_missing_or_invalid_price_raises(price, words):
+def test_missing_or_invalid_price_raises(price, message):
     labelled = node("a") if price is None else node("a").label({"example.com/price": price})
-    with pytest.raises(KubestowError, match=words):
+    with pytest.raises(KubestowError, match=message):
         run_rebalance(labelled, WEB.on("a"), goal="cheapest", price="example.com/price")
 
 

@@ -32,9 +32,9 @@ def repaired(*objects, **request_options):
 ZONES = [node(zone, zone=zone, cpu="8") for zone in "abc"]
 
 
-@pytest.mark.parametrize("most, expected", [(None, (4, 0, 2)), (1, (4, 1, 1))])
-def test_replicas_return_to_a_zone_after_its_outage(most, expected):
-    assert repaired(*ZONES, *replicas("web", "aaabbb", "zone"), most=most) == expected
+@pytest.mark.parametrize("max_moves, expected", [(None, (4, 0, 2)), (1, (4, 1, 1))])
+def test_replicas_return_to_a_zone_after_its_outage(max_moves, expected):
+    assert repaired(*ZONES, *replicas("web", "aaabbb", "zone"), most=max_moves) == expected
 
 
 def test_another_pod_makes_way_in_a_full_zone():
