@@ -1,6 +1,6 @@
 """Schemas of the documents that commands write as plain dictionaries.
 
-A large trace has hundreds of millions of values, too many for models. `tests/models/test_schemas.py`
+A large trace has hundreds of millions of values, too many for models. `tests/models/results/test_schemas.py`
 validates the output against these schemas. A field whose default is None is omitted if unset.
 """
 

@@ -283,7 +283,7 @@ INVALID = {
         "spec.schedulingPolicy: must have exactly one of basic and gang",
     ),
     "no policy": ({}, "spec.schedulingPolicy: must have exactly one of basic and gang"),
-    "a gang of nobody": (
+    "a minCount of zero": (
         {"schedulingPolicy": {"gang": {"minCount": 0}}},
         "spec.schedulingPolicy.gang.minCount: must be at least 1, not 0",
     ),

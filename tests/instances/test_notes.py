@@ -82,7 +82,7 @@ MISSING = [
     ("volumes of a driver on a node", [of_claim(), claim(volumeName="pv"), VOLUME], ["CSINode"]),
     ("a pod that has its node", [of_claim(nodeName="n"), claim(volumeName="pv"), VOLUME], []),
     ("an inline volume", [pod(volumes=[{"name": "v", "csi": {"driver": "d"}}])], ["CSINode"]),
-    ("a claim to devices", [of_devices(resourceClaimName="gpus")], ["ResourceClaim"]),
+    ("a ResourceClaim", [of_devices(resourceClaimName="gpus")], ["ResourceClaim"]),
     (
         "the devices of a claim",
         [of_devices(resourceClaimName="gpus"), DEVICES],
@@ -265,9 +265,9 @@ def test_unknown_field_is_reported_with_path_and_suggestion(raw, path, nearest):
 
 
 KNOWN = [
-    ("parts of a pod that play no part", pod(securityContext={"x": 1}, hostAliases=[], dnsPolicy="Default")),
+    ("unread pod fields", pod(securityContext={"x": 1}, hostAliases=[], dnsPolicy="Default")),
     (
-        "parts of a container that play no part",
+        "unread container fields",
         pod(
             containers=[{"name": "c", "env": [{"x": 1}], "volumeMounts": [], "startupProbe": {}, "tty": True}]
         ),

@@ -86,7 +86,7 @@ HUGE_DEPLOYMENT = (
             GOOD + "events: [{at: 1s, scale: Deploymnt x, replicas: 1}]",
             "events[0].scale",
             "must name an object (such as Deployment default/web)",
-            id="a scaled slip of the pen",
+            id="a misspelt kind to scale",
         ),
         *(
             pytest.param(
@@ -135,7 +135,7 @@ HUGE_DEPLOYMENT = (
             "{containers: [{name: m}]}}}]}}]",
             "events[0].arrivals.rate",
             "more than 0",
-            id="nobody arrives",
+            id="a rate of zero",
         ),
         pytest.param(
             GOOD + "events: [{at: 0s, arrivals: {for: 1m, rate: 1e9, pods: [{pod: {metadata: {name: p}, "

@@ -95,18 +95,18 @@ def test_parts_that_differ_are_not_confused(earlier, later):
 @pytest.mark.parametrize(
     "right, wrong",
     [
-        pytest.param({"nodeSelector": {"a": "1"}}, {"nodeSelector": {"a": 1}}, id="a number for a text"),
+        pytest.param({"nodeSelector": {"a": "1"}}, {"nodeSelector": {"a": 1}}, id="a number for a string"),
         pytest.param(
             {"tolerations": [{"tolerationSeconds": 1}]},
             {"tolerations": [{"tolerationSeconds": True}]},
-            id="a truth value for a number",
+            id="a Boolean for a number",
         ),
         pytest.param(
             {"tolerations": [{"tolerationSeconds": 1}]},
             {"tolerations": [{"tolerationSeconds": 1.0}]},
             id="a fraction for a number",
         ),
-        pytest.param({"containers": [CONTAINER]}, {"containers": ["c"]}, id="a text for a container"),
+        pytest.param({"containers": [CONTAINER]}, {"containers": ["c"]}, id="a string for a container"),
         pytest.param({"containers": [CONTAINER]}, {"containers": CONTAINER}, id="a map for a list"),
         pytest.param({"containers": [CONTAINER]}, {"containers": [{}]}, id="a name is missing"),
         pytest.param(

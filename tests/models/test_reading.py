@@ -307,7 +307,7 @@ NULLS = [
     ("a value of matchLabels", LabelSelector, {"matchLabels": {"a": None}}, {"matchLabels": {"a": ""}}),
     ("a counter", CounterSet, {"name": "c", "counters": {"m": None}}, {"name": "c", "counters": {"m": {}}}),
     (
-        "the preference of a wish",
+        "the preference of a preferred term",
         PreferredSchedulingTerm,
         {"weight": 1, "preference": None},
         {"weight": 1, "preference": {}},

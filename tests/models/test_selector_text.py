@@ -71,7 +71,7 @@ def test_parsed_selector_matches_labels(text, matches):
         pytest.param("a<", "a must be compared with an integer, not ''", id="less than nothing"),
         pytest.param("-a=b", "a label key must be a name of at most 63", id="a key that is none"),
         pytest.param("a=b/c", "a label value must be empty or at most 63", id="a value that is none"),
-        pytest.param("x=a||y=b", "a label value must be empty", id="what is no grammar at all"),
+        pytest.param("x=a||y=b", "a label value must be empty", id="an unsupported operator"),
     ],
 )
 def test_malformed_selector_raises(text, message):

@@ -331,7 +331,7 @@ ACCEPTED = [
         node_terms({"matchExpressions": [{"key": "k", "operator": "Gt", "values": ["9" * 20]}]}),
     ),
     (
-        "a wish with a value that no label has",
+        "a preferred term with an invalid label value",
         "Pod",
         affinity(
             nodeAffinity={

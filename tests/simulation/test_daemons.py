@@ -64,7 +64,12 @@ TAINTED = "spec: {taints: [{key: role, value: db, effect: %s}]}, "
             ["n-1", "n-2"],
             id="a taint that it tolerates does not",
         ),
-        pytest.param(node("n-2", TAINTED % "PreferNoSchedule"), "", ["n-1", "n-2"], id="nor does a soft one"),
+        pytest.param(
+            node("n-2", TAINTED % "PreferNoSchedule"),
+            "",
+            ["n-1", "n-2"],
+            id="a soft taint does not exclude it",
+        ),
         pytest.param(
             node(
                 "n-2",
@@ -163,7 +168,7 @@ autoscaler:
     "cpu, ordered",
     [
         pytest.param("3", 1, id="what is left beside the daemon is enough"),
-        pytest.param("4", 0, id="a node that is full of daemons helps nobody"),
+        pytest.param("4", 0, id="a node that the daemon fills is not ordered"),
     ],
 )
 def test_autoscaler_accounts_for_daemon_requests(tmp_path, cpu, ordered):

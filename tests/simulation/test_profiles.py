@@ -52,7 +52,7 @@ cluster:
         pytest.param(
             "preEnqueue: {disabled: [{name: SchedulingGates}]}",
             [],
-            id="gates hold although nobody asks about them",
+            id="gates hold without the plugin",
         ),
     ],
 )

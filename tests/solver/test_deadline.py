@@ -92,7 +92,7 @@ def pools(number):
     )
 
 
-@pytest.mark.parametrize("admissible", [True, False], ids=["greedy's plan", "what is repaired of it"])
+@pytest.mark.parametrize("admissible", [True, False], ids=["greedy's plan", "greedy's repaired plan"])
 @pytest.mark.parametrize("number", [1, 2], ids=["one part", "two parts"])
 @pytest.mark.parametrize("late", [False, True], ids=["when it begins", "once its classes are found"])
 def test_round_without_time_has_plan_and_class_bound(monkeypatch, admissible, number, late):

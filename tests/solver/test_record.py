@@ -65,13 +65,17 @@ def test_thinning_keeps_first_and_last_point():
 @pytest.mark.parametrize(
     "points, plan, expected",
     [
-        pytest.param([point(1, 9)], tier(9, 9), [], id="nothing where all was known from the beginning"),
+        pytest.param([point(1, 9)], tier(9, 9), [], id="a tier proven from the start"),
         pytest.param([], tier(9, 9), [], id="nothing of a tier that was not followed"),
-        pytest.param([point(1, 8)], tier(8, 9), [point(1, 8), point(5, 8)], id="the end of a vain search"),
+        pytest.param(
+            [point(1, 8)], tier(8, 9), [point(1, 8), point(5, 8)], id="a search without improvement"
+        ),
         pytest.param(
             [point(1, 8), point(2, 9)], tier(9, 9), [point(1, 8), point(2, 9), point(5, 9)], id="all"
         ),
-        pytest.param([point(1, 8)], tier(9, 9), [point(1, 8), point(5, 9)], id="what only the plan has"),
+        pytest.param(
+            [point(1, 8)], tier(9, 9), [point(1, 8), point(5, 9)], id="a value that only the plan has"
+        ),
     ],
 )
 def test_progress_omits_tiers_proven_from_start(points, plan, expected):

@@ -36,7 +36,7 @@ HOLDS = [
 ]
 
 DOES_NOT_HOLD = [
-    pytest.param(changed(without=["small"]), ROUND, id="a pod more waits"),
+    pytest.param(changed(without=["small"]), ROUND, id="an extra pending pod"),
     pytest.param(ROUND, changed(without=["runs"]), id="a running pod has gone"),
     pytest.param(ROUND, changed(pods=[SMALL.on("n-2")]), id="a pod was bound"),
     pytest.param(ROUND, changed(pods=[SMALL.req(cpu="1")]), id="a pod asks for less"),

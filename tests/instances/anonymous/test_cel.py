@@ -51,7 +51,7 @@ CASES = [
     pytest.param(
         'device.attributes["d"].?model.orValue("none") == "a"',
         'device.attributes["D:d"].?model.orValue("V:none") == "V:a"',
-        id="A value for want of one",
+        id="A default value",
     ),
     pytest.param(
         'device.attributes[?"d"][?"model"].orValue("x") == "x"',

@@ -199,13 +199,13 @@ REFUSED = {
     "a share above one": ({"density": 1.5}, "density=1.5: the value must be a number from 0 to 1"),
     "no number": ({"density": float("nan")}, "density=nan: the value must be a number from 0 to 1"),
     "a fraction of an integer": ({"nodes": 2.5}, "nodes=2.5: the value must be an integer"),
-    "a truth value": ({"nodes": True}, "nodes=True: the value must be an integer"),
+    "a Boolean": ({"nodes": True}, "nodes=True: the value must be an integer"),
     "a text": ({"nodes": "6"}, "nodes=6: the value must be an integer"),
-    "a choice that is none": (
+    "an unknown choice": (
         {"sharing": "half"},
         "sharing=half: the value must be one of whole, shared",
     ),
-    "an unknown knob": ({"colour": 1}, "devices has no parameter 'colour'; it has nodes, zones"),
+    "an unknown parameter": ({"colour": 1}, "devices has no parameter 'colour'; it has nodes, zones"),
 }
 
 

@@ -152,13 +152,13 @@ RECOVERABLE = [
         [no_fault, expired("3:")],
         [],
         "pages may be inconsistent",
-        id="A forgotten list goes on with the token that the server offers",
+        id="An expired list continues with the offered token",
     ),
     pytest.param(
         [no_fault, no_fault, expired()],
         [],
         "pages may be inconsistent",
-        id="A forgotten list without a token is begun anew and each object comes once",
+        id="An expired list restarts without duplicates",
     ),
 ]
 
@@ -228,16 +228,16 @@ UNRECOVERABLE = [
         "does not answer .* the connection was lost",
         id="A page is always cut off",
     ),
-    pytest.param([no_fault, *[expired()] * 5], "token expired 5 times", id="A list is always forgotten"),
+    pytest.param([no_fault, *[expired()] * 5], "token expired 5 times", id="The token always expires"),
     pytest.param(
         [sending(["x", 3])],
         r"/pods: page 1: items\[0\] must be an object",
-        id="A list has what is no object",
+        id="An item is not an object",
     ),
     pytest.param(
         [no_fault, sending([{"metadata": {"name": "p"}}, None])],
         r"/pods: page 2: items\[1\] must be an object",
-        id="A later page has what is no object",
+        id="An item of a later page is not an object",
     ),
     pytest.param([sending("xyz")], "/pods: page 1: items must be a list", id="The items are no list"),
     pytest.param(
@@ -246,7 +246,7 @@ UNRECOVERABLE = [
         id="A server repeats a token",
     ),
     pytest.param([endless_pages] * 500, "/pods: pagination loops", id="A server counts for ever"),
-    pytest.param([invalid_json], "is not a JSON object; check the API", id="What answers is something else"),
+    pytest.param([invalid_json], "is not a JSON object; check the API", id="The response is not JSON"),
 ]
 
 

@@ -83,12 +83,10 @@ def test_bundled_groups_are_read_by_their_name(name):
 @pytest.mark.parametrize(
     "group, message",
     [
-        pytest.param(
-            {"price": -1}, "price: must be a non-negative number, not -1", id="a price below nothing"
-        ),
+        pytest.param({"price": -1}, "price: must be a non-negative number, not -1", id="a negative price"),
         pytest.param({"price": "much"}, "price: must be a number, not 'much'", id="no number"),
-        pytest.param({"min": 2, "max": 1}, "min: must be between 0 and max, not 2", id="least above most"),
-        pytest.param({"max": -1}, "max: must be a non-negative integer, not -1", id="most below nothing"),
+        pytest.param({"min": 2, "max": 1}, "min: must be between 0 and max, not 2", id="min above max"),
+        pytest.param({"max": -1}, "max: must be a non-negative integer, not -1", id="a negative max"),
         pytest.param({"zones": ["a", "a"]}, "zones: names a zone twice", id="a zone twice"),
         pytest.param(
             {"zones": ["a"], "stock": {"b": 1}},

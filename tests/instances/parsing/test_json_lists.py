@@ -77,7 +77,7 @@ def test_sliced_list_equals_original_in_any_layout(dump, layout, several):
         pytest.param(
             '{"kind": "List", "items": [{"a": 1}, {"a": 2}], "kind": "List"}', id="a key of it appears twice"
         ),
-        pytest.param('{"items": [{"a": 1}], "items": [{"a": 2}]}', id="items stand twice"),
+        pytest.param('{"items": [{"a": 1}], "items": [{"a": 2}]}', id="items appears twice"),
         pytest.param('{"items": [{"a": 1, "b": {"c": 1, "c": 2}}]}', id="a key of an item appears twice"),
         pytest.param(
             '{"items": [{"a": 1, "\\u0061": 2}]}', id="a key appears twice, once in another spelling"
@@ -152,27 +152,27 @@ def test_several_dumps_in_one_file_are_read_in_slices(monkeypatch):
         pytest.param(
             json.dumps(DUMP, indent=4).replace('"u7"', '"u7",, '),
             "line 205, column 29: is not JSON",
-            id="a fault of the text is told with its line in the file",
+            id="a syntax error gives its line",
         ),
         pytest.param(
             json.dumps(DUMP, indent=4).replace('"uid": "u7"', '"uid": "u7", "uid": "u8"'),
             "key 'uid' appears twice in its map",
-            id="a key that appears twice is told",
+            id="a duplicate key",
         ),
         pytest.param(
             json.dumps(DUMP, indent=4).replace('"name": "p9"', '"name": 9'),
             "f.json: Pod default/9: metadata.name: must be a string (in quotes), not 9",
-            id="a fault of an object is told with its name",
+            id="an invalid object is named",
         ),
         pytest.param(
             json.dumps({**DUMP, "items": [*PODS, 3]}),
             "f.json: document 1 items[40]: is not a Kubernetes object",
-            id="what is no object is told with its place",
+            id="a non-object gives its index",
         ),
         pytest.param(
             json.dumps({**DUMP, "items": [*PODS, {**PODS[0], "spec": PODS[0]["spec"] | {"nodeName": "n"}}]}),
             "conflicting definitions at document 1 items[40] and in f.json document 1 items[0]; remove one",
-            id="two objects of one name are told with their places",
+            id="conflicting objects give both indexes",
         ),
     ],
 )

@@ -141,7 +141,7 @@ REFUSED = {
         "Pod shop/a",
         "spec.containers",
     ),
-    "a crowd": (
+    "too many replicas": (
         lambda path: write_simkube_trace(path, event(0, HUGE_DEPLOYMENT)),
         "spec",
         "the limit is 150000",

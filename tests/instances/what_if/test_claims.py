@@ -28,12 +28,14 @@ def with_uid(item):
 @pytest.mark.parametrize(
     "owner, claim, expected",
     [
-        pytest.param("Job/j", device_claim("c", "p", owner="Pod/p"), (None, 0), id="its own is made again"),
+        pytest.param(
+            "Job/j", device_claim("c", "p", owner="Pod/p"), (None, 0), id="its own claim is recreated"
+        ),
         pytest.param("", device_claim("c", "p", owner="Pod/p"), None, id="that of a lost pod goes with it"),
         pytest.param("Job/j", device_claim("c", "p"), (None, 0), id="the last user frees the devices"),
         pytest.param("Job/j", device_claim("c", "p", "q"), ("x", 1), id="another user keeps them"),
         pytest.param("Job/j", device_claim("c", "q"), ("x", 1), id="a claim of others is left alone"),
-        pytest.param("Job/j", device_claim("c"), ("x", 0), id="and so is one that is idle"),
+        pytest.param("Job/j", device_claim("c"), ("x", 0), id="an idle claim is left alone"),
     ],
 )
 def test_node_removal_releases_resource_claims(owner, claim, expected):
@@ -70,7 +72,7 @@ VOLUME = {
 @pytest.mark.parametrize(
     "owner, claim, claims, volumes",
     [
-        pytest.param("Job/j", volume_claim("p-v", "Pod/p"), [None], 0, id="an ephemeral one is made again"),
+        pytest.param("Job/j", volume_claim("p-v", "Pod/p"), [None], 0, id="an ephemeral claim is recreated"),
         pytest.param("", volume_claim("p-v", "Pod/p"), [], 0, id="that of a lost pod goes, with its volume"),
         pytest.param("Job/j", volume_claim("data"), ["pv"], 1, id="any other keeps its volume"),
     ],

@@ -79,13 +79,13 @@ def set_to(target, field, value):
         pytest.param(
             set_to("pods/p", "spec.tolerations[0]", {"key": "a", "operator": "Exists"}),
             lambda s: s.pods[0].spec.tolerations[0].key == "a",
-            id="behind the last of a list",
+            id="appending to a list",
         ),
         pytest.param(
-            set_to("no/n1", "spec.taints[0]", None), lambda s: s.nodes[0].spec.taints == (), id="out of it"
+            set_to("no/n1", "spec.taints[0]", None), lambda s: s.nodes[0].spec.taints == (), id="no item"
         ),
         pytest.param(
-            set_to("node/n1", "spec.taints", None), lambda s: s.nodes[0].spec.taints == (), id="one gone"
+            set_to("node/n1", "spec.taints", None), lambda s: s.nodes[0].spec.taints == (), id="no field"
         ),
         pytest.param(
             set_to("pod/p", "spec.priorityClassName", "high"),
@@ -95,7 +95,7 @@ def set_to(target, field, value):
         pytest.param(
             {"patch": "pod/p", "with": {"spec": {"priorityClassName": "high", "priority": 3}}},
             lambda s: s.pods[0].priority == 3,
-            id="unless that is patched, too",
+            id="a patched priority overrides the class",
         ),
         pytest.param(
             {"patch": "node/n1", "with": {"spec": {"taints": None, "unschedulable": True}}},

@@ -15,17 +15,17 @@ ON_N1 = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms":
     "item, fate",
     [
         pytest.param(
-            pod("p", "n1", "ReplicaSet/web"), "recreated", id="a pod with a controller is made again"
+            pod("p", "n1", "ReplicaSet/web"), "recreated", id="a pod with a controller is recreated"
         ),
         pytest.param(
-            pod("p", "n1", "Frob/web"), "recreated", id="also where the controller is no known kind"
+            pod("p", "n1", "Frob/web"), "recreated", id="a pod with an unknown controller is recreated"
         ),
         pytest.param(pod("p", "n1"), "lost", id="a pod without a controller is lost"),
         pytest.param(pod("p", "n1", "DaemonSet/web"), "removed", id="a daemon goes with its node"),
         pytest.param(
             pod("p", owner="DaemonSet/web", affinity={"nodeAffinity": ON_N1}),
             "removed",
-            id="also one that waits for it",
+            id="a pending daemon pod is removed with its node",
         ),
         pytest.param(pod("p", "n1", "Node/n1"), "removed", id="a mirror goes with its node"),
         pytest.param(
@@ -34,15 +34,15 @@ ON_N1 = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms":
         pytest.param(
             pod("p", "n1", "ReplicaSet/web", terminating=True),
             "removed",
-            id="the next one of a terminating pod is there already",
+            id="a terminating pod already has its replacement",
         ),
         pytest.param(
             pod("p", "n1", "StatefulSet/web", terminating=True),
             "recreated",
-            id="but not of a StatefulSet's, which waits for the name",
+            id="a terminating StatefulSet pod is recreated",
         ),
         pytest.param(pod("p", "n2"), "stays", id="a pod elsewhere stays"),
-        pytest.param(pod("p"), "stays", id="and so does one that waits"),
+        pytest.param(pod("p"), "stays", id="a pending pod stays"),
         pytest.param(pod("p", owner="DaemonSet/web"), "stays", id="a daemon that means no node stays"),
     ],
 )

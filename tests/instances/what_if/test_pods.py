@@ -10,15 +10,17 @@ from kubestow.models.errors import KubestowError
     "item, fate",
     [
         pytest.param(pod("p", "n1"), "lost", id="a pod without a controller is lost"),
-        pytest.param(pod("p"), "lost", id="also one that waits"),
-        pytest.param(pod("p", "n1", "ReplicaSet/web"), "recreated", id="with a controller it is made again"),
+        pytest.param(pod("p"), "lost", id="a pending pod without a controller is lost"),
+        pytest.param(
+            pod("p", "n1", "ReplicaSet/web"), "recreated", id="a pod with a controller is recreated"
+        ),
         pytest.param(
             pod("p", "n1", terminating=True), "removed", id="one that is being deleted goes without loss"
         ),
         pytest.param(
             pod("p", "n1", "StatefulSet/web", terminating=True),
             "recreated",
-            id="but a StatefulSet makes the next one only now",
+            id="a terminating StatefulSet pod is recreated",
         ),
     ],
 )

@@ -29,8 +29,8 @@ def names(keys):
     [
         pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 5, {"web-0", "web-1"}, set(), id="more are made"),
         pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 3, set(), set(), id="as many change nothing"),
-        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 2, set(), {"waits"}, id="who waits goes first"),
-        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 1, set(), {"waits", "new"}, id="then the newest"),
+        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 2, set(), {"waits"}, id="pending first"),
+        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 1, set(), {"waits", "new"}, id="newest next"),
         pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 0, set(), {"waits", "new", "old"}, id="to none"),
         pytest.param(
             [DEPLOYMENT[0], *THREE], "deploy/web", 1, set(), {"waits", "new"}, id="without ReplicaSets, too"
@@ -49,7 +49,7 @@ def names(keys):
         ),
         pytest.param(
             [workload("StatefulSet", "db", replicas=3), *(pod(f"db-{k}", "n1", SET) for k in range(3))],
-            "sts/shop/db", 1, set(), {"db-1", "db-2"}, id="and gives up the highest ones",
+            "sts/shop/db", 1, set(), {"db-1", "db-2"}, id="a StatefulSet removes its highest ordinals",
         ),
         pytest.param(
             [workload("Job", "crunch", parallelism=1, completions=5), pod("crunch-0", "n1", "Job/crunch")],
@@ -57,7 +57,7 @@ def names(keys):
         ),
         pytest.param(
             [workload("Job", "crunch", parallelism=1, completions=2), pod("crunch-0", "n1", "Job/crunch")],
-            "job/crunch", 9, {"crunch-1"}, set(), id="but no more than are to be done",
+            "job/crunch", 9, {"crunch-1"}, set(), id="a Job is limited by its completions",
         ),
     ],
 )  # fmt: skip

@@ -28,7 +28,7 @@ KUBECTL = shutil.which("kubectl")
 web = pod("v").label(app="web").req(cpu="1").priority(0)
 
 ROUNDS = {
-    "a volume that is there, and one that is made": cluster(
+    "an existing volume and a provisioned volume": cluster(
         node("a"),
         node("b"),
         [WAIT, MAKE, claim("c"), claim("d", storage="make"), volume("there", on=["b"])],
@@ -48,7 +48,7 @@ ROUNDS = {
         user("p", "c"),
         user("q", "c", "own"),
     ),
-    "a victim's devices are free before they are given away": cluster(
+    "a victim's devices are freed before reallocation": cluster(
         node("a"),
         device_class(),
         slice_on("a", gpu("g0")),
@@ -57,7 +57,7 @@ ROUNDS = {
         user("v", "old").priority(0).on("a"),
         user("p", "new").priority(100),
     ),
-    "an idle claim gives its devices back": cluster(
+    "an idle claim is deallocated": cluster(
         node("a"),
         node("b"),
         device_class(),
@@ -79,7 +79,7 @@ ROUNDS = {
         high.named("p").req(cpu="2"),
         budget("app", app="web", allowed=1),
     ),
-    "a victim under two budgets is deleted without being asked for": cluster(
+    "a victim under two PDBs is deleted without an eviction": cluster(
         node("a", cpu="1"),
         web.label(tier="front").on("a"),
         high.named("p").req(cpu="1"),
@@ -89,7 +89,7 @@ ROUNDS = {
     "the eviction API takes an empty selector for all pods": cluster(
         node("a", cpu="1"), web.on("a"), high.named("p").req(cpu="1"), budget("all", allowed=0)
     ),
-    "a pod that is paid for counts among the budgets all the same": cluster(
+    "an already disrupted pod still counts under both PDBs": cluster(
         node("a", cpu="1"),
         web.label(tier="front").on("a"),
         high.named("p").req(cpu="1"),
@@ -182,8 +182,8 @@ def test_rounds_cover_every_action(tmp_path):
     "name",
     [
         "of two victims under a budget the second is refused",
-        "a volume that is there, and one that is made",
-        "a victim's devices are free before they are given away",
+        "an existing volume and a provisioned volume",
+        "a victim's devices are freed before reallocation",
         "an extended resource that devices serve",
     ],
 )
@@ -205,9 +205,9 @@ def test_script_applies_plan_with_kubectl(name, tmp_path):
 @pytest.mark.parametrize(
     "name",
     [
-        "an idle claim gives its devices back",
+        "an idle claim is deallocated",
         "an extended resource that devices serve",
-        "a victim under two budgets is deleted without being asked for",
+        "a victim under two PDBs is deleted without an eviction",
     ],
 )
 def test_script_survives_lost_write_responses(name, tmp_path):
@@ -228,9 +228,9 @@ def change(documents, kind, name, **fields):
 
 BUDGET = "of two victims under a budget the second is refused"
 CHANGED = [
-    pytest.param(BUDGET, "Pod", "v", {"metadata": {"uid": "other"}}, 0, id="a victim is another pod now"),
-    pytest.param(BUDGET, "Pod", "p", {"metadata": {"uid": "other"}}, 0, id="so is a pod that waited"),
-    pytest.param(BUDGET, "Pod", "p", {"spec": {"nodeName": "a"}}, 0, id="a pod that waited runs already"),
+    pytest.param(BUDGET, "Pod", "v", {"metadata": {"uid": "other"}}, 0, id="a victim has another UID"),
+    pytest.param(BUDGET, "Pod", "p", {"metadata": {"uid": "other"}}, 0, id="a pending pod has another UID"),
+    pytest.param(BUDGET, "Pod", "p", {"spec": {"nodeName": "a"}}, 0, id="a pending pod is already bound"),
     pytest.param(
         BUDGET,
         "PodDisruptionBudget",
@@ -240,15 +240,15 @@ CHANGED = [
         id="a budget that honoured a victim refuses it",
     ),
     pytest.param(
-        "a volume that is there, and one that is made",
+        "an existing volume and a provisioned volume",
         "PersistentVolume",
         "there",
         {"spec": {"claimRef": {"name": "x"}}},
         0,
-        id="a volume is somebody else's",
+        id="a volume is bound to another claim",
     ),
     pytest.param(
-        "an idle claim gives its devices back",
+        "an idle claim is deallocated",
         "ResourceClaim",
         "c",
         {"status": {"reservedFor": [{"resource": "pods", "name": "x", "uid": "x"}]}},

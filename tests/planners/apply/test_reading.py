@@ -57,7 +57,7 @@ REFUSED = [
         set_field(["stats", "admissible"], False),
         "stats.admissible: is false: the plan wastes an eviction, evicts a pod that it binds, "
         "or evicts part of a group",
-        id="an outcome that is no plan",
+        id="an inadmissible outcome",
     ),
     pytest.param(
         set_field(["objects"], None),
@@ -148,7 +148,7 @@ def test_invalid_claim_api_version_is_refused(version, plans, tmp_path):
 
 OPTIONAL_FIELDS = [
     pytest.param(["limits"], id="limits"),
-    pytest.param(["unschedulable"], id="who waits"),
+    pytest.param(["unschedulable"], id="unschedulable pods"),
     pytest.param(["allocations"], id="allocations"),
     pytest.param(["placements"], id="placements"),
     pytest.param(["fallbacks"], id="fallbacks"),

@@ -103,7 +103,7 @@ def run_consolidate(objects, node_groups, **more):
             0,
             set(),
             0,
-            id="what cannot be had replaces nothing",
+            id="a group without stock replaces no node",
         ),
         pytest.param(
             [existing_node("a", "large"), existing_node("b", "large"), ONE.on("a"), ONE.named("q").on("b")],
@@ -144,7 +144,7 @@ def run_consolidate(objects, node_groups, **more):
             1,
             set(),
             1,
-            id="a pod moves to a cheap new node, and the one that waits has the whole old one",
+            id="a pod moves to a new node to free the old one",
         ),
         pytest.param(
             [existing_node("a", "large"), pod("alone").req(cpu="1").on("a")],
@@ -153,7 +153,7 @@ def run_consolidate(objects, node_groups, **more):
             0,
             set(),
             0,
-            id="what may not move keeps its node",
+            id="an unmovable pod keeps its node",
         ),
         pytest.param(
             [existing_node("a", "large"), ONE.on("a"), budget("b", allowed=0, app="x")],
@@ -188,7 +188,7 @@ def run_consolidate(objects, node_groups, **more):
             2,
             {"a", "b"},
             2,
-            id="spread is kept over what stands while pods move",
+            id="spread holds while pods move",
         ),
     ],
 )

@@ -63,27 +63,27 @@ def purchased_counts(answer):
     [
         pytest.param([ONE.times(4)], [SMALL, LARGE], {"large/a": 1}, 1.7, id="one large, not two small"),
         pytest.param([ONE.times(5)], [SMALL, LARGE], {"large/a": 1, "small/a": 1}, 2.7, id="a mix of both"),
-        pytest.param([node("n"), ONE.times(4)], [SMALL], {}, 0, id="nothing, where there is room"),
+        pytest.param([node("n"), ONE.times(4)], [SMALL], {}, 0, id="nothing if the pods already fit"),
         pytest.param(
             [ONE.times(4)],
             [SMALL, {**LARGE, "max": 0}],
             {"small/a": 2},
             2,
-            id="what a group has at most is all that is bought of it",
+            id="a group's max limits the purchase",
         ),
         pytest.param(
             [ONE.times(2)],
             [{**ZONES, "stock": {"a": 0, "b": 0}}],
             {"small/c": 1},
             1,
-            id="where the stock of a zone is gone another one serves",
+            id="another zone replaces one without stock",
         ),
         pytest.param(
             [ONE],
             [{**SMALL, "min": 2}, LARGE],
             {"small/a": 2},
             2,
-            id="the least number is bought",
+            id="a group's min is bought",
         ),
         pytest.param(
             [spread(min_domains=3).times(3)],
@@ -104,7 +104,7 @@ def purchased_counts(answer):
             [node_group("big", "8", 5, zones=["a"]), node_group("tiny", "1", 2, zones=["b"])],
             {"tiny/b": 2},
             4,
-            id="a domain that is there has to be kept up with",
+            id="an existing domain limits the skew",
         ),
         pytest.param(
             [ONE.anti("hostname", {"app": "x"}).times(3)],

@@ -84,7 +84,7 @@ HELD = [claim("held", has=[("r", "n", "x")], at="n", users=("v",)), user("v", "h
         pytest.param(
             [claim("c", request("r", count=2, admin=True)), *HELD],
             True,
-            id="administration looks past others",
+            id="admin access ignores other allocations",
         ),
         pytest.param(
             [claim("c", request("r", mode="All"), match="model")], False, id="all devices differ in a model"

@@ -87,8 +87,8 @@ def failed_claims(objects, answer):
     [
         pytest.param(GUARDED, "p", id="by counting"),
         pytest.param(SPREAD, "p", id="by counting domains of a constraint"),
-        pytest.param(ANTI_AFFINITY, "p", id="by who stays"),
-        pytest.param(NO_AFFINITY_TARGET, "p", id="by who is not there"),
+        pytest.param(ANTI_AFFINITY, "p", id="by unevictable pods"),
+        pytest.param(NO_AFFINITY_TARGET, "p", id="by a missing affinity target"),
         pytest.param(RAISED, "p", id="by search"),
         pytest.param(GANG, "g", id="a group by domain"),
         pytest.param(ONE_OF_TWO_FITS, "q", id="at a cost"),
@@ -121,15 +121,15 @@ def _set(path, value):
     [
         pytest.param(GUARDED, _set(["proof", "nodes", 0, "held"], "1"), id="an amount that is held"),
         pytest.param(GUARDED, _set(["proof", "nodes", 0, "wanted"], "3"), id="the amount that is wanted"),
-        pytest.param(GUARDED, _set(["proof", "nodes", 0, "resource"], "memory"), id="what is added up"),
+        pytest.param(GUARDED, _set(["proof", "nodes", 0, "resource"], "memory"), id="the resource"),
         pytest.param(
             GUARDED, lambda told: told["core"].append(told["core"][0]), id="a rule that is there twice"
         ),
-        pytest.param(GUARDED, _set(["proof", "staying"], []), id="who stays"),
+        pytest.param(GUARDED, _set(["proof", "staying"], []), id="the unevictable pods"),
         pytest.param(GUARDED, lambda told: told["proof"]["nodes"].pop(), id="a node that is left out"),
         pytest.param(GUARDED, _set(["proof", "nodes", 1, "reason"], 0), id="a node under another rule"),
-        pytest.param(GUARDED, _set(["pods", 0], "default/x"), id="who it is about"),
-        pytest.param(GUARDED, _set(["core", 0, "text"], "guard of 7"), id="the words of a rule"),
+        pytest.param(GUARDED, _set(["pods", 0], "default/x"), id="the subject"),
+        pytest.param(GUARDED, _set(["core", 0, "text"], "guard of 7"), id="the text of a rule"),
         pytest.param(GUARDED, lambda told: told["core"].pop(), id="a rule that is left out"),
         pytest.param(
             GUARDED, lambda told: told["core"][-1]["without"]["steps"].pop(), id="the step that places it"
@@ -138,27 +138,27 @@ def _set(path, value):
             GUARDED, _set(["core", 0, "without", "steps", -1, "node"], "m"), id="a step to another node"
         ),
         pytest.param(
-            GUARDED, _set(["core", 0, "without", "placed"], {"default/p": "m"}), id="where it would be placed"
+            GUARDED, _set(["core", 0, "without", "placed"], {"default/p": "m"}), id="the witness's placement"
         ),
         pytest.param(
-            GUARDED, _set(["core", 0, "without", "evicted"], ["default/p"]), id="who would be evicted"
+            GUARDED, _set(["core", 0, "without", "evicted"], ["default/p"]), id="the witness's victims"
         ),
         pytest.param(RAISED, lambda told: told["core"].pop(), id="a rule of a core that search found"),
-        pytest.param(SPREAD, _set(["proof", "nodes", 0, "counted"], 2), id="who is counted"),
+        pytest.param(SPREAD, _set(["proof", "nodes", 0, "counted"], 2), id="the spread count"),
         pytest.param(SPREAD, _set(["proof", "nodes", 0, "minimum"], -1), id="the minimum"),
         pytest.param(SPREAD, _set(["proof", "nodes", 0, "domain"], "b"), id="a domain"),
-        pytest.param(ANTI_AFFINITY, _set(["proof", "staying"], []), id="who keeps its distance by staying"),
+        pytest.param(ANTI_AFFINITY, _set(["proof", "staying"], []), id="the anti-affinity pods"),
         pytest.param(ONE_OF_TWO_FITS, lambda told: told["evidence"]["steps"].pop(), id="the steps of a plan"),
         pytest.param(GUARDED, _set(["priority"], 11), id="its priority"),
         pytest.param(GUARDED, _set(["core", 0, "facts", "guard"], 7), id="a fact of a rule"),
         pytest.param(SPREAD, _set(["core", 0, "counts", "minimum"], 7), id="a count of a rule"),
-        pytest.param(COSTLY, _set(["leftOut"], []), id="who would be left out"),
-        pytest.param(COSTLY, _set(["spared"], ["default/v"]), id="who would be spared"),
-        pytest.param(COSTLY, _set(["tier", "with"], 1), id="what the tier would have"),
+        pytest.param(COSTLY, _set(["leftOut"], []), id="the displaced pods"),
+        pytest.param(COSTLY, _set(["spared"], ["default/v"]), id="the spared victims"),
+        pytest.param(COSTLY, _set(["tier", "with"], 1), id="the tier's value"),
         pytest.param(COSTLY, _set(["tier"], None), id="no tier that differs"),
-        pytest.param(COSTLY, _set(["placed"], {"default/p": "m"}), id="where it would be"),
+        pytest.param(COSTLY, _set(["placed"], {"default/p": "m"}), id="the placement"),
         pytest.param(COSTLY, lambda told: told["bestEvidence"]["steps"].pop(), id="the best plan's steps"),
-        pytest.param(EVICTING, _set(["victims"], []), id="who leaves for it"),
+        pytest.param(EVICTING, _set(["victims"], []), id="the victims"),
     ],
 )
 def test_tampered_why_answer_fails(objects, change):

@@ -25,12 +25,12 @@ def changes(*objects, before=KubeVersion.V1_34, after=KubeVersion.V1_36):
 @pytest.mark.parametrize(
     "objects, expected",
     [
-        pytest.param(EVEN, {}, id="nothing waits: nothing changes"),
+        pytest.param(EVEN, {}, id="no pending pods"),
         pytest.param([*EVEN, P], {"p": ("moves", "a", "b")}, id="another score sends a pod elsewhere"),
         pytest.param(
             [*EVEN, P, FILLS_B],
             {"p": ("moves", "a", "b"), "q": ("waits", "b", None)},
-            id="and takes the room of a later one",
+            id="the moved pod displaces a later one",
         ),
     ],
 )

@@ -45,25 +45,25 @@ TAKES_ALL = pod("p", cpu="4", priority=5)
             [node("n1"), node("n2"), pod("q", "n2", WEB, cpu="4", priority=3)],
             {"remove": "n2"},
             {"q": ("moves", "n2", "n1")},
-            id="a pod is made again elsewhere",
+            id="a pod is recreated elsewhere",
         ),
         pytest.param(
             [node("n1"), node("n2"), FULL, pod("q", "n2", WEB, cpu="4", priority=3)],
             {"remove": "n2"},
             {"q": ("waits", "n2", None)},
-            id="or waits",
+            id="a recreated pod stays pending",
         ),
         pytest.param(
             [node("n1"), node("n2"), LOW, pod("q", "n2", WEB, cpu="4", priority=3)],
             {"remove": "n2"},
             {"q": ("moves", "n2", "n1"), "low": ("evicted", "n1", None)},
-            id="or takes another's place",
+            id="a recreated pod preempts",
         ),
         pytest.param(
             [node("n1"), LOW, TAKES_ALL],
             {"addNodes": "like:n1"},
             {"p": ("moves", "n1", "n1-new-1"), "low": ("spared", None, "n1")},
-            id="who was evicted may stay",
+            id="a former victim is spared",
         ),
         pytest.param(
             [node("n1"), LOW, TAKES_ALL],
@@ -75,7 +75,7 @@ TAKES_ALL = pod("p", cpu="4", priority=5)
             [node("n1"), node("n2"), pod("q", "n2"), pod("d", "n2", "DaemonSet/agent")],
             {"zoneDown": "n2", "key": "kubernetes.io/hostname"},
             {"q": ("lost", "n2", None), "d": ("removed", "n2", None)},
-            id="lost, and gone without loss",
+            id="a bare pod is lost and a daemon is removed",
         ),
         pytest.param(
             [node("n1", cpu="3"), workload("Deployment", "web", cpu="2", replicas=0)],
@@ -168,7 +168,7 @@ def test_daemons_reduce_capacity_of_new_nodes():
         pytest.param({"scale": "deploy/web", "replicas": 1}, 0, id="fewer copies"),
         pytest.param({"set": "pdb/keep", "field": "spec.minAvailable", "value": 0}, 2, id="another budget"),
         pytest.param({"set": "pdb/keep", "field": "status.disruptionsAllowed", "value": 7}, 7, id="by hand"),
-        pytest.param({"addNodes": "like:n1"}, 1, id="what does not touch it"),
+        pytest.param({"addNodes": "like:n1"}, 1, id="an unrelated change"),
     ],
 )
 def test_pdb_status_is_recomputed_after_change(change, allowed):

@@ -109,7 +109,7 @@ CASES = [
         "spread",
         2,
         "spread",
-        id="a part in which no pod can stand anywhere",
+        id="a component in which no pod fits",
     ),
 ]
 

@@ -119,11 +119,11 @@ OLD_WEB = [v.label(app="old") for v in OLD]
 @pytest.mark.parametrize(
     "objects, expected",
     [
-        pytest.param([*POOLS, A, B], SEPARATE, id="pools have nothing to do with each other"),
+        pytest.param([*POOLS, A, B], SEPARATE, id="pools are independent"),
         pytest.param(
             [*POOLS, A, B, pod("c").req(cpu="1").label(app="c")],
             [["a", "b", "c"]],
-            id="a pod that may go anywhere ties all nodes",
+            id="an unconstrained pod couples all nodes",
         ),
         pytest.param(
             [*POOLS, A.spread("hostname"), B.spread("hostname")], SEPARATE, id="constraints on their own pods"
@@ -151,7 +151,7 @@ OLD_WEB = [v.label(app="old") for v in OLD]
         pytest.param(
             [*POOLS, A, B, OLD[0].priority(99).anti("zone", {"app": "b"})],
             SEPARATE,
-            id="a running pod that stays ties nobody",
+            id="an unevictable pod couples nothing",
         ),
         pytest.param(
             [*POOLS, A, B, *OLD_WEB, budget("x", {"app": "old"}, allowed=1)],

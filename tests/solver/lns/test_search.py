@@ -25,7 +25,7 @@ from kubestow.solver.options import SolveOptions
 from kubestow.solver.ordering.decoding import assign, complete, counted
 
 ROUNDS = {
-    "pods that only need room": lambda: packing(
+    "resource requests only": lambda: packing(
         nodes=8, pods_per_node=4, priorities=2, utilisation=1.0, seed=3
     ),
     "spreading, evictions and budgets": lambda: deployments(12, seed=1, apps=6, demand=1.2),
@@ -88,7 +88,7 @@ def test_start_solution_matches_outcome(make):
 
 def test_search_improves_on_start():
     by_proof = LnsParams(sub_limit=10.0, max_sub_limit=10.0, max_size=4)
-    problem, _, lns = search_of(ROUNDS["pods that only need room"](), params=by_proof)
+    problem, _, lns = search_of(ROUNDS["resource requests only"](), params=by_proof)
     name = tiers.scheduled(problem.levels[-1])
     outcome = begin(problem, lns, [name])
     assert sum(steps(lns, 60)) > 0

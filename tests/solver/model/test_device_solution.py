@@ -148,7 +148,7 @@ STEPS = {
         [claim("idle", has=[("r", "a", "g0")], at="a"), claim("x")],
         [{"deallocate": "default/idle"}],
     ),
-    "not where nobody needs it": ([claim("idle", has=[("r", "b", "g0")], at="b"), claim("x")], []),
+    "an unneeded device stays allocated": ([claim("idle", has=[("r", "b", "g0")], at="b"), claim("x")], []),
     "a victim's claim gives it back by itself": (
         [
             claim("held", has=[("r", "a", "g0")], at="a", users=["v"]),

@@ -109,8 +109,8 @@ def test_violated_rows_are_tracked_after_move(rows, start, end):
 @pytest.mark.parametrize(
     "rows, limits",
     [
-        pytest.param([([0, 0, 2, 0, 1], 3, None)], [(0, 1)], id="what others take is no longer there"),
-        pytest.param([([0, 0, -1, 0, 1], 0, None)], [(1, 3)], id="what others need has to be there"),
+        pytest.param([([0, 0, 2, 0, 1], 3, None)], [(0, 1)], id="fixed variables lower the upper bound"),
+        pytest.param([([0, 0, -1, 0, 1], 0, None)], [(1, 3)], id="fixed variables raise the lower bound"),
         pytest.param([([0, 0, 2, 0, 1], 1, 0)], [(0, 3)], id="a row whose condition fails says nothing"),
     ],
 )

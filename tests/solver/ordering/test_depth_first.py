@@ -17,7 +17,7 @@ EDGES = {"a": "bd", "b": "ca", "c": "b", "d": "ce", "e": ""}
         pytest.param("e", 4, NEVER, DfsResult(Verdict.FOUND, ("d", "e")), id="dead ends leave no steps"),
         pytest.param("z", 5, NEVER, DfsResult(Verdict.NONE_EXISTS), id="each state is expanded once"),
         pytest.param("z", 4, NEVER, DfsResult(Verdict.LIMIT_REACHED), id="a state limit proves nothing"),
-        pytest.param("z", 5, Deadline(0), DfsResult(Verdict.LIMIT_REACHED), id="nor does a deadline"),
+        pytest.param("z", 5, Deadline(0), DfsResult(Verdict.LIMIT_REACHED), id="a deadline proves nothing"),
     ],
 )
 def test_depth_first_returns_expected_verdict(goal, limit, deadline, expected):

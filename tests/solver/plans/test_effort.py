@@ -47,10 +47,10 @@ def clock(monkeypatch):
         pytest.param(600, 600, Duration(1, 1), MANY, id="more steps than are rehearsed"),
         pytest.param(600, 600, Duration(12, 3), 4 * MANY, id="others use the machine"),
         pytest.param(
-            600, 450, Duration(80, 80), MANY * 495 / 600, id="a quarter is left out, a tenth comes in"
+            600, 450, Duration(80, 80), MANY * 495 / 600, id="a quarter is unscheduled, with a tenth added"
         ),
-        pytest.param(10, 9, Duration(80, 80), 10 + 9 + 3, id="one is left out, and to say why is more work"),
-        pytest.param(10, 9, Duration(20, 20), 10 + 9 + 2, id="greedy took less to find out why"),
+        pytest.param(10, 9, Duration(80, 80), 10 + 9 + 3, id="an unscheduled pod adds a diagnosis"),
+        pytest.param(10, 9, Duration(20, 20), 10 + 9 + 2, id="greedy's time caps the diagnosis"),
     ],
 )
 def test_estimate_extrapolates_sampled_steps(clock, pods, cpu, greedy, seconds):

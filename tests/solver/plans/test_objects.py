@@ -48,7 +48,7 @@ def refusals(*parts):
         pytest.param(
             [web.on("a"), budget("app", app="web", allowed=0).disrupted("v")],
             {"v": (["app"], False)},
-            id="a budget that has paid for it",
+            id="a PDB that lists it as disrupted",
         ),
         pytest.param(
             [web.on("a"), budget("all", allowed=0)],

@@ -24,7 +24,7 @@ from kubestow.solver.search.construction import admissible_part, smallest_first
 LATER = 3600.0
 
 ROUNDS = {
-    "pods that only need room": lambda: snapshot_of(packing(8, 4, priorities=2, utilisation=1.0, seed=3)),
+    "resource requests only": lambda: snapshot_of(packing(8, 4, priorities=2, utilisation=1.0, seed=3)),
     "spreading, evictions and budgets": lambda: snapshot_of(deployments(12, seed=1, apps=6, demand=1.2)),
     "gangs in racks with devices": lambda: snapshot_of(racks(1, racks=4, nodes=3, devices=4, gangs=6)),
     **{f"mixed, seed {seed}": lambda seed=seed: generate(Random(seed), SMALL, "mixed") for seed in range(8)},
@@ -133,5 +133,5 @@ def test_higher_priorities_come_first_however_large():
 
 
 def test_construction_stops_at_deadline():
-    problem = build_problem(build_cluster(ROUNDS["pods that only need room"]()))
+    problem = build_problem(build_cluster(ROUNDS["resource requests only"]()))
     assert smallest_first(problem, Deadline.after(-1)).outcome.placed == {}

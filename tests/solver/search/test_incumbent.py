@@ -201,10 +201,8 @@ def wrong_goal(monkeypatch):
 @pytest.mark.parametrize(
     "snapshot, inject, prefer",
     [
-        pytest.param(ROOMY, wrong_trivial_bound, "none", id="what can be placed at all, before any search"),
-        pytest.param(
-            CROWDED, wrong_trivial_bound, "none", id="what can be placed at all, beaten by a search"
-        ),
+        pytest.param(ROOMY, wrong_trivial_bound, "none", id="the trivial bound, before any search"),
+        pytest.param(CROWDED, wrong_trivial_bound, "none", id="the trivial bound, beaten by a search"),
         pytest.param(CROWDED, wrong_domains, "none", id="the relaxation to domains"),
         pytest.param(CROWDED, wrong_node_relaxation, "none", id="the node relaxation"),
         pytest.param(CROWDED, wrong_relaxation, "none", id="the linear relaxation"),

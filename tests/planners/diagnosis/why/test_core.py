@@ -78,12 +78,12 @@ def kinds(document):
             "counting",
             id="a host port that is taken",
         ),
-        pytest.param([*full("n"), P], ["request"], "counting", id="room that pods as important hold"),
+        pytest.param([*full("n"), P], ["request"], "counting", id="capacity used by pods of equal priority"),
         pytest.param(
             [node("n", cpu="2"), pod("v").req(cpu="2").on("n"), P.never()],
             ["preemptionPolicy", "request"],
             "counting",
-            id="room that only an eviction would free, and none is allowed",
+            id="preemptionPolicy Never on a full node",
         ),
         pytest.param(
             [
@@ -94,13 +94,13 @@ def kinds(document):
             ],
             ["guard", "budget", "request"],
             "counting",
-            id="room that a guard keeps",
+            id="capacity used by a guarded pod",
         ),
         pytest.param(
             [node("n", cpu="2"), pod("v").req(cpu="2").on("n").priority(10).terminating(minutes_ago=60), P],
             ["terminating", "request"],
             "counting",
-            id="room that a pod holds which is being deleted",
+            id="capacity used by a terminating pod",
         ),
         pytest.param(
             [
@@ -110,7 +110,7 @@ def kinds(document):
             ],
             ["runningAntiAffinity"],
             "counting",
-            id="a running pod that keeps its distance",
+            id="a running pod's anti-affinity",
         ),
         pytest.param(
             [BIG, pod("v").label(app="v").on("big").priority(10), P.anti("hostname", {"app": "v"})],

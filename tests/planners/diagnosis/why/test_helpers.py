@@ -20,8 +20,10 @@ HELD = pod("v").req(cpu="2").on("n").priority(20)
 @pytest.mark.parametrize(
     "objects, expected",
     [
-        pytest.param([N, P, Q], set(), id="one that is of no concern"),
-        pytest.param([N, P.affinity("zone", {"app": "q"}), Q.label(app="q")], {"q"}, id="one it looks for"),
+        pytest.param([N, P, Q], set(), id="an unrelated pod"),
+        pytest.param(
+            [N, P.affinity("zone", {"app": "q"}), Q.label(app="q")], {"q"}, id="its affinity target"
+        ),
         pytest.param(
             [
                 N,
@@ -31,16 +33,16 @@ HELD = pod("v").req(cpu="2").on("n").priority(20)
                 Q.named("s"),
             ],
             {"q", "r"},
-            id="one that it looks for, and whom that one looks for",
+            id="transitive affinity targets",
         ),
         pytest.param(
             [N, P.label(app="p").spread("zone"), Q.label(app="p"), Q.named("r")],
             {"q"},
             id="one that its spread constraint counts",
         ),
-        pytest.param([N, HELD, P, Q.priority(30)], {"q"}, id="one that may evict whom it may not"),
+        pytest.param([N, HELD, P, Q.priority(30)], {"q"}, id="a preemptor of higher priority"),
         pytest.param([N, HELD, P, Q.priority(30).never()], set(), id="one that evicts no pod"),
-        pytest.param([N, HELD.priority(5), P, Q.priority(30)], set(), id="whom it may evict itself"),
+        pytest.param([N, HELD.priority(5), P, Q.priority(30)], set(), id="a victim that it can evict itself"),
         pytest.param(
             [N, HELD.priority(5).anti("zone", {"app": "p"}), P.label(app="p"), Q.priority(30)],
             {"q"},
@@ -77,13 +79,13 @@ def test_helpers_are_pods_that_can_affect_placement(objects, expected):
             [N, P.affinity("zone", {"app": "q"}).req(cpu="1"), Q.label(app="q")],
             {"p", "q"},
             set(),
-            id="beside one it looks for",
+            id="with its affinity target",
         ),
         pytest.param(
             [node("n", cpu="3"), HELD.named("w").req(cpu="3"), P, Q.priority(30)],
             {"p", "q"},
             {"w"},
-            id="in the room that another makes",
+            id="after another pod's preemption",
         ),
     ],
 )

@@ -71,7 +71,7 @@ CASES = {
     "a daemon stays": DrainCase(
         (node("a"), node("b"), pod("p").owned("DaemonSet/log").on("a")), "a", "possible", by_name=True
     ),
-    "who makes room goes first, though not by name": DrainCase(
+    "the pod that frees a target moves first": DrainCase(
         (*ZONES, DB, DB.named("y").on("b").nodes("zone", "In", "3"), budget("db", allowed=1, app="db")),
         "a b",
         "possible",
@@ -141,14 +141,14 @@ CASES = {
         rolling=1,
         by_name=True,
     ),
-    "who terminates leaves first": DrainCase(
+    "a terminating pod leaves first": DrainCase(
         (node("a"), node("b"), V.req(cpu="3"), pod("t").req(cpu="3").on("b").terminating()),
         "a",
         "possible",
         1,
         by_name=True,
     ),
-    "who terminates takes nothing from a proof": DrainCase(
+    "a terminating pod does not weaken a proof": DrainCase(
         (
             *(node("a", zone="1"), node("b", zone="2"), node("c", zone="1"), node("d", zone="2")),
             DB.nodes("zone", "In", "2"),
@@ -160,7 +160,7 @@ CASES = {
         "impossible",
         kind="order",
     ),
-    "who terminates may be what another one asks to be beside": DrainCase(
+    "a terminating pod may be an affinity target": DrainCase(
         (
             *(node("a", zone="1"), node("b", zone="2")),
             V.affinity("zone", {"app": "t"}),

@@ -52,7 +52,7 @@ BAD = {
     ),
     "a mark takes of the budget": ("mark v, mark w", "step 1 marks default/w while budget"),
     "a pod that may not move": ("mark alone", "step 0 marks default/alone, which may not move: it has no"),
-    "a closed node": (
+    "a cordoned node": (
         "cordon b, mark v, leave v, bind v' b",
         "step 3 binds default/v-moved to b, which is not accepting",
     ),

@@ -34,11 +34,14 @@ def test_pending_pods_are_bound_with_admit(text):
     "text, admit, error",
     [
         pytest.param(
-            "bind p b", False, "step 0 binds default/p to b, which replaces no evicted pod", id="not told to"
+            "bind p b",
+            False,
+            "step 0 binds default/p to b, which replaces no evicted pod",
+            id="without admit",
         ),
         pytest.param("bind p a", True, "NodeResourcesFit: Insufficient cpu", id="no room"),
         pytest.param("bind p b, bind p a", True, "step 1 binds default/p to a, which replaces", id="twice"),
-        pytest.param("cordon b, bind p b", True, "which is not accepting pods", id="a closed node"),
+        pytest.param("cordon b, bind p b", True, "which is not accepting pods", id="a cordoned node"),
         pytest.param("bind m b", True, "gang default/g has only 1 of 2 members", id="a part of a gang"),
     ],
 )

@@ -141,14 +141,14 @@ def test_swap_needs_feasible_order(extra, moves):
             [WEB.on("a"), WEB.named("api").on("b")],
             {"never_move": (PodSelector.parse("app=web"),)},
             0,
-            id="who is never to move stays",
+            id="a never-move pod stays",
         ),
         pytest.param([WEB.on("a"), WEB.named("api").on("b")], {"most": 0}, 0, id="no move, no gain"),
         pytest.param(
             [WEB.on("a"), WEB.named("api").on("b"), pod("waits").req(cpu="4")],
             {},
             1,
-            id="pods that wait play no part",
+            id="pending pods are ignored",
         ),
     ],
 )
@@ -183,7 +183,7 @@ def test_most_expensive_node_is_freed_first():
     [
         pytest.param(None, "no label or annotation example.com/price", id="a node without a price"),
         pytest.param("cheap", "'cheap' is not a price", id="a word"),
-        pytest.param("-1", "'-1' is not a price", id="less than nothing"),
+        pytest.param("-1", "'-1' is not a price", id="a negative number"),
         pytest.param("NaN", "'NaN' is not a price", id="no number"),
     ],
 )

@@ -138,22 +138,22 @@ def resized(*, actual, allocated=None, infeasible=False):
 RUNNING = [
     ("without a status the spec counts", pod(container(cpu="1")), {"cpu": 1000}),
     (
-        "what it has counts while it shrinks",
+        "actual resources count while it shrinks",
         pod(container(cpu="1"), status=resized(actual={"cpu": "2"})),
         {"cpu": 2000},
     ),
     (
-        "what it wants counts while it grows",
+        "requested resources count while it grows",
         pod(container(cpu="3"), status=resized(actual={"cpu": "2"})),
         {"cpu": 3000},
     ),
     (
-        "what it was promised counts",
+        "allocated resources count",
         pod(container(cpu="1"), status=resized(actual={"cpu": "1"}, allocated={"cpu": "4"})),
         {"cpu": 4000},
     ),
     (
-        "an infeasible wish does not count",
+        "an infeasible resize does not count",
         pod(container(cpu="9"), status=resized(actual={"cpu": "2"}, allocated={"cpu": "1"}, infeasible=True)),
         {"cpu": 2000},
     ),
