@@ -116,38 +116,38 @@ def purchased_counts(answer):
     ],
 )
 def test_cheapest_purchase_is_proven_optimal(objects, node_groups, expected, price):
-    found = run_provision(cluster(*objects), groups(*node_groups))
-    assert found.status == "OPTIMAL"
-    assert found.purchase.price == price
-    assert (purchased_counts(found) if isinstance(expected, dict) else found.purchase.nodes) == expected
-    assert not found.waiting
+    answer = run_provision(cluster(*objects), groups(*node_groups))
+    assert answer.status == "OPTIMAL"
+    assert answer.purchase.price == price
+    assert (purchased_counts(answer) if isinstance(expected, dict) else answer.purchase.nodes) == expected
+    assert not answer.waiting
 
 
 def test_equal_price_prefers_fewer_nodes():
-    found = run_provision(cluster(ONE.times(4)), groups(SMALL, node_group("large", "4", 2)))
-    assert purchased_counts(found) == {"large/a": 1}
+    answer = run_provision(cluster(ONE.times(4)), groups(SMALL, node_group("large", "4", 2)))
+    assert purchased_counts(answer) == {"large/a": 1}
 
 
 def test_price_limit_favours_higher_priority_pods():
     snapshot = cluster(ONE.priority(10).named("first"), ONE.named("second").times(3))
-    found = run_provision(snapshot, groups(node_group("one", "1", 1)), 2 * MILLION)
-    assert found.purchase.scheduled == 2
-    assert "default/first" not in found.waiting
-    assert found.status == "OPTIMAL"
+    answer = run_provision(snapshot, groups(node_group("one", "1", 1)), 2 * MILLION)
+    assert answer.purchase.scheduled == 2
+    assert "default/first" not in answer.waiting
+    assert answer.status == "OPTIMAL"
 
 
 def test_pod_that_fits_no_group_stays_pending_at_no_cost():
-    found = run_provision(cluster(ONE.req(cpu="9")), groups(SMALL))
-    assert (found.purchase.nodes, found.waiting, found.status) == (0, ("default/p",), "OPTIMAL")
+    answer = run_provision(cluster(ONE.req(cpu="9")), groups(SMALL))
+    assert (answer.purchase.nodes, answer.waiting, answer.status) == (0, ("default/p",), "OPTIMAL")
 
 
 def test_answer_reports_estimator_baselines_and_saving():
 
     snapshot = cluster(ONE.times(2), HALF.named("q").times(2))
-    found = run_provision(snapshot, groups(node_group("n", "1500m", 1), node_group("m", "3", 1.5)))
-    assert {item.expander for item in found.heuristics} == {"least-waste", "price"}
-    assert found.saved == min(item.purchase.price for item in found.heuristics) - found.purchase.price
-    assert found.saved >= 0
+    answer = run_provision(snapshot, groups(node_group("n", "1500m", 1), node_group("m", "3", 1.5)))
+    assert {item.expander for item in answer.heuristics} == {"least-waste", "price"}
+    assert answer.saved == min(item.purchase.price for item in answer.heuristics) - answer.purchase.price
+    assert answer.saved >= 0
 
 
 def test_group_minimum_above_price_limit_raises():
@@ -300,10 +300,10 @@ def test_a_pod_that_nothing_can_take_does_not_stop_the_purchase():
 @pytest.mark.parametrize("min_domains, placed", [(3, 2), (1, 3)])
 def test_bound_accounts_for_zones_that_cannot_grow(min_domains, placed, monkeypatch):
     monkeypatch.setattr(joint_search, "_MAX_PAIRS", -1)
-    found = run_provision(
+    answer = run_provision(
         cluster(node("n", zone="z", cpu="1"), spread(min_domains=min_domains).times(9)), groups(SMALL)
     )
-    assert (found.status, found.purchase.scheduled, found.purchase.price) == ("OPTIMAL", placed, 1)
+    assert (answer.status, answer.purchase.scheduled, answer.purchase.price) == ("OPTIMAL", placed, 1)
 
 
 def test_the_bound_counts_a_host_port_that_different_workloads_share():
@@ -333,8 +333,8 @@ def test_counter_estimate_respects_pod_affinity(monkeypatch):
 
 def test_local_search_exchanges_nodes_for_cheaper_ones(monkeypatch):
     restrict_methods(monkeypatch, "local search", seconds=60)
-    found = run_provision(cluster(ONE.times(5)), groups(SMALL, LARGE))
-    assert purchased_counts(found) == {"small/a": 1, "large/a": 1}
+    answer = run_provision(cluster(ONE.times(5)), groups(SMALL, LARGE))
+    assert purchased_counts(answer) == {"small/a": 1, "large/a": 1}
 
 
 def test_local_search_keeps_pending_pods_with_their_affinity_partners(monkeypatch):
@@ -368,14 +368,14 @@ def test_nodes_are_added_through_the_filters_if_no_method_places_a_pod(monkeypat
 
 
 def test_steered_purchase_comes_with_unsteered_alternative():
-    found = run_provision(cluster(*SPLIT_BY_GREEDY), groups(SMALL))
-    assert (found.purchase.nodes, found.greedy_scheduled, found.needs_steering) == (2, 2, True)
-    assert (found.unsteered.purchase.nodes, found.unsteered.purchase.scheduled) == (3, 3)
+    answer = run_provision(cluster(*SPLIT_BY_GREEDY), groups(SMALL))
+    assert (answer.purchase.nodes, answer.greedy_scheduled, answer.needs_steering) == (2, 2, True)
+    assert (answer.unsteered.purchase.nodes, answer.unsteered.purchase.scheduled) == (3, 3)
 
 
 def test_limits_can_rule_out_unsteered_purchase():
-    found = run_provision(cluster(*SPLIT_BY_GREEDY), groups({**SMALL, "max": 2}))
-    assert (found.purchase.scheduled, found.needs_steering, found.unsteered) == (3, True, None)
+    answer = run_provision(cluster(*SPLIT_BY_GREEDY), groups({**SMALL, "max": 2}))
+    assert (answer.purchase.scheduled, answer.needs_steering, answer.unsteered) == (3, True, None)
 
 
 @pytest.mark.slow
@@ -386,8 +386,8 @@ def test_the_node_relaxation_counts_conflicts_between_workloads(monkeypatch):
     ring = [
         HALF.named(f"p{k}").label(app=f"a{k}").anti("hostname", {"app": f"a{(k + 1) % 5}"}) for k in range(5)
     ]
-    found = run_provision(cluster(*ring), groups(node_group("large", "4", 1)))
-    assert (found.status, found.purchase.nodes) == ("OPTIMAL", 3)
+    answer = run_provision(cluster(*ring), groups(node_group("large", "4", 1)))
+    assert (answer.status, answer.purchase.nodes) == ("OPTIMAL", 3)
 
 
 def relaxation(snapshot, catalogue):

@@ -19,9 +19,9 @@ def random_knapsack(seed, max_profit):
     profit = 1 + (demand.mean(axis=1) / unit * rng.uniform(0.8, 1, n_items) * max_profit).astype(np.int64)
     items = Items(profit, demand, rng.choice([1, 1, 2, 5], size=n_items))
     rules = Rules(*rng.integers(2, size=(2, n_items, n_rules)), rng.integers(4, size=n_rules))
-    taken = np.array(list(product(*map(range, items.copies + 1))))
-    allowed = ((taken @ rules.carries == 0) | (taken @ rules.counts <= rules.spare)).all(axis=1)
-    optimum = (taken @ profit)[allowed & (taken @ demand <= capacity).all(axis=1)].max()
+    selections = np.array(list(product(*map(range, items.copies + 1))))
+    allowed = ((selections @ rules.carries == 0) | (selections @ rules.counts <= rules.spare)).all(axis=1)
+    optimum = (selections @ profit)[allowed & (selections @ demand <= capacity).all(axis=1)].max()
     return Knapsack(items, capacity, lambda: rules), optimum
 
 

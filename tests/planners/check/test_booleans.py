@@ -63,11 +63,11 @@ def test_boolean_model_matches_exhaustive_search_on_many_seeds(make):
     assert {True, False} <= {*answers}
 
 
-def is_placeable(*objects, asked="default/p"):
+def is_placeable(*objects, queried="default/p"):
     """Return the model's verdict for a pod on a node with two GPUs of different models."""
     cards = gpu("x", model="one"), gpu("y", model="two")
     snapshot = cluster(node("n"), device_class(), slice_on("n", *cards), *objects)
-    return solved_again(build_cluster(replace(snapshot, asked=(asked,))))
+    return solved_again(build_cluster(replace(snapshot, asked=(queried,))))
 
 
 HELD = [claim("held", has=[("r", "n", "x")], at="n", users=("v",)), user("v", "held").on("n").priority(9)]

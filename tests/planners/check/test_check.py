@@ -123,16 +123,16 @@ def _set(path, value):
         pytest.param(GUARDED, _set(["proof", "nodes", 0, "wanted"], "3"), id="the amount that is wanted"),
         pytest.param(GUARDED, _set(["proof", "nodes", 0, "resource"], "memory"), id="the resource"),
         pytest.param(
-            GUARDED, lambda told: told["core"].append(told["core"][0]), id="a rule that is there twice"
+            GUARDED, lambda answer: answer["core"].append(answer["core"][0]), id="a rule that is there twice"
         ),
         pytest.param(GUARDED, _set(["proof", "staying"], []), id="the unevictable pods"),
-        pytest.param(GUARDED, lambda told: told["proof"]["nodes"].pop(), id="a node that is left out"),
+        pytest.param(GUARDED, lambda answer: answer["proof"]["nodes"].pop(), id="a node that is left out"),
         pytest.param(GUARDED, _set(["proof", "nodes", 1, "reason"], 0), id="a node under another rule"),
         pytest.param(GUARDED, _set(["pods", 0], "default/x"), id="the subject"),
         pytest.param(GUARDED, _set(["core", 0, "text"], "guard of 7"), id="the text of a rule"),
-        pytest.param(GUARDED, lambda told: told["core"].pop(), id="a rule that is left out"),
+        pytest.param(GUARDED, lambda answer: answer["core"].pop(), id="a rule that is left out"),
         pytest.param(
-            GUARDED, lambda told: told["core"][-1]["without"]["steps"].pop(), id="the step that places it"
+            GUARDED, lambda answer: answer["core"][-1]["without"]["steps"].pop(), id="the step that places it"
         ),
         pytest.param(
             GUARDED, _set(["core", 0, "without", "steps", -1, "node"], "m"), id="a step to another node"
@@ -143,12 +143,14 @@ def _set(path, value):
         pytest.param(
             GUARDED, _set(["core", 0, "without", "evicted"], ["default/p"]), id="the witness's victims"
         ),
-        pytest.param(RAISED, lambda told: told["core"].pop(), id="a rule of a core that search found"),
+        pytest.param(RAISED, lambda answer: answer["core"].pop(), id="a rule of a core that search found"),
         pytest.param(SPREAD, _set(["proof", "nodes", 0, "counted"], 2), id="the spread count"),
         pytest.param(SPREAD, _set(["proof", "nodes", 0, "minimum"], -1), id="the minimum"),
         pytest.param(SPREAD, _set(["proof", "nodes", 0, "domain"], "b"), id="a domain"),
         pytest.param(ANTI_AFFINITY, _set(["proof", "staying"], []), id="the anti-affinity pods"),
-        pytest.param(ONE_OF_TWO_FITS, lambda told: told["evidence"]["steps"].pop(), id="the steps of a plan"),
+        pytest.param(
+            ONE_OF_TWO_FITS, lambda answer: answer["evidence"]["steps"].pop(), id="the steps of a plan"
+        ),
         pytest.param(GUARDED, _set(["priority"], 11), id="its priority"),
         pytest.param(GUARDED, _set(["core", 0, "facts", "guard"], 7), id="a fact of a rule"),
         pytest.param(SPREAD, _set(["core", 0, "counts", "minimum"], 7), id="a count of a rule"),
@@ -157,7 +159,9 @@ def _set(path, value):
         pytest.param(COSTLY, _set(["tier", "with"], 1), id="the tier's value"),
         pytest.param(COSTLY, _set(["tier"], None), id="no tier that differs"),
         pytest.param(COSTLY, _set(["placed"], {"default/p": "m"}), id="the placement"),
-        pytest.param(COSTLY, lambda told: told["bestEvidence"]["steps"].pop(), id="the best plan's steps"),
+        pytest.param(
+            COSTLY, lambda answer: answer["bestEvidence"]["steps"].pop(), id="the best plan's steps"
+        ),
         pytest.param(EVICTING, _set(["victims"], []), id="the victims"),
     ],
 )
