@@ -35,7 +35,7 @@ _MAX_EFFORT: Final = 16
 
 
 class AggregateBounds(Method):
-    """The aggregate relaxation of a large round, once for each tier and set of values above it."""
+    """The aggregate relaxation, once for each tier and set of values above it."""
 
     name = "aggregate relaxation"
     state: MoveState
@@ -46,11 +46,11 @@ class AggregateBounds(Method):
 
     def applies(self, tier: int) -> bool:
         """Whether the tier has yet to be bounded."""
-        return self.state.large and self.state.costs[:tier] not in self._bounded
+        return self.state.costs[:tier] not in self._bounded
 
     def is_urgent(self, tier: int) -> bool:
-        """It is cheap, and often ends the search."""
-        return True
+        """Whether the round is large. In a small one, CP-SAT goes first."""
+        return self.state.large
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Bound all tiers."""
