@@ -1,4 +1,4 @@
-"""`kubestow drain` on the command line: what docs/drain.md shows, documents, names, faults in one line."""
+"""`kubestow drain`: documented examples, output formats and error messages."""
 
 import json
 import re
@@ -30,16 +30,16 @@ def run(*arguments, code=0):
 
 
 @pytest.mark.parametrize("command, output", BLOCKS, ids=[command for command, _ in BLOCKS])
-def test_the_page_shows_what_is_printed(command, output):
-    words = shlex.split(command)[2:]
-    assert run(*words, code=0 if "kubestow:   possible" in output else 1).stdout == output
+def test_documented_examples_match_output(command, output):
+    arguments = shlex.split(command)[2:]
+    assert run(*arguments, code=0 if "kubestow:   possible" in output else 1).stdout == output
 
 
-def test_the_page_shows_a_drain_and_two_proofs():
+def test_docs_have_one_possible_and_two_impossible_drains():
     assert ["impossible, proven" in output for _, output in BLOCKS] == [False, True, True]
 
 
-def test_the_document_has_every_step():
+def test_document_has_every_step():
     document = json.loads(run(ORDER, "east-1", "west-1", "-o", "json").stdout)
     assert document["verdict"] == "possible"
     assert document["steps"] == [
@@ -54,15 +54,15 @@ def test_the_document_has_every_step():
     ]
 
 
-def test_names_are_the_pods_that_move_in_their_order():
+def test_name_output_lists_moved_pods_in_order():
     assert run(ORDER, "east-1", "west-1", "-o", "name").stdout == "pod/db-1\npod/db-0\n"
 
 
-def test_nodes_go_by_labels():
+def test_label_selector_chooses_nodes():
     assert json.loads(run("drain-budget", "-l", "pool=new", "-o", "json").stdout)["nodes"] == ["new-1"]
 
 
-def test_both_names_of_the_number_of_nodes_mean_the_same():
+def test_rolling_and_max_unavailable_are_aliases():
     first, second = (
         json.loads(run(ORDER, "--all-nodes", option, "1", "-o", "json").stdout)
         for option in ("--rolling", "--max-unavailable")
@@ -71,7 +71,7 @@ def test_both_names_of_the_number_of_nodes_mean_the_same():
     assert first["steps"] == second["steps"]
 
 
-def test_a_rolling_drain_has_stages_and_says_who_stays():
+def test_rolling_drain_reports_stages_and_unmovable_pods():
     text = run(
         "drain-no-room", "a-1", "--rolling", "1", "--never-move", "app=web", "--leave-unmovable"
     ).stdout
@@ -80,7 +80,7 @@ def test_a_rolling_drain_has_stages_and_says_who_stays():
 
 
 @pytest.mark.parametrize(
-    "options, words",
+    "options, message",
     [
         pytest.param([], "expected one INSTANCE, and the nodes after it", id="nothing"),
         pytest.param([ORDER], "specify the nodes to drain", id="no node"),
@@ -93,18 +93,18 @@ def test_a_rolling_drain_has_stages_and_says_who_stays():
         ),
     ],
 )
-def test_a_fault_is_one_line(options, words):
-    told = run(*options, code=2).stderr
-    assert words in told
-    assert told.count("\n") == 1
+def test_invalid_options_give_one_line_error(options, message):
+    stderr = run(*options, code=2).stderr
+    assert message in stderr
+    assert stderr.count("\n") == 1
 
 
-def test_a_node_with_a_pod_that_may_not_move_is_not_emptied_by_name_either(tmp_path):
+def test_unmovable_pod_also_blocks_name_order_baseline(tmp_path):
     file = tmp_path / "small.yaml"
     file.write_text(manifest(cluster(node("a"), node("b"), pod("bare").on("a"))))
     result = CliRunner().invoke(main, ["drain", str(file), "a", "-o", "json"])
-    found = json.loads(result.stdout)["inNameOrder"]
-    assert (result.exit_code, found["emptied"], found["blocked"]) == (1, [], 1)
+    baseline = json.loads(result.stdout)["inNameOrder"]
+    assert (result.exit_code, baseline["emptied"], baseline["blocked"]) == (1, [], 1)
 
 
 @pytest.mark.slow
@@ -115,7 +115,7 @@ def test_a_node_with_a_pod_that_may_not_move_is_not_emptied_by_name_either(tmp_p
         pytest.param([ORDER, "west-1"], "possible", id="the drain by name is an answer"),
     ],
 )
-def test_an_interrupt_leaves_what_is_known(arguments, verdict, monkeypatch):
+def test_interrupt_prints_best_answer_so_far(arguments, verdict, monkeypatch):
     def interrupt(self):
         raise KeyboardInterrupt
 
@@ -128,7 +128,7 @@ def test_an_interrupt_leaves_what_is_known(arguments, verdict, monkeypatch):
     assert ("interrupted before" in run(*arguments, code=130).stdout) == (verdict == "undecided")
 
 
-def test_an_interrupt_before_the_drain_by_name_leaves_nothing(monkeypatch):
+def test_interrupt_before_baseline_prints_nothing(monkeypatch):
     def interrupt(self):
         raise KeyboardInterrupt
 
@@ -137,7 +137,7 @@ def test_an_interrupt_before_the_drain_by_name_leaves_nothing(monkeypatch):
     assert (result.stdout, result.stderr) == ("", "kubestow: interrupted before a plan was found\n")
 
 
-def test_nodes_that_come_back_schedulable_though_they_are_cordoned_are_named(tmp_path):
+def test_rolling_drain_reports_nodes_it_uncordons(tmp_path):
     file = tmp_path / "cluster.yaml"
     nodes = (node("n-1").cordoned(), node("n-2"), node("n-3"))
     file.write_text(manifest(cluster(*nodes, pod("web-0").req(cpu="1").on("n-1").owned())))
@@ -151,20 +151,20 @@ def test_nodes_that_come_back_schedulable_though_they_are_cordoned_are_named(tmp
 
 
 @pytest.mark.parametrize(
-    "words, instances, nodes",
+    "arguments, instances, nodes",
     [
         pytest.param(["east-1", "west-1"], (), ["east-1", "west-1"], id="all words are nodes"),
         pytest.param([ORDER, "west-1"], (ORDER,), ["west-1"], id="a bundled instance is one"),
     ],
 )
-def test_as_a_plugin_words_are_nodes_of_the_cluster(words, instances, nodes, monkeypatch):
-    asked = []
+def test_kubectl_plugin_treats_arguments_as_live_nodes(arguments, instances, nodes, monkeypatch):
+    calls = []
 
-    def read(given, choices):
-        asked.append((given, choices["live"] or wants_live(given, choices)))
+    def read(sources, cli_options):
+        calls.append((sources, cli_options["live"] or wants_live(sources, cli_options)))
         return [(load(ORDER), 0.0)]
 
     monkeypatch.setattr(inputs, "clusters", read)
-    result = CliRunner().invoke(main, ["drain", *words, "-o", "json"], prog_name=PLUGIN)
-    assert asked == [(instances, not instances)]
+    result = CliRunner().invoke(main, ["drain", *arguments, "-o", "json"], prog_name=PLUGIN)
+    assert calls == [(instances, not instances)]
     assert json.loads(result.stdout)["nodes"] == nodes

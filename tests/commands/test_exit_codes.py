@@ -1,4 +1,4 @@
-"""One place turns errors into exit codes; each row is one way to fail."""
+"""Each kind of failure gives its documented exit code and message."""
 
 import errno
 import gzip
@@ -20,7 +20,7 @@ from kubestow.commands.group import Cli
 from kubestow.models.errors import InputError, InternalError, KubestowError
 
 
-def failing(error: BaseException) -> Cli:
+def failing_cli(error: BaseException) -> Cli:
     group = Cli()
 
     @group.command()
@@ -31,7 +31,7 @@ def failing(error: BaseException) -> Cli:
     return group
 
 
-def broken_by(cause: BaseException) -> ImportError:
+def import_error_from(cause: BaseException) -> ImportError:
     error = ImportError("initialization failed")
     error.__cause__ = cause
     return error
@@ -50,29 +50,34 @@ def broken_by(cause: BaseException) -> ImportError:
             id="a fault in the input names file, object and field",
         ),
         pytest.param(
-            broken_by(KeyboardInterrupt()), 130, "kubestow: interrupted", id="Ctrl-C while a module is loaded"
+            import_error_from(KeyboardInterrupt()),
+            130,
+            "kubestow: interrupted",
+            id="Ctrl-C while a module is loaded",
         ),
         pytest.param(KeyboardInterrupt(), 130, "kubestow: interrupted", id="Ctrl-C"),
         pytest.param(click.Abort(), 130, "kubestow: interrupted", id="Ctrl-C as click sees it"),
     ],
 )
 def test_expected_failures_are_one_line(error, code, line):
-    result = CliRunner().invoke(failing(error), ["run"])
+    result = CliRunner().invoke(failing_cli(error), ["run"])
     assert result.exit_code == code
     assert result.stderr == line + "\n"
 
 
-def test_a_bug_keeps_its_traceback():
-    result = CliRunner().invoke(failing(ZeroDivisionError("by zero")), ["run"])
+def test_bug_keeps_its_traceback():
+    result = CliRunner().invoke(failing_cli(ZeroDivisionError("by zero")), ["run"])
     assert result.exit_code == 70
     assert "Traceback" in result.stderr
     assert "ZeroDivisionError: by zero" in result.stderr
     assert result.stderr.endswith("kubestow: this is a bug in kubestow, not in your input\n")
 
 
-def test_a_bug_leaves_its_dump(monkeypatch, tmp_path):
+def test_internal_error_writes_private_dump(monkeypatch, tmp_path):
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
-    result = CliRunner().invoke(failing(InternalError("the bound is wrong", {"tier": "fallback"})), ["run"])
+    result = CliRunner().invoke(
+        failing_cli(InternalError("the bound is wrong", {"tier": "fallback"})), ["run"]
+    )
     assert result.exit_code == 70
     [dump] = tmp_path.glob("*/*")
     assert dump.parent.stat().st_mode & 0o077 == 0
@@ -86,7 +91,9 @@ def test_dump_on_full_disk_leaves_no_file_and_keeps_exit_code(monkeypatch, tmp_p
 
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     monkeypatch.setattr("os.fsync", full_disk)
-    result = CliRunner().invoke(failing(InternalError("the bound is wrong", {"tier": "fallback"})), ["run"])
+    result = CliRunner().invoke(
+        failing_cli(InternalError("the bound is wrong", {"tier": "fallback"})), ["run"]
+    )
     assert result.exit_code == 70
     assert "was not saved" in result.stderr
     assert "No space left on device" in result.stderr
@@ -94,7 +101,7 @@ def test_dump_on_full_disk_leaves_no_file_and_keeps_exit_code(monkeypatch, tmp_p
 
 
 @pytest.mark.parametrize(
-    "arguments, words",
+    "arguments, message",
     [
         (["solve", "--no-such-option"], "No such option"),
         (["no-such-command"], "No such command"),
@@ -137,10 +144,10 @@ def test_dump_on_full_disk_leaves_no_file_and_keeps_exit_code(monkeypatch, tmp_p
         (["explain", "zone-spread-dead-end", "web-55"], "no pod 'web-55'; did you mean web-5?"),
     ],
 )
-def test_bad_usage_is_2_one_line_and_writes_nothing(arguments, words):
+def test_bad_usage_is_2_one_line_and_writes_nothing(arguments, message):
     result = CliRunner().invoke(main, arguments)
     assert result.exit_code == 2
-    assert words in result.stderr
+    assert message in result.stderr
     assert result.stdout == ""
     assert result.stderr.startswith("kubestow: error: ")
     assert result.stderr.count("\n") == 1
@@ -158,12 +165,12 @@ def test_bad_usage_is_2_one_line_and_writes_nothing(arguments, words):
         (["simulate", "--scheduler", "best"], "kubestow simulate"),
     ],
 )
-def test_bad_usage_says_where_the_help_is(arguments, help_of):
+def test_bad_usage_points_to_help(arguments, help_of):
     result = CliRunner().invoke(main, arguments, prog_name="kubestow")
     assert result.stderr.endswith(f"(try '{help_of} --help')\n")
 
 
-def test_no_command_at_all_is_a_request_for_help():
+def test_missing_command_prints_help():
     result = CliRunner().invoke(main, [])
     assert result.exit_code == 0
     assert result.stdout == CliRunner().invoke(main, ["--help"]).stdout
@@ -183,7 +190,7 @@ COMMANDS = [
 
 @pytest.mark.parametrize("command", COMMANDS, ids=" ".join)
 @pytest.mark.parametrize("content", ["", "\n\n"], ids=["nothing", "blank lines"])
-def test_an_input_without_content_is_one_line(command, content, tmp_path):
+def test_empty_input_is_one_line_error(command, content, tmp_path):
     file = tmp_path / "empty.yaml"
     file.write_text(content)
     for name, text in ((str(file), None), ("-", content)):
@@ -197,7 +204,7 @@ def test_an_input_without_content_is_one_line(command, content, tmp_path):
 @pytest.mark.parametrize(
     "command", [*COMMANDS, ["explain"], ["instances"], ["instances", "--path"]], ids=" ".join
 )
-def test_an_empty_argument_is_bad_usage(command, tmp_path, monkeypatch):
+def test_empty_argument_is_bad_usage(command, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "pod.yaml").write_text("{apiVersion: v1, kind: Pod, metadata: {name: p}}")
     pod = ["p"] if command == ["explain"] else []
@@ -209,19 +216,19 @@ def test_an_empty_argument_is_bad_usage(command, tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("command", COMMANDS, ids=" ".join)
-def test_a_link_to_nothing_is_one_line(command, tmp_path):
+def test_dangling_symlink_is_one_line_error(command, tmp_path):
     link = tmp_path / "cluster.yaml"
     link.symlink_to("gone.yaml")
     result = CliRunner().invoke(main, [*command, str(link)])
     assert result.exit_code == 2
     assert result.stdout == ""
-    words = "is a link to a file or folder that does not exist"
-    assert result.stderr == f"kubestow: error: {link}: {words}\n"
+    message = "is a link to a file or folder that does not exist"
+    assert result.stderr == f"kubestow: error: {link}: {message}\n"
 
 
-LAUGHS = "\n".join(f"a{n}: &a{n} [{', '.join([f'*a{n - 1}'] * 10)}]" for n in range(1, 9))
-GROWING = [
-    ("a bomb of aliases", b"a0: &a0 [x]\n" + LAUGHS.encode()),
+ALIAS_BOMB = "\n".join(f"a{n}: &a{n} [{', '.join([f'*a{n - 1}'] * 10)}]" for n in range(1, 9))
+PATHOLOGICAL_INPUTS = [
+    ("a bomb of aliases", b"a0: &a0 [x]\n" + ALIAS_BOMB.encode()),
     ("a bomb of zeros", gzip.compress(bytes(70 * 2**20))),
     ("a bomb of blanks", gzip.compress(b" " * (70 * 2**20))),
     ("lists in lists", b"[" * 100_000),
@@ -233,9 +240,11 @@ GROWING = [
 
 
 @pytest.mark.parametrize("command", COMMANDS, ids=" ".join)
-@pytest.mark.parametrize("content", [row[1] for row in GROWING], ids=[row[0] for row in GROWING])
+@pytest.mark.parametrize(
+    "content", [row[1] for row in PATHOLOGICAL_INPUTS], ids=[row[0] for row in PATHOLOGICAL_INPUTS]
+)
 @pytest.mark.slow
-def test_an_input_that_grows_without_end_is_one_line(command, content, tmp_path):
+def test_oversized_or_binary_input_is_one_line_error(command, content, tmp_path):
     file = tmp_path / "f.yaml"
     file.write_bytes(content)
     for name, stream in ((str(file), None), ("-", content)):
@@ -251,7 +260,7 @@ EXPANDING = [["solve"], ["compare"], ["trace"], ["study"], ["explain"]]
 
 
 @pytest.mark.parametrize("command", EXPANDING, ids=" ".join)
-def test_a_billion_replicas_are_one_line(command):
+def test_billion_replicas_are_rejected(command):
     template = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": [{"name": "c", "image": "i"}]}}
     deployment = {
         "apiVersion": "apps/v1",
@@ -283,7 +292,7 @@ NO_SPACE = "kubestow: error: output: No space left on device\n"
 @pytest.mark.parametrize(
     "arguments", [["--help"], ["version"], ["instances"], ["snapshot", "zone-spread-dead-end"]]
 )
-def test_an_output_that_takes_nothing_is_one_line(arguments):
+def test_full_stdout_is_one_line_error(arguments):
     with FULL.open("w") as full:
         result = run(*arguments, stdout=full)
     assert (result.returncode, result.stderr) == (2, NO_SPACE)
@@ -292,16 +301,16 @@ def test_an_output_that_takes_nothing_is_one_line(arguments):
 @pytest.mark.slow
 @pytest.mark.skipif(os.name != "posix", reason="the size of files is limited by the system")
 @pytest.mark.parametrize("unbuffered", ["", "1"], ids=["buffered", "unbuffered"])
-def test_an_output_that_takes_a_part_is_one_line(tmp_path, unbuffered):
+def test_truncated_stdout_is_one_line_error(tmp_path, unbuffered):
     import resource
 
     file = tmp_path / "instances.json"
-    with file.open("w") as little:
+    with file.open("w") as limited_file:
         result = run(
             "instances",
             "-o",
             "json",
-            stdout=little,
+            stdout=limited_file,
             preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (1000, 1000)),
             env={**os.environ, "PYTHONUNBUFFERED": unbuffered, "PYTHONDONTWRITEBYTECODE": "1"},
         )
@@ -310,25 +319,25 @@ def test_an_output_that_takes_a_part_is_one_line(tmp_path, unbuffered):
 
 
 @pytest.mark.skipif(os.name != "posix", reason="a shell closes the output")
-def test_an_output_that_is_closed_is_one_line():
+def test_closed_stdout_is_one_line_error():
     result = run("instances", preexec_fn=lambda: os.close(1))
     assert (result.returncode, result.stderr) == (2, "kubestow: error: output: is closed\n")
 
 
 @pytest.mark.skipif(not FULL.exists(), reason="no /dev/full here")
 @pytest.mark.parametrize("unbuffered", ["", "1"], ids=["buffered", "unbuffered"])
-def test_words_that_nobody_hears_do_not_change_the_exit_code(unbuffered):
-    """Python flushes what is buffered on its way out, and takes 120 where that fails."""
+def test_unwritable_stderr_keeps_exit_code(unbuffered):
+    """Python flushes its buffers at exit, and exits with 120 if that fails."""
     environment = {**os.environ, "PYTHONUNBUFFERED": unbuffered}
     with FULL.open("w") as full:
         command = [sys.executable, "-m", "kubestow", "no-such-command"]
-        ended = subprocess.run(command, check=False, stderr=full, timeout=60, env=environment)
-    assert ended.returncode == 2
+        result = subprocess.run(command, check=False, stderr=full, timeout=60, env=environment)
+    assert result.returncode == 2
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("arguments", [["instances"], ["instances", "-o", "json"], ["--help"]])
-def test_a_reader_that_has_seen_enough_is_no_error(arguments):
+def test_broken_pipe_exits_141_silently(arguments):
     command = [sys.executable, "-m", "kubestow", *arguments]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         process.stdout.close()
@@ -336,7 +345,7 @@ def test_a_reader_that_has_seen_enough_is_no_error(arguments):
         assert process.stderr.read() == b""
 
 
-IMPATIENT = """
+SIGNAL_AT_EXIT = """
 import atexit, os, signal, sys
 
 number = getattr(signal, sys.argv.pop(1))
@@ -360,38 +369,40 @@ main()
 @pytest.mark.slow
 @pytest.mark.skipif(os.name != "posix", reason="signals are sent from within")
 @pytest.mark.parametrize(
-    "arguments, code, number",
+    "arguments, code, signal_name",
     [
         pytest.param(["instances", "-o", "json"], 0, "SIGINT", id="after an answer"),
         pytest.param(["instances", "-o", "json"], 0, "SIGTERM", id="after an answer, by SIGTERM"),
-        pytest.param(["no-such-command"], 2, "SIGINT", id="after words about bad usage"),
-        pytest.param(["no-such-command"], 2, "SIGTERM", id="after words about bad usage, by SIGTERM"),
-        pytest.param(["study", "no-such-file", "-o", "csv"], 2, "SIGINT", id="after words about bad input"),
+        pytest.param(["no-such-command"], 2, "SIGINT", id="after an error about bad usage"),
+        pytest.param(["no-such-command"], 2, "SIGTERM", id="after an error about bad usage, by SIGTERM"),
+        pytest.param(
+            ["study", "no-such-file", "-o", "csv"], 2, "SIGINT", id="after an error about bad input"
+        ),
         pytest.param(["--help"], 0, "SIGINT", id="after the help"),
     ],
 )
-def test_a_signal_while_the_process_ends_changes_nothing(arguments, code, number):
-    quiet, impatient = (
+def test_signal_during_shutdown_is_ignored(arguments, code, signal_name):
+    quiet, signalled = (
         subprocess.run(
             [sys.executable, *program, *arguments], check=False, capture_output=True, text=True, timeout=60
         )
-        for program in (["-m", "kubestow"], ["-c", IMPATIENT, number])
+        for program in (["-m", "kubestow"], ["-c", SIGNAL_AT_EXIT, signal_name])
     )
     assert quiet.returncode == code
-    # what a program is called in its own words is how it was started
-    told = [each.stderr.replace("'-c ", "'python -m kubestow ") for each in (quiet, impatient)]
-    assert told[0] == told[1]
-    assert impatient.stdout.splitlines()[1:] == quiet.stdout.splitlines()[1:]
-    assert impatient.returncode == code
+    # The program's name in messages depends on how it was started.
+    messages = [each.stderr.replace("'-c ", "'python -m kubestow ") for each in (quiet, signalled)]
+    assert messages[0] == messages[1]
+    assert signalled.stdout.splitlines()[1:] == quiet.stdout.splitlines()[1:]
+    assert signalled.returncode == code
 
 
-def test_a_command_line_within_a_program_leaves_its_ctrl_c_alone():
+def test_embedded_cli_preserves_sigint_handler():
     before = signal.getsignal(signal.SIGINT)
     assert CliRunner().invoke(main, ["instances"]).exit_code == 0
     assert signal.getsignal(signal.SIGINT) == before
 
 
-EARLY = """
+SIGNAL_AT_IMPORT = """
 import os, runpy, signal, sys
 
 kind, number = sys.argv[1:3]
@@ -413,15 +424,15 @@ else:
 
 
 @pytest.mark.skipif(os.name != "posix", reason="signals are sent from within")
-@pytest.mark.parametrize("number", ["SIGINT", "SIGTERM"])
+@pytest.mark.parametrize("signal_name", ["SIGINT", "SIGTERM"])
 @pytest.mark.parametrize("kind", ["main", "plugin", "complete_plugin", "module"])
-def test_a_signal_while_the_command_line_is_imported_is_one_line(kind, number):
-    command = [sys.executable, "-c", EARLY, kind, number]
-    ended = subprocess.run(command, check=False, capture_output=True, text=True, timeout=60)
-    assert (ended.returncode, ended.stdout, ended.stderr) == (130, "", "kubestow: interrupted\n")
+def test_signal_while_command_line_is_imported_is_one_line(kind, signal_name):
+    command = [sys.executable, "-c", SIGNAL_AT_IMPORT, kind, signal_name]
+    result = subprocess.run(command, check=False, capture_output=True, text=True, timeout=60)
+    assert (result.returncode, result.stdout, result.stderr) == (130, "", "kubestow: interrupted\n")
 
 
-def test_every_script_begins_at_the_entry():
+def test_every_script_uses_entry_module():
     scripts = tomllib.loads((Path(kubestow.__file__).parent / "pyproject.toml").read_text())["project"][
         "scripts"
     ]

@@ -1,4 +1,4 @@
-"""`kubestow explain` within limits on evictions: greedy's own words, with the same limits as in a search."""
+"""`kubestow explain` applies the same eviction limits as the search."""
 
 import json
 
@@ -34,9 +34,9 @@ OBJECTS = {
         pytest.param(["--never-evict", "app=w"], "n", id="others stay"),
     ],
 )
-def test_greedy_keeps_to_the_limits(limits, node):
+def test_explain_respects_eviction_limits(limits, node):
     result = CliRunner().invoke(main, ["explain", "-", "p", *limits, "-o", "json"], input=json.dumps(OBJECTS))
     assert ("limits" in json.loads(result.stdout)) is bool(limits)
     assert result.exit_code == 0, result.stderr
-    found = json.loads(result.stdout)
-    assert found["node"] == node
+    document = json.loads(result.stdout)
+    assert document["node"] == node

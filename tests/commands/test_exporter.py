@@ -1,4 +1,4 @@
-"""The exporter: what it serves is what a comparison says, and what is deployed is what it needs."""
+"""The exporter's metrics, server loop and deployment manifests."""
 
 import json
 import os
@@ -51,7 +51,7 @@ def samples(text):
     }
 
 
-def test_the_metrics_of_a_round():
+def test_solved_round_exports_every_metric():
     metrics = Metrics()
     metrics.record_start()
     metrics.solved(MEASURES, 1.5, 1000.0)
@@ -81,11 +81,11 @@ def test_the_metrics_of_a_round():
     }
 
 
-def test_before_the_first_round_there_are_counters_alone():
+def test_only_counters_exist_before_first_round():
     assert {name for name, *_ in samples(Metrics().text())} == set(COUNTERS)
 
 
-def test_what_a_round_no_longer_has_is_gone_and_an_error_changes_nothing():
+def test_stale_series_are_removed_and_errors_keep_gauges():
     metrics = Metrics()
     metrics.solved(MEASURES, 1.0, 1.0)
     metrics.solved(MEASURES._replace(gaps={"fallback": 0}, fragmentation={}), 1.0, 2.0)
@@ -100,45 +100,43 @@ def test_evictions_that_place_more_pods_are_not_needless():
     metrics = Metrics()
     schedulers = {"optimal": SchedulerMeasures(4, 3, 2), "greedy": SchedulerMeasures(3, 1, 1)}
     metrics.solved(MEASURES._replace(schedulers=schedulers), 1.0, 1.0)
-    found = samples(metrics.text())
-    assert found["kubestow_needless_evictions",] == found["kubestow_needless_budget_violations",] == 0
+    values = samples(metrics.text())
+    assert values["kubestow_needless_evictions",] == values["kubestow_needless_budget_violations",] == 0
 
 
-def test_one_round_says_what_compare_says():
+def test_once_metrics_match_compare():
     result = run(INSTANCE, "--once")
     assert result.exit_code == 0, result.output
-    found = samples(result.stdout)
+    values = samples(result.stdout)
     document = json.loads(CliRunner().invoke(main, ["compare", INSTANCE, "-o", "json"]).stdout)
     for name in ("optimal", "greedy"):
         plan = document[name]
         placed = len(plan["bindings"]) + len(plan["nominations"])
-        assert found["kubestow_pods_placed", name] == placed
-        assert found["kubestow_evictions", name] == len(plan["evictions"]) > 0
-        assert found["kubestow_budget_violations", name] == sum(
+        assert values["kubestow_pods_placed", name] == placed
+        assert values["kubestow_evictions", name] == len(plan["evictions"]) > 0
+        assert values["kubestow_budget_violations", name] == sum(
             bool(e["violates"]) for e in plan["evictions"]
         )
-    assert found["kubestow_round_proven",] == 1
+    assert values["kubestow_round_proven",] == 1
     nodes = free_nodes(load_snapshot(catalogue.locate(INSTANCE)))
-    counted = [found[name,] for name in GAUGES if name.startswith("kubestow_nodes_")]
+    counted = [values[name,] for name in GAUGES if name.startswith("kubestow_nodes_")]
     assert counted == [nodes.free, nodes.emptied, nodes.at_most]
     gaps = {
-        tier: value for (name, *tier), value in found.items() if name == "kubestow_tier_gap" for tier in tier
+        tier: value for (name, *tier), value in values.items() if name == "kubestow_tier_gap" for tier in tier
     }
     assert gaps == {tier["name"]: abs(tier["optimal"] - tier["bound"]) for tier in document["tiers"]}
 
 
-class Enough(Exception):
+class StopLoop(Exception):
     """Ends the loop of the exporter."""
 
 
 @pytest.mark.parametrize("error, prefix", [(KubestowError, ""), (MemoryError, "MemoryError: ")])
-def test_it_goes_on_after_an_error_and_serves_the_last_round(error, prefix, monkeypatch):
+def test_server_survives_error_and_serves_last_round(error, prefix, monkeypatch):
     """Rounds come at the interval; the second one fails; then the server is asked."""
-    served, waited, rounds = [], [], []
+    ports, sleeps, rounds = [], [], []
     serve = Metrics.serve
-    monkeypatch.setattr(
-        Metrics, "serve", lambda self, *where: served.append(serve(self, *where)) or served[0]
-    )
+    monkeypatch.setattr(Metrics, "serve", lambda self, *where: ports.append(serve(self, *where)) or ports[0])
 
     def solve(snapshot, options):
         rounds.append(options.time_limit)
@@ -147,9 +145,9 @@ def test_it_goes_on_after_an_error_and_serves_the_last_round(error, prefix, monk
         return MEASURES
 
     def sleep(seconds):
-        waited.append(seconds)
-        if len(waited) == 2:
-            raise Enough
+        sleeps.append(seconds)
+        if len(sleeps) == 2:
+            raise StopLoop
 
     monkeypatch.setattr("kubestow.planners.comparison.round_measures.measured", solve)
     monkeypatch.setattr("kubestow.commands.exporter.rest", sleep)
@@ -157,29 +155,29 @@ def test_it_goes_on_after_an_error_and_serves_the_last_round(error, prefix, monk
     assert result.exit_code == 70  # the test's own exception
     assert f"kubestow: error: {prefix}no such thing\n" in result.stderr
     assert rounds == [7, 7]
-    assert all(0 < seconds <= 3600 for seconds in waited)
-    with urllib.request.urlopen(f"http://127.0.0.1:{served[0]}/metrics", timeout=30) as answer:
-        found = samples(answer.read().decode())
-    assert found["kubestow_rounds_total",] == 2
-    assert found["kubestow_round_errors_total",] == 1
-    assert found["kubestow_pods_pending",] == 5
+    assert all(0 < seconds <= 3600 for seconds in sleeps)
+    with urllib.request.urlopen(f"http://127.0.0.1:{ports[0]}/metrics", timeout=30) as answer:
+        values = samples(answer.read().decode())
+    assert values["kubestow_rounds_total",] == 2
+    assert values["kubestow_round_errors_total",] == 1
+    assert values["kubestow_pods_pending",] == 5
 
 
-def interrupted_round(number):
-    os.kill(os.getpid(), number)
+def interrupted_round(signum):
+    os.kill(os.getpid(), signum)
     return MEASURES._replace(interrupted=True)
 
 
-def failed_round(number):
+def failed_round(signum):
     try:
-        os.kill(os.getpid(), number)
+        os.kill(os.getpid(), signum)
         time.sleep(60)
     except KeyboardInterrupt:
         raise KubestowError("the connection is gone") from None
 
 
 @pytest.mark.parametrize(
-    "number, code, words",
+    "signum, code, message",
     [(signal.SIGTERM, 0, "terminated"), (signal.SIGINT, 130, "interrupted")],
     ids=["SIGTERM", "Ctrl-C"],
 )
@@ -187,29 +185,29 @@ def failed_round(number):
     "solve, sleep",
     [
         pytest.param(
-            lambda number: MEASURES, lambda number: os.kill(os.getpid(), number), id="between rounds"
+            lambda signum: MEASURES, lambda signum: os.kill(os.getpid(), signum), id="between rounds"
         ),
         pytest.param(interrupted_round, None, id="while a round is solved"),
         pytest.param(failed_round, None, id="where reading fails of it"),
     ],
 )
-def test_a_server_that_is_told_to_stop_ends_with(number, code, words, solve, sleep, monkeypatch):
-    monkeypatch.setattr("kubestow.planners.comparison.round_measures.measured", lambda *_: solve(number))
-    monkeypatch.setattr("kubestow.commands.exporter.rest", lambda seconds: sleep(number))
+def test_server_exit_code_depends_on_signal(signum, code, message, solve, sleep, monkeypatch):
+    monkeypatch.setattr("kubestow.planners.comparison.round_measures.measured", lambda *_: solve(signum))
+    monkeypatch.setattr("kubestow.commands.exporter.rest", lambda seconds: sleep(signum))
     result = run(INSTANCE, "--listen", "127.0.0.1:0", "-q")
-    assert (result.exit_code, result.stderr.splitlines()[-1]) == (code, f"kubestow: {words}")
+    assert (result.exit_code, result.stderr.splitlines()[-1]) == (code, f"kubestow: {message}")
 
 
-def test_one_round_that_is_stopped_by_sigterm_ends_as_by_ctrl_c(monkeypatch):
+def test_once_exits_130_on_sigterm(monkeypatch):
     monkeypatch.setattr(
         "kubestow.planners.comparison.round_measures.measured", lambda *_: interrupted_round(signal.SIGTERM)
     )
     assert run(INSTANCE, "--once").exit_code == 130
 
 
-def test_one_round_that_is_stopped_prints_the_numbers_of_the_best_plan(monkeypatch):
-    ended = MEASURES._replace(interrupted=True)
-    monkeypatch.setattr("kubestow.planners.comparison.round_measures.measured", lambda *_: ended)
+def test_interrupted_once_prints_metrics_of_best_plan(monkeypatch):
+    measures = MEASURES._replace(interrupted=True)
+    monkeypatch.setattr("kubestow.planners.comparison.round_measures.measured", lambda *_: measures)
     result = run(INSTANCE, "--once")
     assert result.exit_code == 130
     assert samples(result.stdout)["kubestow_pods_placed", "optimal"] == 4
@@ -217,7 +215,7 @@ def test_one_round_that_is_stopped_prints_the_numbers_of_the_best_plan(monkeypat
 
 
 @pytest.mark.parametrize(
-    "arguments, words",
+    "arguments, message",
     [
         ([], "specify --live or an INSTANCE"),
         ([INSTANCE, "--interval", "often"], "Invalid value for '--interval': 'often' is not a duration"),
@@ -232,14 +230,14 @@ def test_one_round_that_is_stopped_prints_the_numbers_of_the_best_plan(monkeypat
         ([INSTANCE, "--listen", ":70000"], "Invalid value for '--listen': ':70000' is not an address"),
     ],
 )
-def test_bad_usage_is_one_line(arguments, words):
+def test_bad_usage_is_one_line(arguments, message):
     result = run(*arguments)
     assert result.exit_code == 2
-    assert result.stderr.startswith(f"kubestow: error: {words}")
+    assert result.stderr.startswith(f"kubestow: error: {message}")
     assert result.stderr.count("\n") == 1
 
 
-def test_without_its_library_it_says_what_to_install(monkeypatch):
+def test_missing_library_names_the_extra(monkeypatch):
     monkeypatch.setitem(sys.modules, "prometheus_client", None)
     monkeypatch.delitem(sys.modules, "kubestow.reports.metrics", raising=False)
     result = run(INSTANCE, "--once")
@@ -256,13 +254,13 @@ MANIFEST = {
 }
 
 
-def test_the_dashboard_shows_what_is_exported_and_nothing_else():
+def test_dashboard_queries_exactly_the_exported_metrics():
     dashboard = json.loads((DOCS / "deploy" / "dashboard.json").read_text())
-    asked = [target["expr"] for panel in dashboard["panels"] for target in panel["targets"]]
-    assert set(re.findall(r"kubestow_\w+", " ".join(asked))) == EXPORTED
+    queries = [target["expr"] for panel in dashboard["panels"] for target in panel["targets"]]
+    assert set(re.findall(r"kubestow_\w+", " ".join(queries))) == EXPORTED
 
 
-def test_the_panels_of_the_dashboard_are_apart_and_within_the_width():
+def test_dashboard_panels_fit_without_overlap():
     dashboard = json.loads((DOCS / "deploy" / "dashboard.json").read_text())
     panels = dashboard["panels"]
     assert len({panel["id"] for panel in panels}) == len(panels)
@@ -280,25 +278,25 @@ def test_the_panels_of_the_dashboard_are_apart_and_within_the_width():
         assert panel["datasource"] == {"type": "prometheus", "uid": "${datasource}"}
 
 
-def test_the_page_names_what_is_exported_and_nothing_else():
+def test_docs_list_exactly_the_exported_metrics():
     page = (DOCS / "exporter.md").read_text()
     assert set(re.findall(r"`(kubestow_\w+)`", page)) == EXPORTED
 
 
-def test_the_role_is_that_of_a_live_cluster():
-    [written] = re.findall(r"```yaml\n(apiVersion: rbac.*?)```", (DOCS / "live.md").read_text(), re.DOTALL)
-    assert MANIFEST["ClusterRole"]["rules"] == yaml.safe_load(written)["rules"]
+def test_cluster_role_matches_documented_live_role():
+    [role_yaml] = re.findall(r"```yaml\n(apiVersion: rbac.*?)```", (DOCS / "live.md").read_text(), re.DOTALL)
+    assert MANIFEST["ClusterRole"]["rules"] == yaml.safe_load(role_yaml)["rules"]
     assert all(rule["verbs"] == ["list"] for rule in MANIFEST["ClusterRole"]["rules"])
 
 
 @pytest.mark.parametrize("kind", MANIFEST)
-def test_the_manifest_is_what_kubernetes_schema_says(kind):
+def test_manifest_matches_kubernetes_schema(kind):
     validate(MANIFEST[kind], "1.34", strict=True)
     with pytest.raises(ValidationError):
         validate({**MANIFEST[kind], "specs": {}}, "1.34", strict=True)
 
 
-def test_the_parts_of_the_manifest_fit_together():
+def test_manifest_references_are_consistent():
     account, binding = MANIFEST["ServiceAccount"]["metadata"], MANIFEST["ClusterRoleBinding"]
     assert binding["roleRef"]["name"] == MANIFEST["ClusterRole"]["metadata"]["name"]
     assert binding["subjects"] == [{"kind": "ServiceAccount", **account}]
@@ -313,13 +311,13 @@ def test_the_parts_of_the_manifest_fit_together():
     assert container["ports"][0]["containerPort"] == port["port"]
 
 
-def test_the_command_of_the_deployment_is_one(monkeypatch):
-    """Its words are read as those of the command line."""
+def test_deployment_arguments_parse(monkeypatch):
+    """The container's arguments go through the real command-line parser."""
     [container] = MANIFEST["Deployment"]["spec"]["template"]["spec"]["containers"]
-    seen = {}
-    monkeypatch.setattr(main.commands["exporter"], "callback", lambda **given: seen.update(given))
+    parsed = {}
+    monkeypatch.setattr(main.commands["exporter"], "callback", lambda **given: parsed.update(given))
     result = CliRunner().invoke(main, container["args"])
     assert result.exit_code == 0, result.output
     assert container["command"] == ["kubestow"]
     port = container["ports"][0]["containerPort"]
-    assert (seen["live"], seen["listen"], seen["interval"]) == (True, ("0.0.0.0", port), 300)
+    assert (parsed["live"], parsed["listen"], parsed["interval"]) == (True, ("0.0.0.0", port), 300)

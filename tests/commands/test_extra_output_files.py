@@ -1,4 +1,4 @@
-"""Files beside an answer: checked before the search, and never in its way."""
+"""Extra output files are validated before the search and do not block the answer."""
 
 import pytest
 from click.testing import CliRunner
@@ -16,44 +16,46 @@ def instance(tmp_path):
     return str(path)
 
 
-def run(*words):
-    result = CliRunner().invoke(main, words)
+def run(*arguments):
+    result = CliRunner().invoke(main, arguments)
     return result.exit_code, result.stdout, result.stderr
 
 
-ASKED = {
+COMMANDS = {
     "suggest": (["w"], "--save"),
     "provision": (["--node-groups", "three-sizes"], "--write-changes"),
     "rebalance": (["--goal", "admit", "--frontier"], "--plot"),
 }
 
 
-@pytest.mark.parametrize("command", ASKED)
-def test_a_file_that_cannot_be_written_is_told_before_anything_is_searched(command, instance):
-    words, option = ASKED[command]
-    code, out, err = run(command, instance, *words, option, "/no/such/folder/x.svg", "-v")
+@pytest.mark.parametrize("command", COMMANDS)
+def test_unwritable_file_is_rejected_before_search(command, instance):
+    arguments, option = COMMANDS[command]
+    code, out, err = run(command, instance, *arguments, option, "/no/such/folder/x.svg", "-v")
     assert (code, out) == (2, "")
     assert err == "kubestow: error: /no/such/folder/x.svg: cannot be written: No such file or directory\n"
 
 
-@pytest.mark.parametrize("command", ASKED)
-def test_a_file_is_not_written_into_a_document_on_standard_output(command, instance):
-    words, option = ASKED[command]
-    code, out, err = run(command, instance, *words, option, "-", "-o", "json")
+@pytest.mark.parametrize("command", COMMANDS)
+def test_file_and_document_cannot_share_stdout(command, instance):
+    arguments, option = COMMANDS[command]
+    code, out, err = run(command, instance, *arguments, option, "-", "-o", "json")
     assert (code, out) == (2, "")
     assert f"{option} - and -o json cannot both write" in err
 
 
-def test_that_nothing_helps_is_an_answer_where_it_cannot_be_saved_either(instance, tmp_path):
+def test_save_without_suggestion_writes_no_file_and_exits_0(instance, tmp_path):
     file = tmp_path / "least.yaml"
-    code, out, err = run("suggest", instance, "w", "--save", str(file), "--costs", never(tmp_path))
+    code, out, err = run(
+        "suggest", instance, "w", "--save", str(file), "--costs", prohibitive_costs(tmp_path)
+    )
     assert code == 0
     assert "no available change helps" in " ".join(out.split())
     assert f"{file} was not written: there is no suggestion" in " ".join(err.split())
     assert not file.exists()
 
 
-def never(folder):
+def prohibitive_costs(folder):
     """Return a file of costs in which no step can be taken that would help."""
     path = folder / "costs.yaml"
     path.write_text("costs: {request: never, addNode: never}")

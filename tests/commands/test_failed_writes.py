@@ -42,7 +42,7 @@ def run_on_full_disk(line, folder):
         "report plan.json -o out.html",
     ],
 )
-def test_a_full_disk_keeps_the_earlier_file(line, tmp_path):
+def test_full_disk_keeps_earlier_file(line, tmp_path):
     pytest.importorskip("matplotlib.font_manager")  # writes its cache before the disk is full
     plan = CliRunner().invoke(main, ["solve", "guard-service", "-o", "json"]).stdout
     (tmp_path / "plan.json").write_text(plan)
@@ -55,7 +55,7 @@ def test_a_full_disk_keeps_the_earlier_file(line, tmp_path):
     assert {file.name for file in tmp_path.iterdir()} == {"plan.json", target.name}
 
 
-def test_the_draft_of_a_killed_writer_does_not_block_the_next(tmp_path):
+def test_draft_of_killed_writer_does_not_block_next(tmp_path):
     target = tmp_path / "out.txt"
     killed = OutputFile(str(target))
     write_file(target, "new")
@@ -64,7 +64,7 @@ def test_the_draft_of_a_killed_writer_does_not_block_the_next(tmp_path):
     killed.discard()
 
 
-def test_a_link_and_the_permissions_survive_a_write(tmp_path):
+def test_link_and_permissions_survive_write(tmp_path):
     target, link = tmp_path / "target", tmp_path / "link"
     target.touch(mode=0o600)
     link.symlink_to(target)
@@ -72,6 +72,6 @@ def test_a_link_and_the_permissions_survive_a_write(tmp_path):
     assert (link.is_symlink(), target.read_text(), target.stat().st_mode & 0o777) == (True, "new", 0o600)
 
 
-def test_a_missing_folder_is_an_error_that_names_the_file(tmp_path):
+def test_missing_folder_is_error_that_names_file(tmp_path):
     with pytest.raises(KubestowError, match=r"none/out: cannot be written"):
         write_file(tmp_path / "none/out", "")

@@ -1,4 +1,4 @@
-"""`kubestow fit`: what is printed, and what is told about a template that is none."""
+"""`kubestow fit`: output, and errors for invalid templates."""
 
 import json
 
@@ -9,7 +9,7 @@ from support.builders.devices import user
 
 from kubestow.cli import main
 
-COPIED = pod("x").req(cpu="1").priority(50)
+TEMPLATE = pod("x").req(cpu="1").priority(50)
 FAST = {
     "accessModes": ["ReadWriteOnce"],
     "storageClassName": "fast",
@@ -18,20 +18,20 @@ FAST = {
 
 
 @pytest.fixture
-def files(tmp_path):
+def run_fit(tmp_path):
     """Write an instance and templates; return a function that runs the command on them."""
     contents = {
         "cluster": cluster(node("a", cpu="2"), node("b", cpu="1"), pod("v").req(cpu="1").on("b")),
-        "pod": cluster(COPIED),
-        "gang": cluster(COPIED.member("g"), group("g", gang=2)),
-        "loose": cluster(COPIED.member("g"), group("g")),
-        "lost": cluster(COPIED.member("g")),
-        "stranger": cluster(COPIED.member("h"), group("g", gang=2)),
-        "two": cluster(COPIED, COPIED.named("y")),
+        "pod": cluster(TEMPLATE),
+        "gang": cluster(TEMPLATE.member("g"), group("g", gang=2)),
+        "loose": cluster(TEMPLATE.member("g"), group("g")),
+        "lost": cluster(TEMPLATE.member("g")),
+        "stranger": cluster(TEMPLATE.member("h"), group("g", gang=2)),
+        "two": cluster(TEMPLATE, TEMPLATE.named("y")),
         "none": cluster(node("a")),
         "unclaimed": cluster(user("x", made=[("cards",)])),
         "unclassed": cluster(
-            COPIED.volume(name="scratch", ephemeral={"volumeClaimTemplate": {"spec": FAST}})
+            TEMPLATE.volume(name="scratch", ephemeral={"volumeClaimTemplate": {"spec": FAST}})
         ),
     }
     for name, snapshot in contents.items():
@@ -47,8 +47,8 @@ def files(tmp_path):
     return run
 
 
-def test_both_numbers_stand_beside_each_other(files):
-    lines = [line.rstrip() for line in files("@pod").stdout.splitlines()]
+def test_table_shows_optimal_and_greedy_counts(run_fit):
+    lines = [line.rstrip() for line in run_fit("@pod").stdout.splitlines()]
     assert [line for line in lines[:9] if line] == [
         lines[0],
         "  most:   2 copies, proven",
@@ -62,29 +62,29 @@ def test_both_numbers_stand_beside_each_other(files):
     assert any("0/2 nodes are available: 2 Insufficient cpu." in line for line in lines)
 
 
-def test_evictions_are_named(files):
-    text = files("@pod", "--evict").stdout
+def test_evictions_are_named(run_fit):
+    text = run_fit("@pod", "--evict").stdout
     assert "most:   3 copies with 1 eviction, proven" in text
     assert "default/v" in text
 
 
 @pytest.mark.parametrize("name", ["v", "default/v"])
-def test_a_pod_of_the_instance_is_copied_though_it_runs(name, files):
-    text = files(name).stdout
+def test_running_pod_can_be_template(name, run_fit):
+    text = run_fit(name).stdout
     assert "copies of default/v (1 pod)" in text
     assert "most:   2 copies, proven" in text
 
 
-def test_as_many_as_are_asked_for(files):
-    assert "most:   1 copy, as many as requested" in files("@pod", "--count", "1").stdout
+def test_count_option_caps_copies(run_fit):
+    assert "most:   1 copy, as many as requested" in run_fit("@pod", "--count", "1").stdout
 
 
-def test_a_gang_is_a_copy(files):
-    assert "copies of default/g (2 pods each)" in files("@gang").stdout
+def test_gang_counts_as_one_copy(run_fit):
+    assert "copies of default/g (2 pods each)" in run_fit("@gang").stdout
 
 
-def test_the_document_has_every_field(files):
-    document = json.loads(files("@gang", "-o", "json", "--evict", "--max-violations", "0").stdout)
+def test_document_has_every_field(run_fit):
+    document = json.loads(run_fit("@gang", "-o", "json", "--evict", "--max-violations", "0").stdout)
     assert list(document) == [
         "formatVersion", "notes",
         "instance", "template", "podsPerCopy", "waiting", "evict", "tried", "enough", "rejected",
@@ -96,16 +96,16 @@ def test_the_document_has_every_field(files):
     assert document["limits"] == {"maxEvictions": None, "maxViolations": 0, "neverEvict": []}
 
 
-def test_names_are_those_of_the_nodes(files):
-    assert files("@pod", "-o", "name").stdout == "node/a\n"
+def test_name_output_lists_nodes(run_fit):
+    assert run_fit("@pod", "-o", "name").stdout == "node/a\n"
 
 
-def test_a_template_comes_from_standard_input(files):
-    assert "most:   2 copies" in files("-", stdin=files.text).stdout
+def test_template_comes_from_standard_input(run_fit):
+    assert "most:   2 copies" in run_fit("-", stdin=run_fit.text).stdout
 
 
 @pytest.mark.parametrize(
-    "template, options, words",
+    "template, options, message",
     [
         pytest.param("@two", (), "has 2 Pods or workloads; exactly one is needed", id="two pods"),
         pytest.param("@none", (), "has 0 Pods or workloads; exactly one is needed", id="no pod"),
@@ -123,14 +123,14 @@ def test_a_template_comes_from_standard_input(files):
         pytest.param("web", ("-",), "takes one INSTANCE", id="two instances"),
     ],
 )
-def test_what_cannot_be_copied_is_told_in_a_line(template, options, words, files):
-    result = files(template, *options, code=2)
-    assert words in result.stderr
+def test_invalid_template_is_one_line_error(template, options, message, run_fit):
+    result = run_fit(template, *options, code=2)
+    assert message in result.stderr
     assert len(result.stderr.splitlines()) == 1
 
 
 @pytest.mark.parametrize(
-    "template, field, words",
+    "template, field, message",
     [
         pytest.param(
             "@unclaimed",
@@ -146,6 +146,6 @@ def test_what_cannot_be_copied_is_told_in_a_line(template, options, words, files
         ),
     ],
 )
-def test_what_copies_could_never_be_made_of_is_told(template, field, words, files):
-    [line] = files(template, code=2).stderr.splitlines()
-    assert f"Pod default/x: {field}: {words}" in line
+def test_template_with_missing_reference_is_rejected(template, field, message, run_fit):
+    [line] = run_fit(template, code=2).stderr.splitlines()
+    assert f"Pod default/x: {field}: {message}" in line

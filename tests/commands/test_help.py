@@ -1,4 +1,4 @@
-"""Help, versions and completion are instant and say what is true."""
+"""Help, version output and shell completion."""
 
 import re
 import subprocess
@@ -30,7 +30,7 @@ def test_help_imports_no_heavy_library():
     assert not imported & {"numba", "numpy", "ortools", "pydantic"}
 
 
-def test_help_lists_the_commands_and_how_to_complete_them():
+def test_help_lists_commands_and_how_to_complete_them():
     text = run("--help")
     assert all(f"  {name} " in text for name in main.commands)
     assert "_KUBESTOW_COMPLETE=bash_source kubestow" in text
@@ -46,31 +46,33 @@ def test_every_command_explains_every_option(command):
 
 def test_help_has_every_exit_code():
     text = run("--help")
-    told = {int(code) for code in re.findall(r"^ +(\d+) +", text.partition("Exit codes:")[2], re.MULTILINE)}
-    assert told == {DONE, INCOMPLETE, BAD_INPUT, BUG, INTERRUPTED, BROKEN_PIPE}
+    documented = {
+        int(code) for code in re.findall(r"^ +(\d+) +", text.partition("Exit codes:")[2], re.MULTILINE)
+    }
+    assert documented == {DONE, INCOMPLETE, BAD_INPUT, BUG, INTERRUPTED, BROKEN_PIPE}
 
 
-def test_versions():
+def test_version_flag_and_command_print_version():
     assert run("--version") == f"kubestow, version {kubestow.__version__}\n"
     assert run("version").startswith(f"kubestow {kubestow.__version__} (ortools 9.15.")
 
 
-def test_the_same_command_from_a_checkout():
+def test_cli_script_runs_from_checkout():
     script = f"{kubestow.__path__[0]}/cli.py"
-    answer = subprocess.run([sys.executable, script, "--version"], check=True, capture_output=True, text=True)
-    assert answer.stdout == run("--version")
+    result = subprocess.run([sys.executable, script, "--version"], check=True, capture_output=True, text=True)
+    assert result.stdout == run("--version")
 
 
 def test_bundled_names_and_files_are_completed():
-    words = {"COMP_WORDS": "kubestow solve guard-t", "COMP_CWORD": "2"}
+    completion = {"COMP_WORDS": "kubestow solve guard-t", "COMP_CWORD": "2"}
     result = CliRunner().invoke(
-        main, [], env={"_KUBESTOW_COMPLETE": "bash_complete", **words}, prog_name="kubestow"
+        main, [], env={"_KUBESTOW_COMPLETE": "bash_complete", **completion}, prog_name="kubestow"
     )
     assert result.stdout.split() == ["plain,guard-training-job", "plain,guard-two-needed", "file,guard-t"]
 
 
 @pytest.mark.parametrize(
-    "words, offered",
+    "command_line, offered",
     [
         pytest.param(
             "explain zone-spread-d",
@@ -82,7 +84,7 @@ def test_bundled_names_and_files_are_completed():
         ),
         pytest.param("generate vol", ["plain,volumes"], id="a family of rounds"),
         pytest.param(
-            "generate spread --set m", ["plain,max_skew=2", "plain,min_domains=0.3"], id="its knobs"
+            "generate spread --set m", ["plain,max_skew=2", "plain,min_domains=0.3"], id="its parameters"
         ),
         pytest.param("simulate --kube-version 1.37", ["plain,1.37"], id="a release that is spelled out"),
         pytest.param(
@@ -108,11 +110,11 @@ def test_bundled_names_and_files_are_completed():
         pytest.param("simulate hour-o", ["plain,hour-of-arrivals", "file,hour-o"], id="scenarios"),
     ],
 )
-def test_what_is_completed(words, offered):
+def test_completion_offers_expected_values(command_line, offered):
     environment = {
         "_KUBESTOW_COMPLETE": "bash_complete",
-        "COMP_WORDS": f"kubestow {words}",
-        "COMP_CWORD": str(len(words.split())),
+        "COMP_WORDS": f"kubestow {command_line}",
+        "COMP_CWORD": str(len(command_line.split())),
     }
     result = CliRunner().invoke(main, [], env=environment, prog_name="kubestow")
     assert result.stdout.split() == offered
@@ -123,7 +125,7 @@ def test_instances_are_listed_with_their_titles():
     assert all(name in text and catalogue.describe(name).title in text for name in catalogue.names())
 
 
-def test_an_instance_tells_its_story():
+def test_instance_details_show_title_story_and_source():
     text = run("instances", "guard-training-job", COLUMNS="200")
     entry = catalogue.describe("guard-training-job")
     assert entry.title in text
@@ -131,7 +133,7 @@ def test_an_instance_tells_its_story():
     assert f"source: {entry.source}" in text
 
 
-def test_an_instance_is_a_file():
+def test_path_option_prints_instance_file():
     assert run("instances", "guard-service", "--path").strip() == str(catalogue.path("guard-service"))
     assert len(run("instances", "--path").split()) == len(catalogue.names()) + len(scenarios.NAMES)
 
@@ -140,19 +142,19 @@ WITH_A_CLUSTER = ["solve", "compare", "trace", "explain", "study", "simulate"]
 
 
 @pytest.mark.parametrize("command", WITH_A_CLUSTER)
-def test_commands_that_read_a_cluster_say_how_to_dump_one(command):
+def test_commands_that_read_cluster_say_how_to_dump_one(command):
     assert f"  {DUMP} " in run(command, "--help")
 
 
-def test_help_has_all_commands_of_a_dump():
+def test_help_has_all_commands_of_dump():
     text = run("--help")
     assert all(f"  {line}\n" in text for line in DUMP_TO_FILE)
 
 
-def test_a_dump_has_every_kind_that_is_read():
+def test_dump_has_every_kind_that_is_read():
     resources = ",".join(DUMP_TO_FILE)
-    made_by_hand = {"KubeSchedulerConfiguration", "SnapshotInfo"}
-    assert all(resource(kind) in resources for kind in set(KINDS) - made_by_hand)
+    not_served = {"KubeSchedulerConfiguration", "SnapshotInfo"}
+    assert all(resource(kind) in resources for kind in set(KINDS) - not_served)
 
 
 ROOT = Path(kubestow.__path__[0])
@@ -160,7 +162,7 @@ PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
-def test_no_page_has_another_way_to_dump_a_cluster(page):
+def test_docs_show_only_the_standard_dump_commands(page):
     shown = re.findall(r"^ +(kubectl get (?!pod ).*)$", page.read_text(encoding="utf-8"), re.MULTILINE)
     assert shown in ([], list(DUMP_TO_FILE))
     assert bool(shown) == (page.name == "input.md")
@@ -190,7 +192,7 @@ def test_spellings_are_equivalent(command, new, old):
     assert parse(command, new.split()).params == parse(command, old.split()).params
 
 
-def test_a_format_given_as_a_file_name_gets_a_warning(tmp_path, monkeypatch):
+def test_format_given_as_file_name_gets_warning(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     result = CliRunner().invoke(main, ["snapshot", "guard-service", "-o", "json"])
     assert "names a file, not a format" in result.stderr

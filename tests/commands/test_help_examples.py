@@ -54,9 +54,9 @@ def folder(tmp_path_factory):
         ("tuesday.yaml", "guard-service"),
     ):
         (folder / file).write_text(catalogue.path(instance).read_text())
-    copied = pod("web", namespace="shop").req(cpu="1")
-    (folder / "web.yaml").write_text(manifest(cluster(copied)))
-    gang = cluster(copied.member("g"), group("g", namespace="shop", gang=2))
+    template = pod("web", namespace="shop").req(cpu="1")
+    (folder / "web.yaml").write_text(manifest(cluster(template)))
+    gang = cluster(template.member("g"), group("g", namespace="shop", gang=2))
     (folder / "gang.yaml").write_text(manifest(gang))
     for file in ("nodes.csv", "pods.csv"):
         (folder / file).write_text((DATA / "openb" / file).read_text())
@@ -83,10 +83,10 @@ def folder(tmp_path_factory):
     before = CliRunner().invoke(main, ["compare", str(folder / "cluster.yaml"), "-o", "json"])
     assert before.exit_code == 0, before.output
     (folder / "before.json").write_text(before.stdout)
-    made = CliRunner().invoke(main, ["regress", "init", str(folder / "rounds"), "guard-service"])
-    assert made.exit_code == 0, made.output
+    result = CliRunner().invoke(main, ["regress", "init", str(folder / "rounds"), "guard-service"])
+    assert result.exit_code == 0, result.output
     log = str(folder / "events.jsonl")
-    for file, words in (
+    for file, arguments in (
         ("plan.json", ["solve", str(folder / "cluster.yaml")]),
         ("comparison.json", ["compare", str(folder / "cluster.yaml")]),
         ("why.json", ["explain", "guard-service", "promo-0", "--why"]),
@@ -94,24 +94,24 @@ def folder(tmp_path_factory):
         ("study.json", ["study", str(folder / "tuesday.yaml")]),
         ("session.json", ["study", str(folder / "study.yaml"), "--into", str(folder / "results")]),
     ):
-        made = CliRunner().invoke(main, [*words, "-o", "json"])
-        assert made.exit_code == 0, made.output
-        (folder / file).write_text(made.stdout)
+        result = CliRunner().invoke(main, [*arguments, "-o", "json"])
+        assert result.exit_code == 0, result.output
+        (folder / file).write_text(result.stdout)
     return folder
 
 
 @pytest.fixture(scope="module")
 def live(folder):
-    """What the examples with a live cluster work on."""
+    """Serve a fake cluster for the live examples, and return its kubeconfig."""
     if shutil.which("kubectl") is None:
         pytest.skip("kubectl is not installed")
     with serving(FakeCluster(raw_objects(catalogue.path("zone-spread-dead-end")))) as cluster:
         yield kubeconfig(folder, f"http://127.0.0.1:{cluster.port}", context="prod")
 
 
-def test_there_are_examples_for_every_command_that_takes_an_instance():
-    told = {shlex.split(line.split("|")[-1])[1] for line in examples()}
-    assert told == set(main.commands) - {"version"}
+def test_there_are_examples_for_every_command_that_takes_instance():
+    documented = {shlex.split(line.split("|")[-1])[1] for line in examples()}
+    assert documented == set(main.commands) - {"version"}
 
 
 # These work on files of their own formats, of which nothing is bundled.
@@ -119,35 +119,35 @@ ON_FILES = {"apply-plan", "check", "hints", "queue", "report", "study-report"}
 
 
 @pytest.mark.parametrize("command", sorted(set(main.commands) - {"version"} - ON_FILES))
-def test_a_newcomer_can_run_the_first_example_without_a_file(command):
-    words = shlex.split(next(line for line in examples() if line.startswith(f"kubestow {command}")))
-    assert not [word for word in words if "." in word or word == "-"]
+def test_first_example_needs_no_file(command):
+    arguments = shlex.split(next(line for line in examples() if line.startswith(f"kubestow {command}")))
+    assert not [word for word in arguments if "." in word or word == "-"]
 
 
 @pytest.mark.parametrize("example", examples())
 @pytest.mark.slow
-def test_the_example_works(example, folder, tmp_path, monkeypatch, request):
-    # in a copy: what one example writes is not what another one reads
+def test_example_works(example, folder, tmp_path, monkeypatch, request):
+    # Work in a copy, so that no example reads another's output.
     monkeypatch.chdir(shutil.copytree(folder, tmp_path / "here"))
     if "--live" in example or "snapshot" in example:
         monkeypatch.setenv("KUBECONFIG", request.getfixturevalue("live"))
     source, _, command = example.partition(" > ")[0].rpartition("|")
-    words = shlex.split(command)
-    if words[1] == "exporter" and "--once" not in words:
-        words.append("--once")  # it would go on for ever
+    arguments = shlex.split(command)
+    if arguments[1] == "exporter" and "--once" not in arguments:
+        arguments.append("--once")  # otherwise it never exits
     standard_input = (folder / "cluster.yaml").read_text() if source else None
     if source.startswith("kubestow"):
         standard_input = CliRunner().invoke(main, shlex.split(source)[1:]).stdout
-    result = CliRunner().invoke(main, words[1:], input=standard_input)
+    result = CliRunner().invoke(main, arguments[1:], input=standard_input)
     assert result.exit_code == 0, result.output
-    files = [word for before, word in pairwise(words) if before in ("-o", "--plot") and "." in word]
+    files = [word for before, word in pairwise(arguments) if before in ("-o", "--plot") and "." in word]
     assert result.stdout or files
     assert all(Path(file).stat().st_size for file in files)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("page", [page for page in PAGES if commands(page)], ids=lambda page: page.name)
-def test_the_commands_of_a_manual_page_work_in_order(page, folder, tmp_path, monkeypatch, request):
+def test_commands_of_manual_page_work_in_order(page, folder, tmp_path, monkeypatch, request):
     outputs = shutil.ignore_patterns("rounds", "results")
     monkeypatch.chdir(shutil.copytree(folder, tmp_path / "here", ignore=outputs))
     for line in commands(page):

@@ -73,7 +73,7 @@ ROWS = {
 
 
 @pytest.fixture(scope="module")
-def ends(tmp_path_factory):
+def outcomes(tmp_path_factory):
     """Exit code, stdout and stderr of every row."""
     file = tmp_path_factory.mktemp("interrupts") / "round.json"
     file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": packing(4, 4, 2, 1.0, 1)}))
@@ -87,9 +87,9 @@ def ends(tmp_path_factory):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("row", ROWS)
-def test_an_interrupt_leaves_what_there_is_and_one_line(row, ends):
+def test_interrupt_prints_best_plan_if_any_and_one_line(row, outcomes):
     command, _, _, line = ROWS[row]
-    code, stdout, stderr = ends[row]
+    code, stdout, stderr = outcomes[row]
     assert (code, stderr) == (130, line)
     if line in (NO_PLAN, TWICE):
         assert stdout == ""

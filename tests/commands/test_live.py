@@ -52,10 +52,10 @@ def proxies(path):
     return [line for line in ps.stdout.split("\n") if line.startswith("kubectl") and path in line]
 
 
-def soon(holds):
-    """Whether something comes true; a busy machine may take its time."""
+def eventually(condition):
+    """Poll a condition for up to 30 seconds, and return whether it became true."""
     for _ in range(600):
-        if holds():
+        if condition():
             return True
         time.sleep(0.05)
     return False
@@ -63,7 +63,7 @@ def soon(holds):
 
 @pytest.mark.slow
 @needs_kubectl
-def test_a_snapshot_is_a_file_that_commands_read(config, tmp_path):
+def test_snapshot_file_gives_same_trace(config, tmp_path):
     file = tmp_path / "cluster.json.gz"
     result = run("snapshot", "--kubeconfig", config, "-o", str(file))
     assert result.stdout == ""
@@ -76,7 +76,7 @@ def test_a_snapshot_is_a_file_that_commands_read(config, tmp_path):
 
 @pytest.mark.slow
 @needs_kubectl
-def test_a_cluster_behind_a_gateway_is_told_by_its_path(tmp_path):
+def test_gateway_path_prefix_is_used(tmp_path):
     cluster = bundled()
     cluster.prefix = "/k8s/clusters/c-1"
     with serving(cluster):
@@ -87,16 +87,16 @@ def test_a_cluster_behind_a_gateway_is_told_by_its_path(tmp_path):
 
 @pytest.mark.slow
 @needs_kubectl
-def test_what_is_told_is_as_much_as_is_wanted(config, tmp_path):
+def test_snapshot_honours_quiet_and_verbose(config, tmp_path):
     file = str(tmp_path / "cluster.json")
     assert run("snapshot", "--kubeconfig", config, "-o", file, "-q").stderr == ""
-    told = run("snapshot", "--kubeconfig", config, "-o", file, "-v").stderr
-    assert "listing nodes, page 1" in told
+    stderr = run("snapshot", "--kubeconfig", config, "-o", file, "-v").stderr
+    assert "listing nodes, page 1" in stderr
 
 
 @pytest.mark.slow
 @needs_kubectl
-def test_the_umask_decides_who_reads_a_snapshot(config, tmp_path):
+def test_snapshot_permissions_follow_umask(config, tmp_path):
     before = os.umask(0o027)
     try:
         run("snapshot", "--kubeconfig", config, "-o", str(tmp_path / "cluster.json"))
@@ -107,7 +107,7 @@ def test_the_umask_decides_who_reads_a_snapshot(config, tmp_path):
 
 @pytest.mark.slow
 @needs_kubectl
-def test_a_live_cluster_is_an_instance(config):
+def test_live_cluster_is_instance(config):
     live = json.loads(run("trace", "--live", "--kubeconfig", config, "-o", "json").stdout)
     assert live == json.loads(run("trace", str(NAME_FILE), "-o", "json").stdout)
     explained = run("explain", "--live", "--kubeconfig", config, "--context", "fake", "shop/web-5")
@@ -117,9 +117,9 @@ def test_a_live_cluster_is_an_instance(config):
 
 @pytest.mark.slow
 @needs_kubectl
-def test_a_live_cluster_is_the_last_instance_of_a_study(config):
-    words = ["study", "guard-service", "--live", "--kubeconfig", config, "--workers", "1", "-o", "json"]
-    rows = json.loads(run(*words).stdout)["instances"]
+def test_live_cluster_is_last_instance_of_study(config):
+    arguments = ["study", "guard-service", "--live", "--kubeconfig", config, "--workers", "1", "-o", "json"]
+    rows = json.loads(run(*arguments).stdout)["instances"]
     assert [row["instance"] for row in rows] == ["guard-service", "live:fake"]
     [file] = json.loads(run("study", NAME, "--workers", "1", "-o", "json").stdout)["instances"]
     assert rows[1]["tiers"] == file["tiers"]
@@ -128,9 +128,9 @@ def test_a_live_cluster_is_the_last_instance_of_a_study(config):
 
 @pytest.mark.slow
 @needs_kubectl
-def test_a_study_of_a_cluster_that_does_not_answer_still_has_its_files(tmp_path):
-    words = ["study", "guard-service", "--live", "--kubeconfig", str(tmp_path / "none"), "-o", "json"]
-    result = run(*words, code=1)
+def test_study_of_unreachable_cluster_still_solves_files(tmp_path):
+    arguments = ["study", "guard-service", "--live", "--kubeconfig", str(tmp_path / "none"), "-o", "json"]
+    result = run(*arguments, code=1)
     rows = json.loads(result.stdout)["instances"]
     assert [(row["instance"], row["status"]) for row in rows] == [
         ("guard-service", "OPTIMAL"),
@@ -148,12 +148,12 @@ events: [{at: 10s, cordon: a-1}]
 
 @pytest.mark.slow
 @needs_kubectl
-@pytest.mark.parametrize("own", ["", "cluster: {nodes: [{count: 3, allocatable: {cpu: '1'}}]}\n"])
-def test_a_live_cluster_takes_the_place_of_a_scenarios(own, config, tmp_path):
+@pytest.mark.parametrize("cluster_section", ["", "cluster: {nodes: [{count: 3, allocatable: {cpu: '1'}}]}\n"])
+def test_live_cluster_replaces_scenario_cluster(cluster_section, config, tmp_path):
     scenario = tmp_path / "tomorrow.yaml"
-    scenario.write_text(SCENARIO + own)
-    words = ["simulate", str(scenario), "--live", "--kubeconfig", config, "-o", "json"]
-    live = json.loads(run(*words).stdout)
+    scenario.write_text(SCENARIO + cluster_section)
+    arguments = ["simulate", str(scenario), "--live", "--kubeconfig", config, "-o", "json"]
+    live = json.loads(run(*arguments).stdout)
     assert ks.simulate(scenario, live=True, kubeconfig=config).to_dict() == live
     scenario.write_text(SCENARIO.replace("start", "#") + f"cluster: {{instance: {NAME}}}")
     file = json.loads(run("simulate", str(scenario), "-o", "json").stdout)
@@ -163,17 +163,17 @@ def test_a_live_cluster_takes_the_place_of_a_scenarios(own, config, tmp_path):
 
 @pytest.mark.slow
 @needs_kubectl
-def test_a_scenario_that_names_other_nodes_than_the_cluster_has_is_refused(config, tmp_path):
+def test_scenario_with_unknown_node_is_rejected(config, tmp_path):
     scenario = tmp_path / "tomorrow.yaml"
     scenario.write_text(SCENARIO.replace("a-1", "nowhere"))
-    told = run("simulate", str(scenario), "--live", "--kubeconfig", config, code=2).stderr
-    assert "events[0].cordon: there is no node 'nowhere'" in told
-    assert told.count("\n") == 1
+    stderr = run("simulate", str(scenario), "--live", "--kubeconfig", config, code=2).stderr
+    assert "events[0].cordon: there is no node 'nowhere'" in stderr
+    assert stderr.count("\n") == 1
 
 
 @pytest.mark.slow
 @needs_kubectl
-def test_a_cluster_may_be_shared_without_its_names(config):
+def test_anonymised_snapshot_hides_names(config):
     text = run("snapshot", "--kubeconfig", config, "--anonymise").stdout
     items = json.loads(text)["items"]
     names = {pod.name for pod in load_snapshot(catalogue.path(NAME)).pods} | {"shop", "web", "a-1"}
@@ -181,7 +181,7 @@ def test_a_cluster_may_be_shared_without_its_names(config):
     assert len([item for item in items if item["kind"] == "Pod"]) == len(load_snapshot(NAME_FILE).pods)
 
 
-def test_a_file_is_made_a_snapshot_too(tmp_path):
+def test_snapshot_of_file_keeps_pods_and_time(tmp_path):
     for options in ([], ["--anonymise"]):
         file = str(tmp_path / "out.json")
         run("snapshot", NAME, *options, "-o", file)
@@ -189,7 +189,7 @@ def test_a_file_is_made_a_snapshot_too(tmp_path):
         assert load_snapshot(file).now == load_snapshot(NAME_FILE).now
 
 
-def test_a_number_of_yaml_is_the_same_amount_afterwards(tmp_path):
+def test_snapshot_preserves_numeric_quantities(tmp_path):
     file, out = tmp_path / "node.yaml", tmp_path / "node.json"
     size = "{allocatable: {cpu: 1.50, memory: 2e9}}"
     file.write_text(f"{{apiVersion: v1, kind: Node, metadata: {{name: n}}, status: {size}}}")
@@ -198,7 +198,7 @@ def test_a_number_of_yaml_is_the_same_amount_afterwards(tmp_path):
     assert before.status == after.status
 
 
-def test_what_a_file_lacks_is_one_line(tmp_path):
+def test_invalid_file_is_one_line_error(tmp_path):
     file = tmp_path / "pod.yaml"
     file.write_text("apiVersion: v1\nkind: Pod\nmetadata: {name: p}\nspec: {nodeName: 7}\n")
     result = run("snapshot", str(file), "--anonymise", code=2)
@@ -207,32 +207,32 @@ def test_what_a_file_lacks_is_one_line(tmp_path):
 
 
 @pytest.mark.parametrize("option", ["--context", "--kubeconfig", "--namespace"])
-def test_a_file_needs_no_cluster(option):
+def test_cluster_options_require_live_cluster(option):
     assert f"{option} requires a live cluster" in run("snapshot", NAME, option, "x", code=2).stderr
 
 
 @needs_kubectl
 @pytest.mark.parametrize(
-    "options, words",
+    "options, message",
     [
         pytest.param(["--context", "nope"], 'context "nope" does not exist', id="A context that is unknown"),
         pytest.param(["--kubeconfig", "/no/such/file"], "no such file", id="A kubeconfig that is not there"),
     ],
 )
-def test_what_kubectl_refuses_is_one_line(config, options, words):
+def test_kubectl_failure_is_one_line_error(config, options, message):
     result = run("snapshot", "--kubeconfig", config, *options, code=2)
     assert result.stderr.count("\n") == 1
     assert result.stderr.startswith("kubestow: error: kubectl proxy cannot start: ")
-    assert words in result.stderr
+    assert message in result.stderr
 
 
-def test_without_kubectl_the_line_says_so(tmp_path, monkeypatch):
+def test_missing_kubectl_is_reported(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path))
     assert "kubectl is not on the PATH" in run("snapshot", code=2).stderr
 
 
 @pytest.mark.parametrize(
-    "arguments, words",
+    "arguments, message",
     [
         pytest.param(
             ["solve", NAME, "--live"],
@@ -251,13 +251,13 @@ def test_without_kubectl_the_line_says_so(tmp_path, monkeypatch):
         pytest.param(["explain", "shop/web-5"], "one INSTANCE and one POD", id="A pod of no cluster"),
     ],
 )
-def test_bad_usage_is_told(arguments, words):
-    assert words in run(*arguments, code=2).stderr
+def test_bad_usage_exits_2_with_message(arguments, message):
+    assert message in run(*arguments, code=2).stderr
 
 
 @pytest.fixture
-def guarded(tmp_path):
-    """A cluster behind TLS that wants a token, and what kubectl must know of it."""
+def tls_cluster(tmp_path):
+    """A TLS cluster that requires a token, with its address and kubeconfig options."""
     if shutil.which("openssl") is None:
         pytest.skip("openssl is not installed")
     key, certificate = tmp_path / "key.pem", tmp_path / "certificate.pem"
@@ -273,25 +273,25 @@ def guarded(tmp_path):
 
 @pytest.mark.slow
 @needs_kubectl
-def test_no_token_is_in_what_is_printed_or_written(guarded, tmp_path):
-    cluster, server, options = guarded
+def test_token_never_appears_in_output(tls_cluster, tmp_path):
+    cluster, server, options = tls_cluster
     config = kubeconfig(tmp_path, server, user={"token": TOKEN}, **options)
     folder = tmp_path / "written"
     folder.mkdir()
-    whole = run("snapshot", "--kubeconfig", config, "-v", "-o", str(folder / "cluster.json"))
+    accepted = run("snapshot", "--kubeconfig", config, "-v", "-o", str(folder / "cluster.json"))
     assert f"Bearer {TOKEN}" in {authorization for _, _, authorization in cluster.requests}
     cluster.token = "another"
     refused = run("snapshot", "--kubeconfig", config, "-v", "-o", str(folder / "refused.json"), code=2)
     assert "does not accept kubectl's credentials" in refused.stderr
     assert [file.name for file in folder.iterdir()] == ["cluster.json"]
-    said = whole.output + refused.output + (folder / "cluster.json").read_text()
-    assert TOKEN not in said
+    all_output = accepted.output + refused.output + (folder / "cluster.json").read_text()
+    assert TOKEN not in all_output
 
 
 @pytest.mark.slow
 @needs_kubectl
-def test_a_credential_plugin_works_and_talks_to_its_user(guarded, tmp_path, capfd):
-    _, server, options = guarded
+def test_credential_plugin_works_and_its_prompt_is_shown(tls_cluster, tmp_path, capfd):
+    _, server, options = tls_cluster
     credential = {"apiVersion": "client.authentication.k8s.io/v1", "kind": "ExecCredential"}
     answer = json.dumps({**credential, "status": {"token": TOKEN}})
     plugin = tmp_path / "plugin.sh"
@@ -317,7 +317,7 @@ with connected(Target(kubeconfig=sys.argv[1])):
 @pytest.mark.slow
 @needs_kubectl
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL], ids=["it is interrupted", "it is killed"])
-def test_the_proxy_ends_with_kubestow_when(config, number):
+def test_proxy_exits_when_kubestow_is_signalled(config, number):
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     process = subprocess.Popen([sys.executable, "-c", SLOW, config], **pipes)
     try:
@@ -330,12 +330,12 @@ def test_the_proxy_ends_with_kubestow_when(config, number):
     finally:
         process.kill()
         process.communicate()
-    assert soon(lambda: not proxies(config))
-    assert soon(lambda: not folder.exists())
+    assert eventually(lambda: not proxies(config))
+    assert eventually(lambda: not folder.exists())
 
 
 @needs_kubectl
-def test_the_proxy_lets_nothing_through_but_reading(config):
+def test_proxy_rejects_write_methods(config):
     from kubestow.instances.live.cluster import Target
     from kubestow.instances.live.proxy import kubectl_proxy
 

@@ -11,7 +11,7 @@ from kubestow.cli import main
 
 
 @pytest.mark.parametrize("command", [["solve"], ["compare"], ["compare", "--against", "1.34"]])
-def test_a_page_says_what_is_not_modelled(command, tmp_path):
+def test_page_says_what_is_not_modelled(command, tmp_path):
     cluster = json.dumps([*nodes(a1x=1), job(1, {})])
     answer = CliRunner().invoke(main, [*command, "-", "-o", "json"], input=cluster).stdout
     page = tmp_path / "page.html"
@@ -20,7 +20,7 @@ def test_a_page_says_what_is_not_modelled(command, tmp_path):
 
 
 @pytest.mark.parametrize("command", ["solve", "compare"])
-def test_nodes_and_pods_in_two_arguments(command, tmp_path, monkeypatch):
+def test_cluster_split_over_arguments_gets_folder_hint(command, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("nodes.json").write_text(json.dumps(nodes(a1x=1)))
     Path("pods.json").write_text(json.dumps(pods("web", 1)))

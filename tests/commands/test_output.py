@@ -1,4 +1,4 @@
-"""What the commands print, for people and for programs."""
+"""Command output, as tables and as documents."""
 
 import io
 import json
@@ -27,23 +27,23 @@ def run(*arguments: str, code: int = 0, **kwargs) -> Result:
     return result
 
 
-def masked(text: str) -> str:
+def mask_times(text: str) -> str:
     return re.sub(r"\d+\.\d s\b", "0.0 s", text)
 
 
 @pytest.mark.slow
-def test_solve_without_an_instance_solves_the_first():
-    assert masked(run("solve").stdout) == masked(run("solve", FIRST).stdout)
+def test_solve_without_instance_solves_first():
+    assert mask_times(run("solve").stdout) == mask_times(run("solve", FIRST).stdout)
     assert run("solve").stdout.startswith(f"{FIRST}: 9 of 9 pods scheduled, 1 eviction, 0 PDB violations\n")
 
 
 @pytest.mark.slow
-def test_a_small_round_has_one_plan_whatever_the_workers():
-    alone = masked(run("solve", FIRST, "--workers", "1").stdout)
-    assert all(masked(run("solve", FIRST, "--workers", "6").stdout) == alone for _ in range(5))
+def test_small_plan_is_independent_of_worker_count():
+    single_worker = mask_times(run("solve", FIRST, "--workers", "1").stdout)
+    assert all(mask_times(run("solve", FIRST, "--workers", "6").stdout) == single_worker for _ in range(5))
 
 
-def test_the_document_has_every_field_of_the_contract():
+def test_document_has_every_field_of_contract():
     document = json.loads(run("solve", "-o", "json").stdout)
     assert {
         "instance", "scheduler", "status", "tiers", "steps", "bindings", "nominations", "evictions",
@@ -55,7 +55,7 @@ def test_the_document_has_every_field_of_the_contract():
     assert document["stats"]["verified"] is True
 
 
-def test_yaml_is_the_same_document():
+def test_yaml_is_same_document():
     as_json, as_yaml = (run("solve", "--scheduler", "greedy", "-o", form).stdout for form in ("json", "yaml"))
     documents = [json.loads(as_json), yaml.safe_load(as_yaml)]
     for document in documents:
@@ -63,7 +63,7 @@ def test_yaml_is_the_same_document():
     assert documents[0] == documents[1]
 
 
-def test_several_instances_are_one_document_a_line():
+def test_several_instances_are_one_document_line():
     lines = run("solve", "guard-service", "min-domains-upgrade", "-o", "json").stdout.splitlines()
     assert [Plan.model_validate_json(line).instance for line in lines] == [
         "guard-service",
@@ -71,25 +71,25 @@ def test_several_instances_are_one_document_a_line():
     ]
 
 
-def test_a_single_trace_is_one_line_as_well():
+def test_single_trace_is_one_line_as_well():
     [line] = run("trace", "guard-service", "-o", "json").stdout.splitlines()
     assert json.loads(line)["version"] == 1
 
 
-def test_standard_input_is_an_instance():
+def test_standard_input_is_instance():
     text = catalogue.path("guard-service").read_text()
     document = json.loads(run("solve", "-", "-o", "json", input=text).stdout)
     assert document["instance"] == "-"
 
 
-def test_a_gate_switches_a_proposal_off():
+def test_feature_gate_disables_feature():
     gate = "MinDomainsInPodTopologySpread=false"
     document = json.loads(run("solve", "min-domains-upgrade", "--feature-gates", gate, "-o", "json").stdout)
     assert len(document["bindings"]) == 1
 
 
 @pytest.mark.parametrize("gates, admissible", [([], False), (["WorkloadAwarePreemption=false"], True)])
-def test_part_of_a_group_that_is_evicted_whole_is_no_plan_unless_its_gate_is_off(gates, admissible):
+def test_partial_group_eviction_is_admissible_only_with_gate_off(gates, admissible):
     options = [word for gate in gates for word in ("--feature-gates", gate)]
     result = run("compare", "group-evicted-whole", "--workers", "1", *options, "-o", "json")
     document = json.loads(result.stdout)
@@ -98,7 +98,7 @@ def test_part_of_a_group_that_is_evicted_whole_is_no_plan_unless_its_gate_is_off
     assert document["firstDifference"] is None
 
 
-def test_an_unknown_gate_is_2_and_names_the_known_ones():
+def test_unknown_gate_exits_2_and_lists_known_gates():
     result = run("solve", "--feature-gates", "MinDomain=false", code=2)
     assert result.stdout == ""
     assert result.stderr.startswith(
@@ -120,7 +120,7 @@ def test_options_out_of_range_are_one_line(option, line):
     assert result.stdout == ""
 
 
-def test_an_instance_that_is_nowhere_is_one_line():
+def test_unknown_instance_suggests_close_name():
     result = run("solve", "guard-servise", code=2)
     assert result.stderr == (
         "kubestow: error: guard-servise: no such file or folder, and no bundled instance 'guard-servise'; "
@@ -129,7 +129,7 @@ def test_an_instance_that_is_nowhere_is_one_line():
 
 
 @pytest.mark.parametrize("command", [["solve"], ["compare"], ["explain"]], ids=" ".join)
-def test_what_an_input_lacks_is_told_on_stderr_and_in_the_document(command, tmp_path):
+def test_input_notes_appear_on_stderr_and_in_document(command, tmp_path):
     volumes = [{"name": "v", "persistentVolumeClaim": {"claimName": "c"}}]
     pod = {
         "apiVersion": "v1",
@@ -149,15 +149,15 @@ def test_what_an_input_lacks_is_told_on_stderr_and_in_the_document(command, tmp_
     notes = json.loads(result.stdout)["notes"]
     assert ["tolerationz" in notes[0], "PersistentVolumeClaims" in notes[1], len(notes)] == [True, True, 3]
     for note in notes:  # each names the file once
-        where = "" if note.startswith(f"{file}: ") else f"{file}: "
-        assert f"kubestow: note: {where}{note}\n" in result.stderr
+        prefix = "" if note.startswith(f"{file}: ") else f"{file}: "
+        assert f"kubestow: note: {prefix}{note}\n" in result.stderr
 
 
-def test_an_answer_about_a_whole_input_has_no_notes():
+def test_complete_input_has_no_notes():
     assert "notes" not in json.loads(run("solve", "guard-service", "-o", "json").stdout)
 
 
-def test_an_ignored_kind_is_counted_on_stderr(tmp_path):
+def test_ignored_kind_is_counted_on_stderr(tmp_path):
     file = tmp_path / "dump.yaml"
     ingress = "---\napiVersion: networking.k8s.io/v1\nkind: Ingress\nmetadata: {name: i, namespace: shop}\n"
     file.write_text(catalogue.path("guard-service").read_text() + ingress)
@@ -175,30 +175,30 @@ def test_an_ignored_kind_is_counted_on_stderr(tmp_path):
         pytest.param(("--kube-version", "1.34.7"), "taint {x: y}", id="with a patch number"),
     ],
 )
-def test_the_release_decides_the_words(tmp_path, arguments, taint):
+def test_scheduler_message_depends_on_release(tmp_path, arguments, taint):
     file = tmp_path / "cluster.yaml"
     file.write_text(manifest(cluster(node("a").taint("x", "y"), pod("p"))))
     [cycle] = json.loads(run("trace", str(file), *arguments, "-o", "json").stdout)["cycles"]
     assert f"1 node(s) had untolerated {taint}." in cycle["message"]
 
 
-def test_what_is_bundled_is_yaml_as_well():
+def test_instances_yaml_equals_json():
     entries = yaml.safe_load(run("instances", "-o", "yaml").stdout)
     assert entries == json.loads(run("instances", "-o", "json").stdout)
 
 
-def test_two_releases_side_by_side():
+def test_compare_against_release_has_both_plans():
     document = json.loads(run("compare", "guard-service", "--against", "1.34", "-o", "json").stdout)
     assert (document["kubeVersion"], document["against"]) == ("1.36", "1.34")
     assert document["before"]["scheduler"] == document["after"]["scheduler"] == "greedy"
 
 
-def test_no_colours_in_a_pipe_and_none_where_they_are_not_wanted():
+def test_pipe_and_no_color_disable_colours():
     assert "\x1b" not in run("compare").stdout
     assert "\x1b[" not in run("compare", color=True, env={"NO_COLOR": "1"}).stdout
 
 
-def printed(file, monkeypatch, **environment):
+def render(file, monkeypatch, **environment):
     for name in ("NO_COLOR", "TERM", "FORCE_COLOR", "TTY_COMPATIBLE", "COLUMNS"):
         monkeypatch.delenv(name, raising=False)
     for name, value in environment.items():
@@ -222,39 +222,39 @@ class Terminal(io.StringIO):
     ],
     ids=str,
 )
-def test_a_terminal_that_wants_plain_text_gets_no_escape_sequence(environment, monkeypatch):
-    assert "\x1b" not in printed(Terminal(), monkeypatch, **environment)
+def test_dumb_or_no_color_terminal_gets_no_escapes(environment, monkeypatch):
+    assert "\x1b" not in render(Terminal(), monkeypatch, **environment)
 
 
 @pytest.mark.parametrize("environment", [{"TERM": "xterm"}, {"TERM": "xterm", "NO_COLOR": ""}], ids=str)
-def test_a_terminal_gets_bold_titles(environment, monkeypatch):
-    assert "\x1b[1" in printed(Terminal(), monkeypatch, **environment)
+def test_terminal_gets_bold_titles(environment, monkeypatch):
+    assert "\x1b[1" in render(Terminal(), monkeypatch, **environment)
 
 
 @pytest.mark.parametrize("file", [io.StringIO, Terminal], ids=["a file", "a terminal"])
-def test_a_name_that_would_move_a_cursor_is_shown(file, monkeypatch):
+def test_control_characters_in_names_are_escaped(file, monkeypatch):
     monkeypatch.setenv("TERM", "xterm")
-    written = file()
-    show(Text("web\x1b[2Jé\n  x"), written)
-    assert written.getvalue().rstrip() == "web\\x1b[2Jé\n  x"
+    stream = file()
+    show(Text("web\x1b[2Jé\n  x"), stream)
+    assert stream.getvalue().rstrip() == "web\\x1b[2Jé\n  x"
 
 
 @pytest.mark.parametrize(
     "environment", [{}, {"TTY_COMPATIBLE": "1"}, {"FORCE_COLOR": "1", "NO_COLOR": "1"}], ids=str
 )
-def test_a_file_gets_no_escape_sequence(environment, monkeypatch):
-    assert "\x1b" not in printed(io.StringIO(), monkeypatch, TERM="xterm", **environment)
+def test_file_gets_no_escape_sequence(environment, monkeypatch):
+    assert "\x1b" not in render(io.StringIO(), monkeypatch, TERM="xterm", **environment)
 
 
-def test_colours_are_forced_into_a_pipe(monkeypatch):
-    assert "\x1b[1" in printed(io.StringIO(), monkeypatch, TERM="xterm", FORCE_COLOR="1")
+def test_force_color_styles_piped_output(monkeypatch):
+    assert "\x1b[1" in render(io.StringIO(), monkeypatch, TERM="xterm", FORCE_COLOR="1")
 
 
 LONG = "a-name-that-is-as-long-as-names-of-pods-are-when-a-controller-of-controllers-makes-them"
 
 
 @pytest.mark.parametrize("columns", ["", "40"], ids=["a pipe", "a narrow terminal"])
-def test_a_name_is_never_folded(columns, monkeypatch):
+def test_names_are_never_wrapped(columns, monkeypatch):
     environment = {"TERM": "xterm"} | ({"COLUMNS": columns} if columns else {})
     monkeypatch.delenv("COLUMNS")
     for name, value in environment.items():
@@ -265,41 +265,41 @@ def test_a_name_is_never_folded(columns, monkeypatch):
     assert ("because because because because because it is so" in file.getvalue()) == (not columns)
 
 
-def test_words_are_not_folded_in_a_pipe(monkeypatch):
+def test_piped_text_is_not_wrapped(monkeypatch):
     monkeypatch.delenv("COLUMNS")
     file = io.StringIO()
     show(Text("word " * 100), file)
     assert file.getvalue().count("\n") == 1
 
 
-def test_a_comparison_names_the_difference():
+def test_comparison_names_difference():
     text = run("compare").stdout
     assert "Greedy strands 2 pods of priority 100 that can run: shop/web-5, shop/web-6." in text
     assert "<- first difference" in text
 
 
 @cache
-def compared() -> Comparison:
+def default_comparison() -> Comparison:
     return Comparison.model_validate_json(run("compare", "-o", "json").stdout)
 
 
-def test_the_same_comparison_again_is_no_regression(tmp_path):
+def test_same_comparison_again_is_no_regression(tmp_path):
     file = tmp_path / "before.json"
-    file.write_text(compared().model_dump_json(by_alias=True))
+    file.write_text(default_comparison().model_dump_json(by_alias=True))
     run("compare", "--fail-on-regression", str(file))
 
 
-def test_the_comparison_of_another_instance_is_bad_usage(tmp_path):
+def test_comparison_of_another_instance_is_bad_usage(tmp_path):
     file = tmp_path / "before.json"
-    file.write_text(compared().model_dump_json(by_alias=True))
+    file.write_text(default_comparison().model_dump_json(by_alias=True))
     result = run("compare", "guard-service", "--fail-on-regression", str(file), code=2)
-    other = compared().optimal.instance
+    other = default_comparison().optimal.instance
     assert f"--fail-on-regression: {file} compares {other}, not guard-service (try " in result.stderr
     assert result.stdout == ""
 
 
-def test_one_pod_more_in_the_past_is_a_regression(tmp_path):
-    file, before, name = tmp_path / "before.json", compared(), "scheduled[priority=100]"
+def test_fewer_pods_than_baseline_is_regression(tmp_path):
+    file, before, name = tmp_path / "before.json", default_comparison(), "scheduled[priority=100]"
     tiers = [t.model_copy(update={"value": 8}) if t.name == name else t for t in before.optimal.tiers]
     optimal = before.optimal.model_copy(update={"tiers": tuple(tiers)})
     file.write_text(before.model_copy(update={"optimal": optimal}).model_dump_json(by_alias=True))
@@ -309,7 +309,7 @@ def test_one_pod_more_in_the_past_is_a_regression(tmp_path):
 
 
 @pytest.mark.parametrize("text", ["", "{}", "[]", '{"optimal": 3}', "cluster: yaml"])
-def test_an_earlier_file_that_is_no_comparison_is_one_line(tmp_path, text):
+def test_invalid_baseline_file_is_one_line_error(tmp_path, text):
     file = tmp_path / "before.json"
     file.write_text(text)
     result = run("compare", "--fail-on-regression", str(file), code=2)
@@ -318,7 +318,7 @@ def test_an_earlier_file_that_is_no_comparison_is_one_line(tmp_path, text):
     assert result.stdout == ""
 
 
-def test_an_interrupted_solve_prints_the_best_plan_and_is_130(monkeypatch):
+def test_interrupted_solve_prints_best_plan_and_is_130(monkeypatch):
     from kubestow.solver import api
 
     def solve(snapshot, *_, **__):
@@ -332,11 +332,11 @@ def test_an_interrupted_solve_prints_the_best_plan_and_is_130(monkeypatch):
     assert len(json.loads(result.stdout)["bindings"]) == 6
 
 
-def test_a_release_that_knows_no_trees_overlooks_parents_and_says_so():
-    done = run("solve", "tree-resource-stealing", "-o", "json")
+def test_release_without_composite_groups_ignores_parents_with_note():
+    result = run("solve", "tree-resource-stealing", "-o", "json")
     note = "1.36 does not support CompositePodGroups: 2 PodGroups are scheduled without the parent"
-    assert note in done.stderr
-    assert note in json.loads(done.stdout)["notes"][0]
-    done = run("solve", "tree-resource-stealing", "-o", "json", "--kube-version", "1.37")
-    assert not done.stderr
-    assert len(json.loads(done.stdout)["bindings"]) == 6
+    assert note in result.stderr
+    assert note in json.loads(result.stdout)["notes"][0]
+    result = run("solve", "tree-resource-stealing", "-o", "json", "--kube-version", "1.37")
+    assert not result.stderr
+    assert len(json.loads(result.stdout)["bindings"]) == 6

@@ -27,25 +27,25 @@ def run(*arguments, code=0):
 
 
 @pytest.mark.parametrize("command", [[], *([name] for name in sorted(main.commands))])
-def test_usage_and_examples_say_what_one_types(command):
+def test_help_uses_kubectl_plugin_name(command):
     text = run(*command, "--help").stdout
     assert text.startswith(f"Usage: {' '.join([PLUGIN, *command])} [OPTIONS]")
     assert "\n  kubestow " not in text
     assert "| kubestow " not in text
 
 
-def test_as_a_command_of_its_own_nothing_changes():
+def test_standalone_help_omits_plugin_name():
     run("solve", "--help")
     assert PLUGIN not in CliRunner().invoke(main, ["trace", "--help"], prog_name="kubestow").stdout
 
 
-def test_a_fault_says_where_the_help_is():
+def test_usage_error_points_to_plugin_help():
     assert "(try 'kubectl kubestow solve --help')" in run("solve", "--bogus", code=2).stderr
 
 
 @pytest.mark.slow
 @needs_kubectl
-def test_without_an_instance_it_works_on_the_cluster(tmp_path, monkeypatch):
+def test_plugin_defaults_to_live_cluster(tmp_path, monkeypatch):
     with serving(FakeCluster(raw_objects(catalogue.path(NAME)))) as cluster:
         monkeypatch.setenv("KUBECONFIG", kubeconfig(tmp_path, f"http://127.0.0.1:{cluster.port}"))
         document = json.loads(run("solve", "--scheduler", "greedy", "-o", "json").stdout)
@@ -56,7 +56,7 @@ def test_without_an_instance_it_works_on_the_cluster(tmp_path, monkeypatch):
 
 @pytest.mark.slow
 @needs_kubectl
-def test_a_study_without_instances_is_of_the_cluster(tmp_path, monkeypatch):
+def test_study_defaults_to_live_cluster(tmp_path, monkeypatch):
     with serving(FakeCluster(raw_objects(catalogue.path(NAME)))) as cluster:
         config = kubeconfig(tmp_path, f"http://127.0.0.1:{cluster.port}", context="prod")
         monkeypatch.setenv("KUBECONFIG", config)
@@ -67,42 +67,42 @@ def test_a_study_without_instances_is_of_the_cluster(tmp_path, monkeypatch):
 
 @needs_kubectl
 @pytest.mark.parametrize("command", ["solve", "compare", "trace", "study"])
-def test_without_a_cluster_it_never_works_on_a_demo(tmp_path, monkeypatch, command):
+def test_plugin_without_cluster_does_not_fall_back_to_demo(tmp_path, monkeypatch, command):
     monkeypatch.setenv("KUBECONFIG", str(tmp_path / "none"))
     result = run(command, "--context", "none", code=2)
     assert result.stdout == ""
     assert "kubestow: error: kubectl proxy cannot start" in result.stderr
 
 
-def test_a_simulation_needs_a_scenario():
+def test_simulation_needs_scenario():
     assert "specify a SCENARIO" in run("simulate", code=2).stderr
 
 
 @pytest.mark.parametrize(
-    "words, lines",
+    "arguments, lines",
     [
         pytest.param(["solve", "guard-t"], ["guard-training-job", "guard-two-needed", ":0"], id="Files, too"),
         pytest.param(["solve", "--prefer", "sp"], ["spread", ":4"], id="Choices, and no file"),
         pytest.param(["instances", "--pa"], ["--path\tPrint the file path.", ":4"], id="Options"),
     ],
 )
-def test_what_kubectl_completes(words, lines):
-    assert list(completions(main, words)) == lines
+def test_completions_use_kubectl_format(arguments, lines):
+    assert list(completions(main, arguments)) == lines
 
 
 @pytest.mark.slow
 @needs_kubectl
-def test_kubectl_finds_the_plugin_and_its_completion():
+def test_kubectl_finds_plugin_and_its_completion():
     scripts = Path(sys.executable).parent
     if not (scripts / "kubectl-kubestow").exists():
         pytest.skip("the scripts of the package are not installed beside this Python")
     environment = {**os.environ, "PATH": f"{scripts}{os.pathsep}{os.environ['PATH']}"}
 
-    def kubectl(*words):
-        answer = subprocess.run(
-            ["kubectl", *words], capture_output=True, text=True, env=environment, check=True
+    def kubectl(*arguments):
+        result = subprocess.run(
+            ["kubectl", *arguments], capture_output=True, text=True, env=environment, check=True
         )
-        return answer.stdout
+        return result.stdout
 
     assert kubectl("kubestow", "instances", NAME, "--path").strip() == str(catalogue.path(NAME))
     assert kubectl("__complete", "kubestow", "solve", "guard-tr").split() == ["guard-training-job", ":0"]

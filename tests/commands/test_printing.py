@@ -1,4 +1,4 @@
-"""What the options that all commands share make of tables, names and words on stderr."""
+"""The effect of the shared output options on tables, names and stderr."""
 
 import json
 
@@ -43,8 +43,8 @@ WAITING = {
     "pod": {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "me", "labels": {"app": "web"}}},
     "new": {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "n"}},
 }  # fmt: skip
-YOU = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "you", "namespace": "shop"}}
-OTHER = {**WAITING, "id": "other", "pod": YOU}
+OTHER_POD = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "you", "namespace": "shop"}}
+OTHER = {**WAITING, "id": "other", "pod": OTHER_POD}
 CASES = json.dumps(WAITING) + "\n" + json.dumps(OTHER) + "\n"
 NEW_PODS = [{"at": 0, "op": "event", "new": case["pod"]} for case in (WAITING, OTHER)]
 SCRIPT = json.dumps({"name": "s", "trace": [*NEW_PODS, {"at": 1, "op": "pop"}, {"at": 2, "op": "wait"}]})
@@ -68,18 +68,18 @@ GREEDY = ("solve", "--scheduler", "greedy")
     ],
 )
 @pytest.mark.parametrize("command", [GREEDY, ("trace",)], ids=" ".join)
-def test_rows_are_of_the_pods_that_are_asked_for_and_counts_of_all(command, options, shown, file):
+def test_filters_select_rows_but_not_totals(command, options, shown, file):
     text = run(*command, file, *options).stdout
     assert {name for name in ("web", "job", "lone") if f"/{name}" in text} == shown
     assert text.splitlines()[0] == run(*command, file).stdout.splitlines()[0]
 
 
-def test_a_filter_is_told(file):
+def test_active_filter_is_shown(file):
     text = run("trace", file, "-n", "shop", "-l", "app in (web,old)").stdout
     assert "\n(showing pods in namespace shop with app in (old,web); totals include all pods)\n" in text
 
 
-def test_an_eviction_is_shown_with_its_victim_and_with_whom_it_makes_room_for(tmp_path):
+def test_eviction_row_matches_victim_or_preemptor_namespace(tmp_path):
     file = tmp_path / "cluster.yaml"
     victim = pod("victim", namespace="batch").label(app="job").req(cpu="4").on("n")
     file.write_text(manifest(cluster(node("n"), victim, WEB.named("web-0"))))
@@ -89,7 +89,7 @@ def test_an_eviction_is_shown_with_its_victim_and_with_whom_it_makes_room_for(tm
     assert row not in run("solve", str(file), "--scheduler", "greedy", "-n", "default").stdout
 
 
-def test_the_document_is_whole_whatever_is_filtered_and_a_note_says_so(file):
+def test_json_ignores_filters_with_note(file):
     result = run("trace", file, "-n", "shop", "-l", "app=web", "-o", "json")
     assert result.stdout == run("trace", file, "-o", "json").stdout
     assert result.stderr == (
@@ -99,14 +99,14 @@ def test_the_document_is_whole_whatever_is_filtered_and_a_note_says_so(file):
 
 
 @pytest.mark.parametrize(
-    "options, words",
+    "options, message",
     [
         (["-n", "shpo"], "there are no pods in namespace shpo"),
         (["-l", "app=wbe"], "there are no pods with app=wbe"),
     ],
 )
-def test_a_filter_that_no_pod_passes_is_told_on_stderr(options, words, file):
-    assert run("trace", file, *options).stderr == f"kubestow: note: {file}: {words}\n"
+def test_filter_without_matches_is_noted(options, message, file):
+    assert run("trace", file, *options).stderr == f"kubestow: note: {file}: {message}\n"
 
 
 @pytest.mark.parametrize(
@@ -118,23 +118,23 @@ def test_a_filter_that_no_pod_passes_is_told_on_stderr(options, words, file):
         pytest.param(("trace", "FILE", "-l", "app=web"), ["web-0", "web-1", "web-2"], id="trace: by label"),
     ],
 )
-def test_names_are_as_kubectl_has_them(command, names, file):
+def test_name_output_uses_kubectl_format(command, names, file):
     result = run(*(file if word == "FILE" else word for word in command), "-o", "name")
     assert sorted(result.stdout.splitlines()) == sorted(f"pod/{name}" for name in names)
 
 
-def test_names_of_a_comparison_are_those_that_differ():
+def test_compare_names_are_pods_that_differ():
     rows = json.loads(run("compare", "-o", "json").stdout)["pods"]
     names = run("compare", "-o", "name").stdout.splitlines()
     assert sorted(names) == sorted("pod/" + row["pod"].partition("/")[2] for row in rows)
 
 
-def test_names_of_an_explanation_are_the_nodes_that_take_the_pod(file):
+def test_explain_names_are_feasible_nodes(file):
     assert run("explain", file, "lone", "-o", "name").stdout == "node/n1\n"
     assert run("explain", file, "job", "-o", "name").stdout == ""
 
 
-def test_names_of_instances_can_be_solved():
+def test_instances_names_match_json():
     names = run("instances", "-o", "name").stdout.splitlines()
     assert names == [
         entry["name"] for entry in json.loads(run("instances", "-o", "json").stdout)["instances"]
@@ -142,7 +142,7 @@ def test_names_of_instances_can_be_solved():
     assert run("instances", names[0], "-o", "name").stdout == names[0] + "\n"
 
 
-def test_names_of_hints_are_pods_that_wake_and_rows_are_filtered():
+def test_hints_names_and_rows_follow_filters():
     assert run("hints", "-", "-o", "name", text=CASES).stdout == "pod/me\npod/you\n"
     assert run("hints", "-", "-o", "name", "-l", "app=web", text=CASES).stdout == "pod/me\n"
     table = run("hints", "-", "-n", "shop", text=CASES).stdout
@@ -151,7 +151,7 @@ def test_names_of_hints_are_pods_that_wake_and_rows_are_filtered():
     assert "default/me" not in table
 
 
-def test_names_of_a_queue_are_pods_that_are_left_and_rows_are_filtered():
+def test_queue_names_and_rows_follow_filters():
     assert sorted(run("queue", "-", "-o", "name", text=SCRIPT).stdout.split()) == ["pod/me", "pod/you"]
     assert run("queue", "-", "-o", "name", "-n", "shop", text=SCRIPT).stdout == "pod/you\n"
     table = run("queue", "-", "-l", "app=web", text=SCRIPT).stdout
@@ -160,28 +160,28 @@ def test_names_of_a_queue_are_pods_that_are_left_and_rows_are_filtered():
     assert "wait" in table
 
 
-def test_a_wide_table_has_a_row_for_each_pod_with_priority_class_requests_and_zone(file):
+def test_wide_table_shows_priority_class_requests_and_zone(file):
     text = run(*GREEDY, file, "-o", "wide", "-l", "app!=old").stdout
     assert "  pod            priority   class   requests            node   zone   victims\n" in text
     assert "  shop/web-0           10           3 cpu, 1Gi memory   n2\n" in text
     assert "  default/lone         20           1 cpu               n1     east\n" in text
-    left_out = text.partition("Unscheduled pods\n")[2].splitlines()
-    assert left_out[0].split() == (
+    unscheduled_lines = text.partition("Unscheduled pods\n")[2].splitlines()
+    assert unscheduled_lines[0].split() == (
         ["pod", "priority", "class", "requests", "blocked", "by", "kube-scheduler's", "message"]
     )
-    pods = [line.split()[0] for line in left_out[2:] if "/" in line.partition("   ")[0]]
+    pods = [line.split()[0] for line in unscheduled_lines[2:] if "/" in line.partition("   ")[0]]
     assert pods == ["shop/web-1", "shop/web-2", "batch/job"]
 
 
-ABOUT = ["pod", "priority", "class", "requests"]
+POD_COLUMNS = ["pod", "priority", "class", "requests"]
 
 
 @pytest.mark.parametrize(
     "command, columns",
     [
-        (["trace", "FILE"], [*ABOUT, "result", "node", "zone", "score", "because"]),
-        (["compare"], [*ABOUT, "greedy", "zone", "optimal", "zone"]),
-        (["compare", "FILE", "--kube-version", "1.34", "--against", "1.36"], [*ABOUT, "1.34", "1.36"]),
+        (["trace", "FILE"], [*POD_COLUMNS, "result", "node", "zone", "score", "because"]),
+        (["compare"], [*POD_COLUMNS, "greedy", "zone", "optimal", "zone"]),
+        (["compare", "FILE", "--kube-version", "1.34", "--against", "1.36"], [*POD_COLUMNS, "1.34", "1.36"]),
         (["explain", "FILE", "lone"], ["node", "zone"]),
         (["study", "guard-service"], ["instance", "nodes", "pods", "running"]),
     ],
@@ -191,11 +191,11 @@ def test_wide_tables_have_more_columns(command, columns, tmp_path):
     file = tmp_path / "cluster.yaml"
     even = [node("a", cpu="10", memory="10Gi"), node("b", cpu="10", memory="10Gi", zone="east")]
     running = [pod("r").req(cpu="2", memory="2Gi").on("a"), pod("s").req(cpu="1", memory="3Gi").on("b")]
-    waiting = [
+    pending = [
         pod("lone").req(cpu="2", memory="1Gi").priority(10),
         pod("q").req(cpu="8").priority(5).select({"kubernetes.io/hostname": "b"}),
     ]
-    file.write_text(manifest(cluster(*even, *running, *waiting)))
+    file.write_text(manifest(cluster(*even, *running, *pending)))
     words = [str(file) if word == "FILE" else word for word in command]
     headings = [line.split() for line in run(*words, "-o", "wide").stdout.splitlines()]
     assert any(words[: len(columns)] == columns for words in headings)
@@ -203,7 +203,7 @@ def test_wide_tables_have_more_columns(command, columns, tmp_path):
     assert not any(words[: len(columns)] == columns for words in headings)
 
 
-def test_nodes_that_say_the_same_are_rows_of_their_own_in_a_wide_explanation(file):
+def test_wide_explanation_has_one_row_per_node(file):
     text = run("explain", file, "job", "-o", "wide").stdout
     assert [line.split()[0] for line in text.splitlines() if "NodeResourcesFit" in line] == ["n1", "n2"]
 
@@ -222,7 +222,7 @@ def test_every_row_is_shown_on_request(options, tmp_path):
 
 
 @pytest.mark.parametrize("options", [["--all"], ["-o", "wide"]], ids=" ".join)
-def test_every_name_in_a_row_is_shown_on_request(options, tmp_path):
+def test_every_name_in_row_is_shown_on_request(options, tmp_path):
     file = tmp_path / "cluster.yaml"
     pods = pod("p").req(cpu="1").times(20)
     file.write_text(manifest(cluster(node("n", cpu="10"), pods)))
@@ -232,7 +232,7 @@ def test_every_name_in_a_row_is_shown_on_request(options, tmp_path):
     assert "p-1, default/p-2, default/p-3, default/p-4 and 5 more" in run(*GREEDY, str(file)).stdout
 
 
-def test_without_headers_a_table_is_its_rows(file):
+def test_no_headers_prints_only_rows(file):
     headline, remark, blank, row, *_ = run("trace", file, "--no-headers", "-l", "app=job").stdout.splitlines()
     assert headline.endswith(": 5 cycles, 2 bound, 3 unschedulable")
     assert remark == "(showing pods with app=job; totals include all pods)"
@@ -241,7 +241,7 @@ def test_without_headers_a_table_is_its_rows(file):
 
 
 @pytest.mark.parametrize("command", ["solve", "trace", "explain"])
-def test_a_quiet_command_has_no_notes(command, tmp_path):
+def test_quiet_command_has_no_notes(command, tmp_path):
     file = tmp_path / "cluster.yaml"
     file.write_text(
         manifest(cluster(*OBJECTS)) + "\n---\napiVersion: x.io/v1\nkind: Odd\nmetadata: {name: o}\n"
@@ -253,17 +253,17 @@ def test_a_quiet_command_has_no_notes(command, tmp_path):
     assert quiet.stdout.splitlines()[0] == run(*words).stdout.splitlines()[0]
 
 
-def test_a_quiet_command_has_its_errors():
+def test_quiet_still_prints_errors():
     assert run("solve", "-q", "nowhere.yaml", code=2).stderr.startswith("kubestow: error: nowhere.yaml: ")
 
 
 @pytest.mark.slow
-def test_a_quiet_study_says_nothing_of_its_progress(file):
+def test_quiet_study_prints_no_progress(file):
     assert run("study", file, "-q").stderr == ""
     assert "1 of 1: " in run("study", file).stderr
 
 
-def test_a_verbose_command_says_what_it_read_searched_and_replayed(file):
+def test_verbose_logs_reading_search_and_replay(file):
     lines = run("solve", file, "-v").stderr.splitlines()
     assert lines[0].endswith(f" s  reading {file}")
     assert f"kubestow: {file}: read 2 Node, 6 Pod; 5 pods without a node" in lines
@@ -272,28 +272,32 @@ def test_a_verbose_command_says_what_it_read_searched_and_replayed(file):
     assert lines[-1].endswith(" steps replayed")
 
 
-def test_quiet_and_verbose_are_one_or_the_other():
+def test_quiet_and_verbose_are_mutually_exclusive():
     line = run("solve", "-q", "-v", code=2).stderr
     assert line.startswith("kubestow: error: --quiet and --verbose cannot be combined")
 
 
 TABLES = sorted(set(main.commands) - {"version", "snapshot", "exporter", "report", "generate", "regress"})
-ALL = {"--output-format", "--all", "--no-headers", "--quiet", "--verbose"}
-OF_PODS = ALL | {"--namespace", "--all-namespaces", "--pod-selector"}
+SHARED_OPTIONS = {"--output-format", "--all", "--no-headers", "--quiet", "--verbose"}
+POD_FILTER_OPTIONS = SHARED_OPTIONS | {"--namespace", "--all-namespaces", "--pod-selector"}
 
 
 @pytest.mark.parametrize("command", TABLES)
-def test_every_command_with_tables_has_the_shared_options(command):
+def test_every_command_with_tables_has_shared_options(command):
     shared = {param.opts[-1] for param in main.commands[command].params if isinstance(param, SharedOption)}
     pods = command in ("solve", "compare", "trace", "hints", "queue", "what-if", "rebalance")
     assert shared == (
-        OF_PODS if pods else ALL | {"--namespace"} if command in ("explain", "suggest") else ALL
+        POD_FILTER_OPTIONS
+        if pods
+        else SHARED_OPTIONS | {"--namespace"}
+        if command in ("explain", "suggest")
+        else SHARED_OPTIONS
     )
 
 
 @pytest.mark.parametrize("command", TABLES)
-def test_help_has_the_shared_options_once_below_the_others(command):
-    own, _, shared = run(command, "--help").stdout.partition("\nOutput:\n")
-    assert "--no-headers" not in own
+def test_help_has_shared_options_once_below_others(command):
+    command_options, _, shared = run(command, "--help").stdout.partition("\nOutput:\n")
+    assert "--no-headers" not in command_options
     assert shared.count("\n  --no-headers ") == 1
-    assert "--help" in own
+    assert "--help" in command_options

@@ -36,10 +36,12 @@ def _in_folder(folder, monkeypatch):
 
 @pytest.mark.slow
 def test_large_model_plan_is_checked_rendered_and_applied(folder, monkeypatch):
-    seen, large = [], SearchState.large.fget
-    monkeypatch.setattr(SearchState, "large", property(lambda state: seen.append(large(state)) or seen[-1]))
+    large_flags, large = [], SearchState.large.fget
+    monkeypatch.setattr(
+        SearchState, "large", property(lambda state: large_flags.append(large(state)) or large_flags[-1])
+    )
     text = run(f"solve cluster.json -o json {LIMIT}")
-    assert any(seen)
+    assert any(large_flags)
     assert json.loads(text)["stats"]["verified"]
     (folder / "plan.json").write_text(text)
     run("check plan.json cluster.json")
@@ -75,12 +77,12 @@ def test_command_answers(folder, line, expected):
 
 
 @pytest.mark.slow
-def test_exporter():
+def test_exporter_prints_metrics():
     assert "\nkubestow_" in run(f"exporter cluster.json --once {LIMIT}")
 
 
 @pytest.mark.slow
-def test_snapshot(folder):
+def test_anonymised_snapshot_keeps_every_object(folder):
     before = json.loads((folder / "cluster.json").read_text())["items"]
     text = run("snapshot cluster.json --anonymise")
     assert len(json.loads(text)["items"]) == len(before) + 1
@@ -88,12 +90,12 @@ def test_snapshot(folder):
 
 
 @pytest.mark.slow
-def test_study():
+def test_study_runs_and_reports():
     run("study study.json --into results --workers 1")
     assert "greedy" in run("study-report results")
 
 
 @pytest.mark.slow
-def test_regress():
+def test_regress_suite_initialises_and_runs():
     run(f"regress init suite cluster.json {LIMIT}")
     assert "cluster" in run("regress run suite -o json", codes=(0, 1))

@@ -1,4 +1,4 @@
-"""`kubestow provision`: what is printed and written, and what is told about input that is none."""
+"""`kubestow provision`: output, written scenarios and error messages."""
 
 import json
 
@@ -29,7 +29,7 @@ def run(tmp_path):
     return run
 
 
-def test_the_purchase_stands_in_tables(run):
+def test_table_shows_purchase(run):
     text = run().stdout
     assert "2 nodes for 4: 4 pending pods placed, 0 left, proven" in text
     assert "n-new-2" in text
@@ -42,7 +42,7 @@ def test_the_purchase_stands_in_tables(run):
         ({"schedulingGates": [{"name": "quota"}]}, "with scheduling gates"),
     ],
 )
-def test_pods_outside_the_queue_count_as_left(run, spec, reason):
+def test_pods_outside_queue_count_as_left(run, spec, reason):
     spec = {"containers": [{"name": "c", "image": "i"}], **spec}
     extra = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "extra"}, "spec": spec}
     file = run.folder / "cluster"
@@ -53,7 +53,7 @@ def test_pods_outside_the_queue_count_as_left(run, spec, reason):
     assert json.loads(run("--consolidate", "-o", "json").stdout)["waiting"] == ["default/extra"]
 
 
-def test_the_document_has_tiers_with_bounds(run):
+def test_document_has_tiers_with_bounds(run):
     document = json.loads(run("-o", "json").stdout)
     assert document["purchase"]["price"] == 4
     assert [(tier["name"], tier["bound"], tier["proven"]) for tier in document["tiers"]] == [
@@ -63,11 +63,11 @@ def test_the_document_has_tiers_with_bounds(run):
     ]
 
 
-def test_the_nodes_that_are_bought_have_names(run):
+def test_name_output_lists_new_nodes(run):
     assert run("-o", "name").stdout.split() == ["node/n-new-1", "node/n-new-2"]
 
 
-def test_what_is_written_is_what_what_if_reads(run):
+def test_written_changes_are_valid_what_if_scenario(run):
     run("--write-changes", "@buy.yaml")
     arguments = ["what-if", f"{run.folder}/cluster", "--scenario", f"{run.folder}/buy.yaml", "-o", "json"]
     result = CliRunner().invoke(main, arguments)
@@ -84,16 +84,16 @@ def test_nothing_is_written_where_nothing_is_bought(run):
 
 
 @pytest.mark.parametrize(
-    "options, groups, words",
+    "options, groups, message",
     [
         pytest.param(["--max-price", "cheap"], "groups", "--max-price: must be a number", id="a price"),
         pytest.param([], "broken", "nodeGroups[0].template: required", id="a group without a template"),
         pytest.param([], "none", "none", id="a file that is not there"),
     ],
 )
-def test_a_fault_is_one_line(run, options, groups, words):
+def test_invalid_input_exits_2_with_message(run, options, groups, message):
     result = run(*options, groups=groups, code=2)
-    assert words in result.stderr
+    assert message in result.stderr
     assert "Traceback" not in result.stderr
 
 
@@ -101,7 +101,7 @@ CONSOLIDATE = ["provision", "provision-consolidate", "--node-groups", "three-siz
 
 
 @pytest.mark.slow
-def test_what_is_returned_stands_beside_what_is_bought_and_is_a_scenario(tmp_path):
+def test_consolidation_reports_and_writes_added_and_removed_nodes(tmp_path):
     changes = str(tmp_path / "changes.yaml")
     arguments = [*CONSOLIDATE, "--group-label", "pool", "--write-changes", changes]
     result = CliRunner().invoke(main, arguments)
@@ -115,7 +115,7 @@ def test_what_is_returned_stands_beside_what_is_bought_and_is_a_scenario(tmp_pat
 
 
 @pytest.mark.parametrize(
-    "options, words",
+    "options, message",
     [
         pytest.param(["--ignore-annotations"], "require --consolidate", id="moves without it"),
         pytest.param(
@@ -123,24 +123,24 @@ def test_what_is_returned_stands_beside_what_is_bought_and_is_a_scenario(tmp_pat
         ),
     ],
 )
-def test_options_that_do_not_go_together_are_told(run, options, words):
-    assert words in run(*options, code=2).stderr
+def test_conflicting_options_are_rejected(run, options, message):
+    assert message in run(*options, code=2).stderr
 
 
 @pytest.mark.parametrize(
-    "price, option, words",
+    "price, option, message",
     [
         ("1e13", (), "nodeGroups[0].price: must be at most 1,000,000, not 10000000000000"),
         ("1", ("--max-price", "1e400"), "--max-price: must be at most 100,000,000,000, not '1e400'"),
     ],
     ids=["of a group", "of all"],
 )
-def test_a_price_too_high_to_be_added_up_is_one_line(run, price, option, words):
+def test_excessive_price_is_rejected(run, price, option, message):
     (run.folder / "dear").write_text(GROUPS.replace("price: 2", f"price: {price}"))
-    assert words in run(*option, groups="dear", code=2).stderr
+    assert message in run(*option, groups="dear", code=2).stderr
 
 
-def test_report_and_changes_lead_with_the_purchase_that_suits_kube_scheduler(run):
+def test_report_and_changes_use_kube_scheduler_purchase(run):
     pods = pod("a").req(cpu="1").times(2), pod("b").req(cpu="2")
     (run.folder / "cluster").write_text(manifest(cluster(*pods)))
     lines = run("--write-changes", "@buy.yaml").stdout.splitlines()

@@ -1,4 +1,4 @@
-"""`kubestow hints` and `kubestow queue`: documents, tables, faults in one line."""
+"""`kubestow hints` and `kubestow queue`: documents, tables and error messages."""
 
 import gzip
 import json
@@ -30,7 +30,7 @@ def lines(*documents):
     return "".join(json.dumps(document) + "\n" for document in documents)
 
 
-def test_hints_answers_a_line_for_each_line(tmp_path):
+def test_hints_prints_one_json_line_per_case(tmp_path):
     (tmp_path / "a.jsonl").write_text(lines(CASE))
     (tmp_path / "b.jsonl.gz").write_bytes(gzip.compress(lines(STAYS).encode()))
     result = run("hints", tmp_path / "a.jsonl", tmp_path / "b.jsonl.gz", "-o", "json")
@@ -58,7 +58,7 @@ def test_hints_reads_malformed_selectors_without_complaint():
     assert json.loads(result.stdout)["hint"] == "Queue"
 
 
-def test_queue_gives_the_script_back_with_the_state_after_each_step(tmp_path):
+def test_queue_json_has_state_after_each_step(tmp_path):
     (tmp_path / "s.json").write_text(json.dumps([SCRIPT]))
     [document] = json.loads(run("queue", tmp_path / "s.json", "-o", "json").stdout)
     assert [(step["at"], step["op"], step.get("auto")) for step in document["trace"]] == [
@@ -84,11 +84,11 @@ def test_queue_gives_the_script_back_with_the_state_after_each_step(tmp_path):
     }
 
 
-def test_queue_tells_a_person_what_happens():
+def test_queue_table_describes_each_step():
     text = run("queue", "-", text=json.dumps(SCRIPT)).stdout
     assert "short: a pod fails and backs off" in text
-    for words in ("Pod me: UnschedulablePodAdd", "pop me", "me fails: NodeName", "me until 1", "tick"):
-        assert words in text
+    for expected in ("Pod me: UnschedulablePodAdd", "pop me", "me fails: NodeName", "me until 1", "tick"):
+        assert expected in text
 
 
 def test_queue_reads_yaml_and_keeps_its_numbers():
@@ -99,7 +99,7 @@ def test_queue_reads_yaml_and_keeps_its_numbers():
     assert json.loads(result.stdout)[0]["trace"][0]["at"] == 0.25
 
 
-def test_gates_change_the_queue():
+def test_gates_change_queue():
     assert '"tick"' in run("queue", "-", "-o", "json", text=json.dumps(SCRIPT)).stdout
     trace = [*TRACE[:-1], {"at": 0.8, "op": "pop"}]
     for gates, source in (("", "backoff"), ("SchedulerPopFromBackoffQ=false", "nothing")):
@@ -108,7 +108,7 @@ def test_gates_change_the_queue():
         assert json.loads(result.stdout)[0]["trace"][-1]["poppedFrom"] == source
 
 
-def test_a_plugin_without_hints_is_named():
+def test_plugin_without_hints_is_named():
     trace = [*TRACE[:2], {"at": 0.5, "op": "fail", "pod": "me", "plugins": ["NodeNome"]}]
     result = run("queue", "-", text=json.dumps({**SCRIPT, "trace": trace}))
     assert result.exit_code == 0
@@ -122,7 +122,7 @@ def without(document, field):
 
 
 @pytest.mark.parametrize(
-    "text, complaint",
+    "text, message",
     [
         pytest.param("nonsense", "-: line 1: column 1: is not JSON: ", id="no JSON"),
         pytest.param(
@@ -153,10 +153,10 @@ def without(document, field):
         pytest.param(lines({**CASE, "objects": {}}), "-: case one: objects: must be a list", id="no list"),
     ],
 )
-def test_a_fault_in_a_case_is_one_line(text, complaint):
+def test_invalid_case_is_one_line_error(text, message):
     result = run("hints", "-", text=text)
     assert result.exit_code == 2
-    assert result.stderr.startswith(f"kubestow: error: {complaint}")
+    assert result.stderr.startswith(f"kubestow: error: {message}")
     assert result.stderr.count("\n") == 1
 
 
@@ -165,7 +165,7 @@ def script(*steps):
 
 
 @pytest.mark.parametrize(
-    "text, complaint",
+    "text, message",
     [
         pytest.param("7", "-: script 1: must be a map with name, objects and trace", id="no script"),
         pytest.param(json.dumps([{"name": "s"}]), "-: s: trace: must be a list", id="no steps"),
@@ -196,14 +196,14 @@ def script(*steps):
         ),
     ],
 )
-def test_a_fault_in_a_script_is_one_line(text, complaint):
+def test_invalid_script_is_one_line_error(text, message):
     result = run("queue", "-", text=text)
     assert result.exit_code == 2
-    assert result.stderr.startswith(f"kubestow: error: {complaint}")
+    assert result.stderr.startswith(f"kubestow: error: {message}")
     assert result.stderr.count("\n") == 1
 
 
-def test_a_missing_file_is_one_line():
+def test_missing_file_is_one_line():
     for command in ("hints", "queue"):
         result = run(command, "nowhere.json")
         assert result.exit_code == 2
@@ -237,7 +237,7 @@ def rejected(pod):
     return {**pod, "status": {"conditions": [REJECTED]}}
 
 
-def test_queue_lets_time_pass_for_a_pod_that_waits_for_a_node():
+def test_queue_fires_time_event_after_provisioning_timeout():
     # Rejected at 5 s with a minute's timeout: the time event at 60 s is too early, the one at 90 s is not.
     trace = [
         {"at": 0, "op": "event", "new": SPREADING},
@@ -258,7 +258,7 @@ def test_queue_lets_time_pass_for_a_pod_that_waits_for_a_node():
     assert moved({**script, "objects": []}) == []
 
 
-def test_hints_lets_time_pass():
+def test_hints_requeues_after_provisioning_timeout():
     case = {"id": "t", "plugin": "PodTopologySpread", "pod": rejected(SPREADING), "objects": [TIMEOUT]}
     early, late = ({**case, "time": f"2026-01-01T00:01:{second}Z"} for second in ("04", "05"))
     answers = run("hints", "-", "-o", "json", text=lines(early, late)).stdout.splitlines()
@@ -266,7 +266,7 @@ def test_hints_lets_time_pass():
 
 
 @pytest.mark.parametrize(
-    "change, words",
+    "change, expected",
     [
         pytest.param({"time": "noon"}, "time: must be a time such as", id="no time"),
         pytest.param(
@@ -279,14 +279,14 @@ def test_hints_lets_time_pass():
         ),
     ],
 )
-def test_hints_refuses_in_one_line(change, words):
+def test_hints_refuses_in_one_line(change, expected):
     result = run("hints", "-", text=lines({**CASE, "new": None, **change}))
     assert result.exit_code == 2
     [line] = result.stderr.splitlines()
-    assert words in line
+    assert expected in line
 
 
-def test_a_pop_takes_the_whole_group():
+def test_pop_takes_whole_group():
     gang = {"gang": {"minCount": 2}}
     group = {
         "apiVersion": "scheduling.k8s.io/v1alpha2",
@@ -315,9 +315,9 @@ def test_a_pop_takes_the_whole_group():
         [document] = json.loads(run("queue", "-", "-o", "json", *options, text=script).stdout)
         return [step for step in document["trace"] if not step.get("auto")]
 
-    found = steps(trace)
+    states = steps(trace)
     gated = ["default/a:GangScheduling", "default/b:GangScheduling"]
-    assert [step["gated"] for step in found[:3]] == [gated[:1], gated, []]
-    assert (found[3]["popped"], found[3]["poppedWith"]) == ("default/a", ["default/b"])
-    assert (found[7]["popped"], found[7]["poppedWith"]) == ("default/c", ["default/a"])
+    assert [step["gated"] for step in states[:3]] == [gated[:1], gated, []]
+    assert (states[3]["popped"], states[3]["poppedWith"]) == ("default/a", ["default/b"])
+    assert (states[7]["popped"], states[7]["poppedWith"]) == ("default/c", ["default/a"])
     assert "poppedWith" not in steps(trace[:4], "--feature-gates", "GenericWorkload=false")[3]

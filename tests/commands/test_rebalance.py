@@ -1,4 +1,4 @@
-"""`kubestow rebalance` on the command line: what is printed, what is drawn, faults in one line."""
+"""`kubestow rebalance`: output, plots and error messages."""
 
 import json
 
@@ -24,13 +24,13 @@ def document(*arguments):
     return json.loads(run(*arguments, "-o", "json").stdout)
 
 
-def test_the_tables_tell_what_is_gained_and_by_which_moves():
-    words = run(HALF, "--goal", "free-nodes", "--frontier").stdout.splitlines()
-    assert words[:2] == ["rebalance-half-used: free-nodes", "2 moves in 1 batch, 2 nodes emptied"]
-    assert words[2].startswith("proven optimal, ")
-    assert words[2].endswith(" s, replayed in 6 steps")
+def test_tables_show_gain_and_moves():
+    lines = run(HALF, "--goal", "free-nodes", "--frontier").stdout.splitlines()
+    assert lines[:2] == ["rebalance-half-used: free-nodes", "2 moves in 1 batch, 2 nodes emptied"]
+    assert lines[2].startswith("proven optimal, ")
+    assert lines[2].endswith(" s, replayed in 6 steps")
     assert [
-        " ".join(line.split()) for line in words[3 : words.index("Assumptions") - 1] if "─" not in line
+        " ".join(line.split()) for line in lines[3 : lines.index("Assumptions") - 1] if "─" not in line
     ] == [
         "",
         "Tiers, most important first",
@@ -54,37 +54,37 @@ def test_the_tables_tell_what_is_gained_and_by_which_moves():
     ]
 
 
-def test_a_gang_gets_in_by_two_moves_one_after_the_other():
-    found = document(GANG, "--goal", "admit")
-    best = found["optimal"]
+def test_gang_is_admitted_after_two_sequential_moves():
+    answer = document(GANG, "--goal", "admit")
+    best = answer["optimal"]
     assert {move["pod"] for move in best["moves"]} == {"shop/web-0", "shop/web-1"}
     assert {each["pod"] for each in best["bindings"]} == {"shop/train-0", "shop/train-1"}
-    assert (best["batches"], found["rule"]) == (2, "kube-scheduler without moves")
-    assert found["heuristic"]["bindings"] == []
-    assert found["stats"]["verified"]
-    assert {item["reason"] for item in found["unmovable"]} == {
+    assert (best["batches"], answer["rule"]) == (2, "kube-scheduler without moves")
+    assert answer["heuristic"]["bindings"] == []
+    assert answer["stats"]["verified"]
+    assert {item["reason"] for item in answer["unmovable"]} == {
         'it is annotated cluster-autoscaler.kubernetes.io/safe-to-evict: "false"'
     }
 
 
 def test_prices_are_shown_as_they_are_written():
-    words = " ".join(run(HALF, *PRICE).stdout.split())
-    assert "price 0.25 0.25 0.45 proven" in words
+    output = " ".join(run(HALF, *PRICE).stdout.split())
+    assert "price 0.25 0.25 0.45 proven" in output
     assert document(HALF, *PRICE)["priceUnit"] == "0.01"
 
 
-def test_moves_may_be_limited_and_pods_spared():
+def test_max_moves_and_never_move_restrict_plan():
     assert len(document(HALF, "--goal", "free-nodes", "--max-moves", "1")["optimal"]["moves"]) == 1
     assert run(HALF, "--goal", "free-nodes", "--never-move", "shop:", "-o", "name").stdout == ""
     assert run(HALF, "--goal", "free-nodes", "-o", "name").stdout.split() == ["pod/web-0", "pod/api-0"]
 
 
-def test_a_front_is_drawn_with_its_bounds(tmp_path):
+def test_frontier_plot_shows_values_and_bounds(tmp_path):
     pytest.importorskip("matplotlib")
     file = tmp_path / "front.svg"
-    found = document(HALF, "--goal", "free-nodes", "--frontier", "--plot", str(file))
+    answer = document(HALF, "--goal", "free-nodes", "--frontier", "--plot", str(file))
     assert "<svg" in file.read_text()
-    [axes] = front(Rebalance.model_validate(found)).axes
+    [axes] = front(Rebalance.model_validate(answer)).axes
     [line], [marks] = axes.lines, axes.collections
     assert line.get_xydata().tolist() == [[0, 0], [1, 1], [2, 2]]
     assert marks.get_offsets().tolist() == [[0, 0], [1, 1], [2, 2]]
@@ -92,7 +92,7 @@ def test_a_front_is_drawn_with_its_bounds(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "arguments, words",
+    "arguments, expected",
     [
         pytest.param([HALF], "Missing option '--goal'", id="no goal"),
         pytest.param([HALF, "--goal", "cheapest"], "--goal cheapest needs --price KEY", id="no price"),
@@ -118,13 +118,13 @@ def test_a_front_is_drawn_with_its_bounds(tmp_path):
         pytest.param([HALF, "--goal", "admit", "--never-move", "a=("], "--never-move", id="a bad selector"),
     ],
 )
-def test_faults_are_told_in_one_line(arguments, words):
+def test_invalid_options_give_one_line_error(arguments, expected):
     message = run(*arguments, code=2).stderr
-    assert words in message
+    assert expected in message
     assert message.count("kubestow: error:") == 1
 
 
-def test_prices_too_fine_to_be_added_up_are_one_line(tmp_path):
+def test_prices_that_cannot_be_summed_exactly_are_rejected(tmp_path):
     file = tmp_path / "dear.yaml"
     file.write_text(manifest(cluster(node("a").label(price="9000000000000000000"))))
     error = run(str(file), "--goal", "cheapest", "--price", "price", code=2).stderr

@@ -1,4 +1,4 @@
-"""Two versions of kubestow side by side, the other one really installed: in an environment of its own."""
+"""Timing against another kubestow version that is installed in its own environment."""
 
 import json
 import shutil
@@ -24,7 +24,7 @@ if sys.argv[1:] == ["--version"]:
 """A kubestow that solves nothing, so that whatever this one does takes longer."""
 
 
-def installed(folder, package):
+def install_in_venv(folder, package):
     """Make an environment in which `package` is installed, with what kubestow depends on; its interpreter."""
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", folder], check=True)
     [packages] = folder.glob("lib/python*/site-packages")
@@ -38,25 +38,25 @@ def installed(folder, package):
 def suite(tmp_path):
     file = tmp_path / "round.yaml"
     file.write_text(manifest(cluster(node("n", cpu="2"), pod("p").req(cpu="1").times(3))))
-    made = CliRunner().invoke(main, ["regress", "init", f"{tmp_path}/rounds", f"{file}", "--workers", "1"])
-    assert made.exit_code == 0, made.output
+    result = CliRunner().invoke(main, ["regress", "init", f"{tmp_path}/rounds", f"{file}", "--workers", "1"])
+    assert result.exit_code == 0, result.output
     return tmp_path / "rounds"
 
 
-def checked(suite, other, ratio):
+def run_check(suite, other, ratio):
     options = ["--against", other, "--max-ratio", ratio, "--repeats", 1, "-o", "json", "-q"]
     result = CliRunner().invoke(main, ["regress", "check", *map(str, [suite, *options])])
     return result, json.loads(result.stdout)["timing"]
 
 
 @pytest.mark.slow
-def test_a_time_that_has_grown_since_an_installed_version_fails_the_check(suite, tmp_path, monkeypatch):
+def test_slowdown_against_installed_version_fails_check(suite, tmp_path, monkeypatch):
     (tmp_path / "kubestow").symlink_to(ROOT)
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))  # must not shadow the other installation
     (tmp_path / "before").mkdir()
     (tmp_path / "before/__init__.py").touch()
     (tmp_path / "before/__main__.py").write_text(BEFORE)
-    result, timing = checked(suite, installed(tmp_path / "env", tmp_path / "before"), 1.25)
+    result, timing = run_check(suite, install_in_venv(tmp_path / "env", tmp_path / "before"), 1.25)
     assert result.exit_code == 1
     assert result.stderr.endswith("does not pass: time ratio above 1.25: ../round.yaml, all together\n")
     assert (timing["version"], timing["otherVersion"]) == (__version__, "0.0.9")
@@ -66,13 +66,13 @@ def test_a_time_that_has_grown_since_an_installed_version_fails_the_check(suite,
     assert total["instance"] is None
 
 
-def earlier(folder, commits):
+def export_earlier_commit(folder, commits):
     """Write the package as it was so many commits ago."""
     git = ["git", "-C", str(ROOT)]
-    asked = [*git, "rev-list", "--first-parent", "-n", str(commits), "HEAD"]
-    found = subprocess.run(asked, capture_output=True, text=True, check=False)
-    history = found.stdout.split()
-    if found.returncode != 0 or len(history) < commits:
+    command = [*git, "rev-list", "--first-parent", "-n", str(commits), "HEAD"]
+    rev_list = subprocess.run(command, capture_output=True, text=True, check=False)
+    history = rev_list.stdout.split()
+    if rev_list.returncode != 0 or len(history) < commits:
         pytest.skip(f"there is no history of {commits} commits to take an earlier version from")
     archive = subprocess.run([*git, "archive", history[-1]], capture_output=True, check=True)
     folder.mkdir()
@@ -83,10 +83,10 @@ def earlier(folder, commits):
 
 
 @pytest.mark.slow
-def test_an_earlier_version_solves_the_same_round_and_is_timed(suite, tmp_path):
-    """How much the two differ is the machine's affair, but not a hundred times."""
-    python = installed(tmp_path / "env", earlier(tmp_path / "before", 20))
-    result, timing = checked(suite, python, 100)
+def test_earlier_version_solves_same_round_and_is_timed(suite, tmp_path):
+    """Timings depend on the machine, so the ratio limit is a generous 100."""
+    python = install_in_venv(tmp_path / "env", export_earlier_commit(tmp_path / "before", 20))
+    result, timing = run_check(suite, python, 100)
     assert result.exit_code == 0, result.output
     assert timing["otherVersion"] == "0.0.9"
     assert [(row["error"], row["otherSeconds"] > 0) for row in timing["instances"]] == [(None, True)] * 2
@@ -94,7 +94,7 @@ def test_an_earlier_version_solves_the_same_round_and_is_timed(suite, tmp_path):
 
 
 @pytest.mark.slow
-def test_an_environment_without_kubestow_is_told(suite, tmp_path):
+def test_environment_without_kubestow_is_rejected(suite, tmp_path):
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", tmp_path / "env"], check=True)
     python = Path(tmp_path / "env/bin/python")
     result = CliRunner().invoke(main, ["regress", "check", str(suite), "--against", str(python)])

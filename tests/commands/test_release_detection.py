@@ -31,21 +31,21 @@ def written_by(*arguments):
     return "".join(file.read_text() for file in Path("out").rglob("*.yaml"))
 
 
-def test_simulate(chosen, used):
+def test_simulate_uses_detected_or_chosen_release(chosen, used):
     Path("s.yaml").write_text("kind: Scenario\nduration: 1m\ncluster: {files: [dump.json]}")
     snapshot = read_scenario("s.yaml", chosen, "").snapshot
     assert snapshot.kube_version == used
     assert any("newest kubelet" in note for note in snapshot.notes) == (chosen is None)
 
 
-def test_regress(chosen, used):
+def test_regress_uses_detected_or_chosen_release(chosen, used):
     flags = ["--kube-version", chosen] if chosen else []
     assert f"kube-scheduler {used}" in written_by(
         "regress", "init", "out", "dump.json", "--workers=1", *flags
     )
 
 
-def test_study(chosen, used):
+def test_study_uses_detected_or_chosen_release(chosen, used):
     variant = {"name": "v"} | ({"kubeVersion": chosen} if chosen else {})
     Path("s.yaml").write_text(
         json.dumps({"instances": ["dump.json"], "schedulers": ["greedy"], "variants": [variant]})
@@ -56,7 +56,7 @@ def test_study(chosen, used):
 
 
 @pytest.mark.slow
-def test_a_resumed_study_does_not_reuse_runs_of_another_release(chosen, used):
+def test_resumed_study_does_not_reuse_runs_of_another_release(chosen, used):
     for release in (None if chosen else "1.36", chosen):
         variant = {"name": "v"} | ({"kubeVersion": release} if release else {})
         study = {"instances": ["dump.json"], "schedulers": ["greedy"], "variants": [variant]}
@@ -65,7 +65,7 @@ def test_a_resumed_study_does_not_reuse_runs_of_another_release(chosen, used):
     assert {row.kube_version for row in StudyFolder("out").of_plan()} == {used}
 
 
-def test_the_default_release_is_noted_with_an_answer_only(chosen, used):
+def test_default_release_is_noted_with_answer_only(chosen, used):
     Path("bare.json").write_text(json.dumps(nodes(a1x=1)))
     flags = ["--kube-version", chosen] if chosen else []
     result = CliRunner().invoke(main, ["solve", "bare.json", "-o", "json", *flags])

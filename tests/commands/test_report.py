@@ -42,7 +42,7 @@ def folder(tmp_path_factory):
 
 
 @pytest.mark.parametrize("name", ["plan", "comparison", "upgrade", "study", "simulation"])
-def test_a_document_of_yaml_makes_the_same_page(name, folder):
+def test_yaml_and_json_give_same_page(name, folder):
     text = (folder / f"{name}.json").read_text()
     (folder / f"{name}.yaml").write_text(as_yaml(json.loads(text)))
     pages = [invoke("report", str(folder / f"{name}.{end}"), "-o", "-").stdout for end in ("json", "yaml")]
@@ -50,52 +50,52 @@ def test_a_document_of_yaml_makes_the_same_page(name, folder):
 
 
 @pytest.mark.parametrize("name", ["plan.json", "comparison.json", "upgrade.json"])
-def test_the_instance_that_a_plan_names_is_found(name, folder):
+def test_instance_named_in_plan_is_loaded(name, folder):
     page = folder / "page.html"
     result = invoke("report", str(folder / name), "-o", str(page))
     assert (result.stdout, result.stderr) == ("", "")
     assert "Resource requests" in page.read_text()
 
 
-def test_each_plan_of_an_upgrade_is_replayed_by_the_rules_of_its_release(folder, monkeypatch):
-    seen = []
+def test_upgrade_plans_replay_with_their_own_release(folder, monkeypatch):
+    replays = []
 
     def replayed(cluster, plan, watch):
-        seen.append((cluster.snapshot.kube_version, plan.unschedulable[0].pod))
+        replays.append((cluster.snapshot.kube_version, plan.unschedulable[0].pod))
         return reopen(cluster, plan, watch)
 
     monkeypatch.setattr("kubestow.api.reporting.reopen", replayed)
     page = invoke("report", str(folder / "upgrade.json"), "-o", "-").stdout
-    assert seen == [("1.34", "default/waits"), ("1.36", "default/waits")]
+    assert replays == [("1.34", "default/waits"), ("1.36", "default/waits")]
     assert "The upgrade changes nothing here" in page
 
 
-def test_a_page_goes_to_standard_output(folder):
+def test_page_goes_to_standard_output(folder):
     text = (folder / "plan.json").read_text()
     assert invoke("report", "-", "-o", "-", text=text).stdout.startswith("<!doctype html>")
 
 
-def test_a_page_can_do_without_the_instance(folder):
+def test_page_renders_without_instance(folder):
     result = invoke("report", str(folder / "plan.json"), "--instance", "none", "-o", "-")
     assert "This report was made without the instance" in result.stdout
     assert result.stderr == ""
 
 
 @pytest.mark.parametrize(
-    "name, words",
+    "name, message",
     [
         pytest.param("/no/such/file.yaml", "the instance /no/such/file.yaml was not found", id="a file"),
         pytest.param("live:prod", "the live cluster live:prod may have changed", id="a live cluster"),
     ],
 )
-def test_an_instance_that_is_gone_is_a_note(folder, name, words):
+def test_unavailable_instance_is_noted(folder, name, message):
     plan = {**json.loads((folder / "plan.json").read_text()), "instance": name}
     result = invoke("report", "-", "-o", "-", text=json.dumps(plan))
-    assert f"note: {words}" in result.stderr
+    assert f"note: {message}" in result.stderr
     assert "This report was made without the instance" in result.stdout
 
 
-def test_a_plan_that_does_not_hold_makes_no_page(folder):
+def test_plan_that_fails_replay_gives_no_page(folder):
     page = folder / "none.html"
     arguments = [str(folder / "plan.json"), "--instance", str(folder / "other.yaml"), "-o", str(page)]
     result = invoke("report", *arguments, code=1)
@@ -104,22 +104,22 @@ def test_a_plan_that_does_not_hold_makes_no_page(folder):
     assert not page.exists()
 
 
-def test_a_trace_of_two_files_is_an_instance():
+def test_trace_of_two_files_is_instance():
     files = [str(DATA / "openb" / name) for name in ("nodes.csv", "pods.csv")]
     plan = invoke("solve", "--format", "openb", *files, "--scheduler", "greedy", "-o", "json").stdout
-    named = [word for file in files for word in ("--instance", file)]
-    for arguments in (named, []):
+    instance_options = [word for file in files for word in ("--instance", file)]
+    for arguments in (instance_options, []):
         page = invoke("report", "-", "--format", "openb", *arguments, "-o", "-", text=plan)
         assert "Resource requests" in page.stdout
 
 
-def test_a_simulation_has_charts_with_its_log(folder):
+def test_simulation_has_charts_with_its_log(folder):
     document, log = str(folder / "simulation.json"), str(folder / "log.jsonl")
     assert "stepChart" in invoke("report", document, "--log", log, "-o", "-").stdout
     assert "For charts, pass --log" in invoke("report", document, "-o", "-").stdout
 
 
-def test_the_racks_are_those_of_the_label_that_is_asked_for(folder):
+def test_topology_key_selects_rack_label(folder):
     key = "topology.kubernetes.io/zone"
     arguments = ["report", str(folder / "plan.json"), "--topology-key"]
     assert "east" in invoke(*arguments, key, "-o", "-").stdout
@@ -128,14 +128,14 @@ def test_the_racks_are_those_of_the_label_that_is_asked_for(folder):
 
 
 @pytest.mark.slow
-def test_a_figure_is_drawn_without_a_page(folder):
+def test_figure_is_drawn_without_page(folder):
     figure = folder / "figure.png"
     invoke("report", str(folder / "comparison.json"), "--plot", str(figure))
     assert figure.read_bytes().startswith(b"\x89PNG")
 
 
 @pytest.mark.parametrize(
-    "arguments, told",
+    "arguments, message",
     [
         pytest.param(["plan.json"], "specify -o FILE", id="nothing asked for"),
         pytest.param(["missing.json", "-o", "-"], "no such file", id="no such document"),
@@ -157,26 +157,26 @@ def test_a_figure_is_drawn_without_a_page(folder):
         pytest.param(["simulation.json", "--plot", "f.svg"], "needs a simulation and its --log", id="no log"),
     ],
 )
-def test_what_cannot_be_is_told_in_a_line(arguments, told, folder, monkeypatch):
+def test_invalid_options_give_one_line_error(arguments, message, folder, monkeypatch):
     monkeypatch.chdir(folder)
     result = invoke("report", *arguments, code=2)
-    assert told in result.stderr
+    assert message in result.stderr
     assert result.stderr.count("\n") == 1
     assert result.stdout == ""
     assert not Path("f.svg").exists()
 
 
 @pytest.mark.parametrize(
-    "text, told",
+    "text, message",
     [
         pytest.param("", "-: is empty; expected a document that solve, compare", id="nothing"),
         pytest.param("{", "-: line 2: is not YAML", id="neither JSON nor YAML"),
         pytest.param('{"a": 1}\n{"a": 2}\n', "-: must hold one document", id="two documents"),
     ],
 )
-def test_what_cannot_be_read_is_told_in_a_line(text, told):
+def test_unreadable_document_is_one_line_error(text, message):
     result = invoke("report", "-", "-o", "-", text=text, code=2)
-    assert told in result.stderr
+    assert message in result.stderr
     assert result.stderr.count("\n") == 1
 
 
@@ -191,13 +191,13 @@ def test_libraries_that_are_missing_are_named(output, folder, monkeypatch):
     assert result.stderr.count("\n") == 1
 
 
-def test_an_answer_stands_beside_the_reason_and_one_of_another_round_is_refused(folder):
+def test_why_answer_is_embedded_and_mismatches_are_rejected(folder):
     plan, page = str(folder / "plan.json"), folder / "why.html"
     answer = invoke("explain", str(folder / "cluster.yaml"), "waits", "--why", "-o", "json").stdout
     invoke("report", plan, "--why", "-", "-o", str(page), text=answer)
     assert "default/waits cannot run in any plan: 9 cpu requested" in page.read_text()
     document = json.loads(answer)
-    for change, words in (
+    for change, message in (
         ({"instance": "other"}, "-: instance: is 'other', but the plan is for "),
         ({"limits": {"maxEvictions": 0}}, "-: limits: do not match the plan's eviction limits"),
         ({"pods": 3}, "-: not valid output of `kubestow explain --why -o json`: "),
@@ -205,7 +205,7 @@ def test_an_answer_stands_beside_the_reason_and_one_of_another_round_is_refused(
     ):
         text = json.dumps({**document, **change})
         result = invoke("report", plan, "--why", "-", "-o", str(page), text=text, code=2)
-        assert result.stderr.startswith(f"kubestow: error: {words}")
+        assert result.stderr.startswith(f"kubestow: error: {message}")
         assert result.stderr.count("\n") == 1
     result = invoke("report", plan, "--why", plan, "-o", str(page), code=2)
     assert "expected `explain --why -o json`" in result.stderr

@@ -36,20 +36,20 @@ def text(result):
         ("what-if what-if-web --zone-down a", ["a-1 removed 3 0 3 0"]),
     ],
 )
-def test_the_page_shows_nodes_moves_and_cost(command, expected):
+def test_page_shows_nodes_moves_and_cost(command, expected):
     page = text(report(command))
     assert [part for part in expected if part not in page] == []
 
 
 @pytest.mark.slow
-def test_apply_plan_names_the_answers_that_it_supports():
+def test_apply_plan_names_answers_that_it_supports():
     answer = CliRunner().invoke(main, [*BUY.split(), "provision-third-zone", "--workers", "1", "-o", "json"])
     result = CliRunner().invoke(main, ["apply-plan", "-"], input=answer.stdout)
     assert result.exit_code == 2
     assert "cannot be applied; pass the output of solve" in result.stderr
 
 
-def test_totals_need_the_instance():
+def test_totals_need_instance():
     page = text(report(DRAIN, "--instance", "none"))
     assert "east-1 drained 1 0" in page
     assert "pods before" not in page
@@ -63,7 +63,7 @@ def test_totals_need_the_instance():
         ("fit what-if-web --pod deploy/web", [], "is not a document that solve"),
     ],
 )
-def test_refusals(command, options, error):
+def test_unsupported_report_exits_2(command, options, error):
     result = report(command, *options)
     assert (result.exit_code, result.stdout) == (2, "")
     assert error in result.stderr

@@ -13,14 +13,14 @@ def invoke(*arguments):
     return CliRunner().invoke(main, ["simulate", *arguments])
 
 
-def test_without_a_scenario_the_first_bundled_one_runs():
+def test_default_scenario_is_first_bundled_one():
     result = invoke()
     assert result.exit_code == 0
     assert "stockout-falls-back" in result.stdout
     assert "50.001 s" in result.stdout
 
 
-def test_both_schedulers_side_by_side(tmp_path):
+def test_both_schedulers_appear_in_document_log_and_metrics(tmp_path):
     log, metrics = tmp_path / "log.jsonl", tmp_path / "metrics.prom"
     result = invoke("--scheduler", "both", "-o", "json", "--log", str(log), "--metrics", str(metrics))
     assert result.exit_code == 0
@@ -49,18 +49,18 @@ def scenario(tmp_path):
 
 
 @pytest.mark.parametrize("option", ["--log", "--metrics"])
-@pytest.mark.parametrize("place", ["", "no/such/folder/x", "small.yaml/x", FULL])
-def test_a_file_that_cannot_be_written_is_one_line(option, place, scenario, tmp_path, monkeypatch):
+@pytest.mark.parametrize("target", ["", "no/such/folder/x", "small.yaml/x", FULL])
+def test_unwritable_output_file_is_one_line_error(option, target, scenario, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    result = invoke(scenario, option, place)
+    result = invoke(scenario, option, target)
     assert result.exit_code == 2
     assert result.stdout == ""
-    assert result.stderr.startswith(f"kubestow: error: {place}: cannot be written: ")
+    assert result.stderr.startswith(f"kubestow: error: {target}: cannot be written: ")
     assert result.stderr.count("\n") == 1
     assert [path.name for path in tmp_path.iterdir()] == ["small.yaml"]
 
 
-def test_a_run_that_fails_leaves_the_earlier_files_alone(tmp_path, monkeypatch):
+def test_failed_run_preserves_existing_files(tmp_path, monkeypatch):
     log, metrics = tmp_path / "log.jsonl", tmp_path / "metrics.prom"
     log.write_text("earlier\n")
 
@@ -74,7 +74,7 @@ def test_a_run_that_fails_leaves_the_earlier_files_alone(tmp_path, monkeypatch):
     assert list(tmp_path.iterdir()) == [log]
 
 
-def test_a_link_keeps_its_place_and_a_file_its_mode(scenario, tmp_path):
+def test_write_preserves_symlink_and_file_mode(scenario, tmp_path):
     target, link = tmp_path / "metrics.prom", tmp_path / "link"
     target.write_text("earlier\n")
     target.chmod(0o640)
@@ -85,28 +85,28 @@ def test_a_link_keeps_its_place_and_a_file_its_mode(scenario, tmp_path):
     assert target.stat().st_mode & 0o777 == 0o640
 
 
-def test_the_log_may_go_to_standard_output():
+def test_log_may_go_to_standard_output():
     lines = invoke("--log", "-", "-o", "json").stdout.splitlines()
     assert json.loads(lines[0])["t"] == 0
 
 
-def test_log_and_metrics_are_two_files(scenario, tmp_path):
+def test_log_and_metrics_must_be_different_files(scenario, tmp_path):
     result = invoke(scenario, "--log", str(tmp_path / "x"), "--metrics", str(tmp_path / "." / "x"))
     assert result.exit_code == 2
     assert "--log and --metrics must be different files" in result.stderr
 
 
-def test_a_folder_of_scenarios_is_one_line(tmp_path):
+def test_folder_of_scenarios_is_rejected(tmp_path):
     for name in ("a.yaml", "b.yaml"):
         (tmp_path / name).write_text(SMALL)
     result = invoke(str(tmp_path))
     assert result.exit_code == 2
-    complaint = "is a folder of 2 files; expected one scenario"
-    assert result.stderr == f"kubestow: error: {tmp_path}: {complaint}\n"
+    message = "is a folder of 2 files; expected one scenario"
+    assert result.stderr == f"kubestow: error: {tmp_path}: {message}\n"
 
 
 @pytest.mark.parametrize(
-    "content, words",
+    "content, message",
     [
         pytest.param(None, "no such file", id="a file that is not there"),
         pytest.param("kind: Scenario", "duration: required", id="half a scenario"),
@@ -119,14 +119,14 @@ def test_a_folder_of_scenarios_is_one_line(tmp_path):
         ),
     ],
 )
-def test_bad_input_is_one_line_and_exit_2(tmp_path, content, words):
+def test_bad_input_is_one_line_and_exit_2(tmp_path, content, message):
     path = tmp_path / "x.yaml"
     if content is not None:
         path.write_text(content)
     result = invoke(str(path))
     assert result.exit_code == 2
     assert result.stdout == ""
-    assert words.lower() in result.stderr.lower()
+    assert message.lower() in result.stderr.lower()
     assert len(result.stderr.splitlines()) == 1
 
 
@@ -141,7 +141,7 @@ events:
 
 
 @pytest.mark.parametrize("scheduler", ["greedy", "optimal"])
-def test_a_cluster_without_nodes_runs_to_its_end(scheduler, tmp_path):
+def test_cluster_without_nodes_runs_to_its_end(scheduler, tmp_path):
     path = tmp_path / "empty.yaml"
     path.write_text(WITHOUT_NODES)
     result = invoke(str(path), "--scheduler", scheduler, "-o", "json")
@@ -149,7 +149,7 @@ def test_a_cluster_without_nodes_runs_to_its_end(scheduler, tmp_path):
     assert json.loads(result.stdout)["runs"][scheduler]["pods"]["waiting"] == 1
 
 
-def test_pods_whose_workloads_the_cluster_lacks_are_told(tmp_path):
+def test_missing_workload_controllers_are_noted(tmp_path):
     owner = "ownerReferences: [{kind: ReplicaSet, name: web, controller: true}]"
     pod = (
         f"{{apiVersion: v1, kind: Pod, metadata: {{name: p, {owner}}}, spec: {{containers: [{{name: c}}]}}}}"

@@ -39,13 +39,13 @@ def document():
 
 
 @pytest.mark.slow
-def test_every_instance_has_a_row_in_the_order_given(document):
+def test_every_instance_has_row_in_order_given(document):
     assert [row["instance"] for row in document["instances"]] == NAMES
     assert all(row["status"] == "OPTIMAL" for row in document["instances"])
     assert document["interrupted"] is False
 
 
-def test_rows_say_what_both_schedulers_reach(document):
+def test_rows_have_values_of_both_schedulers(document):
     row = document["instances"][2]
     assert (row["nodes"], row["pending"], row["firstDifference"]) == (6, 9, "scheduled[priority=100]")
     tier = next(t for t in row["tiers"] if t["name"] == row["firstDifference"])
@@ -61,17 +61,17 @@ def test_rows_say_what_both_schedulers_reach(document):
 
 
 @pytest.mark.slow
-def test_csv_has_a_line_for_each_tier(document):
+def test_csv_has_line_for_each_tier(document):
     lines = list(csv.DictReader(io.StringIO(run(*NAMES, "-o", "csv", "--workers", "1").stdout)))
     assert list(lines[0]) == list(CSV_COLUMNS)
     assert len(lines) == sum(len(row["tiers"]) for row in document["instances"])
-    told = {(line["instance"], line["tier"]): line["optimal"] for line in lines}
-    assert told["zone-spread-dead-end", "scheduled[priority=100]"] == "7"
+    optimal_values = {(line["instance"], line["tier"]): line["optimal"] for line in lines}
+    assert optimal_values["zone-spread-dead-end", "scheduled[priority=100]"] == "7"
     assert {line["proven"] for line in lines} == {"true"}
 
 
 @pytest.mark.slow
-def test_the_table_says_where_greedy_falls_behind():
+def test_table_says_where_greedy_falls_behind():
     answer = run(*NAMES)
     assert "3 instances: 3 proven optimal" in answer.stdout
     assert "scheduled[priority=100]" in answer.stdout
@@ -93,29 +93,29 @@ def rounds():
     "options", [SolveOptions(workers=2), SolveOptions(workers=2, engine="dask")], ids=["processes", "dask"]
 )
 @pytest.mark.slow
-def test_every_engine_gives_the_same_study(rounds, options):
+def test_every_engine_gives_same_study(rounds, options):
     if options.engine == "dask":
         pytest.importorskip("distributed")
-    alone = study(rounds, SolveOptions(workers=1))
-    assert without_times(study(rounds, options)) == without_times(alone)
-    assert [row.tiers[0].optimal for row in alone.instances] == [1, 2, 2]
+    sequential = study(rounds, SolveOptions(workers=1))
+    assert without_times(study(rounds, options)) == without_times(sequential)
+    assert [row.tiers[0].optimal for row in sequential.instances] == [1, 2, 2]
 
 
-def test_a_worker_has_the_solver_before_the_time_of_an_instance_begins(rounds, monkeypatch):
-    """A process that comes without it, as on Dask, would count its import as the first instance's."""
-    came = []
+def test_worker_loads_solver_before_timing_instance(rounds, monkeypatch):
+    """Otherwise a fresh worker, as on Dask, would add the import time to its first instance."""
+    calls = []
 
     def solve_both(*_):
-        came.append("solved")
+        calls.append("solved")
         raise KubestowError("enough is known")
 
-    monkeypatch.setattr("kubestow.studies.batch.load_solver", lambda: came.append("loaded"))
+    monkeypatch.setattr("kubestow.studies.batch.load_solver", lambda: calls.append("loaded"))
     monkeypatch.setattr("kubestow.studies.batch.solve_both", solve_both)
-    solve_instance(SolveOptions(workers=1), rounds[0], lambda news: None)
-    assert came == ["loaded", "solved"]
+    solve_instance(SolveOptions(workers=1), rounds[0], lambda progress: None)
+    assert calls == ["loaded", "solved"]
 
 
-def test_a_row_is_what_solving_the_instance_gives(rounds):
+def test_row_matches_direct_solve(rounds):
     [row] = study(rounds[2:], SolveOptions(workers=1)).instances
     optimal, greedy = solve_both(rounds[2], SolveOptions(workers=1))
     assert [(t.name, t.optimal, t.bound, t.greedy) for t in row.tiers] == [
@@ -123,7 +123,7 @@ def test_a_row_is_what_solving_the_instance_gives(rounds):
     ]
 
 
-def test_an_interrupted_study_says_so(rounds, monkeypatch):
+def test_interrupted_study_says_so(rounds, monkeypatch):
     def interrupt(row):
         raise KeyboardInterrupt
 
@@ -147,7 +147,7 @@ def broken(tmp_path):
 
 
 @pytest.mark.slow
-def test_an_instance_that_cannot_be_read_has_a_row_and_the_others_theirs(broken):
+def test_unreadable_instance_gets_error_row_and_others_run(broken):
     result = CliRunner().invoke(main, ["study", NAMES[0], broken, NAMES[1], "-o", "json"])
     assert result.exit_code == 1
     rows = json.loads(result.stdout)["instances"]
@@ -158,7 +158,7 @@ def test_an_instance_that_cannot_be_read_has_a_row_and_the_others_theirs(broken)
 
 
 @pytest.mark.slow
-def test_a_row_that_failed_is_in_the_table_and_in_csv(broken):
+def test_row_that_failed_is_in_table_and_in_csv(broken):
     table = CliRunner().invoke(main, ["study", NAMES[0], broken]).stdout
     assert "2 instances: 1 proven optimal, 0 where greedy falls behind, 1 failed" in " ".join(table.split())
     answer = CliRunner().invoke(main, ["study", NAMES[0], broken, "-o", "csv"]).stdout
@@ -167,14 +167,14 @@ def test_a_row_that_failed_is_in_the_table_and_in_csv(broken):
     assert line["error"].startswith(f"{broken}: Node")
 
 
-def test_nothing_that_can_be_read_is_bad_input(broken):
+def test_study_of_only_unreadable_instances_exits_2(broken):
     result = CliRunner().invoke(main, ["study", broken, broken])
     assert (result.exit_code, result.stdout) == (2, "")
     assert result.stderr.startswith(f"kubestow: error: {broken}: Node")
 
 
 @pytest.mark.slow
-def test_an_instance_that_is_refused_or_meets_a_bug_has_a_row(rounds, monkeypatch):
+def test_solver_error_or_bug_gives_error_row(rounds, monkeypatch):
     real = solve_both
 
     def solve(snapshot, options):
@@ -196,17 +196,17 @@ def test_an_instance_that_is_refused_or_meets_a_bug_has_a_row(rounds, monkeypatc
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="no /dev/full here")
 @pytest.mark.slow
-def test_progress_that_is_not_heard_costs_no_row():
+def test_unwritable_stderr_loses_no_row():
     command = [sys.executable, "-m", "kubestow", "study", *NAMES[:2], "--workers", "1", "-o", "json"]
     with Path("/dev/full").open("w") as full:
-        ended = subprocess.run(
+        result = subprocess.run(
             command, check=False, stdout=subprocess.PIPE, stderr=full, text=True, timeout=120
         )
-    assert ended.returncode == 0
-    assert [row["status"] for row in json.loads(ended.stdout)["instances"]] == ["OPTIMAL"] * 2
+    assert result.returncode == 0
+    assert [row["status"] for row in json.loads(result.stdout)["instances"]] == ["OPTIMAL"] * 2
 
 
-ENDS = {"a worker is killed": signal.SIGKILL, "a worker is terminated": signal.SIGTERM}
+FATAL_SIGNALS = {"a worker is killed": signal.SIGKILL, "a worker is terminated": signal.SIGTERM}
 
 
 def children_of(process):
@@ -217,19 +217,19 @@ def children_of(process):
 @pytest.mark.slow
 @pytest.mark.parametrize("after", range(1, few_or_all(2, 6)))
 @pytest.mark.parametrize(
-    "whom",
+    "event",
     ["the study is interrupted", "a worker is killed", "a worker is terminated", "a worker is interrupted"],
 )
-def test_no_row_that_was_done_is_lost(whom, after):
+def test_finished_rows_survive_signals(event, after):
     command = [sys.executable, "-m", "kubestow", "study", *NAMES * 2, "--workers", "2", "-o", "json"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
         for line in process.stderr:
             if line.startswith(f"kubestow: {after} of 6"):
                 break
-        if whom == "the study is interrupted":
+        if event == "the study is interrupted":
             process.send_signal(signal.SIGINT)
         else:
-            number = ENDS.get(whom, signal.SIGINT)
+            number = FATAL_SIGNALS.get(event, signal.SIGINT)
             for pid in children_of(process.pid)[:1]:
                 with suppress(ProcessLookupError):
                     os.kill(pid, number)
@@ -237,7 +237,7 @@ def test_no_row_that_was_done_is_lost(whom, after):
         code = process.wait()
     rows = document["instances"]
     assert len(rows) >= after
-    if whom in ENDS:
+    if event in FATAL_SIGNALS:
         assert len(rows) == 6
         assert code == any(row["status"] == "ERROR" for row in rows)
     else:
@@ -249,5 +249,5 @@ def test_no_instance_is_bad_usage():
     assert CliRunner().invoke(main, ["study"]).exit_code == 2
 
 
-def test_an_empty_study_has_a_conclusion_too():
+def test_empty_study_has_conclusion_too():
     assert conclusion(Study(instances=(), interrupted=True)).startswith("0 instances: 0 proven optimal")

@@ -22,12 +22,12 @@ RUNS = 5 * 2 * 3
 NODE = "{apiVersion: v1, kind: Node, metadata: {name: n}, status: {allocatable: {cpu: '4', pods: '9'}}}"
 
 
-def run(*words):
-    return CliRunner().invoke(main, [str(word) for word in words])
+def run(*arguments):
+    return CliRunner().invoke(main, [str(word) for word in arguments])
 
 
 @pytest.fixture(scope="module")
-def place(tmp_path_factory):
+def study_dir(tmp_path_factory):
     folder = tmp_path_factory.mktemp("study")
     (folder / "study.yaml").write_text(EXAMPLE)
     first = run("study", folder / "study.yaml", "--into", folder / "out", "--rows", "csv", "--workers", "1")
@@ -37,8 +37,8 @@ def place(tmp_path_factory):
 
 
 @pytest.fixture
-def small(tmp_path):
-    """A study of one node without pods, and of a file that is none."""
+def small_study(tmp_path):
+    """Write a valid study, and one that includes an invalid manifest."""
     (tmp_path / "node.yaml").write_text(NODE)
     (tmp_path / "broken.yaml").write_text("{apiVersion: v1, kind: Node, metadata: {}}")
     (tmp_path / "good.yaml").write_text("{instances: [node.yaml], schedulers: [greedy]}")
@@ -47,7 +47,7 @@ def small(tmp_path):
 
 
 @pytest.mark.slow
-def test_traces_are_run_once_and_a_trace_that_has_grown_is_run_again(tmp_path):
+def test_resume_reruns_only_changed_traces(tmp_path):
     (tmp_path / "node.yaml").write_text(NODE)
     trace = write_simkube_trace(tmp_path / "shop.sktrace", event(0, pod("a")), event(9, pod("b")))
     openb_tables(tmp_path)
@@ -55,7 +55,7 @@ def test_traces_are_run_once_and_a_trace_that_has_grown_is_run_again(tmp_path):
         "schedulers: [greedy]\ninstances:\n- {trace: shop.sktrace, cluster: node.yaml, every: 9s}\n"
         "- {openb: {nodes: nodes.csv, pods: pods.csv}}\n"
     )
-    words = (
+    arguments = (
         "study",
         tmp_path / "study.yaml",
         "--into",
@@ -68,9 +68,9 @@ def test_traces_are_run_once_and_a_trace_that_has_grown_is_run_again(tmp_path):
     )
     counts = []
     for _ in range(2):
-        counts.append(json.loads(run(*words).stdout))
+        counts.append(json.loads(run(*arguments).stdout))
     write_simkube_trace(trace, event(0, pod("a")), event(9, pod("b")), event(18))
-    counts.append(json.loads(run(*words, "--resume").stdout))
+    counts.append(json.loads(run(*arguments, "--resume").stdout))
     assert [(each["total"], each["before"], each["now"]) for each in counts] == [
         (3, 0, 3),
         (3, 3, 0),
@@ -78,41 +78,41 @@ def test_traces_are_run_once_and_a_trace_that_has_grown_is_run_again(tmp_path):
     ]
 
 
-def report(place, *words):
-    answer = run("study-report", place / "out", *words)
-    assert answer.exit_code == 0, answer.output
-    return answer.stdout
+def report(study_dir, *arguments):
+    result = run("study-report", study_dir / "out", *arguments)
+    assert result.exit_code == 0, result.output
+    return result.stdout
 
 
 @pytest.mark.slow
-def test_each_run_is_told_with_the_rate_and_the_time_left(place):
-    lines = (place / "first.err").read_text().splitlines()
-    told = [line for line in lines if " of " in line]
-    assert len(told) == RUNS
+def test_progress_shows_each_run_rate_and_time_left(study_dir):
+    lines = (study_dir / "first.err").read_text().splitlines()
+    progress_lines = [line for line in lines if " of " in line]
+    assert len(progress_lines) == RUNS
     assert re.fullmatch(
         rf"kubestow: 1 of {RUNS}: zone-spread-dead-end \(optimal, 1\.36, seed 0\): OPTIMAL, [\d.]+ s; "
         r"[\d.]+ runs/(s|min), .* left",
-        told[0],
+        progress_lines[0],
     )
 
 
-def test_the_same_command_goes_on_and_has_nothing_left_to_do(place):
-    words = (
+def test_resuming_finished_study_runs_nothing(study_dir):
+    arguments = (
         "study",
-        place / "study.yaml",
+        study_dir / "study.yaml",
         "--into",
-        place / "out",
+        study_dir / "out",
         "--rows",
         "csv",
         "--resume",
         "-o",
         "json",
     )
-    answer = run(*words)
-    assert answer.exit_code == 0, answer.output
-    assert json.loads(answer.stdout) == {
+    result = run(*arguments)
+    assert result.exit_code == 0, result.output
+    assert json.loads(result.stdout) == {
         "formatVersion": 1,
-        "folder": str(place / "out"),
+        "folder": str(study_dir / "out"),
         "total": RUNS,
         "before": RUNS,
         "now": 0,
@@ -121,8 +121,8 @@ def test_the_same_command_goes_on_and_has_nothing_left_to_do(place):
     }
 
 
-def test_the_example_says_what_greedy_loses(place):
-    document = json.loads(report(place, "-o", "json"))
+def test_example_reports_greedy_gap(study_dir):
+    document = json.loads(report(study_dir, "-o", "json"))
     shares = {(share["variant"], share["family"]): share for share in document["shares"]}
     assert (shares["1.36", None]["n"], shares["1.36", "packing"]["n"]) == (5, 3)
     [gap] = [gap for gap in document["gaps"] if gap["largest"] and gap["variant"] == "1.36"][:1]
@@ -131,7 +131,7 @@ def test_the_example_says_what_greedy_loses(place):
 
 
 @pytest.mark.slow
-def test_every_table_is_in_every_format(place):
+def test_every_table_is_in_every_format(study_dir):
     titles = [
         "Scheduler against scheduler",
         "Gap to the optimum",
@@ -141,24 +141,24 @@ def test_every_table_is_in_every_format(place):
         "Performance profiles",
     ]
     for form in ("table", "markdown", "latex", "html"):
-        text = report(place, "-o", form)
+        text = report(study_dir, "-o", form)
         assert not [title for title in titles if title not in text], form
-    assert r"scheduled{[}priority=100]" in report(place, "-o", "latex")
-    assert r"scheduled\[priority=100\]" in report(place, "-o", "markdown")
+    assert r"scheduled{[}priority=100]" in report(study_dir, "-o", "latex")
+    assert r"scheduled\[priority=100\]" in report(study_dir, "-o", "markdown")
 
 
 @pytest.mark.slow
-def test_the_page_is_also_a_report(place, tmp_path):
-    answer = run("report", place / "out", "-o", tmp_path / "page.html")
-    assert answer.exit_code == 0, answer.output
-    assert (tmp_path / "page.html").read_text() == report(place, "-o", "html")
-    refused = run("report", place / "out", "--plot", tmp_path / "a.svg")
+def test_report_command_renders_same_html_page(study_dir, tmp_path):
+    result = run("report", study_dir / "out", "-o", tmp_path / "page.html")
+    assert result.exit_code == 0, result.output
+    assert (tmp_path / "page.html").read_text() == report(study_dir, "-o", "html")
+    refused = run("report", study_dir / "out", "--plot", tmp_path / "a.svg")
     assert refused.exit_code == 2
     assert "a study folder can only be rendered as an HTML page" in refused.stderr
 
 
-def test_csv_has_a_line_with_its_n_for_each_number(place):
-    lines = list(csv.DictReader(io.StringIO(report(place, "-o", "csv"))))
+def test_csv_rows_have_value_and_sample_size(study_dir):
+    lines = list(csv.DictReader(io.StringIO(report(study_dir, "-o", "csv"))))
     assert tuple(lines[0]) == CSV_COLUMNS
     assert all(line["n"] and line["value"] for line in lines)
     assert {line["statistic"] for line in lines} == {
@@ -173,25 +173,27 @@ def test_csv_has_a_line_with_its_n_for_each_number(place):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("figure", ["survival", "profiles", "gaps"])
-def test_figures_are_the_same_whenever_they_are_drawn(place, tmp_path, figure):
+def test_figures_are_reproducible(study_dir, tmp_path, figure):
     pytest.importorskip("matplotlib")
     files = [tmp_path / "a.svg", tmp_path / "b.svg"]
     for file in files:
-        report(place, "--plot", file, "--figure", figure)
+        report(study_dir, "--plot", file, "--figure", figure)
     assert files[0].read_bytes() == files[1].read_bytes()
 
 
-def test_a_figure_of_nothing_is_told(small):
-    assert run("study", small / "good.yaml", "--into", small / "out", "--rows", "csv").exit_code == 0
-    answer = run("study-report", small / "out", "--plot", small / "a.svg", "--figure", "profiles")
-    assert answer.exit_code == 2
-    assert answer.stderr == (
+def test_figure_without_data_is_rejected(small_study):
+    assert (
+        run("study", small_study / "good.yaml", "--into", small_study / "out", "--rows", "csv").exit_code == 0
+    )
+    result = run("study-report", small_study / "out", "--plot", small_study / "a.svg", "--figure", "profiles")
+    assert result.exit_code == 2
+    assert result.stderr == (
         "kubestow: error: --figure profiles: needs two variants of the optimal scheduler\n"
     )
 
 
-def test_python_loads_the_folder(place):
-    loaded = ks.Study.load(place / "out")
+def test_python_loads_folder(study_dir):
+    loaded = ks.Study.load(study_dir / "out")
     frame = loaded.to_frame()
     assert frame["run"].nunique() == RUNS
     assert set(frame["variant"]) == {"1.36", "1.34"}
@@ -199,16 +201,16 @@ def test_python_loads_the_folder(place):
     assert "Time to proof" in str(loaded)
 
 
-def test_a_run_that_failed_is_a_row_and_the_exit_code_is_1(small):
-    answer = run("study", small / "bad.yaml", "--into", small / "out", "--rows", "csv", "-q")
-    assert answer.exit_code == 1
-    assert answer.stderr == "kubestow: 1 of 2 runs failed\n"
-    text = report(small)
+def test_run_that_failed_is_row_and_exit_code_is_1(small_study):
+    result = run("study", small_study / "bad.yaml", "--into", small_study / "out", "--rows", "csv", "-q")
+    assert result.exit_code == 1
+    assert result.stderr == "kubestow: 1 of 2 runs failed\n"
+    text = report(small_study)
     assert "1 failed" in text
     assert "broken.yaml: Node" in " ".join(text.split())
 
 
-WRONG = [
+USAGE_ERRORS = [
     ("two files", ["good.yaml", "bad.yaml", "--into", "out"], "--into takes one study file, not 2"),
     ("no file", ["--into", "out"], "--into takes one study file, not 0"),
     (
@@ -234,25 +236,27 @@ WRONG = [
 ]
 
 
-@pytest.mark.parametrize("words, told", [row[1:] for row in WRONG], ids=[row[0] for row in WRONG])
-def test_bad_usage_is_one_line(small, monkeypatch, words, told):
-    monkeypatch.chdir(small)
-    answer = run("study", *words)
-    assert answer.exit_code == 2
-    assert told in answer.stderr
-    assert answer.stderr.count("\n") == 1
-    assert not (small / "out").exists()
+@pytest.mark.parametrize(
+    "arguments, message", [row[1:] for row in USAGE_ERRORS], ids=[row[0] for row in USAGE_ERRORS]
+)
+def test_bad_usage_is_one_line(small_study, monkeypatch, arguments, message):
+    monkeypatch.chdir(small_study)
+    result = run("study", *arguments)
+    assert result.exit_code == 2
+    assert message in result.stderr
+    assert result.stderr.count("\n") == 1
+    assert not (small_study / "out").exists()
 
 
-def test_parquet_without_its_library_names_the_extra(small, monkeypatch):
+def test_parquet_without_its_library_names_extra(small_study, monkeypatch):
     monkeypatch.setitem(__import__("sys").modules, "pyarrow", None)
-    answer = run("study", small / "good.yaml", "--into", small / "out")
-    assert answer.exit_code == 2
-    assert "pip install 'kubestow[study]', or --rows csv" in answer.stderr
-    assert not (small / "out").exists()
+    result = run("study", small_study / "good.yaml", "--into", small_study / "out")
+    assert result.exit_code == 2
+    assert "pip install 'kubestow[study]', or --rows csv" in result.stderr
+    assert not (small_study / "out").exists()
 
 
-def test_a_terminal_has_a_line_for_each_worker():
+def test_terminal_has_line_for_each_worker():
     """Two workers; the one that is free first gets the next run."""
     now = [0.0]
     progress = StudyProgress(io.StringIO())
@@ -278,7 +282,7 @@ def test_a_terminal_has_a_line_for_each_worker():
 
 
 @pytest.mark.parametrize(
-    "seconds, words", [(0.4, "0 s"), (59, "59 s"), (61, "1 min 1 s"), (7300, "2 h 1 min")]
+    "seconds, expected", [(0.4, "0 s"), (59, "59 s"), (61, "1 min 1 s"), (7300, "2 h 1 min")]
 )
-def test_durations_have_two_units(seconds, words):
-    assert duration(seconds) == words
+def test_durations_have_two_units(seconds, expected):
+    assert duration(seconds) == expected

@@ -1,4 +1,4 @@
-"""`kubestow suggest` on the command line: what is printed, what is kept, faults in one line."""
+"""`kubestow suggest`: output, saved scenarios and error messages."""
 
 import json
 
@@ -15,23 +15,25 @@ def run(*arguments, code=0, command="suggest"):
     return result
 
 
-def test_the_first_suggestion_is_a_scenario_of_what_if(tmp_path):
+def test_saved_suggestion_is_valid_what_if_scenario(tmp_path):
     file = tmp_path / "least.yaml"
     run("suggest-cordon", "web-1", "--save", str(file))
     assert yaml.safe_load(file.read_text())["changes"] == [{"uncordon": "n-2"}]
-    found = json.loads(run("suggest-cordon", "--scenario", str(file), "-o", "json", command="what-if").stdout)
-    [scenario] = found["scenarios"]
+    document = json.loads(
+        run("suggest-cordon", "--scenario", str(file), "-o", "json", command="what-if").stdout
+    )
+    [scenario] = document["scenarios"]
     assert {row["pod"]: row["change"] for row in scenario["pods"]} == {"shop/web-1": "starts"}
 
 
-def test_the_document_has_all_that_the_table_has():
-    found = json.loads(run("suggest-cordon", "web-1", "-o", "json").stdout)
-    assert (found["instance"], found["status"], found["othersMayWait"]) == (
+def test_json_has_status_costs_and_commands():
+    document = json.loads(run("suggest-cordon", "web-1", "-o", "json").stdout)
+    assert (document["instance"], document["status"], document["othersMayWait"]) == (
         "suggest-cordon",
         "OPTIMAL",
         False,
     )
-    [answer] = found["answers"]
+    [answer] = document["answers"]
     first, second = answer["suggestions"][:2]
     assert (answer["subject"], answer["answer"], answer["complete"]) == (
         "Pod shop/web-1",
@@ -43,40 +45,40 @@ def test_the_document_has_all_that_the_table_has():
     assert sorted(step["kind"] for step in second["steps"]) == ["request", "terminating"]
 
 
-def test_names_are_those_of_the_objects_that_change():
+def test_name_output_lists_changed_objects():
     assert run("suggest-cordon", "web-1", "-o", "name").stdout == "node/n-2\n"
 
 
-def test_a_namespace_is_where_the_pod_is():
+def test_namespace_option_qualifies_pod_name():
     assert run("suggest-cordon", "web-1", "-n", "shop", "-o", "name").stdout == "node/n-2\n"
     assert "there is no pod" in run("suggest-cordon", "web-1", "-n", "other", code=2).stderr
 
 
-def test_where_no_pod_is_left_out_there_is_nothing_to_ask():
+def test_all_pending_reports_when_every_pod_is_scheduled():
     assert (
         run("zone-spread-dead-end", "--all-pending").stdout
         == "zone-spread-dead-end: no pod is left unscheduled\n"
     )
 
 
-def test_a_pod_that_the_best_round_places_needs_no_change():
+def test_pod_placed_by_optimal_plan_needs_no_change():
     text = run("zone-spread-dead-end", "web-5").stdout
     assert (
         text == "zone-spread-dead-end: shop/web-5 runs in an optimal plan without any change (priority 100)\n"
     )
 
 
-def test_other_costs_are_another_first_suggestion(tmp_path):
+def test_custom_costs_change_first_suggestion(tmp_path):
     file = tmp_path / "costs.yaml"
     file.write_text("{costs: {uncordon: never, addNode: 1}}")
-    found = json.loads(run("suggest-cordon", "web-1", "--costs", str(file), "-o", "json").stdout)
-    assert found["answers"][0]["suggestions"][0]["steps"][0]["kind"] == "addNode"
+    document = json.loads(run("suggest-cordon", "web-1", "--costs", str(file), "-o", "json").stdout)
+    assert document["answers"][0]["suggestions"][0]["steps"][0]["kind"] == "addNode"
 
 
-def test_a_node_of_a_group_is_added(tmp_path):
+def test_suggestion_adds_node_from_node_group(tmp_path):
     file = tmp_path / "groups.yaml"
-    room = "{allocatable: {cpu: 8, memory: 8Gi, pods: 9}}"
-    file.write_text(f"{{apiVersion: v1, kind: Node, metadata: {{name: spot}}, status: {room}}}")
+    node_status = "{allocatable: {cpu: 8, memory: 8Gi, pods: 9}}"
+    file.write_text(f"{{apiVersion: v1, kind: Node, metadata: {{name: spot}}, status: {node_status}}}")
     costs = tmp_path / "costs.yaml"
     costs.write_text("costs: {uncordon: never, request: never}")
     options = ("--node-groups", str(file), "--costs", str(costs), "-o", "json")
@@ -97,7 +99,7 @@ def test_a_node_of_a_group_is_added(tmp_path):
         pytest.param(["suggest-cordon", "web-0"], "is already on node n-1", id="a pod that runs"),
     ],
 )
-def test_what_cannot_be_asked_is_told_in_one_line(arguments, message):
+def test_invalid_query_exits_2_with_message(arguments, message):
     result = run(*arguments, code=2)
     assert message in result.stderr
     assert "Traceback" not in result.output

@@ -1,4 +1,4 @@
-"""`kubestow what-if` on the command line: files, scenarios, what is printed, faults in one line."""
+"""`kubestow what-if`: scenario files, output and error messages."""
 
 import json
 
@@ -17,7 +17,7 @@ def run(*arguments, code=0, text=None):
     return result
 
 
-def test_what_is_saved_is_the_same_scenario(tmp_path):
+def test_saved_scenario_round_trips(tmp_path):
     file = tmp_path / "kept.yaml"
     options = ("--zone-down", "a", "--add-nodes", "like:b-1=1", "--set", "pod/shop/report:spec.priority=200")
     first = json.loads(run(WEB, *options, "--save", str(file), "-o", "json").stdout)
@@ -30,12 +30,12 @@ def test_what_is_saved_is_the_same_scenario(tmp_path):
 
 
 @pytest.mark.slow
-def test_scenarios_stand_in_one_table_files_first_each_on_the_cluster_as_it_is(tmp_path):
+def test_scenarios_are_independent_and_files_come_first(tmp_path):
     for name, change in (("one", "{zoneDown: a}"), ("two", "{cordon: a-1}")):
         (tmp_path / f"{name}.yaml").write_text(f"changes: [{change}]")
     files = [word for name in ("one", "two") for word in ("--scenario", str(tmp_path / f"{name}.yaml"))]
-    found = json.loads(run(WEB, *files, "--remove", "b-1", "-o", "json").stdout)
-    assert [(item["name"], item["lostNodes"]) for item in found["scenarios"]] == [
+    document = json.loads(run(WEB, *files, "--remove", "b-1", "-o", "json").stdout)
+    assert [(item["name"], item["lostNodes"]) for item in document["scenarios"]] == [
         ("one", ["a-1"]),
         ("two", []),
         ("options", ["b-1"]),
@@ -45,32 +45,32 @@ def test_scenarios_stand_in_one_table_files_first_each_on_the_cluster_as_it_is(t
     assert [line.split()[0] for line in head.splitlines()[6:]] == ["before", "one", "two", "options"]
 
 
-def test_a_scenario_may_come_from_standard_input():
-    found = run(WEB, "--scenario", "-", "-o", "name", text="changes: [{zoneDown: a}]")
-    assert sorted(found.stdout.splitlines()) == sorted(
+def test_scenario_may_come_from_standard_input():
+    result = run(WEB, "--scenario", "-", "-o", "name", text="changes: [{zoneDown: a}]")
+    assert sorted(result.stdout.splitlines()) == sorted(
         ["pod/web-7d4-0", "pod/crunch-0", "pod/debug", "pod/agent-0"]
     )
 
 
-def test_node_groups_come_from_a_file(tmp_path):
+def test_node_groups_come_from_file(tmp_path):
     file = tmp_path / "groups.yaml"
     node = "{apiVersion: v1, kind: Node, metadata: {name: big}, status: {allocatable: {cpu: 64, pods: 10}}}"
     file.write_text(node)
     options = (WEB, "--node-groups", str(file), "--add-nodes", "big=2", "-o", "json")
-    [found] = json.loads(run(*options).stdout)["scenarios"]
-    assert found["newNodes"] == ["big-new-1", "big-new-2"]
-    assert found["daemons"] == ["shop/agent-big-new-1", "shop/agent-big-new-2"]
+    [scenario] = json.loads(run(*options).stdout)["scenarios"]
+    assert scenario["newNodes"] == ["big-new-1", "big-new-2"]
+    assert scenario["daemons"] == ["shop/agent-big-new-1", "shop/agent-big-new-2"]
 
 
-def test_a_profile_comes_from_a_file(tmp_path):
+def test_profile_comes_from_file(tmp_path):
     file = tmp_path / "profile.yaml"
     file.write_text(
         "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n"
         "profiles: [{plugins: {filter: {disabled: [{name: NodeAffinity}]}}}]\n"
     )
-    [found] = json.loads(run(WEB, "--profile", str(file), "-o", "json").stdout)["scenarios"]
-    assert found["changes"]["changes"][0]["profile"]["kind"] == "KubeSchedulerConfiguration"
-    assert found["after"]["optimal"]["stats"]["verified"]
+    [scenario] = json.loads(run(WEB, "--profile", str(file), "-o", "json").stdout)["scenarios"]
+    assert scenario["changes"]["changes"][0]["profile"]["kind"] == "KubeSchedulerConfiguration"
+    assert scenario["after"]["optimal"]["stats"]["verified"]
 
 
 def test_rows_are_filtered_and_wide():
@@ -82,7 +82,7 @@ def test_rows_are_filtered_and_wide():
 
 
 @pytest.mark.parametrize(
-    "options, words",
+    "options, message",
     [
         pytest.param([], "specify a change, such as --cordon NODE", id="no change"),
         pytest.param(["--scenario", "-", "--profile", "-"], "(-) can be read only once", id="twice"),
@@ -95,13 +95,13 @@ def test_rows_are_filtered_and_wide():
         pytest.param(["--set", "pod/shop/report:spec.x=1"], "spec.x: unknown field", id="no such field"),
     ],
 )
-def test_a_fault_is_one_line(options, words):
-    told = run(WEB, *options, code=2).stderr
-    assert words in told
-    assert told.count("\n") == 1
+def test_invalid_options_give_one_line_error(options, message):
+    stderr = run(WEB, *options, code=2).stderr
+    assert message in stderr
+    assert stderr.count("\n") == 1
 
 
-def test_a_rollout_is_reported():
+def test_rollout_is_reported():
     result = run(WEB, "--set", "deploy/shop/web:spec.template.spec.priority=1", "-q")
     assert result.stderr == ""
     assert "The rollout of Deployment shop/web" in result.stdout
