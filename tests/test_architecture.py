@@ -1,4 +1,4 @@
-"""The house: which way imports point, and that nothing goes round in a circle (docs/architecture.md)."""
+"""Import direction, import cycles and other rules of docs/architecture.md."""
 
 import re
 import subprocess
@@ -19,7 +19,7 @@ from support.docs.import_graph import (
     with_picture,
 )
 
-BELOW = {
+ALLOWED_IMPORTS = {
     "models": set(),
     "instances": {"models"},
     "framework": {"models"},
@@ -40,13 +40,13 @@ BELOW = {
     "__init__": {"api", "models", "_aliases"},
     "_aliases": set(),
 }
-"""What each room may import of ours; itself is always allowed.  Every file at the root is a room here."""
+"""Allowed internal imports by package, besides itself. Each root module counts as a package."""
 
-ARROWS = graph()
+IMPORT_GRAPH = graph()
 
 
 def small_package(folder, **files):
-    """Write a package of a few modules below a folder; names are `room__module`."""
+    """Write a package of a few modules below a folder; names are `package__module`."""
     for name, text in files.items():
         path = folder.joinpath(*name.split("__")).with_suffix(".py")
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -54,7 +54,7 @@ def small_package(folder, **files):
     return folder
 
 
-def test_imports_are_read_wherever_they_stand(tmp_path):
+def test_import_graph_includes_relative_and_nested_imports(tmp_path):
     folder = small_package(
         tmp_path,
         solver__api="from ..models.plan import Plan\nfrom . import tiers\ndef f():\n    import ortools.sat\n",
@@ -66,7 +66,7 @@ def test_imports_are_read_wherever_they_stand(tmp_path):
     assert "ortools.sat" in imported(folder / "solver" / "api.py", folder)
 
 
-def test_a_circle_is_seen_however_long(tmp_path):
+def test_indirect_import_cycle_is_detected(tmp_path):
     folder = small_package(
         tmp_path,
         models__a="from .b import x\n",
@@ -77,13 +77,13 @@ def test_a_circle_is_seen_however_long(tmp_path):
     assert import_cycles(graph(folder)) == [{"models.a", "models.b", "models.c"}]
 
 
-def test_no_modules_import_each_other_in_a_circle():
-    assert import_cycles(ARROWS) == []
+def test_modules_have_no_import_cycles():
+    assert import_cycles(IMPORT_GRAPH) == []
 
 
 @pytest.mark.slow
-def test_no_rooms_import_each_other_in_a_circle():
-    assert import_cycles(package_graph(ARROWS)) == []
+def test_packages_have_no_import_cycles():
+    assert import_cycles(package_graph(IMPORT_GRAPH)) == []
 
 
 @pytest.mark.parametrize(
@@ -97,53 +97,53 @@ def test_no_rooms_import_each_other_in_a_circle():
         ),
     ],
 )
-def test_only_the_backends_and_the_independent_checker_run_solvers(pattern, owners):
-    assert matching(pattern) == owners
+def test_only_backends_and_independent_checker_run_solvers(pattern, owners):
+    assert modules_matching(pattern) == owners
 
 
 def test_searches_read_one_clock():
-    readers = matching(r"time(\.| import )(monotonic|perf_counter|time)\b")
+    readers = modules_matching(r"time(\.| import )(monotonic|perf_counter|time)\b")
     assert [name for name in readers if name.startswith(("solver.", "planners."))] == ["solver.deadline"]
 
 
-def test_files_are_written_through_the_atomic_helper():
+def test_files_are_written_through_atomic_helper():
     direct = r"\)\.write_(text|bytes)\(|\b(path|target)\.write_|\bopen\([^)]*\"[wxa]b?\"|\.savefig\((?!image)"
     direct += r"|NamedTemporaryFile|\bfile\.write_text\("
     # The others open the null device, a lock, and the standard streams of a child process.
     others = ["commands.group", "studies.durable", "studies.external"]
-    assert matching(direct) == sorted(["models.output_file", *others])
+    assert modules_matching(direct) == sorted(["models.output_file", *others])
     benchmarks = (ROOT / "benchmarks").rglob("*.py")
     writers = [path.name for path in benchmarks if re.search(direct, path.read_text(encoding="utf-8"))]
     # This one runs in another environment, which lacks kubestow.
     assert writers == ["rebalancer_worker.py"]
 
 
-def matching(pattern):
+def modules_matching(pattern):
     return sorted(name for name in modules() if re.search(pattern, file_of(name).read_text(encoding="utf-8")))
 
 
-def test_every_file_at_the_root_is_under_the_rule():
-    assert {name for name in modules() if "." not in name} == {*BELOW}
+def test_every_top_level_module_has_import_rule():
+    assert {name for name in modules() if "." not in name} == {*ALLOWED_IMPORTS}
 
 
-@pytest.mark.parametrize("room", BELOW)
-def test_imports_point_down(room):
-    wrong = [
+@pytest.mark.parametrize("package", ALLOWED_IMPORTS)
+def test_package_imports_only_allowed_packages(package):
+    violations = [
         f"{module} imports {target}"
-        for module, targets in ARROWS.items()
-        if module.partition(".")[0] == room
+        for module, targets in IMPORT_GRAPH.items()
+        if module.partition(".")[0] == package
         for target in sorted(targets)
-        if target.partition(".")[0] not in BELOW[room] | {room}
+        if target.partition(".")[0] not in ALLOWED_IMPORTS[package] | {package}
     ]
-    assert not wrong
+    assert not violations
 
 
-def test_commands_run_operations_only_through_the_api():
+def test_commands_run_operations_only_through_api():
     """From the packages that compute, commands take only the two types that they parse options into."""
     computing = ("framework", "encoders", "solver", "simulation", "planners", "studies")
     names = {
         name.removeprefix("kubestow.")
-        for module in ARROWS
+        for module in IMPORT_GRAPH
         if module.partition(".")[0] in ("cli", "commands")
         for name in imported(file_of(module))
         if name.startswith(tuple(f"kubestow.{package}" for package in computing))
@@ -154,52 +154,54 @@ def test_commands_run_operations_only_through_the_api():
     }
 
 
-@pytest.mark.parametrize("room", sorted(BELOW.keys() - {"solver", "encoders", "planners"}))
-def test_only_encoders_and_solver_know_ortools(room):
-    inside = [module for module in ARROWS if module.partition(".")[0] == room]
-    assert inside
-    assert not [m for m in inside if any(n.startswith("ortools") for n in imported(file_of(m)))]
+@pytest.mark.parametrize("package", sorted(ALLOWED_IMPORTS.keys() - {"solver", "encoders", "planners"}))
+def test_only_encoders_solver_and_planners_import_ortools(package):
+    package_modules = [module for module in IMPORT_GRAPH if module.partition(".")[0] == package]
+    assert package_modules
+    assert not [m for m in package_modules if any(n.startswith("ortools") for n in imported(file_of(m)))]
 
 
 @pytest.mark.parametrize(
     "module",
     [
-        *sorted(m for m in ARROWS if m.startswith("solver.plans.")),
+        *sorted(m for m in IMPORT_GRAPH if m.startswith("solver.plans.")),
         "planners.disruption.moves.replay",
         "planners.disruption.moves.sequence",
     ],
 )
-def test_the_replay_never_meets_the_encoders(module):
-    """What judges a plan shares no code with what made it, not even through others."""
-    behind = reachable(ARROWS, module) | {module}
-    assert not {m for m in behind if m.startswith("encoders")}
-    assert not [m for m in behind if any(n.startswith("ortools") for n in imported(file_of(m)))]
+def test_replay_imports_no_encoder_or_ortools(module):
+    """The replay shares no code with the search, even transitively."""
+    dependencies = reachable(IMPORT_GRAPH, module) | {module}
+    assert not {m for m in dependencies if m.startswith("encoders")}
+    assert not [m for m in dependencies if any(n.startswith("ortools") for n in imported(file_of(m)))]
 
 
-@pytest.mark.parametrize("module", sorted(m for m in ARROWS if m.startswith("planners.check")))
-def test_a_check_meets_no_encoder_and_one_solver(module):
-    """What is checked is checked without what made it, not even through others."""
-    behind = reachable(ARROWS, module) | {module}
-    assert not {m for m in behind if m.startswith("encoders")}
-    asking = {m for m in behind if any(n.startswith("ortools") for n in imported(file_of(m)))}
-    assert {m for m in asking if not m.startswith("planners.check.booleans")} <= {"solver.backends.cpsat"}
+@pytest.mark.parametrize("module", sorted(m for m in IMPORT_GRAPH if m.startswith("planners.check")))
+def test_checker_imports_no_encoder_and_only_cpsat_backend(module):
+    """The checker shares no code with the encoders, even transitively."""
+    dependencies = reachable(IMPORT_GRAPH, module) | {module}
+    assert not {m for m in dependencies if m.startswith("encoders")}
+    ortools_users = {m for m in dependencies if any(n.startswith("ortools") for n in imported(file_of(m)))}
+    assert {m for m in ortools_users if not m.startswith("planners.check.booleans")} <= {
+        "solver.backends.cpsat"
+    }
 
 
 @pytest.mark.slow
-def test_a_check_of_sums_loads_no_solver():
-    """The second model is there only once a core is asked about that nothing else proves."""
+def test_importing_checker_loads_no_solver():
+    """The second model is imported only for a core that nothing else proves."""
     code = "import sys, kubestow.planners.check.documents; sys.exit('ortools' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
 
 
-def test_the_recount_stands_on_the_objects_alone():
-    """A sum is added up by other code than that which made it: no index, no filter, no proof."""
-    behind = reachable(ARROWS, "planners.check.recount")
+def test_recount_depends_only_on_models():
+    """Totals are recomputed without the index, filters or proofs that produced them."""
+    dependencies = reachable(IMPORT_GRAPH, "planners.check.recount")
     parts = {"planners.check.proof_input", "planners.check.recount_pods"}
-    assert {module.partition(".")[0] for module in behind - parts} == {"models"}
+    assert {module.partition(".")[0] for module in dependencies - parts} == {"models"}
 
 
-def test_the_picture_is_current():
-    """`make picture` draws it anew."""
+def test_architecture_diagram_is_current():
+    """`make picture` regenerates it."""
     page = PAGE.read_text(encoding="utf-8")
-    assert page == with_picture(page, ARROWS), f"{PAGE.relative_to(ROOT)} is stale: make picture"
+    assert page == with_picture(page, IMPORT_GRAPH), f"{PAGE.relative_to(ROOT)} is stale: make picture"

@@ -9,7 +9,7 @@ import kubestow as ks
 ROUND = ks.cluster(ks.node("a"), ks.pod("p"))
 
 
-def odd(**spec):
+def pod_with_spec(**spec):
     return ks.pod("x").changed(lambda manifest: manifest["spec"].update(spec))
 
 
@@ -37,7 +37,7 @@ CLUSTERS = [
         "Pod default/x: spec.containers[0].resources.requests.cpu: '2x' is not a quantity",
     ),
     (
-        "a priority is a word",
+        "a priority is a string",
         lambda: ks.pod("x").priority("high"),
         "Pod default/x: spec.priority: must be an integer, not 'high'",
     ),
@@ -57,12 +57,12 @@ CLUSTERS = [
         "Namespace n: metadata.labels.a: must be",
     ),
     (
-        "a gang is a word",
+        "a gang is a string",
         lambda: ks.group("g", gang="x"),
         "PodGroup default/g: spec.schedulingPolicy.gang.minCount",
     ),
     (
-        "a composite gang is a word",
+        "a composite gang is a string",
         lambda: ks.composite("g", gang="x"),
         "CompositePodGroup default/g: spec.schedulingPolicy.gang.minGroupCount",
     ),
@@ -77,7 +77,11 @@ CLUSTERS = [
         lambda: ks.pod("x").spread("zone", max_skew=0),
         "Pod default/x: spec.topologySpreadConstraints[0].maxSkew: must be greater than 0",
     ),
-    ("a field is no list", lambda: odd(tolerations="all"), "Pod default/x: spec.tolerations: must be a list"),
+    (
+        "a field is no list",
+        lambda: pod_with_spec(tolerations="all"),
+        "Pod default/x: spec.tolerations: must be a list",
+    ),
     (
         "a pod is there zero times",
         lambda: ks.pod("x").times(0),
@@ -93,7 +97,7 @@ CLUSTERS = [
 
 
 @pytest.mark.parametrize("build, line", [row[1:] for row in CLUSTERS], ids=[row[0] for row in CLUSTERS])
-def test_a_cluster_is_refused_when_it_is_made(build, line):
+def test_invalid_cluster_raises_on_construction(build, line):
     with pytest.raises(ks.KubestowError, match=re.escape(line)) as raised:
         ks.cluster(build())
     assert "\n" not in str(raised.value)
@@ -119,14 +123,14 @@ CALLS = [
         "seed: must be an integer, 0 or more, not -1",
     ),
     (
-        "a seed is broken",
+        "a seed is fractional",
         lambda: ks.generate("packing", 1.5),
         "seed: must be an integer, 0 or more, not 1.5",
     ),
     ("a family is a number", lambda: ks.generate(3), "family: must be a string (in quotes), not 3"),
     ("a number is no pod to copy", lambda: ks.fit(ROUND, 3), "3 is not a pod"),
     ("a pod to copy is refused", lambda: ks.fit(ROUND, ks.pod("A_b")), "Pod default/A_b: metadata.name"),
-    ("a limit of copies is a word", lambda: ks.fit(ROUND, "p", most="x"), "most: must be an integer"),
+    ("a limit of copies is a string", lambda: ks.fit(ROUND, "p", most="x"), "most: must be an integer"),
     (
         "a scheduler is not known",
         lambda: ks.simulate("stockout-falls-back", scheduler="z"),
@@ -142,11 +146,11 @@ CALLS = [
     ("a pod that waits is a number", lambda: ks.why(ROUND, 3), "name: must be a string"),
     ("a pod to help is a number", lambda: ks.suggest(ROUND, 3), "name: must be a string"),
     (
-        "alternatives are a word",
+        "alternatives are a string",
         lambda: ks.suggest(ROUND, alternatives="x"),
         "alternatives: must be an integer",
     ),
-    ("nodes to drain are one text", lambda: ks.drain(ROUND, "ab"), "nodes: must be a list, not 'ab'"),
+    ("nodes to drain are a single string", lambda: ks.drain(ROUND, "ab"), "nodes: must be a list, not 'ab'"),
     (
         "a node to drain is a number",
         lambda: ks.drain(ROUND, [3]),
@@ -155,19 +159,23 @@ CALLS = [
     ("a drain rolls by a word", lambda: ks.drain(ROUND, ["a"], rolling="x"), "rolling: must be an integer"),
     ("a goal is not known", lambda: ks.rebalance(ROUND, "foo"), "goal: must be one of admit, free-nodes"),
     (
-        "moves are a word",
+        "moves are a string",
         lambda: ks.rebalance(ROUND, "admit", max_moves="x"),
         "max_moves: must be an integer",
     ),
     ("a scenario is a number", lambda: ks.what_if(ROUND, 3), "3 is not a scenario"),
-    ("node groups are one text", lambda: ks.provision(ROUND, "three-sizes"), "node_groups: must be a list"),
     (
-        "node groups to compare with are one text",
+        "node groups are a single string",
+        lambda: ks.provision(ROUND, "three-sizes"),
+        "node_groups: must be a list",
+    ),
+    (
+        "node groups to compare with are a single string",
         lambda: ks.consolidate(ROUND, "three-sizes"),
         "node_groups: must be a list",
     ),
     (
-        "a price is a word",
+        "a price is a string",
         lambda: ks.provision(ROUND, ["three-sizes"], max_price="x"),
         "max_price: must be a number, not 'x'",
     ),
@@ -177,13 +185,13 @@ CALLS = [
 
 
 @pytest.mark.parametrize("call, line", [row[1:] for row in CALLS], ids=[row[0] for row in CALLS])
-def test_a_call_is_refused(call, line):
+def test_invalid_argument_raises_one_line_error(call, line):
     with pytest.raises(ks.KubestowError, match=re.escape(line)) as raised:
         call()
     assert "\n" not in str(raised.value)
 
 
-ASKS = {
+OPERATIONS = {
     "solve": lambda **search: ks.solve(ROUND, **search),
     "compare": lambda **search: ks.compare(ROUND, **search),
     "why": lambda **search: ks.why(ROUND, "p", **search),
@@ -198,33 +206,33 @@ ASKS = {
 }
 
 
-@pytest.mark.parametrize("ask", ASKS)
-def test_an_option_that_is_none_is_told_with_those_that_are(ask):
+@pytest.mark.parametrize("operation", OPERATIONS)
+def test_unknown_search_option_lists_valid_ones(operation):
     with pytest.raises(ks.KubestowError, match=r"^foo: unknown search option; choose from time_limit,"):
-        ASKS[ask](foo=1)
+        OPERATIONS[operation](foo=1)
 
 
 OPTIONS = [
-    ("seconds are a word", {"time_limit": "x"}, "time_limit: must be a number of seconds, not 'x'"),
+    ("seconds are a string", {"time_limit": "x"}, "time_limit: must be a number of seconds, not 'x'"),
     ("seconds are negative", {"time_limit": -1}, "-1 is not a positive number of seconds"),
     ("workers are a fraction", {"workers": 1.5}, "workers: must be an integer, not 1.5"),
     ("workers are true", {"workers": True}, "workers: must be an integer, not True"),
-    ("a seed is a word", {"seed": "x"}, "seed: must be an integer, not 'x'"),
+    ("a seed is a string", {"seed": "x"}, "seed: must be an integer, not 'x'"),
     ("a preference is a number", {"prefer": 1}, "prefer: must be a string, not 1"),
     ("an engine is None", {"engine": None}, "engine: must be a string, not None"),
     ("a Dask scheduler is a number", {"dask": 1}, "dask: must be an address or None, not 1"),
-    ("tiers are a word", {"tiers": "all"}, "tiers: must be an integer or None, not 'all'"),
+    ("tiers are a string", {"tiers": "all"}, "tiers: must be an integer or None, not 'all'"),
     ("limits are a number", {"limits": 1}, "limits: must be EvictionLimits, not 1"),
 ]
 
 
 @pytest.mark.parametrize("search, line", [row[1:] for row in OPTIONS], ids=[row[0] for row in OPTIONS])
-def test_an_option_of_the_wrong_type_is_refused(search, line):
+def test_option_of_wrong_type_is_refused(search, line):
     with pytest.raises(ks.KubestowError, match=re.escape(line)):
         ks.solve(ROUND, **search)
 
 
-def test_every_option_of_the_search_has_its_type():
+def test_every_option_of_search_has_its_type():
     from dataclasses import fields
 
     from kubestow.api.search import TYPES
@@ -233,19 +241,19 @@ def test_every_option_of_the_search_has_its_type():
     assert {*TYPES, "certifier"} == {field.name for field in fields(SolveOptions)}  # operations set it
 
 
-def test_the_same_name_in_two_namespaces_or_of_two_kinds_is_right():
-    made = ks.cluster(ks.node("x"), ks.pod("x"), ks.pod("x", namespace="shop"))
-    assert len(made.snapshot.pods) == 2
+def test_same_name_is_allowed_across_namespaces_and_kinds():
+    cluster = ks.cluster(ks.node("x"), ks.pod("x"), ks.pod("x", namespace="shop"))
+    assert len(cluster.snapshot.pods) == 2
 
 
-def test_a_limit_without_a_request_is_one_as_an_api_server_has_it():
+def test_request_defaults_to_limit():
     def limit(manifest):
         manifest["spec"]["containers"][0]["resources"] = {"limits": {"cpu": "3"}}
 
-    made = ks.cluster(ks.node("a", cpu="2"), ks.pod("p").changed(limit))
-    assert ks.greedy(made).placed == {}
+    cluster = ks.cluster(ks.node("a", cpu="2"), ks.pod("p").changed(limit))
+    assert ks.greedy(cluster).placed == {}
 
 
-def test_a_study_is_told_in_a_line():
+def test_study_repr_is_one_line():
     study = ks.Study(["a", "b"], time_limit=5, workers=1)
     assert repr(study) == "Study of 2 instances: 5 s each, 1 worker, seed 0, prefer none"

@@ -86,7 +86,7 @@ def test_to_dict_equals_json_output(line):
     assert result.to_frame() is not None
 
 
-def test_a_study_folder_equals_its_report():
+def test_study_folder_equals_its_report():
     assert ks.Study.load("study-done").to_dict() == run("study-report study-done")[0]
 
 
@@ -102,7 +102,7 @@ def test_solver_notes_follow_input_notes(command, monkeypatch):
     assert stderr.count(note) == 1
 
 
-def test_check_takes_a_result_or_its_document():
+def test_check_takes_result_or_its_document():
     result = ks.solve(FILE, workers=1)
     assert ks.check(result).holds
     document = result.to_dict()
@@ -110,7 +110,7 @@ def test_check_takes_a_result_or_its_document():
     assert not ks.check(document, ks.load(FILE)).holds
 
 
-def test_regressions_equal_those_of_the_command():
+def test_regressions_equal_those_of_command():
     result = ks.compare(FILE, workers=1)
     assert result.regressions(result) == []
     better = result.to_dict()
@@ -122,7 +122,7 @@ def test_regressions_equal_those_of_the_command():
     assert f"regression: {line}\n" in run(f"compare {FILE} --workers 1 --fail-on-regression before.json")[1]
 
 
-def test_regressions_require_a_comparison_of_the_same_round():
+def test_regressions_require_comparison_of_same_round():
     result = ks.compare(FILE, workers=1)
     for earlier, message in (
         (ks.compare("guard-service", workers=1), f"compares guard-service, not {FILE}"),
@@ -147,7 +147,7 @@ def test_regressions_require_a_comparison_of_the_same_round():
         ("result: formatVersion", lambda: ks.check({"formatVersion": 2})),
     ],
 )
-def test_errors_name_the_keyword(keyword, call):
+def test_errors_name_keyword(keyword, call):
     with pytest.raises(ks.KubestowError, match=f"^{keyword}: "):
         call()
 
@@ -156,7 +156,7 @@ def test_every_search_keyword_is_typed():
     assert list(Search.__annotations__) == list(TYPES)
 
 
-def test_signatures_list_the_search_options():
+def test_signatures_list_search_options():
     planners = (ks.suggest, ks.what_if, ks.drain, ks.rebalance, ks.provision, ks.consolidate)
     for function in (ks.solve, ks.compare, ks.why, ks.fit, ks.Study, *planners):
         parameters = inspect.signature(function).parameters
@@ -164,14 +164,14 @@ def test_signatures_list_the_search_options():
         assert (parameters["time_limit"].annotation, parameters["time_limit"].default) == (float, 60)
 
 
-def test_draining_all_nodes_at_once_gives_a_verdict():
+def test_draining_all_nodes_at_once_gives_verdict():
     assert ks.drain("drain-one-order", workers=1).answer.verdict == "impossible"
 
 
-def test_check_recognises_an_applied_drain():
+def test_check_recognises_applied_drain():
     before = ks.load("drain-one-order").snapshot
     result = ks.drain(before, ["east-1", "west-1"], workers=1)
     moved = [step.mark for step in result.answer.steps if step.mark]
-    for gone, words in ((moved, "applied already"), (moved[:1], "no longer exists; compute")):
-        after = replace(before, pods=tuple(pod for pod in before.pods if pod.key not in gone))
-        assert words in str(ks.check(result, after).to_dict())
+    for removed, message in ((moved, "applied already"), (moved[:1], "no longer exists; compute")):
+        after = replace(before, pods=tuple(pod for pod in before.pods if pod.key not in removed))
+        assert message in str(ks.check(result, after).to_dict())

@@ -1,4 +1,4 @@
-"""`import kubestow as ks`: what is there, what it costs, what comes back."""
+"""`import kubestow as ks`: public names, import cost and result objects."""
 
 import json
 import re
@@ -26,22 +26,22 @@ HOSTILE = "<script>alert(1)</script>"
 
 
 @pytest.fixture(scope="module")
-def compared():
+def comparison():
     return ks.compare(SHOP, workers=1)
 
 
-def test_every_name_is_there_and_typed():
+def test_every_public_name_resolves():
     assert set(ks.__all__) <= set(dir(ks))
     assert all(getattr(ks, name) is not None for name in ks.__all__)
 
 
-def test_a_name_that_is_not_there_is_told_as_python_does():
+def test_unknown_name_raises_attribute_error():
     with pytest.raises(AttributeError, match="module 'kubestow' has no attribute 'sovle'"):
         _ = ks.sovle
 
 
 @pytest.mark.slow
-def test_nothing_of_the_solver_is_imported_before_something_is_solved():
+def test_heavy_libraries_are_imported_lazily():
     code = (
         "import sys, kubestow as ks\n"
         "assert 'pydantic' not in sys.modules\n"
@@ -52,28 +52,30 @@ def test_nothing_of_the_solver_is_imported_before_something_is_solved():
     assert run.stdout == "[]\n"
 
 
-def test_the_page_of_the_interface_runs():
-    """Its blocks are one program; the page's own assertions are the test."""
+def test_documented_python_examples_run():
+    """The code blocks run as one program, and their own assertions are the test."""
     program = "\n".join(re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL))
     assert program.count("assert") >= 4
     exec(compile(program, "docs/python.md", "exec"), {})
 
 
-def test_a_comparison_has_both_plans(compared):
-    assert compared.optimal.proven
+def test_comparison_has_both_plans(comparison):
+    assert comparison.optimal.proven
     assert (
-        set(compared.optimal.placed) == set(compared.greedy.placed) == {f"default/web-{k}" for k in range(3)}
+        set(comparison.optimal.placed)
+        == set(comparison.greedy.placed)
+        == {f"default/web-{k}" for k in range(3)}
     )
-    assert compared.first_difference is None
-    assert compared.to_dict()["optimal"]["status"] == "OPTIMAL"
+    assert comparison.first_difference is None
+    assert comparison.to_dict()["optimal"]["status"] == "OPTIMAL"
 
 
-def test_a_result_prints_as_the_command_does(compared):
-    assert str(compared).startswith("cluster\n  optimal: 3 of 4 pods scheduled")
-    assert repr(compared.optimal) == str(compared.optimal)
+def test_result_prints_as_command_does(comparison):
+    assert str(comparison).startswith("cluster\n  optimal: 3 of 4 pods scheduled")
+    assert repr(comparison.optimal) == str(comparison.optimal)
 
 
-def test_a_notebook_gets_the_report_with_names_as_text():
+def test_notebook_gets_report_with_names_as_text():
     pod = ks.pod("p").changed(lambda manifest: manifest["metadata"].update(name=HOSTILE))
     html = ks.greedy(snapshot_of(ks.node("a"), pod))._repr_html_()
     assert html.startswith("<pre")
@@ -82,39 +84,39 @@ def test_a_notebook_gets_the_report_with_names_as_text():
 
 
 @pytest.mark.parametrize("library", ["pandas", "polars"])
-def test_frames_are_of_the_library_that_is_installed(library, compared, monkeypatch):
+def test_frames_are_of_library_that_is_installed(library, comparison, monkeypatch):
     monkeypatch.setattr(frames, "find_spec", lambda name: util.find_spec(name) if name == library else None)
-    frame = compared.optimal.to_frame()
+    frame = comparison.optimal.to_frame()
     assert type(frame).__module__.partition(".")[0] == library
     assert list(frame.columns) == ["pod", "node", "nominated", "message"]
     assert set(frame["node"]) > {"a", "b"}
-    assert compared.to_frame()["optimal"][0] == 3
+    assert comparison.to_frame()["optimal"][0] == 3
 
 
-def test_without_either_library_one_line_says_what_to_install(compared, monkeypatch):
+def test_missing_frame_library_names_what_to_install(comparison, monkeypatch):
     monkeypatch.setattr(frames, "find_spec", lambda name: None)
     with pytest.raises(ks.KubestowError, match="pip install pandas"):
-        compared.to_frame()
+        comparison.to_frame()
 
 
-def test_a_manifest_is_the_same_round(tmp_path, compared):
+def test_manifest_round_trip_gives_same_plan(tmp_path, comparison):
     file = tmp_path / "shop.yaml"
     file.write_text(SHOP.to_manifest())
-    assert ks.greedy(file).placed == compared.greedy.placed
+    assert ks.greedy(file).placed == comparison.greedy.placed
 
 
-def test_a_plan_of_made_up_objects_is_not_carried_out(compared):
+def test_plan_without_uids_cannot_be_applied(comparison):
     with pytest.raises(ks.KubestowError, match=r"metadata\.uid: is missing"):
-        compared.optimal.to_manifest()
+        comparison.optimal.to_manifest()
 
 
-def test_a_plan_of_a_dump_is_carried_out_request_by_request():
+def test_plan_with_uids_gives_api_requests():
     pod = ks.pod("p").changed(lambda manifest: manifest["metadata"].update(uid="u-1"))
     requests = yaml.safe_load(ks.greedy(ks.cluster(ks.node("a"), pod)).to_manifest())
     assert [request["action"] for request in requests] == ["check", "check", "bind"]
 
 
-def test_a_pod_that_waits_is_explained_and_proven():
+def test_pending_pod_is_explained_and_proven_impossible():
     assert ks.explain(SHOP, "large").document["result"] == "unschedulable"
     proof = ks.why(SHOP, "large", workers=1)
     assert proof.document["answer"] == "impossible"
@@ -146,27 +148,29 @@ ADVICE = [
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("ask, column, value", [row[1:] for row in ADVICE], ids=[row[0] for row in ADVICE])
-def test_advice_has_rows_and_a_report(ask, column, value):
-    advice = ask()
+@pytest.mark.parametrize(
+    "operation, column, value", [row[1:] for row in ADVICE], ids=[row[0] for row in ADVICE]
+)
+def test_advice_has_rows_and_report(operation, column, value):
+    advice = operation()
     assert str(advice)
     assert value in list(advice.to_frame()[column])
     assert advice.to_dict()["instance"]
 
 
-def test_a_scenario_runs():
+def test_scenario_runs():
     runs = ks.simulate("stockout-falls-back").to_frame()
     assert list(runs["scheduler"]) == ["greedy"]
 
 
-def test_a_study_has_a_row_for_what_cannot_be_read():
-    studied = ks.Study([SHOP, "nowhere.yaml"], workers=1).run()
-    assert [item.status for item in studied.study.instances] == ["OPTIMAL", "ERROR"]
-    assert len(studied.to_frame()) == len(studied.study.instances[0].tiers) + 1
-    assert json.loads(json.dumps(studied.to_dict()))["instances"][1]["error"].startswith("nowhere.yaml")
+def test_study_has_error_row_for_unreadable_instance():
+    result = ks.Study([SHOP, "nowhere.yaml"], workers=1).run()
+    assert [item.status for item in result.study.instances] == ["OPTIMAL", "ERROR"]
+    assert len(result.to_frame()) == len(result.study.instances[0].tiers) + 1
+    assert json.loads(json.dumps(result.to_dict()))["instances"][1]["error"].startswith("nowhere.yaml")
 
 
-def test_a_cluster_is_told_in_a_line():
+def test_cluster_has_one_line_summary_and_frame():
     assert str(SHOP) == "cluster: 2 nodes, 0 running pods, 4 pending pods, kube-scheduler 1.36"
     assert list(SHOP.to_frame()["pod"]) == ["web-0", "web-1", "web-2", "large"]
 

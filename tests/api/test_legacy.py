@@ -21,22 +21,22 @@ from kubestow.solver.volume_relations import volume_relations
 from kubestow.solver.why.clock import LEAST, Clock
 
 
-def test_notes():
+def test_notes_helpers_return_snapshot_notes():
     snapshot = snapshot_of([*nodes(a1x=1), obj("v1", "ConfigMap", "c")])
     assert notes_of(snapshot)[0].endswith("1 ConfigMap")
     assert with_notes({"a": 1}, snapshot) == {"a": 1}
     assert with_notes({"a": 1}, replace(snapshot, notes=("n",))) == {"a": 1, "notes": ["n"]}
 
 
-def test_until():
-    heard = []
-    until(math.inf, lambda *update: heard.append(update))("pods", 1, 2)
-    assert heard == [("pods", 1, 2)]
+def test_until_forwards_progress_and_raises_after_deadline():
+    updates = []
+    until(math.inf, lambda *update: updates.append(update))("pods", 1, 2)
+    assert updates == [("pods", 1, 2)]
     with pytest.raises(OutOfTime):
         until(-math.inf)("pods")
 
 
-def test_clock():
+def test_clock_divides_remaining_time():
     now = 0.0
     with use_clock(lambda: now):
         clock = Clock(SolveOptions(time_limit=10))
@@ -46,14 +46,14 @@ def test_clock():
         assert clock.options().time_limit == LEAST
 
 
-def test_run_or_leave(monkeypatch):
+def test_run_or_leave_returns_result_or_raises_interrupt(monkeypatch):
     assert run_or_leave(lambda: 7, lambda: None) == 7
     monkeypatch.setattr(legacy, "run_interruptibly", lambda work, stop: (work(), True))
     with pytest.raises(KeyboardInterrupt):
         run_or_leave(lambda: 7, lambda: None)
 
 
-def test_device_relations():
+def test_device_relations_lists_classes_sharing_claim():
     request = {"name": "gpu", "exactly": {"deviceClassName": "gpu", "adminAccess": True}}
     objects = [
         *nodes(a1x=2),
@@ -68,7 +68,7 @@ def test_device_relations():
     assert device_relations(build_problem(build_cluster(snapshot_of(nodes(a1x=1))))) == ([], [])
 
 
-def test_volume_relations():
+def test_volume_relations_link_competing_classes():
     storage = {"provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer"}
     objects = [*nodes(a1x=2), obj("storage.k8s.io/v1", "StorageClass", "local") | storage]
     for name, modes in (("a", ["ReadWriteOnce", "ReadWriteMany"]), ("b", ["ReadWriteOnce"])):

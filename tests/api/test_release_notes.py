@@ -12,7 +12,7 @@ from kubestow.models.kubernetes.storage import CSIDriver
 
 @pytest.mark.parametrize("release", ["1.34", "1.35"])
 @pytest.mark.parametrize("enabled", [False, True])
-def test_alpha_gates_apply_if_enabled_in_a_release_that_has_them(release, enabled):
+def test_alpha_gates_apply_if_enabled_in_release_that_has_them(release, enabled):
     gates = ",".join(f"{name}=true" for name in OPT_IN_SINCE if enabled)
     driver = CSIDriver.model_validate({"metadata": {"name": "disk"}})
     cluster = build_cluster(
@@ -26,7 +26,7 @@ def test_alpha_gates_apply_if_enabled_in_a_release_that_has_them(release, enable
 
 
 @pytest.mark.parametrize("release", ["1.36", "1.37"])
-def test_a_gated_member_is_noted(release):
+def test_gated_member_is_noted(release):
     members = ks.pod("p").member("g"), ks.pod("q").member("g").gated()
     notes = ks.cluster(ks.node("a"), ks.group("g", gang=1), members, kube_version=release).notes
     assert any(note.endswith("whole group pending (1 pod)") for note in notes) == (release == "1.37")

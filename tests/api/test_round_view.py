@@ -27,7 +27,7 @@ def test_requests_and_capacity_are_in_millicores_and_bytes():
     assert node.free["pods"] == node.allocatable["pods"] - 1
 
 
-def test_preemption_frees_a_node_and_scores_as_a_valid_plan():
+def test_preemption_frees_node_and_scores_as_valid_plan():
     view = ks.RoundView(full_cluster())
     [node], [pod] = view.nodes, view.pending
     assert view.feasible(pod) == []
@@ -55,7 +55,7 @@ def test_feasibility_follows_bindings_and_their_undoing():
 
 @pytest.mark.parametrize("family", ["packing", "spread", "volumes", "devices"])
 @pytest.mark.slow
-def test_the_manuals_best_fit_gives_placements_that_replay(family):
+def test_manuals_best_fit_gives_placements_that_replay(family):
     page = (ROOT / "docs/schedulers.md").read_text(encoding="utf-8")
     [source] = [block for block in re.findall(r"(?s)```python\n(.*?)```", page) if "def schedule" in block]
     namespace = {}

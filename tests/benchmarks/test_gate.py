@@ -44,7 +44,7 @@ def tiers(gate):
         ((1000, 1010), (9, 5), "UNSOUND"),
     ],
 )
-def test_first_differing_tier_decides_the_verdict(gate, tiers, placed, evicted, label):
+def test_first_differing_tier_decides_verdict(gate, tiers, placed, evicted, label):
     known, result = tiers((1000, 1010), (20, 10)), tiers(placed, evicted)
     against_record = gate.records.judge("input", result, gate.records.Record("input", known, known))
     against_checkout = gate.records.judge("input", result, None, known)
@@ -56,7 +56,7 @@ def test_any_loss_against_zero_fails(gate, tiers):
     assert gate.records.judge("input", tiers((5, 5), (1, 0)), None, tiers((5, 5), (0, 0))).fails
 
 
-def test_bound_that_excludes_the_plan_of_a_longer_run_fails(gate, tiers):
+def test_bound_that_excludes_plan_of_longer_run_fails(gate, tiers):
     record = gate.records.Record("input", tiers((5, 9), (0, 0)), tiers((7, 9), (0, 0)))
     assert gate.records.judge("input", tiers((5, 9), (0, 0)), record).label == "same"
     assert gate.records.judge("input", tiers((5, 6), (0, 0)), record).label == "UNSOUND"
@@ -71,7 +71,7 @@ def test_changed_input_fails_and_is_stored_only_if_accepted(gate, tiers):
         assert updated.digest == digest
 
 
-def test_best_result_keeps_bounds_only_down_to_the_first_difference(gate, tiers):
+def test_best_result_keeps_bounds_only_down_to_first_difference(gate, tiers):
     worse, better = tiers((5, 7), (4, 4)), tiers((6, 9), (8, 1))
     merge = gate.comparison.merge_best
     assert merge(worse, better) == merge(better, worse) == tiers((6, 7), (8, 1))
@@ -81,7 +81,7 @@ def test_best_result_keeps_bounds_only_down_to_the_first_difference(gate, tiers)
     "placed, scaled, accept, baseline, best",
     [(6, False, False, 6, 6), (6, True, False, 5, 6), (4, False, False, 5, 5), (4, False, True, 4, 5)],
 )
-def test_update_lowers_the_baseline_only_if_accepted(gate, tiers, placed, scaled, accept, baseline, best):
+def test_update_lowers_baseline_only_if_accepted(gate, tiers, placed, scaled, accept, baseline, best):
     known = tiers((5, 9), (0, 0))
     record = gate.records.Record("input", known, known)
     result = tiers((placed, 9), (0, 0))
@@ -106,7 +106,7 @@ def test_stored_results_belong_to_existing_rounds_and_are_consistent(gate):
 
 
 @pytest.mark.slow
-def test_gate_stores_a_new_row_and_fails_once_a_better_plan_is_known(gate, tmp_path, capsys):
+def test_gate_stores_new_row_and_fails_once_better_plan_is_known(gate, tmp_path, capsys):
     file = tmp_path / "best-known.json"
     arguments = ["spread-fallback", "--seeds", "1", "--best-known", str(file)]
     assert gate.command.main([*arguments, "--update"]) == 0

@@ -15,13 +15,13 @@ ROOT = Path(kubestow.__file__).parent
 
 @pytest.fixture
 def benchmarks(monkeypatch):
-    """The package, which is of the checkout and not installed."""
+    """The benchmarks package, imported from the checkout."""
     monkeypatch.syspath_prepend(str(ROOT))
     return importlib.import_module("benchmarks")
 
 
 @pytest.mark.slow
-def test_a_small_case_of_every_benchmark_runs(benchmarks):
+def test_small_case_of_every_benchmark_runs(benchmarks):
     specs = benchmarks.load_all()
     page = importlib.import_module("benchmarks.page")
     for spec in specs.values():
@@ -32,7 +32,7 @@ def test_a_small_case_of_every_benchmark_runs(benchmarks):
             assert {line.count("|") for line in (heading, rule, *lines)} == {len(spec.columns) + 1}
 
 
-def test_every_case_names_the_arguments_of_a_quick_one(benchmarks):
+def test_full_and_quick_cases_have_same_arguments(benchmarks):
     for spec in benchmarks.load_all().values():
         assert {frozenset(case) for case in spec.cases} == {frozenset(case) for case in spec.quick}
 
@@ -43,13 +43,13 @@ def test_two_benchmarks_of_one_name_are_refused(benchmarks):
         benchmarks.register(spec)
 
 
-def test_every_section_of_the_page_is_a_benchmark_s_own(benchmarks):
+def test_every_page_section_belongs_to_benchmark(benchmarks):
     text = (ROOT / "docs" / "benchmarks.md").read_text()
-    known = benchmarks.load_all()
+    specs = benchmarks.load_all()
     names = re.findall(r"<!-- benchmark: (.*) -->", text)
     assert names
     for name in names:
-        spec = known[name]
+        spec = specs[name]
         begin, end = f"<!-- benchmark: {spec.name} -->", f"<!-- end: {spec.name} -->"
         section = text.partition(begin)[2].partition(end)[0]
         assert spec.title in section
@@ -79,33 +79,33 @@ other
         ),
     ],
 )
-def test_sections(benchmarks, name, expected):
+def test_section_is_replaced_or_appended(benchmarks, name, expected):
     page = importlib.import_module("benchmarks.page")
     assert page.replace(PAGE, name, "new") == expected
 
 
-def test_a_section_without_an_end_is_left_alone(benchmarks):
+def test_section_without_end_marker_raises(benchmarks):
     page = importlib.import_module("benchmarks.page")
     with pytest.raises(ValueError, match="the section of a has no end marker"):
         page.replace("<!-- benchmark: a -->\nold\n", "a", "new")
 
 
 @pytest.mark.slow
-def test_the_command_lists_what_there_is(benchmarks):
+def test_list_option_prints_every_benchmark(benchmarks):
     command = [sys.executable, "-m", "benchmarks", "--list"]
     listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
     assert {line.partition(":")[0] for line in listed.splitlines()} == set(benchmarks.load_all())
 
 
 @pytest.mark.slow
-def test_an_unknown_name_is_2(benchmarks):
+def test_unknown_benchmark_exits_2(benchmarks):
     command = [sys.executable, "-m", "benchmarks", "nothing"]
-    refused = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
-    assert refused.returncode == 2
-    assert "no benchmark 'nothing'; there are baseline" in refused.stderr
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert result.returncode == 2
+    assert "no benchmark 'nothing'; there are baseline" in result.stderr
 
 
-def test_tables_name_the_version_and_the_cpu(benchmarks, tmp_path):
+def test_tables_name_version_and_cpu(benchmarks, tmp_path):
     page = importlib.import_module("benchmarks.page")
     (tmp_path / "cpuinfo").write_text("model : 1\nmodel name : Example 9000\n")
     assert page.cpu_model(tmp_path / "cpuinfo") == "Example 9000"

@@ -1,4 +1,4 @@
-"""Rivals are given a fair hearing: their models say what ours say, and their plans are valued like ours."""
+"""Baseline solvers model the same problem, and their plans are scored in the same way."""
 
 import importlib
 import json
@@ -19,7 +19,7 @@ ROOT = Path(kubestow.__file__).parent
 
 @pytest.fixture(autouse=True)
 def _checkout(monkeypatch):
-    """The package is of the checkout and not installed."""
+    """Make the benchmarks importable, since they are not installed."""
     monkeypatch.syspath_prepend(str(ROOT))
 
 
@@ -41,33 +41,33 @@ ROUNDS = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ROUNDS)
-def test_everybody_who_proves_a_round_proves_the_same(name):
+def test_all_solvers_prove_same_optimum(name):
     results = module("contest").contest(ROUNDS[name](), seconds=AMPLE_SECONDS, workers=1)
     ours = results["ours"]
     assert ours.proven
-    for way in ("booleans", "counts", "mip"):
-        if results[way].note == "HiGHS is not installed":
+    for solver_name in ("booleans", "counts", "mip"):
+        if results[solver_name].note == "HiGHS is not installed":
             continue
-        assert results[way].proven, (way, results[way])
-        assert results[way].costs == ours.costs, (way, results[way], ours)
+        assert results[solver_name].proven, (solver_name, results[solver_name])
+        assert results[solver_name].costs == ours.costs, (solver_name, results[solver_name], ours)
     assert results["greedy"].costs >= ours.costs
 
 
 @pytest.mark.slow
-def test_what_a_rival_does_not_know_is_said():
-    friends = cluster(node("a"), pod("p").req(cpu="1").label(app="p").anti("hostname"))
-    result = module("contest").contest(friends, 5, ["booleans"])["booleans"]
+def test_unsupported_constraint_is_noted():
+    with_affinity = cluster(node("a"), pod("p").req(cpu="1").label(app="p").anti("hostname"))
+    result = module("contest").contest(with_affinity, 5, ["booleans"])["booleans"]
     assert (result.values, result.note) == (None, "no affinity")
 
 
 @pytest.mark.slow
-def test_a_model_that_takes_too_long_to_build_is_no_plan():
+def test_model_not_built_in_time_gives_no_plan():
     result = module("contest").contest(ROUNDS["packing with priorities"](), 0.0, ["booleans"])["booleans"]
     assert (result.values, result.note) == (None, "not built in time")
 
 
 @pytest.mark.slow
-def test_a_failure_is_not_taken_for_a_bad_plan(monkeypatch):
+def test_baseline_crash_raises(monkeypatch):
     contest = module("contest")
     monkeypatch.setitem(contest.RIVALS, "counts", "benchmarks.rivals.nobody")
     with pytest.raises(RuntimeError, match="counts failed"):
@@ -75,7 +75,7 @@ def test_a_failure_is_not_taken_for_a_bad_plan(monkeypatch):
 
 
 @pytest.mark.parametrize(
-    "state",
+    "add_constraint",
     [
         pytest.param(lambda m, x: m.add(2 * x[0] - 3 * x[1] + x[2] <= 1), id="a row"),
         pytest.param(
@@ -98,24 +98,24 @@ def test_a_failure_is_not_taken_for_a_bad_plan(monkeypatch):
         ),
     ],
 )
-def test_every_row_for_highs_admits_what_cp_sat_admits(state):
+def test_highs_rows_are_equivalent_to_cp_sat_constraint(add_constraint):
     mip = module("rivals.mip")
     model = cp_model.CpModel()
     variables = [model.new_bool_var(f"x{k}") for k in range(4)]
-    state(model, variables)
+    add_constraint(model, variables)
     rows = [row for c in model.proto.constraints for row in mip.rows_of(c, [0] * 4, [1] * 4)]
     for point in product((0, 1), repeat=4):
         sums = [sum(v * point[k] for k, v in zip(index, values, strict=True)) for *_, index, values in rows]
         linear = all(low <= total <= high for (low, high, *_), total in zip(rows, sums, strict=True))
-        held = model.clone()
+        fixed_model = model.clone()
         for variable, value in zip(variables, point, strict=True):
-            held.add(held.get_int_var_from_proto_index(variable.index) == value)
+            fixed_model.add(fixed_model.get_int_var_from_proto_index(variable.index) == value)
         solver = cp_model.CpSolver()
         solver.parameters.num_workers = 1
-        assert linear == (solver.solve(held) == cp_model.OPTIMAL), point
+        assert linear == (solver.solve(fixed_model) == cp_model.OPTIMAL), point
 
 
-def test_a_run_is_taken_up_where_it_ended(tmp_path, monkeypatch):
+def test_benchmark_resumes_after_last_case(tmp_path, monkeypatch):
     runner, registry = module("runner"), module("registry")
     monkeypatch.setattr(runner, "RESULTS", tmp_path)
     measured = []
@@ -136,19 +136,19 @@ def test_a_run_is_taken_up_where_it_ended(tmp_path, monkeypatch):
     assert [row["square"] for row in runner.run(spec, quick=True)] == [1]
 
 
-def test_packing_is_told_by_nodes_and_time():
+def test_packing_rows_aggregate_by_nodes_and_time():
     packing_ = module("packing")
 
     def row(ways, share, every=1):
-        told = {f"{way}_{what}": share for way in ways for what in packing_.SHARES}
-        return {"nodes": 4, "seconds": 1.0, "ways": ways, "every": every, "count": 10, **told}
+        shares = {f"{solver_name}_{metric}": share for solver_name in ways for metric in packing_.SHARES}
+        return {"nodes": 4, "seconds": 1.0, "ways": ways, "every": every, "count": 10, **shares}
 
-    contested, alone = row(packing_.EVERYBODY, 5), row(("ours",), 10)
-    [line] = packing_.fold([contested, alone])
+    contested, kubestow_only = row(packing_.EVERYBODY, 5), row(("ours",), 10)
+    [line] = packing_.fold([contested, kubestow_only])
     assert (line["count"], line["ours"]) == (20, "75% · 75% · 75%")
     assert (line["rivals"], line["mip"], line["best"]) == (10, "50% · 50% · 50%", "50%")
-    [line] = packing_.fold([row(packing_.EVERYBODY, 5, every=3), alone])
+    [line] = packing_.fold([row(packing_.EVERYBODY, 5, every=3), kubestow_only])
     assert (line["count"], line["ours"]) == (10, "100% · 100% · 100%"), "cells left out weigh nothing"
     assert (line["rivals"], line["mip"]) == (10, "50% · 50% · 50%")
-    [line] = packing_.fold([alone])
+    [line] = packing_.fold([kubestow_only])
     assert (line["rivals"], line["mip"], line["best"]) == (0, "– · – · –", "–")

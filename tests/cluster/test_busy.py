@@ -6,7 +6,7 @@ from support.control_plane.objects import apart, bare, budget, node, workload
 LWS = "leaderworkerset.sigs.k8s.io/"
 
 
-def test_replacements_run_before_the_old_pods_are_gone(cluster):
+def test_replacements_run_before_old_pods_are_gone(cluster):
     cluster.add(node("n1"))
     cluster.run(
         *(workload(app, 500, **apart(app)) for app in ("api", "web")),
@@ -27,7 +27,7 @@ def test_replacements_run_before_the_old_pods_are_gone(cluster):
     assert (cluster.nodes_of("web"), cluster.cordoned(), cluster.leftovers()) == (["n2", "n3"], ["n1"], [])
 
 
-def test_the_last_replica_stays_until_a_replacement_is_ready_on_its_planned_node(cluster):
+def test_last_replica_stays_until_replacement_is_ready(cluster):
     cluster.add(node("n1"))
     cluster.run(workload("web", 500, 2))
     cluster.add(node("n2"))
@@ -41,7 +41,7 @@ def test_the_last_replica_stays_until_a_replacement_is_ready_on_its_planned_node
     assert cluster.nodes_of("web") == ["n2", "n2"]
 
 
-def test_finished_lost_and_new_pods_do_not_block_a_drain(cluster):
+def test_finished_lost_and_new_pods_do_not_block_drain(cluster):
     cluster.add(node("n1"))
     cluster.run(workload("web", 500, 2), workload("cron", 100, kind="Job"))
     cluster.add(node("n2"))
@@ -60,7 +60,7 @@ def test_finished_lost_and_new_pods_do_not_block_a_drain(cluster):
     assert (cluster.nodes_of("web"), cluster.cordoned(), cluster.leftovers()) == (["n2", "n2"], ["n1"], [])
 
 
-def test_a_rollout_stops_the_run(cluster):
+def test_rollout_stops_run(cluster):
     cluster.add(node("n1"))
     cluster.run(workload("web", 500, 2))
     cluster.add(node("n2"), budget("web", maxUnavailable=1))
@@ -73,7 +73,7 @@ def test_a_rollout_stops_the_run(cluster):
     assert (cluster.cordoned(), cluster.leftovers()) == ([], [])
 
 
-def test_other_pods_are_scheduled_during_a_maintenance_and_other_cordons_stay(cluster):
+def test_maintenance_allows_scheduling_and_keeps_other_cordons(cluster):
     cluster.add(node("n1"), node("n2"))
     cluster.run(workload("web", 500, 2, **apart("web")))
     cluster.add(node("n3", 32), node("n4", 32))
@@ -92,7 +92,7 @@ def test_other_pods_are_scheduled_during_a_maintenance_and_other_cordons_stay(cl
     assert (cluster.cordoned(), cluster.leftovers()) == ([second], [])
 
 
-def test_a_pod_that_is_lost_during_a_maintenance_is_not_gated(cluster):
+def test_pod_that_is_lost_during_maintenance_is_not_gated(cluster):
     cluster.add(node("n1"), node("n2"))
     cluster.run(workload("web", 500, 2, **apart("web")))
     cluster.add(node("n3"))
@@ -108,18 +108,18 @@ def test_a_pod_that_is_lost_during_a_maintenance_is_not_gated(cluster):
     assert (cluster.nodes_of("web"), cluster.cordoned(), cluster.leftovers()) == (["n2", "n3"], [], [])
 
 
-def test_a_rolling_drain_without_maintain_says_so(cluster):
+def test_rolling_drain_without_maintain_says_so(cluster):
     cluster.add(node("n1"), node("n2"))
     answer = cluster.ask("drain", "n1", "--rolling", 1)
     assert "MAINTAIN is not set" in cluster.apply(answer, APPLY="").stdout
 
 
-def test_a_group_that_its_controller_restarts_and_a_pod_that_stops_with_its_node(cluster):
+def test_drain_handles_group_restart_and_node_bound_pod(cluster):
     members = [workload(app, 500, kind="StatefulSet") for app in ("leader", "worker")]
-    for item, home in zip(members, ("n1", "n2"), strict=True):
+    for item, node_name in zip(members, ("n1", "n2"), strict=True):
         item["spec"]["template"]["metadata"]["labels"] |= {f"{LWS}name": "chat", f"{LWS}group-index": "0"}
         item["spec"]["template"]["spec"]["nodeSelector"] = {"role": item["metadata"]["name"]}
-        cluster.add(node(home, role=item["metadata"]["name"]))
+        cluster.add(node(node_name, role=item["metadata"]["name"]))
     manager = bare("manager", 10, nodeName="n1")
     owner = {"apiVersion": "longhorn.io/v1beta2", "kind": "InstanceManager", "name": "m", "uid": "m"}
     manager["metadata"]["ownerReferences"] = [owner | {"controller": True}]

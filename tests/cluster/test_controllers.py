@@ -4,7 +4,7 @@ from support.control_plane.client import pod_path, poll_until
 from support.control_plane.objects import node, workload
 
 
-def test_an_unready_pod_keeps_its_successor_from_being_drained(cluster):
+def test_unready_statefulset_pod_blocks_drain_of_successor(cluster):
     cluster.add(node("n1"))
     cluster.run(workload("db", 500, 2, "StatefulSet"))
     cluster.add(node("n2"))
@@ -17,7 +17,7 @@ def test_an_unready_pod_keeps_its_successor_from_being_drained(cluster):
     assert answer["verdict"] == "impossible"
 
 
-def test_a_lower_partition_resumes_a_rollout_that_hangs_as_predicted(cluster):
+def test_lower_partition_resumes_rollout_that_hangs_as_predicted(cluster):
     cluster.add(node("n1"))
     cluster.run(
         workload("db", 1000, 3, "StatefulSet", {"updateStrategy": {"rollingUpdate": {"partition": 2}}})

@@ -29,7 +29,7 @@ STALE = {
 
 
 @pytest.mark.parametrize("message", STALE)
-def test_a_stale_answer_is_refused_before_the_first_change(cluster, message):
+def test_stale_answer_is_refused_before_first_change(cluster, message):
     answer, change = drain(cluster), STALE[message]
     (cluster.shell if isinstance(change, str) else cluster.add)(change)
     kubectl = cluster.kubectl_then("*", "touch written")
@@ -38,7 +38,7 @@ def test_a_stale_answer_is_refused_before_the_first_change(cluster, message):
     assert not cluster.ask("check", cluster.save(answer), code=1)["holds"]
 
 
-def test_missing_permissions_are_found_before_the_first_change(cluster):
+def test_missing_permissions_are_found_before_first_change(cluster):
     role = documented_role("apply.md")
     role["rules"] = [rule for rule in role["rules"] if rule["resources"] != ["pods/status"]]
     error = cluster.apply(drain(cluster), code=1, KUBECONFIG=cluster.account("limited", role)).stderr
@@ -46,7 +46,7 @@ def test_missing_permissions_are_found_before_the_first_change(cluster):
     assert "nothing was changed" in error
 
 
-def test_a_drain_goes_on_if_a_pod_lands_elsewhere(cluster):
+def test_drain_goes_on_if_pod_lands_elsewhere(cluster):
     answer = drain(cluster)
     cluster.add(node("n3", disk="ssd"))
     cluster.save(bare("late", 3000, nodeName="n2"), "late.json")
@@ -55,7 +55,7 @@ def test_a_drain_goes_on_if_a_pod_lands_elsewhere(cluster):
     assert (cluster.nodes_of("web"), cluster.cordoned(), cluster.leftovers()) == (["n3"], ["n1"], [])
 
 
-def test_a_second_script_is_refused_while_one_runs(cluster):
+def test_second_script_is_refused_while_one_runs(cluster):
     answer = drain(cluster)
     cluster.plane.kubelet.frozen.add("n1")
     with cluster.applying(answer, "--steering", "cordons") as await_output:
@@ -65,7 +65,7 @@ def test_a_second_script_is_refused_while_one_runs(cluster):
     assert cluster.leftovers() == []
 
 
-def test_the_lock_decides_between_scripts_that_pass_their_checks_together(cluster):
+def test_lock_decides_between_scripts_that_pass_their_checks_together(cluster):
     answer = drain(cluster)
     (cluster.folder / "rival.sh").write_text("""
         case "$*" in *resourceVersion*kubestow/lock*) kubectl label node n1 kubestow/lock=rival ;; esac
@@ -77,7 +77,7 @@ def test_the_lock_decides_between_scripts_that_pass_their_checks_together(cluste
     assert (cluster.nodes_of("web"), cluster.leftovers()) == (["n1"], ["n1"])
 
 
-def test_the_context_is_pinned(cluster):
+def test_context_is_pinned(cluster):
     config = cluster.folder / "own.kubeconfig"
     config.write_text((cluster.folder / "admin.kubeconfig").read_text())
     switch = "kubectl config set-context other --cluster test --user nobody; kubectl config use-context other"
@@ -87,7 +87,7 @@ def test_the_context_is_pinned(cluster):
     assert cluster.nodes_of("web") == ["n2"]
 
 
-def test_an_eviction_is_retried_while_its_budget_refuses(cluster):
+def test_eviction_is_retried_while_its_budget_refuses(cluster):
     answer = drain(cluster)
     cluster.save(budget("web", minAvailable=1), "budget.json")
     (cluster.folder / "once.sh").write_text("""
@@ -103,7 +103,7 @@ def test_an_eviction_is_retried_while_its_budget_refuses(cluster):
     assert cluster.nodes_of("web") == ["n2"]
 
 
-def test_a_node_stays_cordoned_until_it_is_ready_after_its_maintenance(cluster):
+def test_node_stays_cordoned_until_it_is_ready_after_its_maintenance(cluster):
     cluster.add(node("n1"), node("n2"))
     answer = cluster.ask("drain", "n1", "--rolling", 1)
     for status in ("True", "False"):
@@ -123,14 +123,14 @@ def test_a_node_stays_cordoned_until_it_is_ready_after_its_maintenance(cluster):
     assert (cluster.cordoned(), cluster.leftovers()) == ([], [])
 
 
-def test_a_node_whose_maintenance_fails_stays_cordoned(cluster):
+def test_node_whose_maintenance_fails_stays_cordoned(cluster):
     error = cluster.apply(drain(cluster, "--rolling", 1), code=1, MAINTAIN="false").stderr
     assert "n1 stays cordoned" in error
     assert (cluster.cordoned(), cluster.leftovers()) == (["n1"], [])
 
 
 @pytest.mark.parametrize("signal, code", [("INT", 130), ("TERM", 143)])
-def test_an_interrupt_cleans_up(cluster, signal, code):
+def test_interrupt_cleans_up(cluster, signal, code):
     kubectl = cluster.kubectl_then("*nominatedNodeName*", f"kill -{signal} $SCRIPT_PID")
     error = cluster.apply(drain(cluster), code=code, KUBECTL=kubectl).stderr
     assert "evict shop/web-" in error.partition("completed:")[2].partition("stopped at:")[0]
@@ -138,7 +138,7 @@ def test_an_interrupt_cleans_up(cluster, signal, code):
     cluster.await_running("web")
 
 
-def test_the_cleanup_mode_reopens_a_cluster_that_was_steered_by_cordons(cluster):
+def test_cleanup_mode_reopens_cluster_that_was_steered_by_cordons(cluster):
     arguments = (drain(cluster), "--steering", "cordons")
     cluster.apply(*arguments, code=-9, KUBECTL=cluster.kubectl_then("*/eviction*", "kill -9 $SCRIPT_PID"))
     assert (cluster.cordoned(), cluster.held()) == (["n1"], ["n1", "n2"])
@@ -146,7 +146,7 @@ def test_the_cleanup_mode_reopens_a_cluster_that_was_steered_by_cordons(cluster)
     assert (cluster.cordoned(), cluster.leftovers()) == ([], [])
 
 
-def test_the_cleanup_mode_after_a_kill_at_every_write(cluster):
+def test_cleanup_mode_after_kill_at_every_write(cluster):
     log = cluster.folder / "writes"
     for last in count(1):
         cluster.reset()

@@ -18,7 +18,7 @@ from support.control_plane.objects import (
 from support.fakes.lossy_kubectl import lossy_kubectl
 
 
-def test_a_drain_that_needs_steering_with_the_documented_role_and_lost_responses(cluster):
+def test_steered_drain_survives_lost_responses_with_documented_role(cluster):
     cluster.add(node("n1", 8))
     cluster.run(workload("large", 3000), workload("small", 2000, 2))
     cluster.add(node("n2", 4), node("n3", 3), budget("small", maxUnavailable=1))
@@ -57,7 +57,7 @@ def test_volumes_devices_ordered_pods_and_jobs_move(cluster):
 
 
 @pytest.mark.parametrize("steering", ["gates", "cordons"])
-def test_a_rolling_drain_maintains_each_node_while_it_is_empty(cluster, steering):
+def test_rolling_drain_maintains_each_node_while_it_is_empty(cluster, steering):
     cluster.add(node("n1"))
     cluster.run(workload("web", 1000, 2))
     cluster.add(node("n2"), budget("web", maxUnavailable=1))
@@ -71,7 +71,7 @@ def test_a_rolling_drain_maintains_each_node_while_it_is_empty(cluster, steering
 
 
 @pytest.mark.parametrize("kind", ["Deployment", "Pod"])
-def test_a_pending_pod_is_admitted_and_recreated_only_if_that_is_free(cluster, kind):
+def test_pending_pod_is_admitted_and_recreated_only_if_that_is_free(cluster, kind):
     cluster.add(node("n1"))
     cluster.run(workload("web", 1000, priorityClassName="mid"))
     cluster.add(node("n2", 2), workload("big", 3500, kind=kind))
@@ -83,7 +83,7 @@ def test_a_pending_pod_is_admitted_and_recreated_only_if_that_is_free(cluster, k
     assert (cluster.cordoned(), cluster.leftovers()) == ([], [])
 
 
-def test_a_consolidation_needs_its_new_node(cluster):
+def test_consolidation_needs_its_new_node(cluster):
     cluster.add(node("n1", 8, pool="c8"))
     cluster.run(workload("web", 1000))
     groups = [
@@ -100,7 +100,7 @@ def test_a_consolidation_needs_its_new_node(cluster):
     assert (cluster.nodes_of("web"), cluster.cordoned()) == (["bought"], ["n1"])
 
 
-def test_only_the_moved_workloads_are_gated(cluster):
+def test_only_moved_workloads_are_gated(cluster):
     cluster.add(node("n1"))
     cluster.run(workload("web", 1000, **apart("web")))
     cluster.add(node("n2"))

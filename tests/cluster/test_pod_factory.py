@@ -71,7 +71,7 @@ def test_expanded_pods_are_admitted_like_real_ones(cluster, kind):
     assert len(predicted.persistent_volume_claims) == len(real.persistent_volume_claims) > 0
 
 
-def test_a_new_node_gets_the_pods_of_its_daemon_sets(cluster):
+def test_new_node_gets_pods_of_its_daemon_sets(cluster):
     cluster.add(node("n1"))
     cluster.run(workload("agent", 100, kind="DaemonSet", priorityClassName="high"))
     before = snapshot_of(cluster, dump(cluster))
@@ -83,7 +83,7 @@ def test_a_new_node_gets_the_pods_of_its_daemon_sets(cluster):
     assert demands(predicted) == demands(real)
 
 
-def test_a_replacement_comes_from_the_current_template(cluster):
+def test_replacement_comes_from_current_template(cluster):
     cluster.add(node("n1"))
     cluster.run(workload("db", 1000, 1, "StatefulSet", {"updateStrategy": {"type": "OnDelete"}}))
     cluster.shell("kubectl set resources sts db -n shop --requests=cpu=3")
@@ -95,7 +95,7 @@ def test_a_replacement_comes_from_the_current_template(cluster):
     assert demands(PodFactory(before).replacement(old)) == demands(real) != demands(old)
 
 
-def test_a_quota_admits_as_many_pods_as_fit_promises(cluster):
+def test_quota_admits_as_many_pods_as_fit_promises(cluster):
     quota = resource("v1", "ResourceQuota", "team", spec={"hard": {"requests.cpu": "3"}})
     cluster.add(node("n1", 16), quota)
     poll_until(

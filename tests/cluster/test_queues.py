@@ -87,7 +87,7 @@ def gang(kind, cpu, extra=None, **pod_spec):
 
 
 @pytest.mark.usefixtures("kueue")
-def test_a_move_frees_a_rack_for_a_queued_job(cluster):
+def test_move_frees_rack_for_queued_job(cluster):
     fragment(cluster)
     cluster.add(queued_job(suspend=True))
     cluster.apply(cluster.ask("rebalance", "--goal", "admit"))
@@ -102,9 +102,9 @@ def test_no_script_is_offered_for_pods_that_kueue_has_pinned(cluster):
     gates = [{"name": f"{KUEUE}/topology"}]
     cluster.add(*racked("a1", "a2", "b1", "b2"), queued_job(suspend=False, schedulingGates=gates))
     poll_until(lambda: len(cluster.pods("train")) == 2)
-    for pod, home in zip(cluster.pods("train"), ("a1", "a2"), strict=True):
+    for pod, node_name in zip(cluster.pods("train"), ("a1", "a2"), strict=True):
         cluster.api.call(
-            "PATCH", pod_path(pod), {"spec": {"nodeSelector": {HOST: home}, "schedulingGates": None}}
+            "PATCH", pod_path(pod), {"spec": {"nodeSelector": {HOST: node_name}, "schedulingGates": None}}
         )
     cluster.await_running("train", 2)
     answer = cluster.ask("drain", "a1", "a2")
@@ -113,7 +113,7 @@ def test_no_script_is_offered_for_pods_that_kueue_has_pinned(cluster):
 
 
 @pytest.mark.usefixtures("pod_group")
-def test_a_running_gang_moves(cluster):
+def test_running_gang_moves(cluster):
     cluster.add(*racked("a1", "a2"))
     cluster.run(gang("StatefulSet", 3000, {"podManagementPolicy": "Parallel"}))
     cluster.add(*racked("b1", "b2"))
@@ -122,7 +122,7 @@ def test_a_running_gang_moves(cluster):
 
 
 @pytest.mark.usefixtures("pod_group")
-def test_a_pending_gang_is_admitted_without_being_deleted(cluster):
+def test_pending_gang_is_admitted_without_being_deleted(cluster):
     cluster.add(*racked("a1", "a2"))
     cluster.run(workload("serve", 1000, 2, **apart("serve")))
     cluster.add(node("small1", 2), node("small2", 2), gang("Job", 4000))

@@ -7,7 +7,7 @@ from support.control_plane.objects import GPU, bare, documented_role, gpu, node,
 
 
 @pytest.fixture
-def busy(cluster):
+def busy_cluster(cluster):
     cluster.add(node("n1"), gpu("n1"))
     cluster.run(workload("web", 3000, **GPU))
     cluster.add(bare("big", 2000))
@@ -15,18 +15,23 @@ def busy(cluster):
     return cluster
 
 
-def test_a_snapshot_and_the_live_cluster_agree_with_the_scheduler(busy):
-    config, file = busy.account("reader", documented_role("live.md")), busy.folder / "snapshot.json.gz"
-    busy.kubestow("snapshot", "--kubeconfig", config, "-o", file)
-    stored = json.loads(busy.kubestow("solve", file, "--kube-version", busy.plane.release, "-o", "json"))
-    live = busy.ask("solve", "--kubeconfig", config)
-    assert live.get("notes") == busy.ask("solve").get("notes")
+def test_snapshot_and_live_cluster_agree_with_scheduler(busy_cluster):
+    config, file = (
+        busy_cluster.account("reader", documented_role("live.md")),
+        busy_cluster.folder / "snapshot.json.gz",
+    )
+    busy_cluster.kubestow("snapshot", "--kubeconfig", config, "-o", file)
+    stored = json.loads(
+        busy_cluster.kubestow("solve", file, "--kube-version", busy_cluster.plane.release, "-o", "json")
+    )
+    live = busy_cluster.ask("solve", "--kubeconfig", config)
+    assert live.get("notes") == busy_cluster.ask("solve").get("notes")
     assert stored["unschedulable"] == live["unschedulable"]
-    real = busy.pods("big")[0]["status"]["conditions"][0]["message"]
+    real = busy_cluster.pods("big")[0]["status"]["conditions"][0]["message"]
     assert live["unschedulable"][0]["message"].partition(".")[0] == real.partition(".")[0]
 
 
-def test_the_exporter_runs_with_its_role(busy):
-    config = busy.account("exporter", documented_role("deploy/exporter.yaml"))
-    metrics = busy.kubestow("exporter", "--live", "--once", "--kubeconfig", config).splitlines()
+def test_exporter_runs_with_its_role(busy_cluster):
+    config = busy_cluster.account("exporter", documented_role("deploy/exporter.yaml"))
+    metrics = busy_cluster.kubestow("exporter", "--live", "--once", "--kubeconfig", config).splitlines()
     assert {"kubestow_pods_pending 1.0", "kubestow_round_errors_total 0.0"} <= set(metrics)

@@ -12,7 +12,7 @@ def greedy(cluster, *flags):
     return json.loads(cluster.kubestow("solve", "--live", "--scheduler", "greedy", "-o", "json", *flags))
 
 
-def test_placements_and_messages_match(cluster):
+def test_greedy_matches_real_placements_and_messages(cluster):
     cluster.add(node("n1", 3), node("n2", 5), node("n3", 8), node("n4", taint="gpu"))
     cluster.plane.stop_scheduler()
     random = Random(1)
@@ -37,7 +37,7 @@ def test_placements_and_messages_match(cluster):
     assert actual.split("preemption:")[1] == predicted.split("preemption:")[1]
 
 
-def test_the_documented_role_reads_kueue_workloads(cluster):
+def test_documented_role_reads_kueue_workloads(cluster):
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
     definition = ecosystem.obj(
         "apiextensions.k8s.io/v1",

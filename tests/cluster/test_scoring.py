@@ -8,7 +8,7 @@ STRATEGY = {"type": "MostAllocated", "resources": [{"name": "cpu", "weight": 1}]
 PROFILE = {"pluginConfig": [{"name": "NodeResourcesFit", "args": {"scoringStrategy": STRATEGY}}]}
 
 
-def test_most_allocated_is_optimal_where_the_default_is_not(cluster, request):
+def test_most_allocated_is_optimal_where_default_is_not(cluster, request):
     request.addfinalizer(cluster.plane.start_scheduler)
     cluster.plane.stop_scheduler()
     small = [bare(name, 2000, priorityClassName="mid") for name in "ab"]

@@ -10,7 +10,7 @@ from support.paths import ROOT
 
 
 @pytest.fixture
-def held(cluster):
+def paused_cluster(cluster):
     """A cluster in which a pod is about to preempt, while kube-scheduler is stopped."""
     cluster.add(node("n1", disk="ssd"))
     cluster.run(workload("api", 3000, priorityClassName="mid"))
@@ -22,29 +22,29 @@ def held(cluster):
     cluster.plane.start_scheduler()
 
 
-def test_the_predicted_cascade_happens(held):
-    plan = held.ask("solve")
+def test_predicted_preemption_cascade_happens(paused_cluster):
+    plan = paused_cluster.ask("solve")
     assert any("would preempt shop/cache in turn" in note for note in plan["notes"])
-    held.apply(plan, CORDON="0")
-    held.plane.start_scheduler()
-    poll_until(lambda: held.nodes_of("api") == ["n2"])
-    assert (held.nodes_of("vip"), held.nodes_of("cache")) == (["n1"], [])
+    paused_cluster.apply(plan, CORDON="0")
+    paused_cluster.plane.start_scheduler()
+    poll_until(lambda: paused_cluster.nodes_of("api") == ["n2"])
+    assert (paused_cluster.nodes_of("vip"), paused_cluster.nodes_of("cache")) == (["n1"], [])
 
 
-def test_a_plan_is_refused_if_the_scheduler_was_first(held):
-    plan = held.ask("solve")
-    held.plane.start_scheduler()
-    held.await_running("vip")
-    assert "nothing was changed" in held.apply(plan, code=1).stderr
+def test_plan_is_refused_if_scheduler_was_first(paused_cluster):
+    plan = paused_cluster.ask("solve")
+    paused_cluster.plane.start_scheduler()
+    paused_cluster.await_running("vip")
+    assert "nothing was changed" in paused_cluster.apply(plan, code=1).stderr
 
 
-def test_a_plan_is_refused_if_its_node_is_full_or_gone(held):
-    plan = held.ask("solve")
-    held.add(bare("late", 2000, nodeName="n1"))
-    assert "n1 runs pod shop/late" in held.apply(plan, code=1).stderr
-    held.shell("kubectl delete node n1")
-    assert "nothing was changed" in held.apply(plan, code=1).stderr
-    assert held.nodes_of("vip") == [""]
+def test_plan_is_refused_if_its_node_is_full_or_gone(paused_cluster):
+    plan = paused_cluster.ask("solve")
+    paused_cluster.add(bare("late", 2000, nodeName="n1"))
+    assert "n1 runs pod shop/late" in paused_cluster.apply(plan, code=1).stderr
+    paused_cluster.shell("kubectl delete node n1")
+    assert "nothing was changed" in paused_cluster.apply(plan, code=1).stderr
+    assert paused_cluster.nodes_of("vip") == [""]
 
 
 def device_preemption(cluster):
@@ -72,7 +72,7 @@ def documented_permissions():
     return resource("rbac.authorization.k8s.io/v1", "ClusterRole", "", rules=rules)
 
 
-def test_a_plan_is_applied_with_the_documented_permissions_if_the_response_to_each_write_is_lost(cluster):
+def test_plan_applies_with_documented_role_despite_lost_responses(cluster):
     volume = {"capacity": {"storage": "1Gi"}, "csi": {"driver": "disk.example.com", "volumeHandle": "disk"}}
     cluster.add(
         resource(
@@ -89,7 +89,7 @@ def test_a_plan_is_applied_with_the_documented_permissions_if_the_response_to_ea
     assert (cluster.nodes_of("vip"), cluster.leftovers()) == (["n1"], [])
 
 
-def test_the_cleanup_mode_after_a_kill_leaves_other_cordons(cluster):
+def test_cleanup_mode_after_kill_leaves_other_cordons(cluster):
     plan = device_preemption(cluster)
     cluster.shell("kubectl cordon n2")
     cluster.apply(plan, code=-9, KUBECTL=cluster.kubectl_then("*/eviction*", "kill -9 $SCRIPT_PID"))
@@ -98,7 +98,7 @@ def test_the_cleanup_mode_after_a_kill_leaves_other_cordons(cluster):
     assert (cluster.cordoned(), cluster.leftovers()) == (["n2"], [])
 
 
-def test_only_the_target_is_closed_and_a_cordon_set_meanwhile_stays(cluster):
+def test_only_target_is_closed_and_concurrent_cordon_stays(cluster):
     plan = device_preemption(cluster)
     cluster.plane.kubelet.frozen.add("n1")
     with cluster.applying(plan) as await_output:

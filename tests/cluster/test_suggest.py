@@ -76,7 +76,7 @@ def commands(cluster, step, *flags):
 
 
 @pytest.mark.parametrize("step, kind", [(step, kind) for step, kinds in OWNERS.items() for kind in kinds])
-def test_the_pod_runs(cluster, step, kind):
+def test_pod_runs_after_suggested_commands(cluster, step, kind):
     cluster.add(node("n1", taint="team" if step == "toleration" else None))
     cluster.run(in_team(bare("filler", 2000, nodeName="n1")))
     if step == "uncordon":
@@ -94,7 +94,7 @@ def test_the_pod_runs(cluster, step, kind):
     cluster.await_running("web")
 
 
-def test_a_pod_survives_if_its_replacement_is_refused(cluster):
+def test_pod_survives_if_its_replacement_is_refused(cluster):
     limits = {"limits": [{"type": "Container", "min": {"cpu": "4500m"}}]}
     cluster.add(node("n1"), bare("web", 5000))
     script, before = commands(cluster, "request"), cluster.uids()
@@ -106,7 +106,7 @@ def test_a_pod_survives_if_its_replacement_is_refused(cluster):
     assert cluster.uids() == before
 
 
-def test_a_budget_is_opened(cluster):
+def test_suggested_pdb_change_allows_preemption(cluster):
     cluster.add(node("n1"), gpu("n1"))
     cluster.run(workload("holder", 1000, **GPU))
     cluster.add(budget("holder", minAvailable=1), bare("web", 1000, priorityClassName="high", **GPU))
@@ -116,7 +116,7 @@ def test_a_budget_is_opened(cluster):
     cluster.await_running("web")
 
 
-def test_an_idle_claim_is_deallocated(cluster):
+def test_idle_claim_is_deallocated(cluster):
     """The solver deallocates idle claims by itself, so the command is generated from the change."""
     cluster.add(node("n1"), gpu("n1"), resource(DRA, "ResourceClaim", "idle", spec=GPU_REQUEST))
     device = {"request": "gpu", "driver": "gpu.example.com", "pool": "n1", "device": "gpu-0"}

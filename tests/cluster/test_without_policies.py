@@ -12,7 +12,7 @@ WITHOUT_POLICIES = pytest.mark.control_plane(
 
 
 @WITHOUT_POLICIES
-def test_cordons_are_offered_and_steer(cluster):
+def test_cordon_steering_is_offered_and_works(cluster):
     cluster.add(node("n1", 8))
     cluster.run(workload("large", 3000), workload("small", 2000, 2))
     cluster.add(node("n2", 4), node("n3", 3), node("repair"))
@@ -27,7 +27,7 @@ def test_cordons_are_offered_and_steer(cluster):
 
 
 @WITHOUT_POLICIES
-def test_moves_that_need_no_steering_outlast_a_restart_of_the_api_server(cluster):
+def test_moves_that_need_no_steering_outlast_restart_of_api_server(cluster):
     cluster.add(node("n1"))
     cluster.run(workload("web", 1000))
     cluster.add(node("n2"))

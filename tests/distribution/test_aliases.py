@@ -12,23 +12,23 @@ from support.paths import ROOT
 from kubestow._aliases import MOVED, RENAMED
 
 
-def test_an_old_path_is_the_same_module_as_the_new_path():
+def test_old_path_is_same_module_as_new_path():
     for old, new in MOVED.items():
         assert import_module(f"kubestow.{old}") is import_module(f"kubestow.{new}")
 
 
-def test_an_old_name_is_the_same_object_as_the_new_name():
+def test_old_name_is_same_object_as_new_name():
     for old, new in RENAMED.items():
         target = new if ":" in new else f"{old.partition(':')[0]}:{new}"
         assert resolve_name(f"kubestow.{old}") is resolve_name(f"kubestow.{target}"), old
 
 
-def test_no_alias_hides_a_module():
+def test_no_alias_hides_module():
     paths = [ROOT.joinpath(*old.split(".")) for old in MOVED]
     assert not [path for path in paths if path.with_suffix(".py").exists() or (path / "__init__.py").exists()]
 
 
-def test_a_pickle_finds_a_class_in_a_moved_package():
+def test_pickle_finds_class_in_moved_package():
     from kubestow.planners.disruption.moves.drain import DrainOptions
 
     assert pickle.loads(b"ckubestow.solver.moves.drain\nDrainOptions\n.") is DrainOptions

@@ -23,7 +23,7 @@ SETUPTOOLS = PYPROJECT["tool"]["setuptools"]
 HEAVY = ("ortools", "numpy", "pandas", "pydantic", "yaml", "rich", "orjson")
 
 
-def test_importing_the_command_line_is_light():
+def test_importing_command_line_is_light():
     code = "import sys, kubestow.cli; print('\\n'.join(sys.modules))"
     run = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     roots = {name.partition(".")[0] for name in run.stdout.split()}
@@ -31,36 +31,36 @@ def test_importing_the_command_line_is_light():
 
 
 def test_every_package_is_listed():
-    found = {
+    packages = {
         ".".join(("kubestow", *path.parent.relative_to(ROOT).parts))
-        for room in PACKAGES
-        for path in (ROOT / room).rglob("*.py")
+        for top_package in PACKAGES
+        for path in (ROOT / top_package).rglob("*.py")
     }
-    assert sorted(found | {"kubestow"}) == SETUPTOOLS["packages"]
+    assert sorted(packages | {"kubestow"}) == SETUPTOOLS["packages"]
 
 
-def test_every_package_has_an_init_with_a_docstring():
+def test_every_package_has_init_with_docstring():
     for name in SETUPTOOLS["packages"]:
         init = ROOT.joinpath(*name.split(".")[1:]) / "__init__.py"
         assert ast.get_docstring(ast.parse(init.read_text())), f"{init} has no docstring"
 
 
-def test_all_that_is_not_python_is_shipped():
+def test_every_data_file_is_shipped():
     """A file beside the modules that no pattern names would be missing in the wheel only."""
     shipped = set()
     for package, patterns in SETUPTOOLS["package-data"].items():
         folder = ROOT.joinpath(*package.split(".")[1:])
         shipped |= {path for pattern in patterns for path in folder.glob(pattern)}
-    rooms = [ROOT / room for room in PACKAGES]
-    files = (p for room in rooms for p in room.rglob("*") if p.is_file())
+    package_dirs = [ROOT / top_package for top_package in PACKAGES]
+    files = (p for top_package in package_dirs for p in top_package.rglob("*") if p.is_file())
     data = {p for p in files if p.suffix != ".py" and "__pycache__" not in p.parts}
     assert data <= shipped
     assert ROOT / "py.typed" in shipped
 
 
 @pytest.mark.slow
-def test_the_wheel_contains_the_typing_marker_and_the_catalogue():
-    """setuptools itself, asked what it would put into a wheel: modules, typing marker, catalogue."""
+def test_wheel_contains_typing_marker_and_catalogue():
+    """Ask setuptools which files it would put into a wheel."""
     code = (
         "from setuptools import Distribution\n"
         "d = Distribution({'script_name': 'setup.py'}); d.parse_config_files()\n"
@@ -73,21 +73,23 @@ def test_the_wheel_contains_the_typing_marker_and_the_catalogue():
     assert not [f for f in files if f.startswith("kubestow/tests") or "conftest" in f]
 
 
-def test_what_is_pinned_is_what_the_package_asks_for():
+def test_pins_satisfy_declared_requirements():
     """constraints.txt has one version of each dependency, every extra included, within its range."""
     lines = (ROOT / "constraints.txt").read_text().splitlines()
     pins = [Requirement(line) for line in lines if not line.startswith("#")]
     extras = PYPROJECT["project"]["optional-dependencies"]
-    asked = [*PYPROJECT["project"]["dependencies"], *(line for name in extras for line in extras[name])]
-    for wanted in map(Requirement, asked):
-        found = [pin for pin in pins if canonicalize_name(pin.name) == canonicalize_name(wanted.name)]
-        assert found, f"{wanted} is not pinned: make constraints"
-        for pin in found:
+    declared = [*PYPROJECT["project"]["dependencies"], *(line for name in extras for line in extras[name])]
+    for requirement in map(Requirement, declared):
+        matching_pins = [
+            pin for pin in pins if canonicalize_name(pin.name) == canonicalize_name(requirement.name)
+        ]
+        assert matching_pins, f"{requirement} is not pinned: make constraints"
+        for pin in matching_pins:
             [version] = [spec.version for spec in pin.specifier]
-            assert version in wanted.specifier, f"{pin} is stale: make constraints"
+            assert version in requirement.specifier, f"{pin} is stale: make constraints"
 
 
-def test_the_lowest_lock_has_the_lower_end_of_every_range():
+def test_lowest_lock_has_lower_end_of_every_range():
     """`make range-test` installs it, so every declared lower bound exists and works."""
     lines = (ROOT / "constraints-lowest.txt").read_text().splitlines()
     pins = dict(line.split("==") for line in lines if not line.startswith("#"))
@@ -100,6 +102,6 @@ def test_the_lowest_lock_has_the_lower_end_of_every_range():
         assert lower_bounds in ([], [pin]), f"{requirement} cannot be installed below {pin}"
 
 
-def test_the_root_module_imports_without_a_package():
+def test_root_module_imports_without_package():
     """pytest imports it like that from a checkout whose name is not an identifier."""
     assert runpy.run_path(str(ROOT / "__init__.py"))["__version__"] == kubestow.__version__

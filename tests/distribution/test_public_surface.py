@@ -39,7 +39,7 @@ def stored(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("name", SURFACE["commands"])
-def test_flags(name):
+def test_released_flags_are_accepted(name):
     command = main
     for word in name.split():
         command = command.commands[word]
@@ -54,21 +54,21 @@ def test_flags(name):
 
 def resolve(name):
     module, _, path = name.partition(":")
-    found = import_module(module)
+    target = import_module(module)
     for part in path.split("."):
-        if part in getattr(found, "__dataclass_fields__", ()):
+        if part in getattr(target, "__dataclass_fields__", ()):
             return None
-        found = getattr(found, part[:-2])("x") if part.endswith("()") else getattr(found, part)
-    return found
+        target = getattr(target, part[:-2])("x") if part.endswith("()") else getattr(target, part)
+    return target
 
 
 @pytest.mark.filterwarnings("ignore::pydantic.PydanticDeprecationWarning")
-def test_python_names_and_parameters():
+def test_released_names_and_parameters_exist():
     for name, old in SURFACE["python"].items():
-        found = resolve(name)
+        target = resolve(name)
         if old is None:
             continue
-        new = inspect.signature(found).parameters
+        new = inspect.signature(target).parameters
         required = {p.name for p in new.values() if p.default is p.empty and "VAR" not in p.kind.name}
         assert required <= {parameter for parameter, _, needed in old if needed}, name
         for position, (parameter, kind, _) in enumerate(old):
@@ -96,7 +96,7 @@ def value_at(value, path):
 
 
 @pytest.mark.parametrize("use", SURFACE["uses"], ids=lambda use: use["run"])
-def test_stored_files_and_json_fields(use, stored):
+def test_stored_files_load_and_json_fields_remain(use, stored):
     result = run(use["run"])
     if "fields" in use:
         document = json.loads(result.stdout)
@@ -107,7 +107,7 @@ def test_stored_files_and_json_fields(use, stored):
         )
 
 
-def test_metrics(stored):
+def test_released_metrics_are_exported(stored):
     text = run("exporter --once snapshot.json.gz --workers 1").stdout
     for name, old in SURFACE["metrics"].items():
         assert f"# TYPE {name} {old['type']}\n" in text
@@ -128,7 +128,7 @@ def test_metrics(stored):
         ("suite/best-known.yaml", "regress check suite"),
     ],
 )
-def test_a_later_format_version_is_refused(file, line, stored):
+def test_later_format_version_is_refused(file, line, stored):
     Path(file).write_text(json.dumps({**yaml.safe_load(Path(file).read_text()), "formatVersion": 2}))
     [error] = run(f"{line} -q", code=2).stderr.splitlines()
     assert f"{file}: formatVersion: " in error

@@ -1,8 +1,4 @@
-"""The recipe of CONTRIBUTING.md, followed to the letter with a family that is no part of the package.
-
-Its plugin and its encoder stand in a folder of their own; beside that there are its three lines in the
-registries, and nothing else.
-"""
+"""Follow "Add a constraint" in CONTRIBUTING.md with a family that is defined outside the package."""
 
 import importlib
 import shutil
@@ -84,11 +80,11 @@ def placed(plan):
         ),
     ],
 )
-def test_it_is_filtered(toy, objects, rejected):
+def test_plugin_filters_nodes(toy, objects, rejected):
     assert PodProbe(*objects).rejected == rejected
 
 
-def test_it_is_encoded(toy):
+def test_family_adds_model_constraints(toy):
     context = encode(problem_of(*ONE_EACH, LEADER, FOLLOWERS))
     assert toy.applies(context.problem)
     ENCODERS.remove(toy)
@@ -99,13 +95,13 @@ def test_it_is_encoded(toy):
     assert len(context.model.proto.constraints) > len(without.model.proto.constraints)
 
 
-def test_its_limit_is_that_of_the_class(toy):
+def test_family_sets_per_node_class_limit(toy):
     [_, followers] = problem_of(node("a").label(followers="2"), B, LEADER, FOLLOWERS).classes
     assert followers.limit.tolist() == [2, 3]
 
 
-def test_its_tie_joins_two_parts(toy):
-    """The relation ties as well, so it is left out on both sides."""
+def test_family_coupling_joins_components(toy):
+    """The relation also couples the classes, so both cases omit it."""
     problem = problem_of(A, B, LEADER, FOLLOWER)
     tied = replace(toy, order_sensitive=lambda problem: ())
     parts = {}
@@ -116,14 +112,14 @@ def test_its_tie_joins_two_parts(toy):
     assert list(parts.values()) == [1, 2]
 
 
-def test_its_relation_is_looked_at_in_order(toy):
+def test_family_relation_is_order_sensitive(toy):
     problem = problem_of(A, B, LEADER, FOLLOWER, pod("apart"))
     relations = Relations(problem)
-    of = {problem.cluster.pods[c.pod].pod.name: c for c in problem.classes}
+    class_by_name = {problem.cluster.pods[c.pod].pod.name: c for c in problem.classes}
     assert relations.components == (
-        Component(frozenset({of["leader"].index, of["follower"].index}), frozenset()),
+        Component(frozenset({class_by_name["leader"].index, class_by_name["follower"].index}), frozenset()),
     )
-    assert [name for name, cls in of.items() if relations.carries(cls)] == ["follower"]
+    assert [name for name, cls in class_by_name.items() if relations.carries(cls)] == ["follower"]
 
 
 @pytest.mark.parametrize(
@@ -139,30 +135,30 @@ def test_its_relation_is_looked_at_in_order(toy):
             [node("a", cpu="1"), B, RIVAL, LEADER.req(cpu="1"), FOLLOWER],
             {"leader": "a", "follower": "b"},
             {"rival": "a"},
-            id="the room for one goes to the leader, for its follower is worth more",
+            id="the leader gets the only slot because its follower has higher priority",
         ),
         pytest.param([A, B, FOLLOWER], {}, {}, id="without a leader none follows"),
     ],
 )
-def test_it_is_ordered(toy, objects, optimal, greedy):
-    """The plan is replayed, and held to the exhaustive search, which knows the filter alone."""
-    ours, theirs = check_optimal(cluster(*objects))
-    assert (placed(ours), placed(theirs)) == (optimal, greedy)
+def test_plans_respect_leader_order(toy, objects, optimal, greedy):
+    """The plan is replayed and validated against exhaustive search, which uses only the filter."""
+    optimal_plan, greedy_plan = check_optimal(cluster(*objects))
+    assert (placed(optimal_plan), placed(greedy_plan)) == (optimal, greedy)
 
 
-def test_its_limits_hold_in_both_schedulers(toy):
-    ours, theirs = check_optimal(cluster(*ONE_EACH, RUNNING, FOLLOWERS))
-    assert len(placed(ours)) == len(placed(theirs)) == 2
+def test_node_limits_hold_in_both_schedulers(toy):
+    optimal_plan, greedy_plan = check_optimal(cluster(*ONE_EACH, RUNNING, FOLLOWERS))
+    assert len(placed(optimal_plan)) == len(placed(greedy_plan)) == 2
 
 
-def test_it_is_explained(toy):
+def test_explain_shows_plugin_reason(toy):
     document = explain(cluster(A, B, LEADER, FOLLOWER), "follower")
     assert NO_LEADER in document["message"]
-    said = {row["node"]: [row["plugin"], *row["reasons"]] for row in document["nodes"]}
-    assert said["b"] == ["Followers", NO_LEADER]
+    reasons = {row["node"]: [row["plugin"], *row["reasons"]] for row in document["nodes"]}
+    assert reasons["b"] == ["Followers", NO_LEADER]
 
 
-def test_it_has_a_row_in_the_table_of_plugins(toy):
+def test_plugin_appears_in_reference_table(toy):
     [*_, (name, weight, file)] = rows()
     assert (name, weight) == ("Followers", "–")
     assert file.endswith("toy_family/plugin.py")

@@ -1,4 +1,4 @@
-"""docs/reference/plugins.md says what the code says."""
+"""docs/reference/plugins.md matches the code."""
 
 import re
 
@@ -27,39 +27,39 @@ ROWS = [
 ]
 
 
-def test_the_table_is_current():
+def test_table_is_current():
     """`make plugins` brings it up to date."""
     assert current(TEXT) == TEXT, "docs/reference/plugins.md is stale: make plugins"
 
 
-def test_a_row_follows_the_registry_and_keeps_its_reasons():
+def test_row_follows_registry_and_keeps_its_reasons():
     reason = "UAU: `node(s) were unschedulable`"
     stale = TEXT.replace(f"| NodeUnschedulable | – | {reason} |", f"| NodeUnschedulable | 7 | {reason} |")
     assert stale != TEXT
     assert current(stale) == TEXT
 
 
-def test_the_file_of_a_plugin_names_it():
+def test_file_of_plugin_names_it():
     for name, _, _, file in ROWS:
         assert name in (ROOT / file.strip("`")).read_text(encoding="utf-8")
 
 
-def test_every_plugin_has_a_paragraph():
+def test_every_plugin_has_paragraph():
     for name, *_ in ROWS:
         assert f"\n**{name}** " in TEXT or name == "DefaultBinder"
 
 
-def test_what_is_switched_off_are_points_that_the_plugins_have():
+def test_disabled_points_exist_in_their_plugins():
     changes = [line.strip("|").split("|")[:2] for line in SWITCHED_OFF.splitlines() if line.startswith("| ")]
-    known = {entry.name: {spelled(point) for point in entry.points} for entry in ENTRIES.values()}
+    points_by_plugin = {entry.name: {spelled(point) for point in entry.points} for entry in ENTRIES.values()}
     named = {name for plugins, _ in changes for name in re.findall(r"[A-Z][A-Za-z]+", plugins)}
-    assert named == known.keys() - {"NodeUnschedulable", "NodeName", "ImageLocality"}
+    assert named == points_by_plugin.keys() - {"NodeUnschedulable", "NodeName", "ImageLocality"}
     for plugins, points in changes:
         for name in re.findall(r"[A-Z][A-Za-z]+", plugins):
-            assert set(re.findall(r"`(\w+)`", points)) <= known[name]
+            assert set(re.findall(r"`(\w+)`", points)) <= points_by_plugin[name]
 
 
-def test_reasons_are_those_of_the_code():
+def test_documented_reasons_match_code():
     modules = (
         dynamic_resources,
         inter_pod_affinity,

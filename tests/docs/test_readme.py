@@ -14,13 +14,13 @@ BLOCKS = [block for page in PAGES for block in CONSOLE.findall(page.read_text(en
 
 
 @pytest.mark.parametrize("command, output", BLOCKS, ids=[block[0] for block in BLOCKS])
-def test_the_example_prints_this(command, output):
+def test_documented_output_is_current(command, output):
     result = run(command)
     assert result.exit_code == ("impossible, proven" in output), result.output
     assert masked(result.stdout) == masked(output), "stale output: make examples"
 
 
-def test_every_command_has_an_example():
+def test_every_command_has_example():
     lines = [command for command, _ in BLOCKS] + [line for page in PAGES for line in commands(page)]
     assert {line.split()[1] for line in lines} >= set(main.commands) - {"version"}
 
@@ -33,7 +33,7 @@ def test_troubleshooting_quotes_messages_that_exist():
     assert [message for message in quoted if message not in source] == []
 
 
-def test_the_readme_is_short():
+def test_readme_is_short():
     assert len(README.split()) <= 800
 
 

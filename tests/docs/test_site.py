@@ -20,7 +20,7 @@ ROOT = Path(kubestow.__path__[0])
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     folder = tmp_path_factory.mktemp("site")
-    built = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-m", "mkdocs", "build", "--strict", "--quiet", "--site-dir", str(folder)],
         cwd=ROOT,
         env={**os.environ, "NO_MKDOCS_2_WARNING": "1"},
@@ -28,21 +28,21 @@ def site(tmp_path_factory):
         text=True,
         check=False,
     )
-    assert (built.returncode, built.stderr) == (0, "")
+    assert (result.returncode, result.stderr) == (0, "")
     return folder
 
 
-def test_every_command_has_its_help_there(site):
+def test_site_documents_every_command(site):
     page = (site / "reference/commands.html").read_text(encoding="utf-8")
     assert set(re.findall(r'<h2 id="([\w-]+)">', page)) == set(main.commands)
 
 
 @pytest.mark.parametrize("name", DOCUMENTS)
-def test_every_schema_is_there(site, name):
+def test_site_has_every_schema(site, name):
     assert json.loads((site / f"reference/schemas/{name}.json").read_bytes()) == schema(name)
 
 
-def test_every_page_of_the_repository_is_there(site):
+def test_site_has_every_docs_page(site):
     pages = {path.relative_to(ROOT / "docs").with_suffix(".html") for path in (ROOT / "docs").rglob("*.md")}
     assert {page for page in pages if not (site / page).exists()} == set()
 
@@ -55,31 +55,31 @@ def linked(site, page):
     return {(urljoin(f"/{page}", unquote(link.url)).removeprefix("/"), link.fragment) for link in inside}
 
 
-def test_links_lead_to_pages_and_every_page_is_led_to(site):
-    waiting, found, lost = ["index.html"], set(), []
-    while waiting:
-        page = waiting.pop()
-        if page in found:
+def test_links_resolve_and_every_page_is_reachable(site):
+    to_visit, visited, broken_links = ["index.html"], set(), []
+    while to_visit:
+        page = to_visit.pop()
+        if page in visited:
             continue
-        found.add(page)
+        visited.add(page)
         for target, anchor in linked(site, page):
             file = site / target
             if not file.is_file() or (anchor and f'id="{anchor}"' not in file.read_text(encoding="utf-8")):
-                lost.append(f"{page}: {target}#{anchor}")
+                broken_links.append(f"{page}: {target}#{anchor}")
             elif file.suffix == ".html":
-                waiting.append(target)
-    assert lost == []
-    assert {path.relative_to(site).as_posix() for path in site.rglob("*.html")} - found == {"404.html"}
+                to_visit.append(target)
+    assert broken_links == []
+    assert {path.relative_to(site).as_posix() for path in site.rglob("*.html")} - visited == {"404.html"}
 
 
 def test_formulas_are_drawn(site):
     assert "<math" in (site / "constraints.html").read_text(encoding="utf-8")
 
 
-def test_no_page_fetches_anything_from_elsewhere(site):
-    elsewhere = r'"(?:https?:)?//'
+def test_pages_load_no_external_resources(site):
+    external = r'"(?:https?:)?//'
     loading = (
-        rf"<(?:script|img|iframe)[^>]*src={elsewhere}|<link[^>]*rel=.(?:stylesheet|icon)[^>]*href={elsewhere}"
+        rf"<(?:script|img|iframe)[^>]*src={external}|<link[^>]*rel=.(?:stylesheet|icon)[^>]*href={external}"
     )
     for page in site.rglob("*.html"):
         assert not re.findall(loading, page.read_text(encoding="utf-8")), page

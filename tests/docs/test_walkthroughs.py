@@ -13,7 +13,7 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize("page", WALKTHROUGHS, ids=lambda page: page.stem)
-def test_a_walkthrough_prints_what_it_shows(page, tmp_path):
+def test_walkthrough_output_is_current(page, tmp_path):
     text = page.read_text(encoding="utf-8")
     assert follow(text, tmp_path) == text, "stale output: make examples"
 
@@ -22,7 +22,7 @@ SCHEDULER = "#!/bin/sh\necho pod,node\n{}\n"
 
 
 @pytest.mark.parametrize(
-    "change, complaint",
+    "change, message",
     [
         ("echo web,a # reworded", None),
         ("", "1 worse"),
@@ -31,7 +31,7 @@ SCHEDULER = "#!/bin/sh\necho pod,node\n{}\n"
     ],
     ids=["harmless", "worse", "crash", "slower"],
 )
-def test_the_workflow_gates_a_pull_request_in_a_users_repository(change, complaint, tmp_path):
+def test_workflow_gates_pull_request_in_users_repository(change, message, tmp_path):
     environment = shell_environment(tmp_path / "bin")
     # Tests have no network, so pip only records what it is asked to install.
     (tmp_path / "bin/pip").write_text(f'#!/bin/sh\necho "$@" >> {tmp_path}/pip.log\n')
@@ -66,9 +66,9 @@ def test_the_workflow_gates_a_pull_request_in_a_users_repository(change, complai
     *preparation, gate = results
     assert [result.returncode for result in preparation] == [0] * len(preparation)
     assert (tmp_path / "pip.log").read_text() == f"install {context['vars.KUBESTOW']}\n"
-    if complaint is None:  # on a busy machine, only the timing can fail
+    if message is None:  # on a busy machine, only the timing can fail
         assert "1 as best known" in gate.stdout
         assert gate.returncode == ("too slow" in gate.stdout)
     else:
         assert gate.returncode == 1
-        assert f"does not pass: {complaint}" in gate.stdout
+        assert f"does not pass: {message}" in gate.stdout

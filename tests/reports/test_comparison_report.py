@@ -1,4 +1,4 @@
-"""What a person reads of a comparison: the tiers side by side and why the difference matters."""
+"""The text of a comparison: tiers side by side, and the conclusion."""
 
 import io
 
@@ -88,7 +88,7 @@ def report(result: Comparison) -> str:
     return file.getvalue()
 
 
-def test_the_whole_report():
+def test_comparison_report_matches_expected_text():
     assert report(STRANDED) == REPORT
 
 
@@ -111,7 +111,7 @@ def test_the_whole_report():
          "Both place the same pods, but differ in the preference 'pack': 5 against 3."),
     ],
 )  # fmt: skip
-def test_the_sentence_names_what_greedy_costs(first, sentence):
+def test_conclusion_describes_first_difference(first, sentence):
     assert comparison_conclusion(comparison([first], first["name"])) == sentence
 
 
@@ -126,11 +126,11 @@ def test_equal_and_not_proven_claims_nothing():
     assert "5 (open)" in report(result)
 
 
-def test_an_inadmissible_greedy_outcome_is_said():
+def test_inadmissible_greedy_outcome_is_reported():
     text = report(comparison(greedy={"admissible": False}))
     assert "Greedy's outcome is not admissible" in text
     assert "Greedy is optimal here" not in text
 
 
-def test_a_pod_that_only_greedy_places_is_shown():
+def test_pod_that_only_greedy_places_is_shown():
     assert "runs only with greedy" in report(comparison(pods=[("shop/a", "n1", None)]))

@@ -28,7 +28,7 @@ OPERATIONS = {
 
 
 @pytest.mark.parametrize("operation", OPERATIONS)
-def test_headline_and_document_name_the_cause(operation):
+def test_headline_and_document_name_cause(operation):
     result = OPERATIONS[operation](snapshot_of(CHECKED))
     cause = "not modelled: the admission checks of ClusterQueue p"
     assert result.to_dict()["conditions"] == [{"cause": cause, "pods": ["default/new-0"]}]
@@ -36,18 +36,18 @@ def test_headline_and_document_name_the_cause(operation):
 
 
 @pytest.mark.parametrize("operation", ["rebalance", "provision"])
-def test_page_of_a_planner_names_the_cause(operation):
+def test_page_of_planner_names_cause(operation):
     page = changes_page(OPERATIONS[operation](snapshot_of(CHECKED)).answer)
     assert "<p>conditional: not modelled: the admission checks of ClusterQueue p (default/new-0)</p>" in page
 
 
-def test_rule_that_only_restricts_leaves_a_pending_verdict_firm():
+def test_rule_that_only_restricts_leaves_pending_verdict_firm():
     solution = solve([*CHECKED[:-1], *kueue_job("new", "p", cpu=3)])
     assert not solution.placed
     assert "conditions" not in solution.to_dict()
 
 
-def test_drain_names_the_scheduler_of_a_replacement():
+def test_drain_names_scheduler_of_replacement():
     pod = cpu_pod("web-0", node="a1x", schedulerName="other")
     owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": "web", "controller": True}
     pod["metadata"]["ownerReferences"] = [owner]

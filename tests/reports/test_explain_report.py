@@ -1,4 +1,4 @@
-"""What a person reads of an explanation, to the letter."""
+"""The exact text of the explain report."""
 
 # ruff: noqa: E501 (reports are as wide as they are)
 
@@ -142,7 +142,7 @@ MEMBER = pod("p").req(cpu="1").member("g")
                 P,
             ],
             NOWHERE,
-            id="nodes that say the same share a row, every filter has its say",
+            id="nodes with equal reasons share a row that lists every filter",
         ),
         pytest.param(
             [*full("n", "a", "b"), *full("m", "c", "d"), budget("k", app="a", allowed=0), P],
@@ -160,7 +160,7 @@ MEMBER = pod("p").req(cpu="1").member("g")
                 P,
             ],
             PROMISED,
-            id="room that is promised to a nominated pod",
+            id="capacity reserved for a nominated pod",
         ),
         pytest.param(
             [node("n", cpu="2"), group("g", gang=3), MEMBER, MEMBER.named("q"), MEMBER.named("r")],
@@ -172,11 +172,11 @@ MEMBER = pod("p").req(cpu="1").member("g")
         pytest.param([P], NO_NODES, id="no nodes"),
     ],
 )
-def test_the_whole_report(objects, expected):
+def test_explain_report_matches_expected_text(objects, expected):
     assert report(*objects) == expected
 
 
-def test_a_single_node_has_no_scores_and_alone_is_before_all_others():
+def test_alone_on_single_node_shows_no_scores():
     assert report(node("a"), P, alone=True) == ONLY
 
 
@@ -197,14 +197,14 @@ def test_many_nodes_are_grouped_by_what_rejects_them():
     assert report(*small, *cordoned, P).endswith(MANY)
 
 
-def test_the_example_of_the_documentation_is_what_is_printed():
+def test_documented_example_matches_output():
     page = (Path(kubestow.__file__).parent / "docs" / "explain.md").read_text(encoding="utf-8")
     command, _, rest = page.partition("$ kubestow ")[2].partition("\n")
     result = CliRunner().invoke(main, command.split())
     assert result.stdout == rest.partition("```")[0]
 
 
-def test_the_grouped_table_of_the_documentation_is_what_is_printed():
+def test_documented_grouped_table_matches_output():
     page = (Path(kubestow.__file__).parent / "docs" / "output.md").read_text(encoding="utf-8")
     shown = page.partition("```text\n")[2].partition("```")[0]
     small = [node(f"small-{k}", cpu=f"{k + 1}m") for k in range(300)]

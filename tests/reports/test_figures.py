@@ -1,4 +1,4 @@
-"""Figures for papers: which one is drawn of what, and that it has the numbers of its document."""
+"""Figures plot the numbers of their documents."""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -43,10 +43,10 @@ LINE = Timeline([0.0, 9.0], {name: [k, 2 * k] for k, name in enumerate(SERIES)},
 
 
 @pytest.mark.slow
-def test_utilisation_has_every_node_the_fullest_first():
+def test_utilisation_has_every_node_fullest_first():
     axes = utilisation(SOLVED).axes[0]
-    drawn = {patch.get_label(): patch.get_data().values.tolist() for patch in axes.patches}
-    assert drawn == {"before": [0.0, 0.0], "greedy": [0.75, 0.0]}
+    series = {patch.get_label(): patch.get_data().values.tolist() for patch in axes.patches}
+    assert series == {"before": [0.0, 0.0], "greedy": [0.75, 0.0]}
 
 
 def test_tiers_have_their_values():
@@ -56,28 +56,28 @@ def test_tiers_have_their_values():
     assert dict(zip(shown, values, strict=True)) == {t.name: t.value for t in PLAN.tiers if t.value}
 
 
-def test_a_search_has_a_panel_for_each_tier_with_value_and_bound():
+def test_search_has_panel_for_each_tier_with_value_and_bound():
     [axes] = progress(search_progress(SEARCHED.plans)).axes
     assert axes.get_title() == "t"
-    drawn = {line.get_label(): line.get_xydata().tolist() for line in axes.lines}
-    assert drawn == {
+    series = {line.get_label(): line.get_xydata().tolist() for line in axes.lines}
+    assert series == {
         "best plan": [[0.5, 1.0], [1.0, 3.0], [2.0, 3.0]],
         "bound": [[1.0, 4.0], [2.0, 3.0]],
     }
 
 
-def test_gaps_are_distances_from_the_bound():
+def test_gaps_are_distances_from_bound():
     [axes] = gaps(STUDY).axes
     assert [bar.get_width() for bar in axes.patches] == [1, 3]
     assert [tick.get_text() for tick in axes.get_yticklabels()] == ["i\nt"]
 
 
-def test_a_study_without_a_difference_says_so():
+def test_study_without_difference_says_so():
     [axes] = gaps(Study(instances=STUDY.instances[1:])).axes
     assert axes.get_title() == "The schedulers agree on every instance"
 
 
-def test_a_timeline_has_a_panel_for_each_number_that_is_ever_more_than_0():
+def test_timeline_has_panel_per_nonzero_series():
     figure = timeline({"greedy": LINE})
     assert [axes.get_ylabel() for axes in figure.axes] == list(SERIES[1:])
     assert [axes.lines[0].get_ydata().tolist() for axes in figure.axes] == [[k, 2 * k] for k in (1, 2, 3, 4)]
@@ -85,7 +85,7 @@ def test_a_timeline_has_a_panel_for_each_number_that_is_ever_more_than_0():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("ending", [".svg", ".pdf"])
-def test_one_input_makes_one_file_to_the_byte(ending, tmp_path):
+def test_figure_files_are_reproducible(ending, tmp_path):
     files = [tmp_path / f"{name}{ending}" for name in ("one", "two")]
     for file in files:
         draw(str(file), ROUNDS, None, SOLVED, None)
@@ -93,7 +93,7 @@ def test_one_input_makes_one_file_to_the_byte(ending, tmp_path):
 
 
 @pytest.mark.parametrize(
-    "name, figure, told",
+    "name, figure, message",
     [
         pytest.param("f.gif", None, "the file name must end in .svg, .png or .pdf", id="another format"),
         pytest.param("f.svg", "utilisation", "needs a plan and its --instance", id="no instance"),
@@ -102,6 +102,6 @@ def test_one_input_makes_one_file_to_the_byte(ending, tmp_path):
         pytest.param("no/folder/f.svg", "tiers", "cannot be written", id="no folder"),
     ],
 )
-def test_what_cannot_be_drawn_is_told(name, figure, told, tmp_path):
-    with pytest.raises(KubestowError, match=told):
+def test_invalid_figure_request_raises(name, figure, message, tmp_path):
+    with pytest.raises(KubestowError, match=message):
         draw(str(tmp_path / name), ROUNDS, figure, None, None)

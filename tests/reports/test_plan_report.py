@@ -1,4 +1,4 @@
-"""What a person reads of a plan, word for word."""
+"""The exact text of the plan report."""
 
 import io
 
@@ -80,11 +80,11 @@ def report(**changes) -> str:
     return file.getvalue()
 
 
-def test_the_whole_report():
+def test_plan_report_matches_expected_text():
     assert report() == REPORT
 
 
-def test_an_unproven_plan_names_its_first_gap():
+def test_unproven_plan_names_its_first_gap():
     tiers = [
         {"name": "scheduled[priority=0]", "sense": "max", "value": 12, "bound": 15, "proven": False},
         {"name": "evicted[priority=0,victim=-5]", "sense": "min", "value": 4, "bound": 1, "proven": False},
@@ -94,37 +94,37 @@ def test_an_unproven_plan_names_its_first_gap():
     )
 
 
-def test_a_tier_to_minimise_has_its_bound_below():
+def test_minimised_tier_shows_lower_bound():
     tier = {"name": "evicted[priority=0,victim=-5]", "sense": "min", "value": 4, "bound": 1, "proven": False}
     assert "is 4, at least 1 (gap 3)" in report(status="FEASIBLE", tiers=[tier])
 
 
-def test_a_tier_without_a_bound_says_so():
+def test_tier_without_bound_says_so():
     tiers = [{"name": "scheduled[priority=0]", "sense": "max", "value": 12, "bound": None, "proven": False}]
     assert "scheduled[priority=0] is 12, with no bound yet" in report(status="FEASIBLE", tiers=tiers)
 
 
-def test_greedy_claims_nothing():
+def test_greedy_report_claims_no_proof():
     text = report(scheduler="greedy", status="FEASIBLE", stats=PLAN["stats"] | {"verified": False})
     assert text.splitlines()[1] == "greedy, 0.4 s"
 
 
-def test_an_inadmissible_outcome_is_explained():
+def test_inadmissible_outcome_is_explained():
     text = report(scheduler="greedy", stats=PLAN["stats"] | {"admissible": False})
     assert "not admissible: it wastes an eviction" in text
 
 
-def test_a_wasted_eviction_makes_room_for_nobody():
+def test_wasted_eviction_has_no_preemptor():
     eviction = {"pod": "shop/v", "node": "n2", "preemptor": None, "violates": []}
     assert "none (wasted)" in report(evictions=[eviction])
 
 
-def test_a_fallback_on_a_node_without_the_key_has_no_skew():
+def test_fallback_on_node_without_key_has_no_skew():
     fallback = PLAN["fallbacks"][0] | {"applied": True, "skew": None}
     assert "the node does not have the key" in " ".join(report(fallbacks=[fallback]).split())
 
 
-def test_a_fallback_that_was_not_applied_is_not_needed():
+def test_fallback_that_was_not_applied_is_not_needed():
     fallback = PLAN["fallbacks"][0] | {"applied": False, "skew": 1}
     text = report(fallbacks=[fallback])
     assert "not needed" in text
@@ -141,7 +141,7 @@ def test_groups_and_devices_have_their_sections():
     assert "shop/c   n1     gpu=p/card-0" in text
 
 
-def test_many_pods_on_one_node_are_cut_short():
+def test_long_pod_lists_are_truncated():
     bindings = [{"pod": f"shop/p{i}", "node": "n1"} for i in range(20)]
     text = report(bindings=bindings, nominations=[])
     assert "20   shop/p0, shop/p1, shop/p2, shop/p3, shop/p4 and 15 more" in text

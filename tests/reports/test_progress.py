@@ -1,4 +1,4 @@
-"""Live progress: what is said, and that short runs say nothing."""
+"""Live progress messages, which short runs omit."""
 
 import io
 import threading
@@ -8,15 +8,15 @@ import pytest
 from kubestow.reports.terminal.progress import PLAIN_PACE, TERMINAL_PACE, ProgressReport, Step, describe
 from kubestow.solver.options import Progress
 
-NEWS = Progress(tier="scheduled[priority=0]", sense="max", incumbent=12, bound=15, seconds=3.0)
+UPDATE = Progress(tier="scheduled[priority=0]", sense="max", incumbent=12, bound=15, seconds=3.0)
 
 
-class Ear(io.StringIO):
-    """A stream that tells when something was written."""
+class NotifyingStream(io.StringIO):
+    """A stream that sets an event once the progress update is written."""
 
     def __init__(self, terminal: bool = False) -> None:
         super().__init__()
-        self.heard = threading.Event()
+        self.updated = threading.Event()
         self._terminal = terminal
 
     def isatty(self) -> bool:
@@ -25,22 +25,22 @@ class Ear(io.StringIO):
     def write(self, text: str) -> int:
         written = super().write(text)
         if "gap 3" in self.getvalue():
-            self.heard.set()
+            self.updated.set()
         return written
 
 
-def test_a_line_tells_tier_incumbent_bound_and_gap():
-    assert describe(NEWS, 3.2) == "3 s  scheduled[priority=0]: best 12, bound 15, gap 3"
+def test_line_shows_tier_incumbent_bound_and_gap():
+    assert describe(UPDATE, 3.2) == "3 s  scheduled[priority=0]: best 12, bound 15, gap 3"
 
 
-def test_what_is_not_known_yet_is_left_out():
+def test_unknown_values_are_omitted():
     assert describe(Progress("fallback", "min", None, 0, 1.0), 1.0) == "1 s  fallback: bound 0"
     assert describe(Progress("fallback", "min", None, None, 1.0), 1.0) == "1 s  fallback"
     assert describe(None, 4.0) == "4 s  starting"
 
 
 @pytest.mark.parametrize(
-    "step, words",
+    "step, expected",
     [
         pytest.param(
             Step("greedy, pass 1: pods", 1200, 8152), "greedy, pass 1: 1,200 of 8,152 pods", id="pods"
@@ -58,47 +58,47 @@ def test_what_is_not_known_yet_is_left_out():
         ),
     ],
 )
-def test_a_step_tells_how_much_of_what_is_done(step, words):
-    assert describe(step, 12.0) == f"12 s  {words}"
+def test_step_shows_completed_and_total_counts(step, expected):
+    assert describe(step, 12.0) == f"12 s  {expected}"
 
 
-def test_an_old_update_is_not_shown_as_current():
+def test_old_update_is_not_shown_as_current():
     step = Step("finding classes: classes", 82, 83)
     assert describe(step, 60.0, age=50.0) == "60 s  working (last step: finding classes)"
     assert describe(Progress("desiredCount", "min", None, None, 1.0), 60.0, age=50.0) == "60 s  searching"
-    assert describe(NEWS, 60.0, age=50.0) == describe(NEWS, 60.0)
+    assert describe(UPDATE, 60.0, age=50.0) == describe(UPDATE, 60.0)
 
 
-def test_a_watched_step_is_written():
-    file = Ear()
+def test_watched_step_is_written():
+    file = NotifyingStream()
     with ProgressReport(file, pace=(0.0, 0.001)) as progress:
         progress.watch("greedy, pass 1: pods", 1, 2)
-        progress(NEWS)
-        assert file.heard.wait(10)
+        progress(UPDATE)
+        assert file.updated.wait(10)
 
 
-def test_a_short_run_says_nothing():
-    file = Ear()
+def test_short_run_prints_nothing():
+    file = NotifyingStream()
     with ProgressReport(file) as progress:
-        progress(NEWS)
+        progress(UPDATE)
     assert file.getvalue() == ""
 
 
-def test_a_long_run_writes_plain_lines():
-    file = Ear()
+def test_long_run_writes_plain_lines():
+    file = NotifyingStream()
     with ProgressReport(file, pace=(0.0, 0.001)) as progress:
-        progress(NEWS)
-        assert file.heard.wait(10)
+        progress(UPDATE)
+        assert file.updated.wait(10)
     assert "0 s  scheduled[priority=0]: best 12, bound 15, gap 3\n" in file.getvalue()
 
 
-def test_a_terminal_renews_one_line(monkeypatch):
+def test_terminal_receives_progress(monkeypatch):
     monkeypatch.setenv("TERM", "xterm")
-    file = Ear(terminal=True)
+    file = NotifyingStream(terminal=True)
     with ProgressReport(file, pace=(0.0, 0.001)) as progress:
-        progress(NEWS)
-        assert file.heard.wait(10)
+        progress(UPDATE)
+        assert file.updated.wait(10)
 
 
-def test_a_terminal_is_told_sooner_than_a_log():
+def test_terminal_pace_is_faster_than_log_pace():
     assert TERMINAL_PACE < PLAIN_PACE

@@ -40,7 +40,7 @@ def legend(figure):
     }
 
 
-def test_sweep_has_a_panel_for_each_other_setting_and_a_line_for_each_scheduler(report):
+def test_sweep_has_panel_for_each_other_setting_and_line_for_each_scheduler(report):
     figure = figure_of(report, "sweep")
     assert [axes.get_title() for axes in figure.axes] == [f"two lines pods_per_node={n}" for n in (1, 2)]
     _, idle = (bars.lines[0] for bars in figure.axes[0].containers)
@@ -57,12 +57,12 @@ def test_each_scheduler_has_its_own_colour_in_all_legends(report):
     assert list(legend(figure_of(report, "survival"))) == ["_base (n = 4)"]
 
 
-def test_a_pdf_embeds_truetype_fonts(report):
+def test_pdf_embeds_truetype_fonts(report):
     pdf = render_figure(figure_of(report, "sweep"), ".pdf")
     assert b"/FontFile2" in pdf
     assert b"/Type3" not in pdf
 
 
-def test_a_line_break_in_a_name_does_not_split_a_row(report):
+def test_line_break_in_name_does_not_split_row(report):
     assert "| two lines nodes=3 " in statistics_markdown(report)
     assert "& two lines nodes=3 " in statistics_latex(report)

@@ -1,4 +1,4 @@
-"""The words of `kubestow suggest` where time ran out: nothing is called proven that is not."""
+"""The text of `kubestow suggest` claims only what is proven."""
 
 import io
 
@@ -10,7 +10,7 @@ from kubestow.reports.terminal.output import show
 from kubestow.reports.terminal.page import LINES
 
 STEP = SuggestedStep(kind="uncordon", object="Node n", text="uncordon it", cost=1)
-FOUND = Suggestion(
+SUGGESTION = Suggestion(
     cost=1,
     cheapest=True,
     proven=True,
@@ -23,7 +23,7 @@ FOUND = Suggestion(
 )
 
 
-def told(suggestions=(), others_may_wait=False, copies=1, **fields):
+def render(suggestions=(), others_may_wait=False, copies=1, **fields):
     answer = Suggestions(
         subject="Pod shop/web",
         priority=5,
@@ -46,14 +46,14 @@ def told(suggestions=(), others_may_wait=False, copies=1, **fields):
     return file.getvalue()
 
 
-def test_pods_that_are_alike_are_counted():
-    assert told((FOUND,)).startswith(
+def test_equivalent_pods_are_counted():
+    assert render((SUGGESTION,)).startswith(
         "test: shop/web, one of 3 similar pending pods, would run after a change (priority 5)"
     )
 
 
 @pytest.mark.parametrize(
-    "changes, words",
+    "changes, expected",
     [
         pytest.param({}, "1: goes to n\n", id="all is proven"),
         pytest.param(
@@ -73,12 +73,12 @@ def test_pods_that_are_alike_are_counted():
         ),
     ],
 )
-def test_what_is_said_of_a_suggestion(changes, words):
-    assert words in told((FOUND.model_copy(update=changes),), others_may_wait=True)
+def test_suggestion_line_shows_caveats(changes, expected):
+    assert expected in render((SUGGESTION.model_copy(update=changes),), others_may_wait=True)
 
 
 @pytest.mark.parametrize(
-    "fields, words",
+    "fields, expected",
     [
         pytest.param(
             {"answer": "open"},
@@ -89,24 +89,24 @@ def test_what_is_said_of_a_suggestion(changes, words):
         pytest.param({"answer": "placed"}, "runs in an optimal plan without any change", id="it is placed"),
     ],
 )
-def test_what_is_said_without_a_suggestion(fields, words):
-    assert words in told(**fields)
+def test_answer_without_suggestion_is_explained(fields, expected):
+    assert expected in render(**fields)
 
 
-def test_the_claim_is_as_strong_as_the_proof():
-    assert "The first is the cheapest that helps and leaves no other pod worse off." in told((FOUND,))
-    assert "A cheaper one than the first may exist. The search considered 3 steps." in told(
-        (FOUND.model_copy(update={"cheapest": False}),)
+def test_conclusion_claims_only_what_is_proven():
+    assert "The first is the cheapest that helps and leaves no other pod worse off." in render((SUGGESTION,))
+    assert "A cheaper one than the first may exist. The search considered 3 steps." in render(
+        (SUGGESTION.model_copy(update={"cheapest": False}),)
     )
-    assert "there is no further alternative" in told((FOUND,), complete=True)
+    assert "there is no further alternative" in render((SUGGESTION,), complete=True)
 
 
-def test_many_answers_are_counted_and_get_a_row_each():
-    lines = told((FOUND,), copies=200).splitlines()
+def test_many_answers_are_counted_and_get_row_each():
+    lines = render((SUGGESTION,), copies=200).splitlines()
     assert len(lines) <= LINES
     assert lines[0] == "test: of 200 pod classes and groups, 200 would run after a change"
     assert lines[5].split() == ["Pod", "shop/web", "2", "uncordon", "it", "(Node", "n)"]
 
 
 def test_few_answers_keep_their_commands():
-    assert told((FOUND,), copies=2).count("kubectl uncordon n") == 2
+    assert render((SUGGESTION,), copies=2).count("kubectl uncordon n") == 2

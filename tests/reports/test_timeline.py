@@ -58,9 +58,9 @@ STORY = [
 
 
 def test_every_number_is_counted_from_its_events():
-    found = timelines(simulated(greedy=run(created=2)), "log", log(*STORY))["greedy"]
-    assert found.seconds == [0.0, 1.0, 2.0, 3.0, 4.0, 5.0, 60.0]
-    assert found.series == {
+    timeline = timelines(simulated(greedy=run(created=2)), "log", log(*STORY))["greedy"]
+    assert timeline.seconds == [0.0, 1.0, 2.0, 3.0, 4.0, 5.0, 60.0]
+    assert timeline.series == {
         PENDING: [1, 2, 1, 1, 0, 0, 0],
         BOUND: [0, 0, 1, 1, 1, 1, 1],
         NODES: [1, 1, 1, 1, 1, 0, 0],
@@ -69,16 +69,16 @@ def test_every_number_is_counted_from_its_events():
     }
 
 
-def test_runs_are_told_apart_by_their_scheduler():
+def test_log_entries_are_split_by_scheduler():
     entries = [{"scheduler": name, **entry} for name in ("greedy", "optimal") for entry in STORY[:2]]
     pods = {"created": 1, "waiting": 1}
-    found = timelines(simulated(greedy=run(**pods), optimal=run(**pods)), "log", log(*entries))
-    assert found["greedy"] == found["optimal"]
-    assert found["greedy"].series[PENDING] == [1, 1]
+    by_scheduler = timelines(simulated(greedy=run(**pods), optimal=run(**pods)), "log", log(*entries))
+    assert by_scheduler["greedy"] == by_scheduler["optimal"]
+    assert by_scheduler["greedy"].series[PENDING] == [1, 1]
 
 
 @pytest.mark.parametrize(
-    "content, told",
+    "content, message",
     [
         pytest.param(b"{}", "log: line 1: not an event", id="no event"),
         pytest.param(b"no json", "log: line 1: not an event", id="no JSON"),
@@ -92,10 +92,10 @@ def test_runs_are_told_apart_by_their_scheduler():
         ),
     ],
 )
-def test_a_log_that_does_not_fit_is_refused(content, told):
+def test_invalid_or_mismatched_log_is_rejected(content, message):
     with pytest.raises(InputError) as failure:
         timelines(simulated(greedy=run()), "log", content)
-    assert told in str(failure.value)
+    assert message in str(failure.value)
 
 
 EVENTS = st.lists(
@@ -108,7 +108,7 @@ EVENTS = st.lists(
 
 @settings(max_examples=40)
 @given(EVENTS)
-def test_no_pod_waits_that_was_not_created(events):
+def test_pending_count_is_never_negative(events):
     """A pod is created, then bound or gone, at most once each; whatever else comes changes nothing."""
     state, entries = {}, []
     for kind, pod in events:
@@ -120,43 +120,43 @@ def test_no_pod_waits_that_was_not_created(events):
         entries.append(event(float(len(entries)), kind, pod=pod))
     waiting = sum(value == "waits" for value in state.values())
     pods = {"created": len(state), "waiting": waiting}
-    found = timelines(simulated(greedy=run(**pods)), "log", log(*entries))["greedy"]
-    assert min(found.series[PENDING]) >= 0
-    assert found.series[BOUND][-1] == sum(value == "PodBound" for value in state.values())
-    assert {len(values) for values in found.series.values()} == {len(found.seconds)}
+    timeline = timelines(simulated(greedy=run(**pods)), "log", log(*entries))["greedy"]
+    assert min(timeline.series[PENDING]) >= 0
+    assert timeline.series[BOUND][-1] == sum(value == "PodBound" for value in state.values())
+    assert {len(values) for values in timeline.series.values()} == {len(timeline.seconds)}
 
 
-def test_charts_are_there_only_with_a_log():
+def test_charts_require_log():
     document = simulated(greedy=run(created=2))
-    without, drawn = (
+    without_log, with_log = (
         simulation_page(document, lines) for lines in (None, timelines(document, "log", log(*STORY)))
     )
-    assert "stepChart" in drawn
-    assert "For charts, pass --log" in without
-    assert "For charts, pass --log" not in drawn
-    assert "stepChart" not in without
-    assert all(name in drawn for name in SERIES)
+    assert "stepChart" in with_log
+    assert "For charts, pass --log" in without_log
+    assert "For charts, pass --log" not in with_log
+    assert "stepChart" not in without_log
+    assert all(name in with_log for name in SERIES)
     rows = {
         kind: int(count)
-        for kind, count in re.findall(r'<th scope="row">(\w+)</th><td class="n">(\d+)</td></tr>', drawn)
+        for kind, count in re.findall(r'<th scope="row">(\w+)</th><td class="n">(\d+)</td></tr>', with_log)
     }
     assert rows["PodGone"] == rows["Attempt"] == rows["PodCreated"] == 2
     assert rows["PodBound"] == 1
-    assert "a note" in without
+    assert "a note" in without_log
 
 
 @pytest.mark.parametrize("scenario", ["balloons-make-room", "guarded-service"])
-def test_what_is_counted_ends_at_the_sums_of_the_document(scenario, tmp_path):
+def test_series_end_at_document_totals(scenario, tmp_path):
     file = tmp_path / "log.jsonl"
     result = CliRunner().invoke(main, ["simulate", scenario, "--log", str(file), "-o", "json"])
     document = read_document("simulation.json", json.loads(result.stdout))
     series = timelines(document, "log", file.read_bytes())["greedy"].series
-    sums = document.runs["greedy"]
+    totals = document.runs["greedy"]
     assert {name: values[-1] for name, values in series.items() if name != NODES} == {
-        PENDING: sums.pods.waiting,
-        BOUND: sums.pods.scheduled,
-        EVICTED: sums.evictions,
-        WASTED: sums.attempts.wasted,
+        PENDING: totals.pods.waiting,
+        BOUND: totals.pods.scheduled,
+        EVICTED: totals.evictions,
+        WASTED: totals.attempts.wasted,
     }
-    assert sums.evictions
-    assert sums.attempts.wasted
+    assert totals.evictions
+    assert totals.attempts.wasted

@@ -1,4 +1,4 @@
-"""The picture of the racks, word for word."""
+"""The exact text of the topology diagram."""
 
 import io
 import json
@@ -23,8 +23,8 @@ from kubestow.solver.api import SolveOptions, solve_greedy_round, solve_round
 MEMBER = pod("m").req(cpu="2").priority(10).member("g")
 
 
-def drawn(*objects):
-    """Draw what greedy makes of a round, without the headline."""
+def render(*objects):
+    """Render greedy's plan for a round, without the headline."""
     snapshot = cluster(*objects)
     solved = solve_greedy_round(snapshot)
     file = io.StringIO()
@@ -75,14 +75,14 @@ Unscheduled pods
 """
 
 
-def test_a_picture_of_everything():
-    assert drawn(GANG) == PICTURE
+def test_diagram_shows_groups_devices_and_evictions():
+    assert render(GANG) == PICTURE
 
 
 def test_without_groups_and_devices_there_are_zones_and_pods():
     objects = [node("a-1", zone="a"), node("b-1", zone="b"), node("b-2", zone="b"), pod("p").req(cpu="1")]
     assert (
-        drawn(objects, pod("q").req(cpu="3").on("b-1"))
+        render(objects, pod("q").req(cpu="3").on("b-1"))
         == """\
 topology.kubernetes.io/zone
   ╭─ a ─────────────╮ ╭─ b ─────────────╮
@@ -97,7 +97,7 @@ topology.kubernetes.io/zone
 
 def test_without_any_label_all_nodes_are_one_box():
     assert (
-        drawn(node("a"), node("b"))
+        render(node("a"), node("b"))
         == """\
 All nodes
   ╭─ all ────────╮
@@ -108,8 +108,8 @@ All nodes
     )
 
 
-def test_an_empty_cluster_has_no_box():
-    assert drawn(pod("p")).startswith("All nodes\n\nUnscheduled pods\n")
+def test_empty_cluster_has_no_box():
+    assert render(pod("p")).startswith("All nodes\n\nUnscheduled pods\n")
 
 
 NARROW = """\
@@ -133,7 +133,7 @@ ZONE = [
 
 
 @pytest.mark.parametrize("columns", ["8", "30", "50", "66"])
-def test_a_node_is_a_paragraph_where_its_line_does_not_fit_and_its_name_is_never_broken(columns, monkeypatch):
+def test_narrow_terminal_wraps_node_without_breaking_name(columns, monkeypatch):
     monkeypatch.setenv("COLUMNS", columns)
     snapshot = cluster(ZONE)
     solved = solve_greedy_round(snapshot)
@@ -143,46 +143,46 @@ def test_a_node_is_a_paragraph_where_its_line_does_not_fit_and_its_name_is_never
 
 
 @pytest.mark.parametrize("columns", ["67", "80", "300"])
-def test_a_node_is_a_line_where_it_fits(columns, monkeypatch):
+def test_wide_terminal_shows_node_on_one_line(columns, monkeypatch):
     monkeypatch.setenv("COLUMNS", columns)
-    assert f"│ {ADDRESSES[0]}  1/4 cpu  ●  [··] │\n" in drawn(ZONE)
+    assert f"│ {ADDRESSES[0]}  1/4 cpu  ●  [··] │\n" in render(ZONE)
 
 
-def test_a_line_that_is_wider_than_a_page_is_not_cut_in_a_pipe(monkeypatch):
+def test_line_that_is_wider_than_page_is_not_cut_in_pipe(monkeypatch):
     monkeypatch.delenv("COLUMNS", raising=False)
     names = [f"{letter * 60}.{letter * 58}" for letter in "ab"]
-    text = drawn(node(names[0]), node(names[1]))
+    text = render(node(names[0]), node(names[1]))
     assert all(f"│ {name}" in text for name in names)
 
 
 def test_many_pods_and_devices_are_counted():
     full = [node("a", cpu="40"), device_class(), slice_on("a", *(gpu(f"g{k}") for k in range(20)))]
-    text = drawn(
+    text = render(
         full, group("g"), pod("m").member("g").times(12), pod("p").times(5), claim("x"), user("q", "x")
     )
     assert "│ a  0/40 cpu  12 A 6 ●  [1 ● 19 ·] │" in text
 
 
-def test_a_large_cluster_is_a_row_for_each_domain():
+def test_large_cluster_is_row_for_each_domain():
     racks = [rack(f"r{r}", *((f"n-{r}-{k}", 4) for k in range(2))) for r in range(40)]
     cards = [device_class(), slice_on("n-0-0", gpu("g0"), gpu("g1")), user("p", "x").on("n-0-0")]
     cards.append(claim("x", has=[("r", "n-0-0", "g0")], at="n-0-0", users=["p"]))
-    text = drawn(racks, cards, group("g", "rack", gang=3), MEMBER.times(3))
+    text = render(racks, cards, group("g", "rack", gang=3), MEMBER.times(3))
     head, first, second = text.splitlines()[1], *text.splitlines()[3:5]
     assert head.split() == ["domain", "nodes", "requested", "devices", "allocated", "pods"]
     assert first.split() == ["r0", "2", "6/8", "cpu", "1/2", "3", "A", "1", "○"]
     assert second.split() == ["r1", "2", "0/8", "cpu"]
 
 
-def test_the_twenty_seventh_group_is_a2():
+def test_twenty_seventh_group_is_a2():
     objects = [[group(f"g{k}"), pod(f"m{k}").member(f"g{k}")] for k in range(28)]
-    text = drawn(node("a", cpu="40"), objects)
+    text = render(node("a", cpu="40"), objects)
     assert "Y    default/g24" in text
     assert "A2   default/g26" in text
     assert "1 A2 1 B2" in text
 
 
-def test_a_member_that_ran_before_is_a_small_letter_in_the_colour_of_its_group():
+def test_running_member_is_lowercase_in_group_colour():
     snapshot = cluster(rack("r1", ("a", 8)), group("g", "rack"), MEMBER, MEMBER.named("old").on("a"))
     solved = solve_round(snapshot, SolveOptions(workers=1))
     console = Console(file=io.StringIO(), force_terminal=True, color_system="standard", width=80)
@@ -191,7 +191,7 @@ def test_a_member_that_ran_before_is_a_small_letter_in_the_colour_of_its_group()
     assert "\x1b[1;36mA\x1b[0m" in console.file.getvalue()
 
 
-def test_the_document_has_the_picture_too(tmp_path):
+def test_json_includes_topology(tmp_path):
     file = tmp_path / "cluster.yaml"
     file.write_text(manifest(cluster(rack("r1", ("a", 4)), group("g", "rack"), MEMBER)))
     result = CliRunner().invoke(main, ["solve", str(file), "--show", "topology", "-o", "json"])
@@ -208,8 +208,8 @@ def test_every_bundled_instance_can_be_drawn(name):
     plan, picture = solved.plan, topology(solved)
     nodes = {node.node: node for domain in picture.domains for node in domain.nodes}
     assert set(nodes) == {node.name for node in snapshot.nodes}
-    for pod_key, place in plan.placed().items():
-        assert ("placed", pod_key) in {(seat.state, seat.pod) for seat in nodes[place].pods}
+    for pod_key, node_name in plan.placed().items():
+        assert ("placed", pod_key) in {(entry.state, entry.pod) for entry in nodes[node_name].pods}
     file = io.StringIO()
     show(topology_report(plan, picture), file)
     assert all(node in file.getvalue() for node in nodes)
@@ -225,7 +225,7 @@ def test_every_bundled_instance_can_be_drawn(name):
         ),
     ],
 )
-def test_a_key_that_means_nothing_is_one_line(arguments, line, tmp_path):
+def test_invalid_topology_key_is_one_line_error(arguments, line, tmp_path):
     file = tmp_path / "cluster.yaml"
     file.write_text(manifest(cluster(rack("r1", ("a", 4)), pod("p"))))
     result = CliRunner().invoke(main, ["solve", str(file), *arguments])

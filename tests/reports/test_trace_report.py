@@ -1,4 +1,4 @@
-"""What a person reads of a trace: a row for each cycle, and the reason."""
+"""The text of a trace: one row per cycle, with its reason."""
 
 import io
 
@@ -21,7 +21,7 @@ TRACE = {
     "groups": [],
 }  # fmt: skip
 
-TRIED = [
+GROUP_CYCLES = [
     {"podGroup": "shop/gang", "pods": ["shop/g-0", "shop/g-1"], "placement": "rack-1", "result": "scheduled",
      "victims": []},
     {"compositePodGroup": "shop/tree", "pods": ["shop/t-0", "shop/t-1", "shop/t-2"], "placement": None,
@@ -51,18 +51,18 @@ def report(document) -> str:
     return file.getvalue()
 
 
-def test_the_whole_report():
+def test_trace_report_matches_expected_text():
     assert report(TRACE) == REPORT
 
 
-def test_no_pending_pod_is_no_cycle():
+def test_empty_trace_reports_zero_cycles():
     assert report({"version": 1, "cycles": [], "groups": []}) == "dump.yaml: 0 cycles\n"
 
 
-def test_a_group_has_a_row_and_the_groups_of_its_tree_follow_it():
-    told = report({"version": 1, "cycles": [], "groups": TRIED})
+def test_child_groups_follow_their_composite_group():
+    text = report({"version": 1, "cycles": [], "groups": GROUP_CYCLES})
     assert (
-        told
+        text
         == """\
 dump.yaml: 0 cycles
 

@@ -1,4 +1,4 @@
-"""What a person reads of an upgrade, to the letter."""
+"""The exact text of the upgrade report."""
 
 import io
 
@@ -55,7 +55,7 @@ Pods that differ
         pytest.param([*EVEN, P, Q], EVICTED, id="one pod moves, and another one is evicted for a third"),
     ],
 )
-def test_the_whole_report(objects, expected):
+def test_upgrade_report_matches_expected_text(objects, expected):
     file = io.StringIO()
     show(upgrade_report(upgrade(cluster(*objects, release="1.34"), KubeVersion.V1_36)), file)
     assert file.getvalue() == expected

@@ -1,4 +1,4 @@
-"""What `--verbose` tells."""
+"""The messages of `--verbose`."""
 
 import pytest
 from support.builders.core import budget, cluster, node, pod
@@ -9,19 +9,19 @@ from kubestow.reports.terminal.verbose_log import VerboseLogger, describe_input,
 from kubestow.solver.options import Progress
 
 
-def test_what_was_read():
+def test_input_summary_counts_objects_by_kind():
     objects = [node("a"), node("b"), pod("p"), pod("q").on("a"), budget("k", app="a", allowed=0)]
     assert describe_input(cluster(*objects)) == (
         "test: read 2 Node, 2 Pod, 1 PodDisruptionBudget; 1 pod without a node"
     )
 
 
-def test_an_input_without_objects():
+def test_input_summary_of_empty_cluster():
     assert describe_input(cluster()) == "test: read nothing; 0 pods without a node"
 
 
-@pytest.mark.parametrize("verified, words", [(True, "1 step replayed"), (False, "not replayed")])
-def test_what_was_solved(verified, words):
+@pytest.mark.parametrize("verified, expected", [(True, "1 step replayed"), (False, "not replayed")])
+def test_solve_summary_shows_model_size_proofs_and_replay(verified, expected):
     tier = {"name": "t", "sense": "max", "value": 1, "bound": 2, "proven": False}
     plan = Plan.model_validate(
         {
@@ -34,19 +34,19 @@ def test_what_was_solved(verified, words):
         }
     )
     assert describe_solve(plan) == (
-        f"dump.yaml: optimal: model of 10 variables, 1 constraint; 1 of 2 tiers proven; {words}"
+        f"dump.yaml: optimal: model of 10 variables, 1 constraint; 1 of 2 tiers proven; {expected}"
     )
 
 
-def test_a_search_is_told_tier_by_tier_and_within_one_now_and_then(monkeypatch):
+def test_progress_is_logged_per_tier_and_throttled(monkeypatch):
     clock = [100.0]
     monkeypatch.setattr(verbose_log.time, "monotonic", lambda: clock[0])
     lines = []
-    narrator = VerboseLogger(lines.append)
+    logger = VerboseLogger(lines.append)
 
     def at(seconds, tier, incumbent, bound=None):
         clock[0] = 100 + seconds
-        narrator(Progress(tier=tier, sense="max", incumbent=incumbent, bound=bound, seconds=seconds))
+        logger(Progress(tier=tier, sense="max", incumbent=incumbent, bound=bound, seconds=seconds))
 
     at(0, "a", 1)
     at(0.5, "a", 2)  # too soon after the line before
@@ -54,6 +54,6 @@ def test_a_search_is_told_tier_by_tier_and_within_one_now_and_then(monkeypatch):
     at(9, "a", 3, 5)  # nothing new
     at(9.1, "b", 0)
     assert lines == ["0 s  a: best 1", "2 s  a: best 3, bound 5, gap 2", "9 s  b: best 0"]
-    at(9.2, "b", 4)  # too soon, but the last news of its tier
+    at(9.2, "b", 4)  # too soon, but the last update of its tier
     at(9.3, "c", 0)
     assert lines[3:] == ["9 s  b: best 4", "9 s  c: best 0"]

@@ -1,4 +1,4 @@
-"""Which pods have rows, what stands beside their names, and what many messages have in common."""
+"""Pod filters, wide-table columns and the grouping of messages."""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -18,14 +18,14 @@ PODS = {item.key: item for item in SNAPSHOT.pods}
 NODES = {item.name: item for item in SNAPSHOT.nodes}
 
 
-def view(**choices):
-    if "labels" in choices:
-        choices["selector"] = parse_selector(choices.pop("labels"))
-    return View(pods=PODS, nodes=NODES, **choices)
+def view(**options):
+    if "labels" in options:
+        options["selector"] = parse_selector(options.pop("labels"))
+    return View(pods=PODS, nodes=NODES, **options)
 
 
 @pytest.mark.parametrize(
-    "choices, shown",
+    "options, shown",
     [
         pytest.param({}, ["shop/web", "default/old", "gone/pod"], id="all, unknown ones as well"),
         pytest.param({"namespace": "shop"}, ["shop/web"], id="of a namespace"),
@@ -34,39 +34,39 @@ def view(**choices):
         pytest.param({"labels": "app", "namespace": "default"}, ["default/old"], id="both"),
     ],
 )
-def test_which_pods_are_shown(choices, shown):
-    assert view(**choices).shown(["shop/web", "default/old", "gone/pod"]) == shown
+def test_filters_select_pods(options, shown):
+    assert view(**options).shown(["shop/web", "default/old", "gone/pod"]) == shown
 
 
-def test_groups_and_claims_have_a_namespace_and_no_labels():
+def test_groups_and_claims_have_namespace_and_no_labels():
     assert view(labels="app=web").shows_namespace("default/claim")
     assert not view(namespace="shop").shows_namespace("default/claim")
 
 
-def test_beside_a_name_there_is_nothing_in_a_narrow_table():
+def test_narrow_table_has_no_extra_columns():
     narrow = view()
     assert (narrow.pod_columns, narrow.pod_cells("shop/web"), narrow.numbers) == ((), (), ())
     assert (narrow.node_columns, narrow.node_cells("n")) == ((), ())
 
 
 @pytest.mark.parametrize(
-    "key, about",
+    "key, cells",
     [
         pytest.param("shop/web", ("7", "", "250m cpu, 1Gi memory, 2 x.io/gpu"), id="what a pod asks for"),
         pytest.param("default/old", ("0", "", "2 cpu"), id="what a running pod takes"),
         pytest.param("gone/pod", ("", "", ""), id="a pod that the input does not have"),
     ],
 )
-def test_beside_a_pod_there_are_priority_class_and_requests_in_a_wide_table(key, about):
-    assert view(wide=True).pod_cells(key) == about
+def test_wide_pod_cells_show_priority_class_and_requests(key, cells):
+    assert view(wide=True).pod_cells(key) == cells
 
 
 @pytest.mark.parametrize("name, zone", [("n", "east"), ("bare", ""), ("gone", ""), (None, "")])
-def test_beside_a_node_there_is_its_zone_in_a_wide_table(name, zone):
+def test_wide_node_cells_show_zone(name, zone):
     assert view(wide=True).node_cells(name) == (zone,)
 
 
-def test_lists_are_cut_unless_they_are_to_be_whole():
+def test_lists_are_truncated_unless_show_all():
     names = [f"p{k}" for k in range(10)]
     assert EVERYTHING.listed(names) == "p0, p1, p2, p3, p4 and 5 more"
     assert view(show_all=True).listed(names) == ", ".join(names)
@@ -88,5 +88,5 @@ def test_lists_are_cut_unless_they_are_to_be_whole():
         pytest.param("waiting for 3 pods", "waiting for 3 pods", id="other numbers stay"),
     ],
 )
-def test_what_equal_reasons_have_in_common(message, common):
+def test_node_counts_are_stripped_from_messages(message, common):
     assert without_node_counts(message) == common

@@ -1,4 +1,4 @@
-"""What a person reads of changes, to the letter; docs/what-if.md has the page of a zone that is gone."""
+"""The exact text of the what-if report."""
 
 import io
 
@@ -65,23 +65,23 @@ def answer() -> WhatIf:
         pod("p", cpu="2", priority=10),
         pod("r", "n2", "ReplicaSet/r", cpu="2", priority=0),
     )
-    nothing = {"set": "pod/p", "field": "spec.priority", "value": 10}
+    no_op = {"set": "pod/p", "field": "spec.priority", "value": 10}
     return what_if(
-        before, [changed(before, nothing), changed(before, {"remove": "n2"})], SolveOptions(workers=1)
+        before, [changed(before, no_op), changed(before, {"remove": "n2"})], SolveOptions(workers=1)
     )
 
 
-def written(found: WhatIf) -> str:
+def render(result: WhatIf) -> str:
     file = io.StringIO()
-    show(what_if_report(found), file)
+    show(what_if_report(result), file)
     return file.getvalue()
 
 
-def test_many_scenarios_get_a_row_each_with_the_most_harmful_first():
+def test_many_scenarios_get_row_each_with_most_harmful_first():
     two = answer()
     harmless, harmful = two.scenarios
     many = two.model_copy(update={"scenarios": (*[harmless] * 70, harmful)})
-    lines = written(many).splitlines()
+    lines = render(many).splitlines()
     assert len(lines) <= LINES
     assert lines[1] == "  pods are affected in 1 of 71 scenarios"
     assert "2 pods left pending" in lines[7]
@@ -91,13 +91,13 @@ def test_many_scenarios_get_a_row_each_with_the_most_harmful_first():
     assert file.getvalue().count("Tiers, most important first") == 71
 
 
-def test_the_whole_page():
-    assert written(answer()) == PAGE
+def test_what_if_report_matches_expected_text():
+    assert render(answer()) == PAGE
 
 
-def test_what_is_not_proven_is_open_and_the_table_of_rounds_has_the_gap():
-    found = answer()
-    scenario = found.scenarios[1]
+def test_unproven_tier_is_marked_open_with_its_gap():
+    result = answer()
+    scenario = result.scenarios[1]
     tiers = [
         tier.model_copy(update={"after": tier.after.model_copy(update={"bound": 1, "proven": False})})
         if tier.name == DIFFERS
@@ -112,12 +112,12 @@ def test_what_is_not_proven_is_open_and_the_table_of_rounds_has_the_gap():
     plan = plan.model_copy(update={"tiers": tuple(open_tiers), "status": "FEASIBLE"})
     after = scenario.after.model_copy(update={"optimal": plan})
     scenario = scenario.model_copy(update={"tiers": tuple(tiers), "after": after})
-    page = written(found.model_copy(update={"scenarios": (scenario,)}))
+    page = render(result.model_copy(update={"scenarios": (scenario,)}))
     assert f"{DIFFERS} is 0, at most 1 (gap 1)" in " ".join(page.split())
     assert "1 (open)" in page
     assert "after the change: 2 pods left pending (not proven optimal)" in page
 
 
-def test_the_html_page_starts_with_the_headline():
+def test_html_page_starts_with_headline():
     page = changes_page(answer())
     assert page.index("pods are affected in 1 of 2 scenarios") < page.index("<table")

@@ -1,4 +1,4 @@
-"""What a person reads of an answer of `explain --why`: the pages' examples, and words for what they lack."""
+"""The text of `explain --why`: stored examples and headlines."""
 
 import io
 import re
@@ -22,18 +22,20 @@ EXAMPLES = dict(
 P = pod("p").req(cpu="2").priority(10)
 
 
-def test_the_page_has_its_examples():
+def test_examples_file_has_enough_examples():
     assert len(EXAMPLES) >= 8
 
 
-def whichever(text):
-    """A text without the node of a witness: several are equally good, and any one of them shows the point."""
+def mask_witness_node(text):
+    """Mask the witness's node, since several nodes are equally good."""
     return re.sub(r"(goes to|would be on) n-\d(?=[.\n])", r"\1 a node", text)
 
 
 @pytest.mark.parametrize("command", EXAMPLES)
-def test_the_examples_of_the_page_are_what_is_printed(command):
-    assert whichever(CliRunner().invoke(main, command.split()).stdout) == whichever(EXAMPLES[command])
+def test_stored_examples_match_output(command):
+    assert mask_witness_node(CliRunner().invoke(main, command.split()).stdout) == mask_witness_node(
+        EXAMPLES[command]
+    )
 
 
 def headline(*objects, name="p"):
@@ -104,18 +106,18 @@ MEMBER = pod("m").req(cpu="2").member("g")
         ),
     ],
 )
-def test_the_headline_is_one_that_a_person_understands(objects, name, lines):
+def test_headline_states_verdict_and_cause(objects, name, lines):
     assert headline(*objects, name=name)[: len(lines)] == lines
 
 
 @pytest.mark.parametrize(
-    "more, line",
+    "options, line",
     [
         (["--why", "--alone"], "--why and --alone cannot be combined"),
         (["--seed", "3"], "--seed requires --why"),
     ],
 )
-def test_options_that_do_not_go_together(more, line):
-    result = CliRunner().invoke(main, ["explain", "guard-service", "promo-0", *more])
+def test_conflicting_options_are_rejected(options, line):
+    result = CliRunner().invoke(main, ["explain", "guard-service", "promo-0", *options])
     assert result.exit_code == 2
     assert line in result.stderr

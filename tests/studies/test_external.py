@@ -13,13 +13,13 @@ from kubestow.models.csv_cells import cell, text_of
 CLUSTER = ks.cluster(ks.node("a", cpu="2"), ks.pod("p"), ks.pod("q"))
 
 
-def run(*words):
-    return CliRunner().invoke(main, words)
+def run(*arguments):
+    return CliRunner().invoke(main, arguments)
 
 
-def study(text, *words):
+def study(text, *arguments):
     Path("study.yaml").write_text(text)
-    return run("study", "study.yaml", "--into=out", "--rows=csv", "--workers=1", *words)
+    return run("study", "study.yaml", "--into=out", "--rows=csv", "--workers=1", *arguments)
 
 
 @pytest.fixture(autouse=True)
@@ -30,7 +30,7 @@ def _folder(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
-def test_a_function_may_print():
+def test_scheduler_function_may_print():
     def schedule(snapshot):
         print("thinking")
         return {snapshot.pods[0].key: "a"}
@@ -50,15 +50,15 @@ def test_a_function_may_print():
         ("true", 60, "is empty"),
     ],
 )
-def test_a_failure_is_a_row(command, timeout, error):
+def test_scheduler_failure_gives_error_row(command, timeout, error):
     [row] = ks.Study([CLUSTER], scheduler=command, scheduler_timeout=timeout).run().study.instances
     assert error in row.error
 
 
 @pytest.mark.slow
-def test_a_study_file_scores_each_scheduler():
-    own = "{name: '=a_$1_b_$2', command: cat one.csv}, {name: idle, command: [cat, '{instance}']}"
-    assert study(f"{{instances: [c.yaml], schedulers: [optimal, greedy, {own}]}}").exit_code == 0
+def test_study_file_scores_each_scheduler():
+    schedulers = "{name: '=a_$1_b_$2', command: cat one.csv}, {name: idle, command: [cat, '{instance}']}"
+    assert study(f"{{instances: [c.yaml], schedulers: [optimal, greedy, {schedulers}]}}").exit_code == 0
     gaps = [(g.scheduler, g.mean, g.low) for g in ks.Study.load("out").statistics.gaps if g.largest]
     assert gaps == [("=a_$1_b_$2", 1, None), ("idle", 2, None)]
     assert run("study-report", "out").stdout.startswith(
@@ -80,13 +80,13 @@ def test_a_study_file_scores_each_scheduler():
         "{instances: [c.yaml], schedulers: [{name: greedy, command: x}]}",
     ],
 )
-def test_refusals(text):
+def test_invalid_or_oversized_study_is_rejected(text):
     result = study(text)
     assert (result.exit_code, result.stderr.count("\n"), Path("out").exists()) == (2, 1, False)
 
 
 @pytest.mark.slow
-def test_another_version_continues_on_request():
+def test_study_of_other_version_continues_with_resume():
     text = "{instances: [{generate: packing, seeds: %d, with: {utilisation: 0.9}}], schedulers: [greedy]}"
     study(text % 1)
     for file in (Path("out/study.json"), *Path("out/runs").iterdir()):
@@ -97,12 +97,12 @@ def test_another_version_continues_on_request():
 
 
 @pytest.mark.parametrize("text", ["=1", "'=1", "'a", " @a", "-", "\tx", "a"])
-def test_cells_read_back(text):
+def test_csv_cells_escape_formulas_and_round_trip(text):
     assert text_of(cell(text)) == text
     assert cell(text)[0] in "'a"
 
 
 @pytest.mark.slow
-def test_report_opens_with_the_scheduler_against_greedy():
+def test_report_opens_with_scheduler_against_greedy():
     result = ks.Study([CLUSTER], scheduler=lambda _: {}, workers=1).run()
     assert str(result).splitlines()[1] == "The given scheduler against greedy wins 0, ties 0 and loses 1"

@@ -28,8 +28,8 @@ seeds: 2
 """
 
 
-class Telling(Pace):
-    """Tells each run that is done, as a line."""
+class PipeReporter(Pace):
+    """Write the ID of each finished run to a pipe."""
 
     def __init__(self, pipe):
         super().__init__()
@@ -40,22 +40,22 @@ class Telling(Pace):
         os.write(self._pipe, f"{run.id}\n".encode())
 
 
-def session(place, form, pipe):
-    file, study = read_study(place / "study.yaml")
+def session(directory, form, pipe):
+    file, study = read_study(directory / "study.yaml")
     runs = plan_of(study, file)
 
-    with writing(place / "results", study, runs, form, {"kubestow": "of a test"}) as folder:
+    with writing(directory / "results", study, runs, form, {"kubestow": "of a test"}) as folder:
         execute(
             folder,
             runs,
             SolveOptions(workers=2, engine="local"),
-            Telling(pipe),
-            LoggingRunner(place / "begun"),
+            PipeReporter(pipe),
+            LoggingRunner(directory / "begun"),
         )
 
 
 class Session:
-    """A session in a process that starts as a copy of this one, so that nothing is imported anew."""
+    """A session in a forked process, which avoids repeating imports."""
 
     def __init__(self, place, form):
         reading, writing_end = os.pipe()
@@ -64,17 +64,17 @@ class Session:
         )
         self.process.start()
         os.close(writing_end)
-        self.told = os.fdopen(reading)
+        self.reports = os.fdopen(reading)
 
     def ended(self):
-        rest = self.told.read().split()
-        self.told.close()
+        rest = self.reports.read().split()
+        self.reports.close()
         self.process.join()
         return rest
 
 
-def begun(place):
-    file = place / "begun"
+def started_runs(directory):
+    file = directory / "begun"
     return file.read_text().split() if file.exists() else []
 
 
@@ -87,7 +87,7 @@ def begun(place):
         pytest.param("parquet", few_or_all(2, 20), id="in Parquet", marks=pytest.mark.slow),
     ],
 )
-def test_a_study_that_is_killed_loses_nothing_and_does_nothing_twice(tmp_path, form, kills):
+def test_killed_study_loses_and_repeats_no_run(tmp_path, form, kills):
     if form == "parquet":
         pytest.importorskip("pyarrow")
     (tmp_path / "study.yaml").write_text(STUDY)
@@ -95,26 +95,26 @@ def test_a_study_that_is_killed_loses_nothing_and_does_nothing_twice(tmp_path, f
     openb_tables(tmp_path)
     results = tmp_path / "results"
     rng = random.Random(kills)
-    kept = set()
+    stored = set()
     for _ in range(kills):
-        before = len(begun(tmp_path))
+        before = len(started_runs(tmp_path))
         killed = Session(tmp_path, form)
-        told = [
+        reported = [
             line.strip()
-            for _, line in zip(range(rng.randrange(min(12, 60 // kills))), killed.told, strict=False)
+            for _, line in zip(range(rng.randrange(min(12, 60 // kills))), killed.reports, strict=False)
         ]
         time.sleep(rng.uniform(0, 0.02))
         killed.process.kill()
-        told += killed.ended()
-        assert not set(begun(tmp_path)[before:]) & kept
-        now = set(StudyFolder(results).rows()) if (results / "study.json").exists() else set()
-        assert now >= kept | set(told)
-        kept = now
-    before = len(begun(tmp_path))
+        reported += killed.ended()
+        assert not set(started_runs(tmp_path)[before:]) & stored
+        stored_now = set(StudyFolder(results).rows()) if (results / "study.json").exists() else set()
+        assert stored_now >= stored | set(reported)
+        stored = stored_now
+    before = len(started_runs(tmp_path))
     last = Session(tmp_path, form)
     last.ended()
     assert last.process.exitcode == 0
-    assert not set(begun(tmp_path)[before:]) & kept
+    assert not set(started_runs(tmp_path)[before:]) & stored
     folder = StudyFolder(results)
     assert len(folder.planned) == 80
     assert [row.run for row in folder.of_plan()] == folder.planned

@@ -1,4 +1,4 @@
-"""What a study file says, and the runs that come of it."""
+"""Study files, and the runs planned from them."""
 
 import orjson
 import pytest
@@ -18,7 +18,7 @@ PROFILE = "{apiVersion: kubescheduler.config.k8s.io/v1, kind: KubeSchedulerConfi
 
 
 TRACE = "trace: shop.sktrace, cluster: node.yaml"
-FOUR = "{nodes: [{count: 4, allocatable: {cpu: 4}}]}"
+FOUR_NODES = "{nodes: [{count: 4, allocatable: {cpu: 4}}]}"
 OPENB = "openb: {nodes: nodes.csv, pods: pods.csv}"
 
 
@@ -30,16 +30,16 @@ def item_of(text):
 
 
 @pytest.fixture
-def place(tmp_path):
+def study_dir(tmp_path):
     (tmp_path / "rounds").mkdir()
     for name in ("b", "a"):
         (tmp_path / "rounds" / f"{name}.yaml").write_text(f"{NODE}\n---\n{POD}\n")
     (tmp_path / "cordon.yaml").write_text("changes: [{cordon: n}]")
     (tmp_path / "profile.yaml").write_text(PROFILE)
     (tmp_path / "node.yaml").write_text(NODE)
-    lives = {("v1.Pod", "shop/a"): [{"Finished": [START, START + 30]}]}
+    pod_lifecycles = {("v1.Pod", "shop/a"): [{"Finished": [START, START + 30]}]}
     write_simkube_trace(
-        tmp_path / "shop.sktrace", event(0, pod("a")), event(60, DEPLOYMENT), lifecycles=lives
+        tmp_path / "shop.sktrace", event(0, pod("a")), event(60, DEPLOYMENT), lifecycles=pod_lifecycles
     )
     openb_tables(tmp_path)
     export = {"nodes": [item_of(NODE)], "pods": [item_of(POD)], "schedulerConfig": None}
@@ -48,20 +48,20 @@ def place(tmp_path):
     return tmp_path
 
 
-def planned(place, text):
-    (place / "study.yaml").write_text(text)
-    file, study = read_study(place / "study.yaml")
+def plan_runs(study_dir, text):
+    (study_dir / "study.yaml").write_text(text)
+    file, study = read_study(study_dir / "study.yaml")
     return plan_of(study, file)
 
 
-def solved(run):
-    return solve_run(None, run, lambda news: None).rows
+def solve_rows(run):
+    return solve_run(None, run, lambda progress: None).rows
 
 
-def test_runs_are_instances_by_variants_by_schedulers_by_seeds(place):
+def test_runs_are_product_of_instances_variants_schedulers_seeds(study_dir):
     """Greedy has no seed and runs once."""
-    runs = planned(
-        place,
+    runs = plan_runs(
+        study_dir,
         "{instances: [rounds/*.yaml], variants: [{name: x}, {name: y, prefer: pack}], seeds: [4, 7]}",
     )
     assert [str(run) for run in runs[:6]] == [
@@ -126,7 +126,7 @@ def test_runs_are_instances_by_variants_by_schedulers_by_seeds(place):
             id="a trace every so often, up to its end",
         ),
         pytest.param(
-            f"{{trace: shop.sktrace, cluster: {FOUR}}}",
+            f"{{trace: shop.sktrace, cluster: {FOUR_NODES}}}",
             ["shop.sktrace on 4 nodes"],
             "shop.sktrace",
             id="a trace in a cluster that is written in place",
@@ -149,8 +149,8 @@ def test_runs_are_instances_by_variants_by_schedulers_by_seeds(place):
         ),
     ],
 )
-def test_instances_come_from(place, source, names, family):
-    runs = planned(place, f"{{instances: [{source}], schedulers: [greedy]}}")
+def test_each_source_gives_named_instances(study_dir, source, names, family):
+    runs = plan_runs(study_dir, f"{{instances: [{source}], schedulers: [greedy]}}")
     assert [run.instance.name for run in runs] == names
     assert {run.instance.family for run in runs} == {family}
 
@@ -163,15 +163,18 @@ def test_instances_come_from(place, source, names, family):
         pytest.param(f"{{{TRACE}, at: 29s}}", 1, 1, id="a trace before a pod is over"),
         pytest.param(f"{{{TRACE}, at: 60s}}", 2, 1, id="a trace at its end"),
         pytest.param(
-            f"{{trace: shop.sktrace, cluster: {FOUR}}}", 3, 4, id="a trace in a cluster written in place"
+            f"{{trace: shop.sktrace, cluster: {FOUR_NODES}}}",
+            3,
+            4,
+            id="a trace in a cluster written in place",
         ),
         pytest.param(f"{{{OPENB}}}", 2, 2, id="openb"),
         pytest.param(f"{{{OPENB}, with: {{pods: 3}}}}", 3, 2, id="openb, its list repeated"),
     ],
 )
-def test_a_trace_is_solved_and_has_the_hash_that_was_planned(place, source, pods, nodes):
-    for run in planned(place, f"{{instances: [{source}], timeLimit: 5}}"):
-        row = solved(run)[0]
+def test_trace_is_solved_and_has_hash_that_was_planned(study_dir, source, pods, nodes):
+    for run in plan_runs(study_dir, f"{{instances: [{source}], timeLimit: 5}}"):
+        row = solve_rows(run)[0]
         assert (row.error, row.pending, row.nodes) == (None, pods, nodes)
         assert row.input_hash == run.instance.digest
 
@@ -182,36 +185,36 @@ TRACED = f"{{instances: [{{{TRACE}, at: 0s}}, {{{OPENB}}}], schedulers: [greedy]
 @pytest.mark.parametrize(
     "file, other", [("shop.sktrace", 1), ("node.yaml", 1), ("nodes.csv", 0), ("pods.csv", 0)]
 )
-def test_a_trace_is_another_instance_when_one_of_its_files_has_changed(place, file, other):
-    before = ids(place, TRACED)
-    runs = planned(place, TRACED)
-    content = (place / file).read_bytes()
+def test_changed_trace_file_changes_run_id(study_dir, file, other):
+    before = ids(study_dir, TRACED)
+    runs = plan_runs(study_dir, TRACED)
+    content = (study_dir / file).read_bytes()
     one_more_field = bytes([content[0] + 1]) + content[1:] + b"\xc0\xc0"
-    (place / file).write_bytes(one_more_field if file.endswith("sktrace") else content + b"\n")
-    after = ids(place, TRACED)
+    (study_dir / file).write_bytes(one_more_field if file.endswith("sktrace") else content + b"\n")
+    after = ids(study_dir, TRACED)
     assert [old == new for old, new in zip(before, after, strict=True)] == [other == 0, other == 1]
-    assert "has changed since the study started" in solved(runs[1 - other])[0].error
+    assert "has changed since the study started" in solve_rows(runs[1 - other])[0].error
 
 
-def ids(place, text="{instances: [rounds/a.yaml], variants: [{name: v, changes: [cordon.yaml]}]}"):
-    return [run.id for run in planned(place, text)]
+def ids(study_dir, text="{instances: [rounds/a.yaml], variants: [{name: v, changes: [cordon.yaml]}]}"):
+    return [run.id for run in plan_runs(study_dir, text)]
 
 
-def test_the_same_study_has_the_same_ids(place):
-    assert ids(place) == ids(place)
+def test_same_study_has_same_ids(study_dir):
+    assert ids(study_dir) == ids(study_dir)
 
 
 @pytest.mark.parametrize(
     "file", ["rounds/a.yaml", "cordon.yaml"], ids=["the instance", "the changes of a variant"]
 )
-def test_a_run_is_another_one_when_its_input_has_changed(place, file):
-    before = ids(place)
-    (place / file).write_text((place / file).read_text() + "\n# changed\n")
-    assert not set(before) & set(ids(place))
+def test_changed_input_changes_run_id(study_dir, file):
+    before = ids(study_dir)
+    (study_dir / file).write_text((study_dir / file).read_text() + "\n# changed\n")
+    assert not set(before) & set(ids(study_dir))
 
 
 @pytest.mark.parametrize(
-    "words",
+    "settings",
     [
         "variants: [{name: v}]",
         "variants: [{name: v, changes: [cordon.yaml], timeLimit: 9}]",
@@ -220,29 +223,29 @@ def test_a_run_is_another_one_when_its_input_has_changed(place, file):
         "variants: [{name: v, changes: [cordon.yaml]}], threads: 2",
     ],
 )
-def test_a_run_is_another_one_when_the_question_is(place, words):
-    assert not set(ids(place)) & set(ids(place, f"{{instances: [rounds/a.yaml], {words}}}"))
+def test_changed_options_change_run_id(study_dir, settings):
+    assert not set(ids(study_dir)) & set(ids(study_dir, f"{{instances: [rounds/a.yaml], {settings}}}"))
 
 
-WRONG = [
+INVALID_STUDIES = [
     ("nothing", "{}", "study.yaml: instances: required in a study file (docs/studies.md)"),
     ("no instance", "{instances: []}", "study.yaml: instances: must not be empty"),
     ("one instance that is no list", "{instances: rounds}", "instances: must be a list, not 'rounds'"),
     ("a number for an instance", "{instances: [3]}", "instances[0]: must be a map, not 3"),
     ("an empty path", "{instances: [{path: ''}]}", "instances[0].path: must not be empty"),
     (
-        "a field too many",
+        "an unknown field",
         "{instances: [rounds], seed: 3}",
         "study.yaml: seed: unknown field; choose from kind, name, instances, schedulers, variants, seeds, "
         "timeLimit, workLimit, threads",
     ),
     (
-        "a field too many of a source",
+        "an unknown field in a source",
         "{instances: [{path: rounds, famly: x}]}",
         "instances[0].famly: unknown field; choose from path, generate, openb, trace, seeds, with, ",
     ),
     (
-        "a field too many of a table",
+        "an unknown field in a table",
         "{instances: [{openb: {nodes: a, pods: b, qos: c}}]}",
         "instances[0].openb.qos: unknown field; choose from nodes, pods",
     ),
@@ -282,8 +285,8 @@ WRONG = [
         "{instances: [rounds], variants: [{name: a, changes: [cordon.yaml, no.yaml]}]}",
         "study.yaml: variants[0].changes[1]: no.yaml: no such file",
     ),
-    ("a name of nothing", "{instances: [round]}", "study.yaml: instances[0]: round: no such file or folder"),
-    ("a pattern of nothing", "{instances: ['x/*']}", "instances[0]: x/*: nothing matches this pattern"),
+    ("a missing path", "{instances: [round]}", "study.yaml: instances[0]: round: no such file or folder"),
+    ("a pattern without matches", "{instances: ['x/*']}", "instances[0]: x/*: nothing matches this pattern"),
     ("twice the same", "{instances: [rounds, rounds]}", "study.yaml: instances: rounds appears twice"),
     (
         "two origins",
@@ -292,12 +295,12 @@ WRONG = [
     ),
     ("an unknown generator", "{instances: [{generate: x}]}", "there is no family 'x'; choose from packing, "),
     (
-        "an argument too many",
+        "an unknown argument",
         "{instances: [{generate: contested, with: {nodes: 1, podz: 1}}]}",
         "contested has no parameter 'podz'; it has nodes, pods_per_node, preemptors",
     ),
     (
-        "a part of a node",
+        "a fractional node count",
         "{instances: [{generate: contested, with: {nodes: 1.5}}]}",
         "nodes=1.5: the value must be an integer from 1 to ",
     ),
@@ -345,7 +348,7 @@ WRONG = [
         "instances[0].at[0]: must be a duration such as 90s, not 30",
     ),
     (
-        "a trace that is none",
+        "a trace that is invalid",
         "{instances: [{trace: node.yaml, cluster: node.yaml}]}",
         "node.yaml: is not a SimKube trace",
     ),
@@ -360,7 +363,7 @@ WRONG = [
         "instances[0]: at: 61s is after the end of the trace, 60s",
     ),
     (
-        "what is no time",
+        "an invalid time",
         f"{{instances: [{{{TRACE}, at: soon}}]}}",
         "instances[0].at[0]: 'soon' is not a duration (such as 10s, 5m or 1h30m)",
     ),
@@ -368,7 +371,7 @@ WRONG = [
     ("no step", f"{{instances: [{{{TRACE}, every: 0s}}]}}", "every: must be longer than 0s"),
     ("a tiny step", f"{{instances: [{{{TRACE}, every: 1ms}}]}}", "every: 1ms gives 60001 rounds of 60s"),
     (
-        "a cluster that is none",
+        "a cluster that is invalid",
         "{instances: [{trace: shop.sktrace, cluster: {nodes: [{count: 2}]}}]}",
         "study.yaml: instances[0].cluster.nodes[0].allocatable: required",
     ),
@@ -406,28 +409,30 @@ WRONG = [
         "study.yaml: variants[0].featureGates: unknown gate 'X'",
     ),
     (
-        "changes that are none",
+        "changes that are invalid",
         "{instances: [rounds], variants: [{name: a, changes: [profile.yaml]}]}",
         "profile.yaml: kind: must be WhatIf",
     ),
     (
-        "a configuration that is none",
+        "a configuration that is invalid",
         "{instances: [rounds], variants: [{name: a, configuration: cordon.yaml}]}",
         "cordon.yaml: kind: must be KubeSchedulerConfiguration",
     ),
 ]
 
 
-@pytest.mark.parametrize("text, words", [row[1:] for row in WRONG], ids=[row[0] for row in WRONG])
-def test_what_is_wrong_is_told_in_one_line_before_anything_runs(place, text, words):
+@pytest.mark.parametrize(
+    "text, message", [row[1:] for row in INVALID_STUDIES], ids=[row[0] for row in INVALID_STUDIES]
+)
+def test_invalid_study_raises_before_any_run(study_dir, text, message):
     with pytest.raises(InputError) as error:
-        planned(place, text)
-    assert words in str(error.value)
+        plan_runs(study_dir, text)
+    assert message in str(error.value)
 
 
-def test_a_run_has_a_row_for_each_tier(place):
-    [run] = planned(place, "{instances: [rounds/a.yaml], schedulers: [optimal], timeLimit: 5}")
-    rows = solved(run)
+def test_run_has_row_for_each_tier(study_dir):
+    [run] = plan_runs(study_dir, "{instances: [rounds/a.yaml], schedulers: [optimal], timeLimit: 5}")
+    rows = solve_rows(run)
     assert [row.number for row in rows] == list(range(len(rows)))
     first = rows[0]
     assert (first.tier, first.value, first.bound, first.proven) == ("scheduled[priority=0]", 1, 1, True)
@@ -437,21 +442,21 @@ def test_a_run_has_a_row_for_each_tier(place):
     )
 
 
-def test_a_generated_instance_has_a_hash_as_well(place):
-    [run, other] = planned(place, f"{{instances: [{GENERATED}], schedulers: [greedy]}}")
-    assert len(solved(run)[0].input_hash) == 64
-    assert solved(run)[0].input_hash != solved(other)[0].input_hash
+def test_generated_instance_has_hash_as_well(study_dir):
+    [run, other] = plan_runs(study_dir, f"{{instances: [{GENERATED}], schedulers: [greedy]}}")
+    assert len(solve_rows(run)[0].input_hash) == 64
+    assert solve_rows(run)[0].input_hash != solve_rows(other)[0].input_hash
 
 
-def test_a_variant_changes_the_round(place):
+def test_variant_changes_round(study_dir):
     """On a cordoned node the pod waits, under either scheduler."""
-    runs = planned(
-        place,
+    runs = plan_runs(
+        study_dir,
         "{instances: [rounds/a.yaml], timeLimit: 5, variants: [{name: plain, configuration: profile.yaml}, "
         "{name: cordoned, changes: [cordon.yaml]}]}",
     )
-    told = {(run.conditions.variant.name, run.scheduler): solved(run)[0].value for run in runs}
-    assert told == {
+    values = {(run.conditions.variant.name, run.scheduler): solve_rows(run)[0].value for run in runs}
+    assert values == {
         ("plain", "optimal"): 1,
         ("plain", "greedy"): 1,
         ("cordoned", "optimal"): 0,
@@ -459,41 +464,43 @@ def test_a_variant_changes_the_round(place):
     }
 
 
-def test_an_instance_that_cannot_be_read_is_a_row_with_file_and_reason(place):
-    [run] = planned(place, "{instances: [broken.yaml], schedulers: [greedy]}")
-    [row] = solved(run)
+def test_unreadable_instance_gives_error_row(study_dir):
+    [run] = plan_runs(study_dir, "{instances: [broken.yaml], schedulers: [greedy]}")
+    [row] = solve_rows(run)
     assert (row.status, row.tier) == ("ERROR", None)
-    assert row.error.startswith(f"{place / 'broken.yaml'}: Node")
+    assert row.error.startswith(f"{study_dir / 'broken.yaml'}: Node")
 
 
-def test_feature_gates_are_a_text_or_a_map(place):
+def test_feature_gates_accept_string_or_map(study_dir):
     texts = ("MinDomainsInPodTopologySpread=false", "{MinDomainsInPodTopologySpread: false}")
     study = "{instances: [rounds/a.yaml], variants: [{name: v, featureGates: %s}]}"
-    assert ids(place, study % texts[0]) == ids(place, study % texts[1]) != ids(place, study % "''")
+    assert (
+        ids(study_dir, study % texts[0]) == ids(study_dir, study % texts[1]) != ids(study_dir, study % "''")
+    )
 
 
-def test_a_table_of_openb_that_is_none_is_a_row_with_file_and_row(place):
-    (place / "pods.csv").write_text("name,cpu_milli,memory_mib,num_gpu,gpu_milli\np,x,1,0,0\n")
-    [run] = planned(place, f"{{instances: [{{{OPENB}}}], schedulers: [greedy]}}")
-    [row] = solved(run)
-    assert row.error == f"{place / 'pods.csv'}: row 2: cpu_milli: must be an integer, not 'x'"
+def test_invalid_openb_table_gives_error_row(study_dir):
+    (study_dir / "pods.csv").write_text("name,cpu_milli,memory_mib,num_gpu,gpu_milli\np,x,1,0,0\n")
+    [run] = plan_runs(study_dir, f"{{instances: [{{{OPENB}}}], schedulers: [greedy]}}")
+    [row] = solve_rows(run)
+    assert row.error == f"{study_dir / 'pods.csv'}: row 2: cpu_milli: must be an integer, not 'x'"
 
 
-def test_an_instance_that_changes_after_the_plan_is_not_solved(place):
-    [run] = planned(place, "{instances: [rounds/a.yaml], schedulers: [greedy]}")
-    (place / "rounds/a.yaml").write_text(NODE)
-    [row] = solved(run)
+def test_instance_that_changes_after_plan_is_not_solved(study_dir):
+    [run] = plan_runs(study_dir, "{instances: [rounds/a.yaml], schedulers: [greedy]}")
+    (study_dir / "rounds/a.yaml").write_text(NODE)
+    [row] = solve_rows(run)
     assert row.error == "rounds/a.yaml: has changed since the study started; start it again"
 
 
-def test_a_round_without_pods_is_a_run_all_the_same(place):
-    (place / "empty.yaml").write_text(NODE)
-    for run in planned(place, "{instances: [empty.yaml], timeLimit: 5}"):
-        assert solved(run)
+def test_round_without_pods_still_has_rows(study_dir):
+    (study_dir / "empty.yaml").write_text(NODE)
+    for run in plan_runs(study_dir, "{instances: [empty.yaml], timeLimit: 5}"):
+        assert solve_rows(run)
 
 
-def test_a_failure_has_what_is_known_of_the_run(place):
-    [run] = planned(place, "{instances: [rounds/a.yaml], schedulers: [greedy]}")
+def test_failure_row_identifies_run(study_dir):
+    [run] = plan_runs(study_dir, "{instances: [rounds/a.yaml], schedulers: [greedy]}")
     [row] = failed(run, "killed").rows
     assert (row.run, row.instance, row.status, row.error) == (run.id, "rounds/a.yaml", "ERROR", "killed")
 
@@ -515,9 +522,9 @@ PUBLISHED = {
 
 
 @pytest.mark.parametrize("file, source, pods", PUBLISHED.values(), ids=PUBLISHED)
-def test_a_published_trace_is_an_instance(place, file, source, pods):
+def test_published_trace_is_instance(study_dir, file, source, pods):
     if not (DATA / file).exists():
         pytest.skip(f"{DATA} has no {file}")
     text = f"{{instances: [{source.replace('PLACE', str(DATA))}], schedulers: [greedy]}}"
-    rows = [solved(run)[0] for run in planned(place, text)]
+    rows = [solve_rows(run)[0] for run in plan_runs(study_dir, text)]
     assert [(row.error, row.pending) for row in rows] == [(None, number) for number in pods]

@@ -18,7 +18,7 @@ UNPROVEN = "FEASIBLE"
 
 def run(instance, values, *, variant="v", scheduler="optimal", seed=0, status="OPTIMAL", seconds=1.0, **more):
     """Make the rows of one run whose tiers have these values."""
-    about = {
+    fields = {
         "run": f"{instance}/{variant}/{scheduler}/{seed}",
         "instance": instance,
         "family": "f",
@@ -41,7 +41,7 @@ def run(instance, values, *, variant="v", scheduler="optimal", seed=0, status="O
     }
     return [
         StudyRow(
-            **{**about, "number": n, "tier": name, "sense": sense, "value": value, "bound": value}
+            **{**fields, "number": n, "tier": name, "sense": sense, "value": value, "bound": value}
             | {"proven": status == "OPTIMAL", **more}
         )
         for n, ((name, sense), value) in enumerate(zip(TIERS, values, strict=True))
@@ -61,7 +61,7 @@ def results(*runs):
 # -- where greedy is optimal -----------------------------------------------------------
 
 
-def test_a_share_lies_between_what_is_proven_and_what_is_not_refuted():
+def test_optimal_share_is_bounded_by_proofs_and_refutations():
     """Four instances: greedy equals a proven plan, equals an unproven one, and is behind one of each."""
     [share] = shares(
         answers_of(
@@ -102,7 +102,7 @@ def failed(instance, **more):
     return [row.model_copy(update={"tier": None, "value": None})]
 
 
-def test_failed_and_invalid_runs_stay_in_n_with_the_whole_gap():
+def test_failed_and_invalid_runs_stay_in_n_with_whole_gap():
     answers = answers_of(
         results(
             *(run(instance, (4, 0)) for instance in "ijkl"),
@@ -118,7 +118,7 @@ def test_failed_and_invalid_runs_stay_in_n_with_the_whole_gap():
     assert [(gap.n, gap.mean) for gap in gaps(answers, Bootstrap())] == [(4, (0 + 1 + 4 + 4) / 4), (1, 0)]
 
 
-def test_pods_of_low_priority_do_not_close_the_gap():
+def test_pods_of_low_priority_do_not_close_gap():
     def placing(high, low, **more):
         first, second = run("i", (high, low), **more)
         return [first, second.model_copy(update={"tier": "scheduled[priority=0]", "sense": "max"})]
@@ -127,7 +127,7 @@ def test_pods_of_low_priority_do_not_close_the_gap():
     assert share.gap == 1 / 4
 
 
-def test_arguments_that_differ_split_a_family():
+def test_arguments_that_differ_split_family():
     """The first instance has the generator's default of 6 nodes; seeds and equal arguments split nothing."""
     names = [
         f"packing{nodes} priorities=1 seed={seed}"
@@ -144,7 +144,7 @@ def test_arguments_that_differ_split_a_family():
 # -- schedulers against each other -----------------------------------------------------
 
 
-def test_each_pair_of_schedulers_is_compared_on_the_instances_that_both_ran():
+def test_each_pair_of_schedulers_is_compared_on_instances_that_both_ran():
     """`mine` beats greedy in the second tier, ties, fails alone, fails with it, and has not run `m`."""
     rows = matchups(
         results(
@@ -163,17 +163,17 @@ def test_each_pair_of_schedulers_is_compared_on_the_instances_that_both_ran():
     ]
 
 
-def test_holm_multiplies_by_the_remaining_tests_and_keeps_the_order():
+def test_holm_multiplies_by_remaining_tests_and_keeps_order():
     assert holm([0.04, 0.01, 0.03, 0.9]) == pytest.approx([0.09, 0.04, 0.09, 0.9])
 
 
-def test_families_stand_beside_the_whole():
-    found = shares(
+def test_shares_are_reported_overall_and_per_family():
+    rows = shares(
         answers_of(
             results(both("i", (1, 0), (1, 0), family="left"), both("j", (1, 0), (0, 0), family="right"))
         )
     )
-    assert [(share.family, share.n, share.optimal) for share in found] == [
+    assert [(share.family, share.n, share.optimal) for share in rows] == [
         (None, 2, 1),
         ("left", 1, 1),
         ("right", 1, 0),
@@ -183,7 +183,7 @@ def test_families_stand_beside_the_whole():
 # -- how far greedy is behind ----------------------------------------------------------
 
 
-def test_a_lower_tier_counts_where_the_tiers_above_agree():
+def test_lower_tier_counts_where_tiers_above_agree():
     """Gaps of 2 and 0 in the first tier; the second is compared in the second instance alone."""
     answers = answers_of(results(both("i", (5, 9), (3, 0)), both("j", (5, 1), (5, 4))))
     first, second = gaps(answers, Bootstrap())
@@ -191,7 +191,7 @@ def test_a_lower_tier_counts_where_the_tiers_above_agree():
     assert (second.n, second.mean, second.low, second.high, second.priority) == (1, 3.0, None, None, 10)
 
 
-def test_a_gap_to_a_plan_that_is_not_proven_is_counted_as_such():
+def test_gap_to_unproven_plan_is_counted_as_unproven():
     answers = answers_of(results(both("i", (5, 0), (3, 0), status=UNPROVEN), both("j", (5, 0), (5, 0))))
     assert [(gap.n, gap.unproven) for gap in gaps(answers, Bootstrap())] == [(2, 1), (1, 0)]
 
@@ -199,20 +199,20 @@ def test_a_gap_to_a_plan_that_is_not_proven_is_counted_as_such():
 # -- bootstrap -------------------------------------------------------------------------
 
 
-def test_an_interval_of_two_values_is_that_of_their_three_means():
+def test_interval_of_two_values_follows_resampled_means():
     """The means 0, 1/2 and 1 have the probabilities 1/4, 1/2 and 1/4: only a narrow level leaves the ends."""
     assert Bootstrap().interval([0, 1]) == (0.0, 1.0)
     assert Bootstrap(confidence=0.4).interval([0, 1]) == (0.5, 0.5)
 
 
-def test_an_interval_of_many_values_is_about_that_of_the_normal_distribution():
+def test_large_sample_interval_approximates_normal():
     """A hundred zeros and ones, half each: 0.5 ∓ 1.96 · 0.5 / 10 is 0.402 to 0.598."""
     low, high = Bootstrap(resamples=4000).interval([0, 1] * 50)
     assert low == pytest.approx(0.402, abs=0.015)
     assert high == pytest.approx(0.598, abs=0.015)
 
 
-def test_an_interval_has_a_seed():
+def test_interval_depends_only_on_seed():
     values = [0, 1, 5, 7, 20]
     assert Bootstrap(seed=1).interval(values) == Bootstrap(seed=1).interval(values)
     assert Bootstrap(seed=1, resamples=50).interval(values) != Bootstrap(seed=2, resamples=50).interval(
@@ -220,7 +220,7 @@ def test_an_interval_has_a_seed():
     )
 
 
-def test_equal_values_have_an_interval_without_width():
+def test_equal_values_have_interval_without_width():
     assert Bootstrap().interval([4, 4, 4]) == (4.0, 4.0)
 
 
@@ -237,11 +237,11 @@ def test_equal_values_have_an_interval_without_width():
         pytest.param(4, 4, 1.0, id="even"),
     ],
 )
-def test_the_sign_test(wins, losses, p):
+def test_sign_test_gives_two_sided_p_value(wins, losses, p):
     assert sign_test(wins, losses) == p
 
 
-def test_an_instance_goes_to_the_variant_that_wins_more_seeds():
+def test_instance_goes_to_variant_that_wins_more_seeds():
     """`i`: two wins and a loss; `j`: a win and a loss; `k`: equal; `l`: other tiers."""
     values = {"i": [(3, 0), (3, 0), (2, 0)], "j": [(3, 0), (2, 0), (2, 1)], "k": [(2, 1)] * 3}
     others = {"i": [(2, 0), (3, 1), (3, 0)], "j": [(2, 0), (3, 0), (2, 1)], "k": [(2, 1)] * 3}
@@ -261,7 +261,7 @@ def test_an_instance_goes_to_the_variant_that_wins_more_seeds():
 # -- time to proof ---------------------------------------------------------------------
 
 
-def test_runs_without_a_proof_are_censored_when_they_end():
+def test_runs_without_proof_are_censored_when_they_end():
     """Proofs at 1 and 3, censored at 2 and 3, a proof at 5: 4/5, then 4/5 · 2/3, then 0."""
     times = [(1.0, True), (2.0, False), (3.0, True), (3.0, False), (5.0, True)]
     runs = [
@@ -278,7 +278,7 @@ def test_runs_without_a_proof_are_censored_when_they_end():
     assert [step.unproven for step in curve.steps] == pytest.approx([0.8, 0.8 * 2 / 3, 0.0])
 
 
-def test_a_curve_without_a_proof_has_no_median():
+def test_curve_without_proof_has_no_median():
     [curve] = survival(results(run("i", (1, 0), status=UNPROVEN)))
     assert (curve.n, curve.proven, curve.median, curve.steps) == (1, 0, None, ())
 
@@ -286,7 +286,7 @@ def test_a_curve_without_a_proof_has_no_median():
 # -- performance profiles --------------------------------------------------------------
 
 
-def test_a_profile_is_a_share_of_all_problems():
+def test_profile_is_share_of_all_problems():
     """Seconds of a: 1, 4, none, none; of b: 2, 1, 3, none. Ratios of a: 1, 4; of b: 2, 1, 1."""
     times = {"a": [1.0, 4.0, None, None], "b": [2.0, 1.0, 3.0, None]}
     runs = [
@@ -306,7 +306,7 @@ def test_a_profile_is_a_share_of_all_problems():
     assert [(point.ratio, point.share) for point in b.points] == [(1.0, 0.5), (2.0, 0.75)]
 
 
-def test_a_problem_that_one_variant_has_not_run_is_no_problem():
+def test_profiles_skip_instances_missing_from_variant():
     runs = [run("i", (1, 0), variant="a"), run("i", (1, 0), variant="b"), run("j", (1, 0), variant="a")]
     assert [profile.n for profile in profiles(results(*runs))] == [1, 1]
 
@@ -315,7 +315,7 @@ def test_one_variant_has_no_profile():
     assert profiles(results(run("i", (1, 0)))) == ()
 
 
-def test_a_failed_search_loses_to_another_variant_and_is_never_proven():
+def test_failed_search_loses_to_another_variant_and_is_never_proven():
     runs = results(run("i", (1, 0), variant="a"), failed("i", variant="b"))
     assert [(contest.n, contest.wins) for contest in contests(runs)] == [(1, 1)]
     assert [(curve.n, curve.proven) for curve in survival(runs)] == [(1, 1), (1, 0)]

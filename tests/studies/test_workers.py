@@ -41,9 +41,9 @@ def dask(tmp_path):
     (tmp_path / "elsewhere").mkdir()
     started = []
 
-    def start(ready, *words):
+    def start(ready, *arguments):
         local = ["--host=127.0.0.1", "--no-dashboard", "--dashboard-address=127.0.0.1:0"]
-        command = [sys.executable, "-m", "dask", *words, *local]
+        command = [sys.executable, "-m", "dask", *arguments, *local]
         started.append(
             subprocess.Popen(command, cwd=tmp_path / "elsewhere", stderr=subprocess.PIPE, text=True)
         )
@@ -56,7 +56,7 @@ def dask(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_constraint_holds_in_a_spawned_process(first_node_closed, monkeypatch):
+def test_constraint_holds_in_spawned_process(first_node_closed, monkeypatch):
     spawn = multiprocessing.get_context("spawn")
     monkeypatch.setattr(multiprocessing, "get_context", lambda method: spawn)
     tier = ks.Study([CLUSTER], workers=1).run().study.instances[0].tiers[0]
@@ -64,7 +64,7 @@ def test_a_constraint_holds_in_a_spawned_process(first_node_closed, monkeypatch)
 
 
 @pytest.mark.slow
-def test_a_study_outlives_its_workers_and_edits(first_node_closed, dask, tmp_path, monkeypatch):
+def test_dask_study_survives_worker_loss_and_file_edits(first_node_closed, dask, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("c.yaml").write_text(CLUSTER.to_manifest())
     Path("v.yaml").write_text("changes: [{cordon: b}]")
@@ -84,6 +84,6 @@ def test_a_study_outlives_its_workers_and_edits(first_node_closed, dask, tmp_pat
     assert [row.value for row in ks.Study.load("out").folder.of_plan() if not row.number] == [1, 1]
 
 
-def test_what_cannot_be_sent_is_refused():
+def test_unpicklable_object_is_rejected():
     with pytest.raises(ks.KubestowError, match="cannot be sent to a worker"):
         pack(threading.Lock())

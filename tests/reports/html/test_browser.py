@@ -46,24 +46,24 @@ def browser():
 
 
 @contextmanager
-def opened(browser, path, address="", *, viewport=DESKTOP, **options):
-    """Open a page; afterwards it has asked for nothing but itself, and its console is silent."""
+def open_page(browser, path, address="", *, viewport=DESKTOP, **options):
+    """Open a page, then check that it made no other request and logged nothing."""
     context = browser.new_context(viewport=viewport, **options)
     page = context.new_page()
-    asked, said = [], []
-    page.on("request", lambda request: asked.append(request.url.partition("#")[0]))
-    page.on("console", lambda message: said.append(message.text))
-    page.on("pageerror", lambda error: said.append(str(error)))
+    requested_urls, console_messages = [], []
+    page.on("request", lambda request: requested_urls.append(request.url.partition("#")[0]))
+    page.on("console", lambda message: console_messages.append(message.text))
+    page.on("pageerror", lambda error: console_messages.append(str(error)))
     page.goto(f"{path.as_uri()}{address}")
-    settled(page)
+    wait_for_render(page)
     yield page
     context.close()
-    assert asked == [path.as_uri()]
-    assert said == []
+    assert requested_urls == [path.as_uri()]
+    assert console_messages == []
 
 
-def settled(page):
-    """Wait until what was asked for is drawn."""
+def wait_for_render(page):
+    """Wait for two animation frames, so that pending updates are rendered."""
     page.evaluate("() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))")
 
 
@@ -91,19 +91,19 @@ def page_file(tmp_path_factory):
     """A comparison in which greedy is as good as can be: both plans are the baseline's."""
     snapshot = cluster(*OBJECTS)
     plan = solve_greedy(snapshot)
-    return written(tmp_path_factory, snapshot, compared(plan, plan), "rack")
+    return write_page(tmp_path_factory, snapshot, compared(plan, plan), "rack")
 
 
 @pytest.fixture(scope="module")
 def dead_end_page(browser, tmp_path_factory):
     """A comparison in which greedy falls behind."""
     snapshot = load_snapshot(catalogue.locate("zone-spread-dead-end"))
-    file = written(tmp_path_factory, snapshot, compare(snapshot, SolveOptions(workers=1)))
-    with opened(browser, file) as page:
+    file = write_page(tmp_path_factory, snapshot, compare(snapshot, SolveOptions(workers=1)))
+    with open_page(browser, file) as page:
         yield page
 
 
-def written(tmp_path_factory, snapshot, comparison, key=None):
+def write_page(tmp_path_factory, snapshot, comparison, key=None):
     index = build_cluster(snapshot)
     plans = {"optimal": comparison.optimal, "greedy": comparison.greedy}
     solved = {name: reopen(index, plan) for name, plan in plans.items()}
@@ -117,14 +117,14 @@ def rows(page, table):
 
 
 def pods_shown(page):
-    settled(page)
+    wait_for_render(page)
     return sorted(
         text.partition("/")[2] for text in page.locator('[data-table="pods"] tbody th').all_inner_texts()
     )
 
 
-def test_a_page_is_drawn_whole_and_a_hostile_name_is_text(browser, page_file):
-    with opened(browser, page_file) as page:
+def test_page_renders_all_sections_and_escapes_names(browser, page_file):
+    with open_page(browser, page_file) as page:
         assert page.locator(".tile b").all_inner_texts() == [*NODES]
         assert pods_shown(page) == sorted(["old", HOSTILE, "web", "api", "big", "m"])
         assert page.title() != "seized"
@@ -134,7 +134,7 @@ def test_a_page_is_drawn_whole_and_a_hostile_name_is_text(browser, page_file):
 
 
 @pytest.mark.parametrize(
-    "query, namespace, show, found, bright",
+    "query, namespace, show, expected_pods, highlighted",
     [
         pytest.param("", "", "", ["api", "big", "m", "old", HOSTILE, "web"], None, id="nothing asked"),
         pytest.param("web", "", "", ["web"], ["n1"], id="a name"),
@@ -152,35 +152,37 @@ def test_a_page_is_drawn_whole_and_a_hostile_name_is_text(browser, page_file):
         pytest.param("nothing-like-it", "", "", [], [], id="nothing found"),
     ],
 )
-def test_the_filter_finds(query, namespace, show, found, bright, browser_page):
+def test_filter_selects_pods_and_dims_other_nodes(
+    query, namespace, show, expected_pods, highlighted, browser_page
+):
     browser_page.locator("#query").fill(query)
     browser_page.locator("#namespace").select_option(namespace)
     browser_page.locator("#show").select_option(show)
-    assert pods_shown(browser_page) == sorted(found)
+    assert pods_shown(browser_page) == sorted(expected_pods)
     dim = browser_page.locator(".tile.dim b").all_inner_texts()
-    assert set(dim) == ({*NODES} - {*bright} if bright is not None else set())
+    assert set(dim) == ({*NODES} - {*highlighted} if highlighted is not None else set())
 
 
 @pytest.fixture(scope="module")
 def browser_page(browser, page_file):
-    with opened(browser, page_file) as page:
+    with open_page(browser, page_file) as page:
         yield page
 
 
 @pytest.mark.parametrize(
-    "show, found",
+    "show, expected_pods",
     [
         pytest.param("waits greedy", {"web-5", "web-6"}, id="pods that greedy strands"),
         pytest.param("waits optimal", set(), id="pods that the best plan strands"),
         pytest.param("evicted greedy", {"batch-0", "batch-1", "batch-2"}, id="pods that greedy evicts"),
     ],
 )
-def test_plans_are_told_apart(show, found, dead_end_page):
+def test_show_filter_distinguishes_plans(show, expected_pods, dead_end_page):
     dead_end_page.locator("#show").select_option(show)
-    assert set(pods_shown(dead_end_page)) == found
+    assert set(pods_shown(dead_end_page)) == expected_pods
 
 
-def test_where_plans_differ_is_shown_first(dead_end_page):
+def test_first_difference_is_highlighted(dead_end_page):
     dead_end_page.locator("#show").select_option("differ")
     assert {"web-5", "web-6"} <= set(pods_shown(dead_end_page))
     assert "agent-0" not in pods_shown(dead_end_page)
@@ -188,8 +190,8 @@ def test_where_plans_differ_is_shown_first(dead_end_page):
     assert dead_end_page.locator("tr.first th").inner_text().startswith("scheduled[priority=100]")
 
 
-def test_a_filter_and_its_address_are_one(browser, page_file):
-    with opened(browser, page_file, "#q=node%3An2&ns=shop") as page:
+def test_filter_and_url_fragment_stay_in_sync(browser, page_file):
+    with open_page(browser, page_file, "#q=node%3An2&ns=shop") as page:
         assert pods_shown(page) == [HOSTILE]
         assert page.locator("#query").input_value() == "node:n2"
         assert "1 of 6 pods" in page.locator("#count").inner_text()
@@ -199,31 +201,31 @@ def test_a_filter_and_its_address_are_one(browser, page_file):
 
 
 @pytest.mark.parametrize("viewport", [DESKTOP, PHONE], ids=["desktop", "phone"])
-def test_a_deep_link_opens_a_node(viewport, browser, page_file):
-    with opened(browser, page_file, "#node=n1", viewport=viewport) as page:
+def test_deep_link_opens_node(viewport, browser, page_file):
+    with open_page(browser, page_file, "#node=n1", viewport=viewport) as page:
         assert page.locator("#detail-title").inner_text() == "Node n1"
-        words = page.locator("#detail-body").inner_text()
-        assert "shop/old evicted" in words
-        assert "shop/web placed" in words
+        detail = page.locator("#detail-body").inner_text()
+        assert "shop/old evicted" in detail
+        assert "shop/web placed" in detail
         assert page.locator(".tile.current b").inner_text() == "n1"
         page.go_back()
 
 
-def test_a_deep_link_opens_a_pod_and_links_lead_on(browser, page_file):
-    with opened(browser, page_file, "#pod=edge/big") as page:
-        words = page.locator("#detail-body").inner_text()
-        assert "0/3 nodes are available" in words
+def test_deep_link_opens_pod_and_history_works(browser, page_file):
+    with open_page(browser, page_file, "#pod=edge/big") as page:
+        detail = page.locator("#detail-body").inner_text()
+        assert "0/3 nodes are available" in detail
         page.locator('[data-table="evictions"] a', has_text="shop/old").click()
         assert page.locator("#detail-title").inner_text() == "Pod shop/old"
         assert "default/keep" not in page.locator("#detail-body").inner_text()
         assert "shop/keep" in page.locator("#detail-body").inner_text()
         page.go_back()
-        settled(page)
+        wait_for_render(page)
         assert page.locator("#detail-title").inner_text() == "Pod edge/big"
 
 
-def test_what_is_not_there_is_told(browser, page_file):
-    with opened(browser, page_file, "#node=gone") as page:
+def test_link_to_unknown_node_shows_not_found(browser, page_file):
+    with open_page(browser, page_file, "#node=gone") as page:
         assert "Not found" in page.locator("#detail-body").inner_text()
 
 
@@ -233,8 +235,8 @@ def focused(page):
     )
 
 
-def test_the_keyboard_reaches_everything(browser, page_file):
-    with opened(browser, page_file) as page:
+def test_keyboard_reaches_everything(browser, page_file):
+    with open_page(browser, page_file) as page:
         page.keyboard.press("/")
         assert focused(page) == "query"
         for _ in range(60):
@@ -248,39 +250,39 @@ def test_the_keyboard_reaches_everything(browser, page_file):
         page.keyboard.press("ArrowLeft")
         assert focused(page) == "n2"
         page.keyboard.press("Enter")
-        settled(page)
+        wait_for_render(page)
         assert focused(page) == "detail-title"
         assert page.locator("#detail-title").inner_text() == "Node n2"
         page.keyboard.press("Escape")
-        settled(page)
+        wait_for_render(page)
         assert page.locator("#detail").is_hidden()
         assert focused(page) == "n2"
 
 
-def test_every_control_has_a_name_for_screen_readers(browser, page_file):
-    with opened(browser, page_file, "#node=n1") as page:
-        assert page.evaluate(NAMELESS) == []
-        spoken = page.locator(".tile", has_text="n10").get_attribute("aria-label")
-        assert spoken.startswith("node n10; optimal: ")
+def test_every_control_has_name_for_screen_readers(browser, page_file):
+    with open_page(browser, page_file, "#node=n1") as page:
+        assert page.evaluate(UNLABELLED_ELEMENTS) == []
+        aria_label = page.locator(".tile", has_text="n10").get_attribute("aria-label")
+        assert aria_label.startswith("node n10; optimal: ")
         tables = page.locator("th:not([scope])")
         assert tables.count() == 0
 
 
-NAMELESS = """() => [...document.querySelectorAll(
+UNLABELLED_ELEMENTS = """() => [...document.querySelectorAll(
   "a, button, input, select, summary, nav, aside, section, [role=region], [role=group], [role=img]",
 )].filter((item) => {
   const own = item.matches("a, button, summary") && item.textContent.trim();
   const other = document.getElementById(item.getAttribute("aria-labelledby"))?.textContent;
   return !(own || other || item.getAttribute("aria-label") || item.labels?.length);
 }).map((item) => item.outerHTML)"""
-"""What can be used or is a place of its own, and has no name."""
+"""Controls and landmarks without an accessible name."""
 
 
 @pytest.mark.parametrize(
     "viewport, scheme", [(DESKTOP, "light"), (PHONE, "dark")], ids=["desktop, light", "phone, dark"]
 )
-def test_words_can_be_read_and_nothing_hangs_over(viewport, scheme, browser, page_file):
-    with opened(browser, page_file, viewport=viewport, color_scheme=scheme) as page:
+def test_page_has_enough_contrast_and_no_overflow(viewport, scheme, browser, page_file):
+    with open_page(browser, page_file, viewport=viewport, color_scheme=scheme) as page:
         assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
         assert page.evaluate(CONTRAST) == []
 
@@ -310,98 +312,98 @@ CONTRAST = """() => {
 """Texts whose contrast with what is behind them is below WCAG's 4.5."""
 
 
-def test_why_a_pod_waits_stands_beside_the_reason_and_is_found(browser, tmp_path):
+def test_why_answer_is_shown_and_searchable(browser, tmp_path):
     snapshot = load_snapshot(catalogue.path("why-four-wait"))
     plan = solve_greedy(snapshot)
     whys = {"shop/render": f"shop/render cannot run in any plan: {HOSTILE}"}
     path = tmp_path / "why.html"
     path.write_text(round_page(Rounds({"greedy": plan}), whys=whys), encoding="utf-8")
-    with opened(browser, path, '#q=reason:"any plan"') as page:
+    with open_page(browser, path, '#q=reason:"any plan"') as page:
         assert whys["shop/render"] in page.inner_text("#left-out")
         assert "shop/render" in page.inner_text('[data-table="pods"]')
         assert "shop/train-0" not in page.inner_text('[data-table="pods"]')
-    with opened(browser, path, "#pod=shop/render") as page:
+    with open_page(browser, path, "#pod=shop/render") as page:
         assert whys["shop/render"] in page.inner_text("#detail")
 
 
-def test_a_page_without_the_instance_is_whole(browser, tmp_path):
+def test_page_works_without_instance(browser, tmp_path):
     plan = solve_greedy(cluster(*OBJECTS))
     file = tmp_path / "alone.html"
     file.write_text(round_page(Rounds({"greedy": plan})))
-    with opened(browser, file, "#node=n1") as page:
+    with open_page(browser, file, "#node=n1") as page:
         assert pods_shown(page) == sorted(["old", "web", "api", "big", "m"])
         assert "shop/old evicted" in page.locator("#detail-body").inner_text()
         assert page.locator("#resource").is_hidden()
 
 
-def test_a_node_tells_of_its_devices(browser, tmp_path):
+def test_node_detail_lists_devices(browser, tmp_path):
     snapshot = cluster(
         node("a"), device_class(), slice_on("a", gpu("g0"), gpu("g1")), claim("c"), user("p", "c")
     )
     plan = solve_greedy(snapshot)
     file = tmp_path / "devices.html"
     file.write_text(round_page(Rounds({"greedy": plan}), {"greedy": reopen(build_cluster(snapshot), plan)}))
-    with opened(browser, file, "#node=a") as page:
-        words = page.locator("#detail-body").inner_text()
-        assert words.count("taken now by default/p") == 1
-        assert words.count("· free") == 1
+    with open_page(browser, file, "#node=a") as page:
+        detail = page.locator("#detail-body").inner_text()
+        assert detail.count("taken now by default/p") == 1
+        assert detail.count("· free") == 1
         assert rows(page, "devices").count() == 2
         assert rows(page, "claims").count() == 1
 
 
-def test_a_large_cluster_is_drawn_in_parts(browser, tmp_path):
+def test_large_cluster_renders_incrementally(browser, tmp_path):
     nodes = [node(f"n{k}", zone=f"z{k % 3}") for k in range(1300)]
     snapshot = cluster(*nodes, pod("p").select({"zone": "none"}).req(cpu="1").times(250))
     plan = solve_greedy(snapshot)
     file = tmp_path / "large.html"
     file.write_text(round_page(Rounds({"greedy": plan}), {"greedy": reopen(build_cluster(snapshot), plan)}))
-    with opened(browser, file) as page:
+    with open_page(browser, file) as page:
         assert page.locator(".tile").count() == 0
         assert page.locator("#map > details").count() == 3
         assert rows(page, "pods").count() == 100
         page.get_by_role("button", name="Show 100 more of 150").click()
         assert rows(page, "pods").count() == 200
         page.evaluate("location.hash = '#node=n4'")
-        settled(page)
+        wait_for_render(page)
         assert page.locator(".tile.current").text_content().startswith("n4")
         assert 0 < page.locator(".tile").count() < 500
 
 
-def test_a_study_is_filtered(browser, tmp_path):
+def test_study_is_filtered(browser, tmp_path):
     tier = StudiedTier(name="scheduled", sense="max", optimal=3, bound=4, gap=1, proven=False, greedy=2)
     open_ = StudiedInstance.failed("monday", "").model_copy(
         update={"status": "FEASIBLE", "tiers": (tier,), "first_difference": "scheduled", "error": None}
     )
     file = tmp_path / "study.html"
     file.write_text(study_page(Study(instances=(open_, StudiedInstance.failed("tuesday", "no such file")))))
-    with opened(browser, file) as page:
+    with open_page(browser, file) as page:
         assert rows(page, "instances").count() == 2
         page.locator("#show").select_option("failed")
-        settled(page)
+        wait_for_render(page)
         assert "no such file" in rows(page, "instances").inner_text()
         page.locator("#show").select_option("differs")
-        settled(page)
+        wait_for_render(page)
         cells = rows(page, "instances").locator("td").all_inner_texts()
         assert cells[3:8] == ["scheduled", "3", "2", "4", "1"]
 
 
-def test_two_releases_stand_beside_each_other(browser, tmp_path):
-    found = upgrade(cluster(*OBJECTS, release="1.34"), KubeVersion.V1_36)
-    plans = {"1.34": found.before, "1.36": found.after}
+def test_upgrade_page_shows_both_releases(browser, tmp_path):
+    result = upgrade(cluster(*OBJECTS, release="1.34"), KubeVersion.V1_36)
+    plans = {"1.34": result.before, "1.36": result.after}
     solved = {
         version: reopen(build_cluster(cluster(*OBJECTS, release=version)), plan)
         for version, plan in plans.items()
     }
     file = tmp_path / "upgrade.html"
-    file.write_text(round_page(Rounds(plans, upgrade=found), solved))
-    with opened(browser, file) as page:
+    file.write_text(round_page(Rounds(plans, upgrade=result), solved))
+    with open_page(browser, file) as page:
         assert page.locator(".headlines h2").all_inner_texts() == ["1.34", "1.36"]
         page.locator("#show").select_option("waits 1.36")
         assert pods_shown(page) == ["big"]
         assert page.locator("#spread").count() == 0
 
 
-def test_a_search_has_its_charts_and_the_same_as_a_table(browser, tmp_path):
+def test_search_progress_has_charts_and_table(browser, tmp_path):
     points = [("a", 0.25, 3, 9), ("a", 1.5, 4, 9), ("a", 1.5, 5, 5), ("b", 1.5, 7, None), ("b", 2.0, 4, 0)]
     plan = solve_greedy(cluster(*OBJECTS))
     tier = plan.tiers[0]
@@ -410,18 +412,18 @@ def test_a_search_has_its_charts_and_the_same_as_a_table(browser, tmp_path):
     )
     tiers = tuple(tier.model_copy(update={"name": name}) for name in "ab")
     file = tmp_path / "searched.html"
-    found = plan.model_copy(update={"scheduler": "optimal", "stats": stats, "tiers": tiers})
-    file.write_text(round_page(Rounds({"optimal": found})))
-    with opened(browser, file, viewport=PHONE) as page:
+    searched_plan = plan.model_copy(update={"scheduler": "optimal", "stats": stats, "tiers": tiers})
+    file.write_text(round_page(Rounds({"optimal": searched_plan})))
+    with open_page(browser, file, viewport=PHONE) as page:
         assert page.locator("#progress [role=img] svg").count() == 2
-        spoken = [item.get_attribute("aria-label") for item in page.locator("#progress [role=img]").all()]
-        assert spoken == [
+        aria_label = [item.get_attribute("aria-label") for item in page.locator("#progress [role=img]").all()]
+        assert aria_label == [
             "a over 1.5 s: best plan 3 at first, 5 at the end; bound 9 at first, 5 at the end",
             "b over 2 s: best plan 7 at first, 4 at the end; bound none at first, 0 at the end",
         ]
         page.locator("#progress summary").click()
-        words = [row.locator("th, td").all_inner_texts() for row in rows(page, "progress").all()]
-        assert words == [
+        cells = [row.locator("th, td").all_inner_texts() for row in rows(page, "progress").all()]
+        assert cells == [
             ["a", "0.25", "3", "9"],
             ["a", "1.5", "4", "9"],
             ["a", "1.5", "5", "5"],
@@ -432,24 +434,24 @@ def test_a_search_has_its_charts_and_the_same_as_a_table(browser, tmp_path):
         assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 
-def test_a_simulation_has_its_charts(browser, tmp_path):
+def test_simulation_has_its_charts(browser, tmp_path):
     document = simulated(greedy=run(created=2))
     file = tmp_path / "simulation.html"
     file.write_text(simulation_page(document, timelines(document, "log", log(*STORY))))
-    with opened(browser, file, viewport=PHONE) as page:
+    with open_page(browser, file, viewport=PHONE) as page:
         assert page.locator("[role=img] svg").count() == 5
-        spoken = page.locator("#charts [role=img]").first.get_attribute("aria-label")
-        assert spoken == "pods pending over time: greedy 2 at most, 0 at the end"
+        aria_label = page.locator("#charts [role=img]").first.get_attribute("aria-label")
+        assert aria_label == "pods pending over time: greedy 2 at most, 0 at the end"
         assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 
-def test_a_large_cluster_opens_with_a_summary(browser, tmp_path):
+def test_large_cluster_opens_with_summary(browser, tmp_path):
     nodes = [node(f"n{k}", zone="ab"[k % 2], cpu="1").label(pool="web") for k in range(100)]
     snapshot = cluster(nodes, pod("p").req(cpu="1"))
     plan = solve_greedy(snapshot)
     file = tmp_path / "large.html"
     file.write_text(round_page(Rounds({"greedy": plan}), {"greedy": reopen(build_cluster(snapshot), plan)}))
-    with opened(browser, file) as page:
+    with open_page(browser, file) as page:
         cells = page.locator("main tbody tr").first.locator("td").all_inner_texts()
         assert cells[:7] == ["web", "a", "50", "0", "1", "0%", "2%"]
         assert page.locator(".tile").count() == 0
@@ -457,10 +459,10 @@ def test_a_large_cluster_opens_with_a_summary(browser, tmp_path):
         assert page.locator(".tile").count() == 100
 
 
-def test_a_drain_page_fits_a_phone_and_keeps_names_as_text(browser, tmp_path):
+def test_drain_page_fits_phone_and_keeps_names_as_text(browser, tmp_path):
     snapshot = cluster(node("a"), node("b"), pod(HOSTILE).owned("ReplicaSet/web").on("a"))
     file = tmp_path / "drain.html"
     file.write_text(changes_page(ks.drain(snapshot, ["a"]).answer, snapshot))
-    with opened(browser, file, viewport=PHONE) as page:
+    with open_page(browser, file, viewport=PHONE) as page:
         assert HOSTILE in page.get_by_label("Moves by batch").inner_text()
         assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")

@@ -1,4 +1,4 @@
-"""What stands on a page: numbers of documents and of replayed states, and nothing else."""
+"""The data of HTML pages comes from documents and replayed states."""
 
 import base64
 import hashlib
@@ -33,7 +33,7 @@ from kubestow.solver.plans.replay import ReplayFailure
 
 
 def reopened(plan, snapshot):
-    """Send a plan through its document, and replay what comes back."""
+    """Serialise a plan, read it back and replay it."""
     [read] = read_document("plan.json", json.loads(plan.model_dump_json(by_alias=True))).plans.values()
     return reopen(build_cluster(snapshot), read)
 
@@ -54,11 +54,11 @@ def with_claim(allocation):
 
 
 def one_release():
-    found = upgrade(cluster(), KubeVersion.V1_36)
-    return found.model_copy(update={"kube_version": "1.36"}).model_dump_json(by_alias=True)
+    result = upgrade(cluster(), KubeVersion.V1_36)
+    return result.model_copy(update={"kube_version": "1.36"}).model_dump_json(by_alias=True)
 
 
-def uneven():
+def mismatched_tiers():
     longer = PLAN.model_copy(
         update={"tiers": (Tier(name="t", sense="min", value=0, bound=None, proven=False),)}
     )
@@ -66,7 +66,7 @@ def uneven():
 
 
 @pytest.mark.parametrize(
-    "text, told",
+    "text, message",
     [
         pytest.param("[1]", "f: is not a document that solve, compare, drain", id="a list"),
         pytest.param('{"answer": "placed"}', "f: is output of explain --why; pass it with", id="a why"),
@@ -97,29 +97,31 @@ def uneven():
         pytest.param(
             one_release(), "f: against: must differ from the release before the upgrade", id="one release"
         ),
-        pytest.param(uneven(), "f: greedy.tiers: do not match the tiers", id="plans of different rounds"),
+        pytest.param(
+            mismatched_tiers(), "f: greedy.tiers: do not match the tiers", id="plans of different rounds"
+        ),
     ],
 )
-def test_what_is_no_document_is_told_in_a_line(text, told):
+def test_invalid_document_is_one_line_error(text, message):
     with pytest.raises(InputError) as failure:
         read_document("f", json.loads(text))
-    assert told in str(failure.value)
+    assert message in str(failure.value)
     assert "\n" not in str(failure.value)
 
 
 @pytest.mark.parametrize("name", catalogue.names())
-def test_a_plan_that_went_through_its_document_still_holds(name):
+def test_plan_replays_after_json_round_trip(name):
     snapshot = load_snapshot(catalogue.locate(name))
     plan = solve_greedy(snapshot)
     assert reopened(plan, snapshot).plan == plan
 
 
-def test_a_plan_with_a_preference_still_holds():
+def test_plan_with_preference_replays():
     snapshot = cluster(node("n"), pod("p").req(cpu="1"))
     assert reopened(solve_greedy(snapshot, "pack"), snapshot).plan.tiers[-1].name == "pack"
 
 
-def test_a_plan_of_another_cluster_is_refused():
+def test_plan_of_another_cluster_is_refused():
     plan = solve_greedy(cluster(node("n", cpu="2"), pod("p").req(cpu="2")))
     with pytest.raises(ReplayFailure, match="Insufficient cpu"):
         reopened(plan, cluster(node("n", cpu="1"), pod("p").req(cpu="2")))
@@ -139,27 +141,27 @@ CONTESTED = [
 
 def test_nodes_have_their_zone_and_what_is_requested_in_each_state():
     solved = greedy(*CONTESTED)
-    seen = cluster_data(solved["greedy"].cluster, states_of(solved), "rack")
-    assert seen["keys"] == {"zone": "topology.kubernetes.io/zone", "rack": "rack"}
-    cpu = seen["resources"].index("cpu")
-    told = [(n["name"], n["zone"], n["rack"], n["cordoned"]) for n in seen["nodes"]]
-    assert told == [("a", "east", "r1", False), ("b", "west", None, True)]
-    assert [n["allocatable"][cpu] for n in seen["nodes"]] == [2000, 4000]
-    assert [n["requested"][BEFORE][cpu] for n in seen["nodes"]] == [2000, 0]
-    assert [n["requested"]["greedy"][cpu] for n in seen["nodes"]] == [1000, 0]
+    data = cluster_data(solved["greedy"].cluster, states_of(solved), "rack")
+    assert data["keys"] == {"zone": "topology.kubernetes.io/zone", "rack": "rack"}
+    cpu = data["resources"].index("cpu")
+    node_fields = [(n["name"], n["zone"], n["rack"], n["cordoned"]) for n in data["nodes"]]
+    assert node_fields == [("a", "east", "r1", False), ("b", "west", None, True)]
+    assert [n["allocatable"][cpu] for n in data["nodes"]] == [2000, 4000]
+    assert [n["requested"][BEFORE][cpu] for n in data["nodes"]] == [2000, 0]
+    assert [n["requested"]["greedy"][cpu] for n in data["nodes"]] == [1000, 0]
 
 
 def test_pods_have_their_node_in_each_state():
     solved = greedy(*CONTESTED)
-    seen = cluster_data(solved["greedy"].cluster, states_of(solved))
+    data = cluster_data(solved["greedy"].cluster, states_of(solved))
     where = {
-        name: dict(zip(seen["pods"]["pod"], places, strict=True))
-        for name, places in seen["pods"]["where"].items()
+        name: dict(zip(data["pods"]["pod"], places, strict=True))
+        for name, places in data["pods"]["where"].items()
     }
     assert where[BEFORE] == {"default/old": 0, "default/new": -1, "default/big": -1}
     assert where["greedy"] == {"default/old": -1, "default/new": 0, "default/big": -1}
-    asked = [seen["requests"][k] for k in seen["pods"]["requests"]]
-    assert asked == ["2 cpu", "1 cpu", "9 cpu"]
+    requests = [data["requests"][k] for k in data["pods"]["requests"]]
+    assert requests == ["2 cpu", "1 cpu", "9 cpu"]
 
 
 def test_totals_are_sums_over_all_nodes():
@@ -170,7 +172,7 @@ def test_totals_are_sums_over_all_nodes():
     assert cpu["requested"]["greedy"] == {"text": "1", "share": 1 / 6}
 
 
-def test_budgets_count_the_evicted_pods_that_charge_them():
+def test_budgets_count_evicted_pods_that_charge_them():
     solved = greedy(*CONTESTED, budget("other", allowed=2, app="web"))
     plans = {name: item.plan for name, item in solved.items()}
     assert budget_rows(solved["greedy"].cluster, plans) == [
@@ -182,7 +184,7 @@ def test_budgets_count_the_evicted_pods_that_charge_them():
 WEB = pod("w").label(app="web").req(cpu="1").spread("zone", max_skew=1)
 
 
-def test_skew_is_that_of_the_fullest_domain_in_each_state():
+def test_skew_is_that_of_fullest_domain_in_each_state():
     solved = greedy(
         *(node(name, zone=name, cpu="2") for name in ("x", "y", "z")), WEB.named("w-0").on("x"), WEB
     )
@@ -205,13 +207,13 @@ def test_many_domains_are_grouped_by_their_count():
     assert row["states"]["greedy"]["counts"] == ["3 domains with 1", "17 domains with 0"]
 
 
-def test_a_constraint_that_no_node_takes_part_in_has_no_skew():
+def test_constraint_without_eligible_nodes_has_no_skew():
     solved = greedy(node("n"), WEB)
     [row] = spread_rows(solved["greedy"].cluster, states_of(solved))
     assert row["states"][BEFORE] == {"counts": [], "skew": None}
 
 
-def test_groups_and_devices_are_seen_after_each_plan():
+def test_groups_and_devices_reflect_each_plan():
     solved = greedy(
         *(node(name).label(rack="r") for name in ("a", "b")),
         device_class(),
@@ -220,37 +222,37 @@ def test_groups_and_devices_are_seen_after_each_plan():
         group("g", "rack", gang=1),
         user("m", "c").req(cpu="1").member("g"),
     )
-    seen = groups_and_devices(solved, "rack")
-    [row] = seen["groups"]
+    data = groups_and_devices(solved, "rack")
+    [row] = data["groups"]
     assert (row["group"], row["waiting"], row["minCount"]) == ("default/g", 1, 1)
     assert row["after"]["greedy"] == {"placed": 1, "standing": 1, "domains": ["r"]}
-    states = {item["device"]: item["after"]["greedy"]["state"] for item in seen["devices"]}
+    states = {item["device"]: item["after"]["greedy"]["state"] for item in data["devices"]}
     assert sorted(states.values()) == ["free", "taken"]
-    assert {item["place"] for item in seen["devices"]} == {"a"}
+    assert {item["place"] for item in data["devices"]} == {"a"}
 
 
-def test_without_the_instance_there_are_the_pods_and_nodes_that_plans_name():
+def test_without_instance_pods_and_nodes_come_from_plans():
     solved = greedy(*CONTESTED)
-    seen = cluster_of_plans({"greedy": solved["greedy"].plan})
-    assert [item["name"] for item in seen["nodes"]] == ["a"]
+    data = cluster_of_plans({"greedy": solved["greedy"].plan})
+    assert [item["name"] for item in data["nodes"]] == ["a"]
     places = {
-        name: dict(zip(seen["pods"]["pod"], of, strict=True)) for name, of in seen["pods"]["where"].items()
+        name: dict(zip(data["pods"]["pod"], of, strict=True)) for name, of in data["pods"]["where"].items()
     }
     assert places[BEFORE] == {"default/old": 0, "default/new": -1, "default/big": -1}
     assert places["greedy"] == {"default/old": -1, "default/new": 0, "default/big": -1}
 
 
-def test_two_releases_have_their_tiers_beside_each_other():
+def test_upgrade_page_has_tiers_of_both_releases():
     even = [node(name, cpu="10", memory="10Gi") for name in "ab"]
     running = [pod("r").req(cpu="2", memory="2Gi").on("a"), pod("s").req(cpu="1", memory="3Gi").on("b")]
-    waiting = [pod("p").req(cpu="2", memory="1Gi").priority(10), pod("q").req(cpu="9", memory="1Gi")]
-    found = upgrade(cluster(*even, *running, *waiting, release="1.34"), KubeVersion.V1_36)
-    read = read_document("f", json.loads(found.model_dump_json(by_alias=True)))
+    pending = [pod("p").req(cpu="2", memory="1Gi").priority(10), pod("q").req(cpu="9", memory="1Gi")]
+    result = upgrade(cluster(*even, *running, *pending, release="1.34"), KubeVersion.V1_36)
+    read = read_document("f", json.loads(result.model_dump_json(by_alias=True)))
     assert {row["name"]: (row["values"], row["first"]) for row in tier_rows(read) if not row["zero"]} == {
         "scheduled[priority=10]": ({"1.34": 1, "1.36": 1}, False),
         "scheduled[priority=0]": ({"1.34": 1, "1.36": 0}, True),
     }
-    page = Parts(round_page(read))
+    page = ParsedPage(round_page(read))
     assert page.document["plans"] == ["1.34", "1.36"]
     assert "After the upgrade 1 pod would stay pending, 1 pod would move." in "".join(page.text)
     [axes] = tiers(read).axes
@@ -260,7 +262,7 @@ def test_two_releases_have_their_tiers_beside_each_other():
 # -- pages --
 
 
-class Parts(HTMLParser):
+class ParsedPage(HTMLParser):
     """A page read as a browser does: its scripts, and the text of every other element."""
 
     def __init__(self, page):
@@ -295,8 +297,8 @@ class Parts(HTMLParser):
 
 
 @cache
-def harmless():
-    return Parts(round_page(Rounds({"greedy": PLAN})))
+def plain_page():
+    return ParsedPage(round_page(Rounds({"greedy": PLAN})))
 
 
 TEXTS = st.one_of(
@@ -315,10 +317,10 @@ TEXTS = st.one_of(
 
 @settings(max_examples=15)
 @given(instance=TEXTS, name=TEXTS, message=TEXTS)
-def test_whatever_a_document_says_is_text(instance, name, message):
-    left = Unschedulable(pod=f"shop/{name}", message=message, blocked_by=(name,))
-    plan = PLAN.model_copy(update={"instance": instance, "unschedulable": (left,)})
-    plain, hostile = harmless(), Parts(round_page(Rounds({"greedy": plan})))
+def test_document_strings_are_escaped(instance, name, message):
+    unscheduled = Unschedulable(pod=f"shop/{name}", message=message, blocked_by=(name,))
+    plan = PLAN.model_copy(update={"instance": instance, "unschedulable": (unscheduled,)})
+    plain, hostile = plain_page(), ParsedPage(round_page(Rounds({"greedy": plan})))
     assert hostile.tags == plain.tags
     assert [text for kind, text in hostile.scripts if not kind] == [
         text for kind, text in plain.scripts if not kind
@@ -328,25 +330,25 @@ def test_whatever_a_document_says_is_text(instance, name, message):
     assert instance in "".join(hostile.text)
 
 
-def test_nothing_is_loaded_and_only_the_known_scripts_run():
-    page = Parts(round_page(Rounds(greedy_plans())))
+def test_nothing_is_loaded_and_only_known_scripts_run():
+    page = ParsedPage(round_page(Rounds(greedy_plans())))
     assert all(url.startswith(("#", "data:")) for url in page.urls)
     assert page.policy.startswith("default-src 'none'")
-    known = {
+    digests = {
         base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()
         for kind, text in page.scripts
         if not kind
     }
-    assert known
-    assert all(f"'sha256-{digest}'" in page.policy for digest in known)
+    assert digests
+    assert all(f"'sha256-{digest}'" in page.policy for digest in digests)
 
 
 def greedy_plans():
     return {"greedy": solve_greedy(cluster(*CONTESTED))}
 
 
-def test_a_study_has_every_row():
+def test_study_has_every_row():
     rows = (StudiedInstance.failed("monday.yaml", "no such file"), StudiedInstance.failed("<b>", "why"))
-    page = Parts(study_page(Study(instances=rows)))
+    page = ParsedPage(study_page(Study(instances=rows)))
     assert [row["instance"] for row in page.document["instances"]] == ["monday.yaml", "<b>"]
     assert "2 instances: 0 proven optimal, 0 where greedy falls behind, 2 failed" in "".join(page.text)

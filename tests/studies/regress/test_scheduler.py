@@ -18,8 +18,8 @@ CLUSTER = ks.cluster(ks.node("a", cpu="2"), ks.pod("p"), ks.pod("q"))
 SCHEDULER = "--scheduler=cat 'my placements.csv'"
 
 
-def regress(*words, code=0):
-    result = CliRunner().invoke(main, ["regress", *words])
+def regress(*arguments, code=0):
+    result = CliRunner().invoke(main, ["regress", *arguments])
     assert result.exit_code == code, result.output
     return result.output
 
@@ -32,7 +32,7 @@ def _repository(tmp_path, monkeypatch):
     Path("my placements.csv").write_text("pod,node\np,a\n")
 
 
-def test_check_runs_the_stored_scheduler_in_a_moved_repository_from_another_folder(tmp_path, monkeypatch):
+def test_check_runs_stored_scheduler_in_moved_repository_from_another_folder(tmp_path, monkeypatch):
     regress("init", "ci/rounds", "c.yaml", SCHEDULER, "--workers=1")
     monkeypatch.chdir(tmp_path)
     shutil.move("repository", "moved")
@@ -42,7 +42,7 @@ def test_check_runs_the_stored_scheduler_in_a_moved_repository_from_another_fold
     regress("check", "moved/ci/rounds", "--scheduler=printf 'pod,node\\np,a'")
 
 
-def test_check_fails_if_the_recorded_scheduler_is_not_named():
+def test_check_fails_if_recorded_scheduler_is_not_named():
     regress("init", "rounds", "c.yaml", SCHEDULER, "--workers=1")
     Path("rounds/suite.yaml").write_text("instances: [../c.yaml]")
     output = regress("check", "rounds", code=1)
@@ -51,7 +51,7 @@ def test_check_fails_if_the_recorded_scheduler_is_not_named():
 
 
 @pytest.mark.parametrize(
-    "content, kept",
+    "content, preserved_text",
     [
         (b"# ours\ninstances: [c.yaml]", b"# ours\ninstances"),
         (b"\xef\xbb\xbf# ours\r\ninstances:\r\n- c.yaml\r\n", b"# ours\r\ninstances"),
@@ -60,15 +60,15 @@ def test_check_fails_if_the_recorded_scheduler_is_not_named():
     ],
     ids=["block", "windows", "json", "utf-16"],
 )
-def test_update_adds_the_scheduler_to_a_suite_without_one(content, kept):
+def test_update_adds_scheduler_to_suite_without_one(content, preserved_text):
     Path("suite.yaml").write_bytes(content)
     regress("run", ".", "--update", SCHEDULER)
     assert load_suite(".").scheduler.command == "cat 'my placements.csv'"
-    assert kept in Path("suite.yaml").read_bytes()
+    assert preserved_text in Path("suite.yaml").read_bytes()
 
 
 @pytest.mark.parametrize(
-    "entry, complaint",
+    "entry, message",
     [
         ("{}", "scheduler: must have either command or python"),
         ("{command: x, python: 'a:b'}", "scheduler: must have either command or python"),
@@ -77,14 +77,14 @@ def test_update_adds_the_scheduler_to_a_suite_without_one(content, kept):
         ("""{command: "x '"}""", "is not a command"),
     ],
 )
-def test_an_invalid_scheduler_entry_is_one_line(entry, complaint):
+def test_invalid_scheduler_entry_is_one_line(entry, message):
     Path("suite.yaml").write_text(f"instances: [c.yaml]\nscheduler: {entry}")
     [line] = regress("check", ".", code=2).splitlines()
     assert "suite.yaml: " in line
-    assert complaint in line
+    assert message in line
 
 
-def test_a_base_checkout_without_the_module_is_refused():
+def test_base_checkout_without_module_is_refused():
     Path("base").mkdir()
     with pytest.raises(KubestowError, match="base: has no module mine"):
         earlier_scheduler(ExternalScheduler.of("python:mine:schedule", 1), "base")
@@ -93,8 +93,8 @@ def test_a_base_checkout_without_the_module_is_refused():
 @pytest.mark.parametrize(
     "now, before, slower", [(2.0, 1.0, True), (1.4, 1.0, False), (0.04, 0.001, False), (1.0, 0.0, True)]
 )
-def test_a_scheduler_is_slower_beyond_the_ratio_and_the_noise(now, before, slower, monkeypatch):
+def test_scheduler_is_slower_beyond_ratio_and_noise(now, before, slower, monkeypatch):
     monkeypatch.setattr(ExternalScheduler, "timed_place", lambda self, _: (None, float(self.command[0])))
-    ours, other = (ExternalScheduler.of(str(seconds), 1) for seconds in (now, before))
-    timing = time_schedulers(ours, other, {"c": None}, repeats=3, max_ratio=1.5, watch=lambda row: None)
+    current, other = (ExternalScheduler.of(str(seconds), 1) for seconds in (now, before))
+    timing = time_schedulers(current, other, {"c": None}, repeats=3, max_ratio=1.5, watch=lambda row: None)
     assert timing.slower == (("c", "all together") if slower else ())

@@ -1,4 +1,4 @@
-"""Two versions timed in turns; here they are shell scripts."""
+"""Timing two versions alternately, with shell scripts in their place."""
 
 import os
 import sys
@@ -15,9 +15,9 @@ def installed(script, version):
     return Installed(("sh", "-c", script), version)
 
 
-def timed(ours, other, *, repeats=1, max_ratio=2.0, calls=("round",)):
+def timed(current, other, *, repeats=1, max_ratio=2.0, calls=("round",)):
     return time_installations(
-        installed(ours, "2.0"),
+        installed(current, "2.0"),
         installed(other, "1.0"),
         {name: () for name in calls},
         repeats=repeats,
@@ -26,35 +26,35 @@ def timed(ours, other, *, repeats=1, max_ratio=2.0, calls=("round",)):
     )
 
 
-def test_a_version_that_works_far_more_is_slower_in_each_round_and_in_all():
+def test_slower_version_fails_per_round_and_in_total():
     timing = timed(BUSY, "exit 0")
     assert timing.slower == ("round", "all together")
     assert not timing.holds
 
 
-def test_a_version_that_works_far_less_is_not():
+def test_faster_version_passes():
     timing = timed("exit 0", BUSY)
     assert timing.slower == ()
     assert timing.holds
     assert timing.instances[0].ratio < 1
 
 
-def test_without_a_ratio_nothing_is_too_slow():
+def test_without_ratio_nothing_is_too_slow():
     assert timed(BUSY, "exit 0", max_ratio=None).slower == ()
 
 
-def test_the_sum_comes_last_and_has_no_name():
+def test_sum_comes_last_and_has_no_name():
     rows = timed("exit 0", "exit 0", calls=("a", "b")).instances
     assert [row.instance for row in rows] == ["a", "b", None]
 
 
-def test_they_take_turns_and_who_begins_changes(tmp_path):
+def test_versions_alternate_who_runs_first(tmp_path):
     log = tmp_path / "log"
     timed(f"echo ours >> {log}", f"echo other >> {log}", repeats=3)
     assert log.read_text().split() == ["ours", "other", "other", "ours", "ours", "other"]
 
 
-def test_a_version_that_fails_is_told_with_its_last_line_and_has_no_seconds():
+def test_failed_version_reports_last_line_and_no_time():
     timing = timed("exit 0", "echo first >&2; echo no such option >&2; exit 2")
     [row] = timing.instances
     assert row.error == "kubestow 1.0 failed: no such option"
@@ -68,14 +68,14 @@ def script(path, text):
     return str(path)
 
 
-def test_an_executable_of_kubestow_is_one(tmp_path):
+def test_kubestow_executable_is_accepted(tmp_path):
     path = script(tmp_path / "kubestow", '[ "$1" = --version ] && echo "kubestow, version 0.0.9"')
     assert other_kubestow(path) == Installed((path,), "0.0.9")
 
 
-def test_an_interpreter_that_has_it_is_one():
-    found = other_kubestow(sys.executable)
-    assert found.command == (sys.executable, "-P", "-m", "kubestow")
+def test_interpreter_with_kubestow_is_accepted():
+    installation = other_kubestow(sys.executable)
+    assert installation.command == (sys.executable, "-P", "-m", "kubestow")
 
 
 @pytest.mark.parametrize(
@@ -86,12 +86,12 @@ def test_an_interpreter_that_has_it_is_one():
         pytest.param("", id="a program that says nothing"),
     ],
 )
-def test_anything_else_is_refused(text, tmp_path):
+def test_other_programs_are_rejected(text, tmp_path):
     path = script(tmp_path / "other", text)
     with pytest.raises(KubestowError, match=r"--against: .*other is neither a kubestow executable"):
         other_kubestow(path)
 
 
-def test_a_path_to_nothing_is_refused(tmp_path):
+def test_missing_path_is_rejected(tmp_path):
     with pytest.raises(KubestowError, match="--against: "):
         other_kubestow(os.fspath(tmp_path / "nowhere"))
