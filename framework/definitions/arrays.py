@@ -18,7 +18,7 @@ class ArrayPool:
         self._arrays: dict[tuple[object, ...], Any] = {}
 
     def shared(self, array: _Array) -> _Array:
-        """Return an equal array that was seen before, or else this one; neither may be written to."""
+        """Return the pooled array equal to `array`, adding it if it is new. Do not modify either."""
         content = array.tobytes()
         first: _Array = self._arrays.setdefault((array.dtype, array.shape, hash(content)), array)
         return first if first is array or first.tobytes() == content else array

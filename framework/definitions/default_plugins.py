@@ -108,12 +108,12 @@ PLUGINS: Final[dict[str, PluginEntry]] = by_name(
         ),
     ),
 )
-"""Every in-tree plugin in upstream's order: the one registry, with which all other tables must agree."""
+"""Every in-tree plugin in upstream's order: the registry that all other plugin tables must match."""
 
 check_points(PLUGINS.values(), POINTS)
 
 
 def spelled(point: str) -> str:
-    """Return an extension point as a configuration spells it."""
+    """Return an extension point in the camelCase spelling of a configuration."""
     first, *rest = point.split("_")
     return first + "".join(map(str.capitalize, rest))

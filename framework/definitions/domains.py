@@ -10,16 +10,16 @@ from numpy.typing import NDArray
 from ...models.kubernetes.node import Node
 from .arrays import Bools, Ints
 
-_MAX_CHOICES: Final = 64
+_MAX_CACHED_MASKS: Final = 64
 
 
 class Bins:
-    """Some of the nodes sorted into domains.
+    """A subset of the nodes, grouped by domain.
 
     Attributes
     ----------
     size : int
-        How many domains there are.
+        The number of domains.
     of : array of int
         The domain of each node; `size` for excluded nodes. Not a numpy array, because it is read element by
         element.
@@ -46,14 +46,14 @@ class Domains:
     ids : int32[N]
         The domain of each node, -1 if it lacks the label.
     size : int
-        How many domains there are.
+        The number of domains.
     present : bool[N]
         Which nodes have the label.
     bins : Bins
         The nodes that have the label, by domain.
     """
 
-    __slots__ = ("_bins", "_chosen", "_some", "bins", "ids", "key", "numbers", "present", "size", "values")
+    __slots__ = ("_bins", "_masks", "_subsets", "bins", "ids", "key", "numbers", "present", "size", "values")
 
     def __init__(self, key: str, nodes: Sequence[Node]) -> None:
         numbers: dict[str, int] = {}
@@ -70,8 +70,8 @@ class Domains:
         self.present: Bools = ids >= 0
         self._bins = np.where(self.present, ids, self.size).astype(np.intp)
         self.bins = Bins(self._bins, self.size)
-        self._some: dict[bytes, Bins] = {}
-        self._chosen: dict[tuple[bool, ...], Bools] = {}
+        self._subsets: dict[bytes, Bins] = {}
+        self._masks: dict[tuple[bool, ...], Bools] = {}
 
     def bins_of(self, where: Bools) -> Bins:
         """Return the bins of those nodes in `where` (bool[N]) that have the label; equal ones are shared."""
@@ -79,34 +79,34 @@ class Domains:
         if counted.sum() == self.present.sum():
             return self.bins
         key = np.packbits(counted).tobytes()
-        found = self._some.get(key)
-        if found is None:
-            found = self._some[key] = Bins(np.where(counted, self.ids, self.size), self.size)
-        return found
+        bins = self._subsets.get(key)
+        if bins is None:
+            bins = self._subsets[key] = Bins(np.where(counted, self.ids, self.size), self.size)
+        return bins
 
     def to_nodes(self, per_domain: NDArray[Any], missing: Any = 0) -> NDArray[Any]:
-        """Give each node its domain's number, or `missing` if it lacks the label."""
+        """Expand per-domain values to per-node values; nodes without the label get `missing`."""
         padded = np.empty(self.size + 1, dtype=per_domain.dtype)
         padded[:-1], padded[-1] = per_domain, missing
         return padded.take(self._bins)
 
     def nodes_of(self, chosen: tuple[bool, ...]) -> Bools:
-        """Return the nodes in the chosen ones of all domains; bool[N], shared by equal choices."""
-        found = self._chosen.get(chosen)
-        if found is None:
-            if len(self._chosen) >= _MAX_CHOICES:
-                self._chosen.clear()
-            found = self._chosen[chosen] = self.to_nodes(np.array(chosen, dtype=np.bool_), missing=False)
-        return found
+        """Return the cached mask (bool[N]) of the nodes whose domain is true in `chosen`."""
+        mask = self._masks.get(chosen)
+        if mask is None:
+            if len(self._masks) >= _MAX_CACHED_MASKS:
+                self._masks.clear()
+            mask = self._masks[chosen] = self.to_nodes(np.array(chosen, dtype=np.bool_), missing=False)
+        return mask
 
     def count(self, nodes: Ints) -> int:
-        """Count the domains of some nodes (by number); to lack the label is one more domain."""
-        found = np.zeros(self.size + 1, dtype=np.bool_)
-        found[self._bins[nodes]] = True
-        return int(np.count_nonzero(found))
+        """Count the domains of the given node indices; nodes without the label form one more domain."""
+        occupied = np.zeros(self.size + 1, dtype=np.bool_)
+        occupied[self._bins[nodes]] = True
+        return int(np.count_nonzero(occupied))
 
     def exists(self, where: Bools) -> Bools:
         """Return which domains have at least one of the nodes; bool[size]."""
-        found = np.zeros(self.size + 1, dtype=np.bool_)
-        found[self._bins[where]] = True
-        return found[: self.size]
+        occupied = np.zeros(self.size + 1, dtype=np.bool_)
+        occupied[self._bins[where]] = True
+        return occupied[: self.size]

@@ -51,13 +51,13 @@ class Profile:
     Attributes
     ----------
     scheduler_name : str
-        The pods' `schedulerName` that it answers to.
+        The `schedulerName` with which pods select this profile.
     points : mapping
         Extension point to the names of its plugins, in the order in which they are called.
     weights : mapping
         Score plugin to its weight.
     plugins : mapping
-        The release's plugins by name, those among them that the profile does not call.
+        The release's plugins by name, including those that the profile does not call.
     workload_cycle : WorkloadCycle
         How the groups of its pods are scheduled.
     """
@@ -100,7 +100,7 @@ class Profile:
     def preempts(self) -> bool:
         """Whether PostFilter reaches preemption.
 
-        A DynamicResources that comes before, and whose PreFilter never ran, ends it in an error.
+        If DynamicResources comes first and its PreFilter is disabled, PostFilter ends with an error.
         """
         order = self.points[POST_FILTER]
         if names.DEFAULT_PREEMPTION not in order:
@@ -133,7 +133,7 @@ class Profile:
 
     @property
     def reserves_claims(self) -> bool:
-        """Whether a pod that is placed is written down as a consumer of its resource claims."""
+        """Whether a placed pod is recorded as a consumer of its resource claims."""
         return self.calls(names.DYNAMIC_RESOURCES, PRE_FILTER, PRE_BIND)
 
     @property
@@ -214,14 +214,14 @@ def expand(profile: KubeSchedulerProfile, release: Release, gates: FeatureGates)
     ----------
     profile : KubeSchedulerProfile
     release : Release
-        Whose plugins there are.
+        The release that provides the plugins.
     gates : FeatureGates
-        Which of them are on by default.
+        The gates that determine which plugins are enabled by default.
 
     Raises
     ------
     KubestowError
-        For a plugin that is not known or has no such extension point, and if nothing sorts or binds:
+        If a plugin is unknown or lacks the extension point, or if QueueSort or Bind has no plugin.
         kube-scheduler does not start with such a profile.
     """
     plugins = profile.plugins

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
 
 
 class RegistryError(Exception):
-    """A plugin is registered in part, twice, or under a name that is not known."""
+    """A plugin's registration is incomplete or duplicated, or uses an unknown name."""
 
 
 class PluginEntry(NamedTuple):
@@ -88,12 +88,12 @@ def check_points(entries: Iterable[PluginEntry], points: Sequence[str]) -> None:
 
 
 def agree(table: str, registered: Iterable[str], entries: Iterable[str], because: str) -> None:
-    """Check that a table holds the plugins that it must hold, and no others.
+    """Check that a table contains exactly the expected plugins.
 
     Raises
     ------
     RegistryError
-        With the first plugin that is missing or too many; `because` says which entries belong there.
+        For the first missing or unexpected plugin; `because` says which entries belong there.
     """
     present, expected = dict.fromkeys(registered), dict.fromkeys(entries)
     for name in expected:

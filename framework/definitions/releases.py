@@ -58,7 +58,7 @@ class Release:
     repeated_shares : bool
         Whether one request may be given several shares of the same device.
     lost_counters : bool
-        Whether the counters of a device that a taint or a constraint turns down stay taken for the rest of
+        Whether the counters of a device rejected by a taint or a constraint stay consumed for the rest of
         the search on that node.
     empty_offers : bool
         Whether an allocatable of 0 for an extended resource counts as the node offering it, so that its
@@ -68,18 +68,18 @@ class Release:
     current_cycle : WorkloadCycle
         The variant that `Current` selects in a profile.
     gang_jobs : bool
-        Whether an indexed Job that runs all its completions at once is a gang without saying so; later it
-        has to.
+        Whether an indexed Job that runs all its completions at once is implicitly a gang. Later
+        releases require it to declare that.
     whole_groups : bool
-        Whether a pod that preempts evicts groups of disruptionMode `all` whole.
+        Whether preemption for a single pod evicts all members of a group with disruptionMode `all`.
     oversized_unresolvable : bool
         Whether a request above a node's whole allocatable keeps preemption from trying that node.
     requires_csi_drivers : bool
         Whether VolumeLimitScaling requires every CSIDriver on the node, not only those that opt in.
     absent : frozenset of str
-        Plugins that came later.
+        Plugins that were added in later releases.
     absent_points : mapping
-        Plugin to the extension points that it got later.
+        Plugin to the extension points that it gained in later releases.
     gates : mapping
         Upstream's defaults of its gates. They have no effect here, since every gate whose fields an input
         uses is on.
@@ -129,7 +129,7 @@ PROPOSED_GATES: Final = frozenset(
         "WorkloadBasicPolicyDesiredCount",
     }
 )
-"""Gates that only a proposal has."""
+"""Gates that are proposed in a KEP but are in no release."""
 
 _ON: Final = (
     "MinDomainsInPodTopologySpread",
@@ -153,7 +153,7 @@ _LATER_ON: Final = (
     "DRADeviceBindingConditions",
     "DRAExtendedResource",
 )
-"""On since 1.36, there and off in 1.34."""
+"""Gates that are disabled by default in 1.34 and enabled since 1.36."""
 
 _V1_36 = Release(
     version=KubeVersion.V1_36,
@@ -252,4 +252,4 @@ RELEASES: Final[Mapping[KubeVersion, Release]] = {
         },
     ),
 }
-"""Every release that is known, oldest first."""
+"""All supported releases, oldest first."""

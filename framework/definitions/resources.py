@@ -1,4 +1,4 @@
-"""Resources by number, as `Cluster.resources` numbers them, and tables that have a row for each."""
+"""Resource indices, as in `Cluster.resources`, and helpers for tables with one row per resource."""
 
 from collections.abc import Sequence
 from typing import Any, Final

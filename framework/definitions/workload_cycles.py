@@ -19,19 +19,18 @@ class WorkloadCycle:
     Attributes
     ----------
     name : str
-        As it is called in the documentation.
+        The variant's name in the documentation.
     one_priority : bool
         Whether all members must have the group's priority, from v1alpha3 on.
     counts_schedulable : bool
         Whether only bound pods and pods with a profile count towards `minCount` before an attempt; otherwise
         all members do.
     deleted_lead : bool
-        Whether a waiting member that is being deleted still brings its group to its own place in the queue.
+        Whether a pending member that is being deleted can still determine its group's queue position.
     gated_nominate : bool
         Whether members that wait for their group hold their nominated nodes.
     binds_in_cycle : bool
-        Whether nominated members bind in a cycle of their group only, together with those that are not
-        nominated.
+        Whether nominated members are bound only in their group's cycle, together with the other members.
     """
 
     name: str

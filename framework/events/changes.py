@@ -27,12 +27,12 @@ class Audience(Enum):
     OWN = "own"
     """Only the pod that changed."""
     LOWER_OR_EQUAL = "lower or equal"
-    """Pods of at most the changed pod's priority: to them it was as good as on its nominated node."""
+    """Pods of at most the changed pod's priority, for which it counted as running on its nominated node."""
     NOBODY = "nobody"
 
 
 class Occurrence(NamedTuple):
-    """One event with the objects that the hints get to see."""
+    """One event with the objects that are passed to the hints."""
 
     event: ClusterEvent
     old: KubeObject | None
@@ -62,7 +62,7 @@ RESOURCES: Final[dict[str, Resource]] = {
     "PodGroup": Resource.POD_GROUP,
     "CompositePodGroup": Resource.COMPOSITE_POD_GROUP,
 }
-"""Kinds of which every addition, update and deletion is one event; nodes and pods have finer ones."""
+"""Kinds with one event per addition, update or deletion. Nodes and pods have more specific events."""
 
 _ALL_ON: Final = FeatureGates()
 
@@ -76,23 +76,23 @@ def identity(pod: Pod) -> str:
 def occurrences(
     old: KubeObject | None, new: KubeObject | None, gates: FeatureGates = _ALL_ON
 ) -> tuple[Occurrence, ...]:
-    """Return the events of one change, in the order in which the handlers make them.
+    """Return the events of one change, in the order in which the handlers emit them.
 
     Parameters
     ----------
     old, new : KubeObject or None
-        The versions before and after: no old one is an addition, no new one a deletion.
+        The versions before and after: `old` is None for an addition, and `new` for a deletion.
 
     Returns
     -------
     tuple of Occurrence
-        Empty if the scheduler takes no notice: a kind that it does not watch, a heartbeat of a node.
+        Empty if the scheduler ignores the change, such as an unwatched kind or a node heartbeat.
     """
     if isinstance(new, Pod) or isinstance(old, Pod):
-        return _pod(_live(old), _live(new), gates)
+        return _pod_occurrences(_unfinished_pod(old), _unfinished_pod(new), gates)
     item = new if new is not None else old
     if isinstance(item, Node):
-        return tuple(_node(old, new))
+        return tuple(_node_occurrences(old, new))
     resource = RESOURCES.get(item.kind) if item is not None else None
     if resource is None:
         return ()
@@ -100,11 +100,11 @@ def occurrences(
     return (Occurrence(ClusterEvent(resource, action), old, new),)
 
 
-def _live(item: KubeObject | None) -> Pod | None:
+def _unfinished_pod(item: KubeObject | None) -> Pod | None:
     return item if isinstance(item, Pod) and not item.is_terminal else None
 
 
-def _pod(old: Pod | None, new: Pod | None, gates: FeatureGates) -> tuple[Occurrence, ...]:
+def _pod_occurrences(old: Pod | None, new: Pod | None, gates: FeatureGates) -> tuple[Occurrence, ...]:
     if (
         old is not None
         and new is not None
@@ -112,19 +112,19 @@ def _pod(old: Pod | None, new: Pod | None, gates: FeatureGates) -> tuple[Occurre
         and identity(old) != identity(new)
     ):
         # Informers may merge a deletion and the addition of a pod of the same name into one update.
-        return (*_pod(old, None, gates), *_pod(None, new, gates))
+        return (*_pod_occurrences(old, None, gates), *_pod_occurrences(None, new, gates))
     was_assigned = old is not None and bool(old.spec.node_name)
     is_assigned = new is not None and bool(new.spec.node_name)
     if was_assigned:
         if is_assigned or new is None:
-            return _assigned(old, new, gates)
-        return (*_assigned(old, None, gates), *_waiting(None, new))
+            return _assigned_occurrences(old, new, gates)
+        return (*_assigned_occurrences(old, None, gates), *_pending_occurrences(None, new))
     if is_assigned:
-        return (*_assigned(None, new, gates), *_waiting(old, None))
-    return _waiting(old, new)
+        return (*_assigned_occurrences(None, new, gates), *_pending_occurrences(old, None))
+    return _pending_occurrences(old, new)
 
 
-def _assigned(old: Pod | None, new: Pod | None, gates: FeatureGates) -> tuple[Occurrence, ...]:
+def _assigned_occurrences(old: Pod | None, new: Pod | None, gates: FeatureGates) -> tuple[Occurrence, ...]:
     if new is not None and old is not None:
         return tuple([Occurrence(event, old, new) for event in pod_events(old, new, gates)])
     if new is not None:
@@ -134,7 +134,7 @@ def _assigned(old: Pod | None, new: Pod | None, gates: FeatureGates) -> tuple[Oc
     return ()
 
 
-def _waiting(old: Pod | None, new: Pod | None) -> tuple[Occurrence, ...]:
+def _pending_occurrences(old: Pod | None, new: Pod | None) -> tuple[Occurrence, ...]:
     if old is None:
         if new is None:
             return ()
@@ -142,21 +142,21 @@ def _waiting(old: Pod | None, new: Pod | None) -> tuple[Occurrence, ...]:
         audience = Audience.NOBODY if group_name(new) is None else Audience.ALL
         return (Occurrence(events.POD_ADD, None, new, audience),)
     if new is None:
-        found: tuple[Occurrence, ...] = (Occurrence(events.POD_DELETE, old, None, Audience.NOBODY),)
+        emitted: tuple[Occurrence, ...] = (Occurrence(events.POD_DELETE, old, None, Audience.NOBODY),)
     else:
-        found = tuple([Occurrence(event, old, new, Audience.OWN) for event in pod_events(old, new)])
+        emitted = tuple([Occurrence(event, old, new, Audience.OWN) for event in pod_events(old, new)])
     nominated = old.status.nominated_node_name
     if nominated and (new is None or new.status.nominated_node_name != nominated):
-        # To pods of its priority and below it was as good as on that node.
-        found = (*found, Occurrence(events.ASSIGNED_POD_DELETE, old, None, Audience.LOWER_OR_EQUAL))
-    return found
+        # For pods of equal or lower priority, it counted as running on that node.
+        emitted = (*emitted, Occurrence(events.ASSIGNED_POD_DELETE, old, None, Audience.LOWER_OR_EQUAL))
+    return emitted
 
 
-def _node(old: KubeObject | None, new: KubeObject | None) -> Iterator[Occurrence]:
+def _node_occurrences(old: KubeObject | None, new: KubeObject | None) -> Iterator[Occurrence]:
     if isinstance(old, Node) and isinstance(new, Node):
         for changed, action in _NODE_CHANGES:
             if changed(old, new):
-                yield Occurrence(_OF_NODES[action], old, new)
+                yield Occurrence(_NODE_EVENTS[action], old, new)
     elif new is not None:
         yield Occurrence(events.NODE_ADD, None, new)
     else:
@@ -184,24 +184,23 @@ _NODE_CHANGES: Final[tuple[tuple[Callable[[Node, Node], bool], Action], ...]] = 
 )
 
 
-_OF_NODES: Final = {action: ClusterEvent(Resource.NODE, action) for _, action in _NODE_CHANGES}
+_NODE_EVENTS: Final = {action: ClusterEvent(Resource.NODE, action) for _, action in _NODE_CHANGES}
 
 
 def pod_events(old: Pod, new: Pod, gates: FeatureGates = _ALL_ON) -> tuple[ClusterEvent, ...]:
     """Return the events of a pod's update: one for each aspect that changed, else one general update."""
-    if old.spec is new.spec and old.metadata is new.metadata and _same_in_status(old, new):
-        return (
-            events.ASSIGNED_POD_UPDATE if new.spec.node_name else events.POD_UPDATE,
-        )  # as in most updates
+    if old.spec is new.spec and old.metadata is new.metadata and _same_status(old, new):
+        # Fast path for most updates.
+        return (events.ASSIGNED_POD_UPDATE if new.spec.node_name else events.POD_UPDATE,)
     resource = Resource.ASSIGNED_POD if new.spec.node_name else Resource.UNSCHEDULABLE_POD
-    found = [action for changed, action in _POD_CHANGES if changed(old, new)]
+    actions = [action for changed, action in _POD_CHANGES if changed(old, new)]
     if _scaled_down(old, new, gates):
-        found.insert(found.count(Action.UPDATE_POD_LABEL), Action.UPDATE_POD_SCALE_DOWN)
-    return tuple(ClusterEvent(resource, action) for action in found or [Action.UPDATE])
+        actions.insert(actions.count(Action.UPDATE_POD_LABEL), Action.UPDATE_POD_SCALE_DOWN)
+    return tuple(ClusterEvent(resource, action) for action in actions or [Action.UPDATE])
 
 
-def _same_in_status(old: Pod, new: Pod) -> bool:
-    """Whether all that makes an event of its own in a status is the very same."""
+def _same_status(old: Pod, new: Pod) -> bool:
+    """Whether all status fields that can trigger a specific event are unchanged, mostly by identity."""
     before, after = old.status, new.status
     return (
         before.container_statuses is after.container_statuses

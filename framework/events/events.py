@@ -32,7 +32,7 @@ class Resource(StrEnum):
     POD_GROUP = "PodGroup"
     COMPOSITE_POD_GROUP = "CompositePodGroup"
     TIME = "Time"
-    """Nothing happened but that time passed (KEP-3990)."""
+    """Time passed, with no other change (KEP-3990)."""
     ANYTHING = "*"
 
 
@@ -55,10 +55,10 @@ class Action(IntFlag):
     UPDATE_OTHER = 1 << 13
     ALL = (1 << 14) - 1
     UPDATE = ALL & ~0b11
-    """Some update: of a kind that has no finer actions, or one that no finer action describes."""
+    """A general update, used when no more specific action describes the change."""
 
 
-_PARTS: Final = (
+_ACTION_NAMES: Final = (
     (Action.ADD, "Add"),
     (Action.DELETE, "Delete"),
     (Action.UPDATE_NODE_ALLOCATABLE, "UpdateNodeAllocatable"),
@@ -78,7 +78,7 @@ _PARTS: Final = (
 def action_names(action: Action) -> tuple[str, ...]:
     """Return the names of all actions in a combination; all updates together are one `Update`."""
     general = (action & Action.UPDATE) == Action.UPDATE
-    parts = [name for bit, name in _PARTS if action & bit and not (general and bit & Action.UPDATE)]
+    parts = [name for bit, name in _ACTION_NAMES if action & bit and not (general and bit & Action.UPDATE)]
     return (*parts, "Update") if general else tuple(parts)
 
 
@@ -91,7 +91,7 @@ class ClusterEvent:
     resource : Resource
     action : Action
     label : str
-        A name of its own (the events that concern every pod); empty for the spelling from the other two.
+        The name of a wildcard event. If empty, the name is derived from the resource and the action.
     """
 
     resource: Resource
@@ -107,7 +107,7 @@ class ClusterEvent:
 
     @property
     def is_wildcard(self) -> bool:
-        """Whether the event is about everything."""
+        """Whether the event covers all resources and actions."""
         return self.resource is Resource.ANYTHING and self.action == Action.ALL
 
     @property
@@ -151,8 +151,8 @@ _PODS: Final = (Resource.POD, Resource.ASSIGNED_POD, Resource.UNSCHEDULABLE_POD)
 def matches(registered: ClusterEvent, incoming: ClusterEvent) -> bool:
     """Whether an event is one that a plugin registered.
 
-    Besides sharing an action, the incoming action must not be the larger number of the two: so a general
-    update is no match for a plugin that waits for one kind of update only.
+    The actions must share a bit, and the incoming one must not be numerically greater. A general update
+    therefore does not match a plugin that registered only a specific update.
     """
     if registered.is_wildcard:
         return True

@@ -18,7 +18,7 @@ T = TypeVar("T", bound=KubeObject)
 _EMPTY: Final[Mapping[str, KubeObject]] = MappingProxyType({})
 _POD: Final = Pod().kind
 _NO_PODS: Final[Mapping[str, Pod]] = MappingProxyType({})
-_NO_PARTS: Final[Mapping[tuple[str, str], PodGroup | CompositePodGroup]] = MappingProxyType({})
+_NO_CHILDREN: Final[Mapping[tuple[str, str], PodGroup | CompositePodGroup]] = MappingProxyType({})
 
 
 class ObjectStore:
@@ -35,7 +35,7 @@ class ObjectStore:
         self._kinds: dict[str, dict[str, KubeObject]] = {_POD: cast("dict[str, KubeObject]", self._pods)}
         self._on_node: dict[str, dict[str, Pod]] = {}
         self._in_group: dict[GroupName, dict[str, Pod]] = {}
-        self._below: dict[str, dict[tuple[str, str], PodGroup | CompositePodGroup]] = {}
+        self._children: dict[str, dict[tuple[str, str], PodGroup | CompositePodGroup]] = {}
         for item in objects:
             self.put(item)
 
@@ -46,10 +46,10 @@ class ObjectStore:
             return
         key = item.key
         kind = self._kinds.setdefault(item.kind, {})
-        self._leave_places(kind.get(key))
+        self._detach_from_parent(kind.get(key))
         kind[key] = item
         if isinstance(item, (PodGroup, CompositePodGroup)) and (parent := parent_of(item)):
-            self._below.setdefault(parent, {})[item.kind, item.key] = item
+            self._children.setdefault(parent, {})[item.kind, item.key] = item
 
     def put_pod(self, pod: Pod) -> None:
         """Add a pod, or replace the one of its key."""
@@ -77,7 +77,7 @@ class ObjectStore:
                 self._leave_node_and_group(key, before)
             return
         kind = self._kinds.get(item.kind, {})
-        self._leave_places(kind.pop(item.key, None))
+        self._detach_from_parent(kind.pop(item.key, None))
 
     def _leave_node_and_group(self, key: str, before: Pod) -> None:
         if node := before.spec.node_name:
@@ -90,9 +90,9 @@ class ObjectStore:
             if not members:
                 del self._in_group[group]
 
-    def _leave_places(self, before: KubeObject | None) -> None:
+    def _detach_from_parent(self, before: KubeObject | None) -> None:
         if isinstance(before, (PodGroup, CompositePodGroup)) and (parent := parent_of(before)):
-            self._below[parent].pop((before.kind, before.key), None)
+            self._children[parent].pop((before.kind, before.key), None)
 
     def apply(self, old: KubeObject | None, new: KubeObject | None) -> None:
         """Make one change: addition, update or deletion."""
@@ -124,7 +124,7 @@ class ObjectStore:
 
     def parts(self, parent: str) -> list[PodGroup | CompositePodGroup]:
         """Return the groups that name a CompositePodGroup (`namespace/name`) as their parent."""
-        return list(self._below.get(parent, _NO_PARTS).values())
+        return list(self._children.get(parent, _NO_CHILDREN).values())
 
     def pods_on(self, node: str) -> Mapping[str, Pod]:
         """Return the pods on a node that have not finished, by key; not to be changed."""

@@ -80,7 +80,7 @@ class HintPlugin:
         raise NotImplementedError
 
     def traits(self, pod: Pod) -> Hashable:
-        """Return all that the functions read of a waiting pod: equal traits, equal answers.
+        """Return the fields of a pending pod that the hint functions read.
 
         The queue evaluates a hint once for all pending pods with equal traits. The result for an update of
         the pending pod itself may depend on more than its traits.
@@ -120,10 +120,10 @@ def skip(why: str) -> QueueingHint:
 
 
 def held_a_node(pod: Pod) -> bool:
-    """Whether a pod was on a node, or was as good as on one since it was nominated."""
+    """Whether a pod was assigned or nominated to a node."""
     return bool(pod.spec.node_name or pod.status.nominated_node_name)
 
 
 def claim_of(pod: Pod, volume: str) -> str:
-    """Return the name of the claim that is made for a pod's ephemeral volume."""
+    """Return the name of the claim that is created for a pod's ephemeral volume."""
     return f"{pod.name}-{volume}"

@@ -19,7 +19,7 @@ class DefaultPreemption(HintPlugin):
     name: ClassVar[str] = names.DEFAULT_PREEMPTION
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register pods that go."""
+        """Register pod deletions."""
         return (Registration(ClusterEvent(Resource.POD, Action.DELETE), self._after_deletion),)
 
     def _after_deletion(self, pod: Pod, old: Pod, new: None) -> QueueingHint:

@@ -29,14 +29,14 @@ class DynamicResources(HintPlugin):
         self._claims = pod_claims(objects, gates)
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register claims, the pod's note of claims made for it, nodes, slices and classes."""
+        """Register claims, generated claims in the pod's status, nodes, slices and classes."""
         changed = Action.ADD | Action.UPDATE
         nodes = Action.ADD | Action.UPDATE_NODE_LABEL | Action.UPDATE_NODE_ALLOCATABLE
-        noted = ClusterEvent(Resource.POD, Action.UPDATE_POD_GENERATED_RESOURCE_CLAIM)
+        claim_generated = ClusterEvent(Resource.POD, Action.UPDATE_POD_GENERATED_RESOURCE_CLAIM)
         return (
             Registration(ClusterEvent(Resource.NODE, nodes)),
             Registration(ClusterEvent(Resource.RESOURCE_CLAIM, changed), self._after_claim),
-            Registration(noted, self._after_note),
+            Registration(claim_generated, self._after_claim_generated),
             Registration(ClusterEvent(Resource.DEVICE_CLASS, changed)),
             Registration(ClusterEvent(Resource.RESOURCE_SLICE, changed)),
         )
@@ -63,7 +63,7 @@ class DynamicResources(HintPlugin):
             return skip("the claim's status is unchanged")
         return queue("the status of one of the pod's claims changed")
 
-    def _after_note(self, pod: Pod, old: Pod | None, new: Pod) -> QueueingHint:
+    def _after_claim_generated(self, pod: Pod, old: Pod | None, new: Pod) -> QueueingHint:
         if identity(new) != identity(pod):
             return skip("another pod's claims changed")
         try:

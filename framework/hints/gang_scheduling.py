@@ -1,4 +1,4 @@
-"""GangScheduling: hints for a pod whose group or fellow members do not exist yet.
+"""GangScheduling: hints for a pod subject group or fellow members do not exist yet.
 
 Members of a group hierarchy wait together, so any addition to it may unblock all of them.
 
@@ -31,13 +31,15 @@ class GangScheduling(HintPlugin):
 
     def events_to_register(self) -> tuple[Registration, ...]:
         """Register added pods and groups, and updated groups."""
-        of_trees = Registration(ClusterEvent(Resource.COMPOSITE_POD_GROUP, Action.ADD), self._after_tree_grew)
+        composite_added = Registration(
+            ClusterEvent(Resource.COMPOSITE_POD_GROUP, Action.ADD), self._after_composite_added
+        )
         return (
             Registration(ClusterEvent(Resource.UNSCHEDULABLE_POD, Action.ADD), self._after_pod),
             Registration(ClusterEvent(Resource.ASSIGNED_POD, Action.ADD), self._after_pod),
             Registration(ClusterEvent(Resource.POD_GROUP, Action.ADD), self._after_group_added),
             Registration(ClusterEvent(Resource.POD_GROUP, Action.UPDATE), self._after_group_updated),
-            *((of_trees,) if self._trees.known else ()),
+            *((composite_added,) if self._trees.known else ()),
         )
 
     def traits(self, pod: Pod) -> Hashable:
@@ -45,48 +47,48 @@ class GangScheduling(HintPlugin):
         return group_name(pod)
 
     def _after_pod(self, pod: Pod, old: Pod | None, new: Pod | None) -> QueueingHint:
-        mine = group_name(pod)
-        if new is None or mine is None or (name := group_name(new)) is None:
+        pod_group = group_name(pod)
+        if new is None or pod_group is None or (name := group_name(new)) is None:
             return skip("the added pod is not in the same group")
-        if name == mine:
+        if name == pod_group:
             return queue("a pod was added to the same group")
-        unit = self._trees.unit_of(mine)
+        unit = self._trees.unit_of(pod_group)
         if isinstance(unit, TreeName) and self._trees.unit_of(name) == unit:
             return queue("a pod was added to the same group hierarchy")
         return skip("the added pod is not in the same group")
 
     def _after_group_added(self, pod: Pod, old: PodGroup | None, new: PodGroup) -> QueueingHint:
-        if _is_of(pod, new):
+        if _is_member(pod, new):
             return queue("the pod's group was created")
         return (
             queue("a group in its hierarchy was created")
-            if self._is_part(pod, new)
+            if self._in_same_tree(pod, new)
             else skip("another group")
         )
 
-    def _after_tree_grew(
+    def _after_composite_added(
         self, pod: Pod, old: CompositePodGroup | None, new: CompositePodGroup
     ) -> QueueingHint:
-        if self._is_part(pod, new):
+        if self._in_same_tree(pod, new):
             return queue("a composite group in its hierarchy was created")
         return skip("the composite group is in another hierarchy")
 
     def _after_group_updated(self, pod: Pod, old: PodGroup, new: PodGroup) -> QueueingHint:
-        mine = _is_of(pod, new)
-        if not mine and not self._is_part(pod, new):
+        is_member = _is_member(pod, new)
+        if not is_member and not self._in_same_tree(pod, new):
             return skip("another group")
         before, after = (item.spec.scheduling_policy.gang for item in (old, new))
         if before is None or after is None or (after.min_count or 0) >= (before.min_count or 0):
             return skip("minCount did not decrease")
-        whose = "its group" if mine else "a group in its hierarchy"
-        return queue(f"{whose} requires fewer members")
+        subject = "its group" if is_member else "a group in its hierarchy"
+        return queue(f"{subject} requires fewer members")
 
-    def _is_part(self, pod: Pod, item: PodGroup | CompositePodGroup) -> bool:
+    def _in_same_tree(self, pod: Pod, item: PodGroup | CompositePodGroup) -> bool:
         """Whether an object is part of a pod's tree."""
         tree = self._trees.tree_of(item)
         return tree is not None and self._trees.unit(pod) == tree
 
 
-def _is_of(pod: Pod, group: PodGroup) -> bool:
-    mine = group_name(pod)
-    return mine is not None and not mine.workload and mine.key == group.key
+def _is_member(pod: Pod, group: PodGroup) -> bool:
+    pod_group = group_name(pod)
+    return pod_group is not None and not pod_group.workload and pod_group.key == group.key

@@ -14,18 +14,18 @@ from ..rules.hierarchy import Child, Hierarchy, in_order, knows_trees
 
 
 class GroupTrees:
-    """The trees of a store's groups, as of each moment.
+    """A live view of the group trees in an object store.
 
     Parameters
     ----------
     objects : ObjectStore
     gates : FeatureGates
-        Those of the release: without CompositePodGroup only translated groups form trees.
+        The release's gates. Without CompositePodGroup, only translated groups form trees.
 
     Attributes
     ----------
     known : bool
-        Whether the scheduler knows trees.
+        Whether the scheduler supports group trees.
     """
 
     def __init__(self, objects: ObjectStore, gates: FeatureGates) -> None:
@@ -71,20 +71,20 @@ class GroupTrees:
             return self._parents.waits(name.key, {}) or ""
         children: dict[str, tuple[Child, ...]] = {}
         member_counts: dict[str, int] = {}
-        open_ = [path[-1]]
-        while open_:
-            key = open_.pop()
+        stack = [path[-1]]
+        while stack:
+            key = stack.pop()
             children[key] = in_order(self._objects.parts(key))
             for child in children[key]:
                 if child.composite:
-                    open_.append(child.key)
+                    stack.append(child.key)
                 else:
                     member_counts[child.key] = len(self._objects.members(_group(child.key)))
         tree = Hierarchy(self._parents.composites, self._parents.pod_groups, children)
         return tree.waits(name.key, member_counts) or ""
 
     def groups(self, unit: UnitName) -> Iterator[GroupName]:
-        """Yield the PodGroups of a tree, parents' before children's; a group by itself is its only one."""
+        """Yield the PodGroups of a tree, top down, or the group itself if the unit is a single group."""
         if isinstance(unit, GroupName):
             yield unit
             return
@@ -96,7 +96,7 @@ class GroupTrees:
         """Yield the objects of a tree, the root first, parents before children."""
         root = self._objects.get(CompositePodGroup, tree.key)
         items: list[PodGroup | CompositePodGroup] = [] if root is None else [root]
-        for item in items:  # it grows; no circle hangs from a root
+        for item in items:  # grows during the loop; no cycle is reachable from a root
             yield item
             if isinstance(item, CompositePodGroup):
                 items += self._objects.parts(item.key)

@@ -27,10 +27,10 @@ class _Term:
     topology_key: str
     selector: CompiledSelector | None
     namespaces: frozenset[str]
-    everywhere: bool
+    all_namespaces: bool
 
     def matches(self, pod: Pod) -> bool:
-        if self.selector is None or not (self.everywhere or pod.namespace in self.namespaces):
+        if self.selector is None or not (self.all_namespaces or pod.namespace in self.namespaces):
             return False
         return self.selector.matches(pod.metadata.labels)
 
@@ -55,7 +55,7 @@ class InterPodAffinity(HintPlugin):
 
     def traits(self, pod: Pod) -> Hashable:
         """Return the pod's namespace and its required terms as JSON."""
-        affinity, anti_affinity = _sides(pod)
+        affinity, anti_affinity = _affinities(pod)
         return (
             pod.namespace,
             tuple(term.model_dump_json() for term in _required(affinity)),
@@ -65,7 +65,7 @@ class InterPodAffinity(HintPlugin):
     def _after_pod(self, pod: Pod, old: Pod | None, new: Pod | None) -> QueueingHint:
         if any(version is not None and not version.spec.node_name for version in (old, new)):
             return skip("the other pod is not assigned to a node")
-        affinity, anti_affinity = _sides(pod)
+        affinity, anti_affinity = _affinities(pod)
         if new is not None:
             terms = _parse(pod, _required(affinity))
             if _all_match(terms, new) and (old is None or not _all_match(terms, old)):
@@ -79,7 +79,7 @@ class InterPodAffinity(HintPlugin):
         return skip("the terms match the same pods as before")
 
     def _after_node(self, pod: Pod, old: Node | None, new: Node) -> QueueingHint:
-        affinity, anti_affinity = _sides(pod)
+        affinity, anti_affinity = _affinities(pod)
         for term in _parse(pod, _required(affinity)):
             before, after = _domain(term, old), _domain(term, new)
             if after is not None and after != before:
@@ -91,7 +91,7 @@ class InterPodAffinity(HintPlugin):
         return skip("no topology domain of a term changed")
 
 
-def _sides(pod: Pod) -> tuple[PodAffinity | None, PodAffinity | None]:
+def _affinities(pod: Pod) -> tuple[PodAffinity | None, PodAffinity | None]:
     affinity = pod.spec.affinity
     return (affinity.pod_affinity, affinity.pod_anti_affinity) if affinity else (None, None)
 
@@ -115,8 +115,8 @@ def _parse(pod: Pod, terms: Sequence[PodAffinityTerm]) -> list[_Term]:
             namespaces = frozenset((pod.namespace,))
         selector = parsed(term.label_selector)
         namespace_selector = parsed(term.namespace_selector)
-        everywhere = namespace_selector is not None and namespace_selector.matches({})
-        result.append(_Term(term.topology_key, selector, namespaces, everywhere))
+        all_namespaces = namespace_selector is not None and namespace_selector.matches({})
+        result.append(_Term(term.topology_key, selector, namespaces, all_namespaces))
     return result
 
 

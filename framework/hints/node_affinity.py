@@ -45,14 +45,14 @@ class NodeAffinity(HintPlugin):
             and not matches_node(added.required, new.metadata.labels, new.name)
         ):
             return skip("the node does not match the profile's added affinity")
-        if not _required(pod, new):
+        if not _matches_required(pod, new):
             return skip("the node does not match")
-        if old is not None and _required(pod, old):
+        if old is not None and _matches_required(pod, old):
             return skip("the node already matched")
         return queue("the node matches now")
 
 
-def _required(pod: Pod, node: Node) -> bool:
+def _matches_required(pod: Pod, node: Node) -> bool:
     """Whether a node has the pod's nodeSelector and satisfies its required affinity."""
     labels = node.metadata.labels
     if any(labels.get(key) != value for key, value in pod.spec.node_selector.items()):

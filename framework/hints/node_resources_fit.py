@@ -17,7 +17,7 @@ from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from .base import HintPlugin, QueueingHint, Registration, held_a_node, queue, skip
 
-_BASIC = ("cpu", "memory", "ephemeral-storage")
+_NEVER_IGNORED = ("cpu", "memory", "ephemeral-storage")
 
 
 class NodeResourcesFit(HintPlugin):
@@ -46,7 +46,7 @@ class NodeResourcesFit(HintPlugin):
         return {
             name: amount
             for name, amount in pod_requests(pod).items()
-            if amount and (name in _BASIC or not _ignored(name, args))
+            if amount and (name in _NEVER_IGNORED or not _ignored(name, args))
         }
 
     def _after_pod(self, pod: Pod, old: Pod, new: Pod | None) -> QueueingHint:
@@ -67,9 +67,9 @@ class NodeResourcesFit(HintPlugin):
     def _after_node(self, pod: Pod, old: Node | None, new: Node) -> QueueingHint:
         requests = self._requests(pod)
         allocatable = in_units(new.status.allocatable)
-        short = _lacking(requests, allocatable)
-        if short:
-            return skip(f"the pod would not fit even if the node were empty: {short}")
+        resource = _insufficient_resource(requests, allocatable)
+        if resource:
+            return skip(f"the pod would not fit even if the node were empty: {resource}")
         if old is None:
             return queue("the pod would fit the node if it were empty")
         before = in_units(old.status.allocatable)
@@ -79,7 +79,7 @@ class NodeResourcesFit(HintPlugin):
         return skip("allocatable did not increase for any requested resource")
 
 
-def _lacking(requests: Mapping[str, int], allocatable: Mapping[str, int]) -> str:
+def _insufficient_resource(requests: Mapping[str, int], allocatable: Mapping[str, int]) -> str:
     """Return a resource that even an empty node lacks for a pod, or an empty string."""
     if allocatable.get("pods", 0) < 1:
         return "pods"

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class _Constraint:
-    """A hard constraint as far as the hints look at it; a selector of None matches nothing."""
+    """The fields of a hard constraint that the hints read; a selector of None matches nothing."""
 
     topology_key: str
     selector: CompiledSelector | None
@@ -54,7 +54,7 @@ class PodTopologySpread(HintPlugin):
         """Return the pod's namespace, its constraints as JSON, and the labels that go into them."""
         explicit = [c for c in pod.spec.topology_spread_constraints if c.is_hard]
         if not explicit and not pod.spec.topology_spread_constraints and self._default_constraints():
-            # Defaults depend on services and controllers, which come and go.
+            # Defaults depend on services and controllers, which can change at any time.
             return identity(pod)
         keys = sorted({key for c in explicit for key in c.match_label_keys})
         labels = tuple((key, pod.metadata.labels.get(key)) for key in keys)
@@ -77,7 +77,9 @@ class PodTopologySpread(HintPlugin):
         """
         if pod.spec.topology_spread_constraints:
             explicit = (c for c in pod.spec.topology_spread_constraints if c.is_hard)
-            return tuple(self._parse(c, _merged(c, pod.metadata.labels, self._merge_keys)) for c in explicit)
+            return tuple(
+                self._parse(c, _merged_selector(c, pod.metadata.labels, self._merge_keys)) for c in explicit
+            )
         defaults = self._default_constraints()
         if not defaults:
             return ()
@@ -106,7 +108,7 @@ class PodTopologySpread(HintPlugin):
         return selectors.select(pod.namespace, pod.metadata.labels, pod.metadata.controller)
 
     def _after_pod(self, pod: Pod, old: Pod | None, new: Pod | None) -> QueueingHint:
-        if any(version is not None and not _counts(version, pod) for version in (old, new)):
+        if any(version is not None and not _is_relevant(version, pod) for version in (old, new)):
             return skip("the other pod is unassigned or in another namespace")
         constraints = self._constraints(pod)
         if old is None or new is None:
@@ -135,20 +137,20 @@ class PodTopologySpread(HintPlugin):
             return queue("the node's eligibility changed")
         if not after:
             return skip("the node lacks a topology key")
-        if any(_value(c, old) != _value(c, new) for c in constraints):
+        if any(_domain(c, old) != _domain(c, new) for c in constraints):
             return queue("the node's topology domain changed")
         if old.spec.taints != new.spec.taints:
             return queue("the node's taints changed")
         return skip("the node's eligibility and domains are unchanged")
 
 
-def _counts(other: Pod, pod: Pod) -> bool:
+def _is_relevant(other: Pod, pod: Pod) -> bool:
     if identity(other) == identity(pod):
         return True
     return other.namespace == pod.namespace and bool(other.spec.node_name)
 
 
-def _merged(
+def _merged_selector(
     constraint: TopologySpreadConstraint, labels: Mapping[str, str], merge_keys: bool
 ) -> CompiledSelector | None:
     """Return a constraint's selector with the pod's values of its `matchLabelKeys`."""
@@ -169,5 +171,5 @@ def _has_keys(constraints: tuple[_Constraint, ...], node: Node) -> bool:
     return all(c.topology_key in node.metadata.labels for c in constraints)
 
 
-def _value(constraint: _Constraint, node: Node) -> str | None:
+def _domain(constraint: _Constraint, node: Node) -> str | None:
     return node.metadata.labels.get(constraint.topology_key)

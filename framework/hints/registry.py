@@ -68,7 +68,7 @@ def check_hints(plugins: Mapping[str, PluginEntry], hints: Mapping[str, type[Hin
     Raises
     ------
     RegistryError
-        For a plugin that is registered in part.
+        If a plugin's registration is incomplete.
     """
     agree("HINT_PLUGINS", hints, (e.name for e in plugins.values() if e.hints), "has hints=True")
 
@@ -88,17 +88,17 @@ def registrations(plugin: HintPlugin, *, hints: bool = True) -> tuple[Registrati
         filtered out the addition.
     """
     declared = plugin.events_to_register()
-    waits_for_nodes = any(_about_node(item, Action.ADD) for item in declared)
+    waits_for_nodes = any(_is_node_event(item, Action.ADD) for item in declared)
     if not hints:
         return tuple(
             Registration(_widened(item.event) if waits_for_nodes else item.event) for item in declared
         )
-    if waits_for_nodes and not any(_about_node(item, Action.UPDATE_NODE_TAINT) for item in declared):
+    if waits_for_nodes and not any(_is_node_event(item, Action.UPDATE_NODE_TAINT) for item in declared):
         return (*declared, Registration(NODE_TAINT, None, automatic=True))
     return declared
 
 
-def _about_node(item: Registration, action: Action) -> bool:
+def _is_node_event(item: Registration, action: Action) -> bool:
     return item.event.resource is Resource.NODE and bool(item.event.action & action)
 
 
@@ -128,7 +128,7 @@ class HintMap:
         gates: FeatureGates,
         plugins: Mapping[str, type[HintPlugin]] = HINT_PLUGINS,
     ) -> None:
-        self._hints = gates.enabled("SchedulerQueueingHints")
+        self._hints_enabled = gates.enabled("SchedulerQueueingHints")
         self._plugins: dict[str, HintPlugin] = {}
         self._registered: dict[str, tuple[Registration, ...]] = {}
         self._matching: dict[ClusterEvent, tuple[tuple[str, Registration], ...]] = {}
@@ -143,7 +143,7 @@ class HintMap:
 
     def _add(self, plugin: HintPlugin) -> None:
         self._plugins[plugin.name] = plugin
-        self._registered[plugin.name] = registrations(plugin, hints=self._hints)
+        self._registered[plugin.name] = registrations(plugin, hints=self._hints_enabled)
 
     def know(self, plugin: str) -> bool:
         """Add a plugin that registers no events, and so reacts to all of them.
@@ -177,7 +177,7 @@ class HintMap:
         return any(matches(item.event, event) for item in self._registered.get(plugin, ()))
 
     def registers(self, event: ClusterEvent) -> bool:
-        """Whether any plugin registered this very event, not only all events."""
+        """Whether any plugin registered exactly this event; wildcard registrations do not count."""
         return any(item.event == event for items in self._registered.values() for item in items)
 
     def plugin(self, name: str) -> HintPlugin | None:

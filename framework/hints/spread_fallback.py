@@ -1,7 +1,7 @@
 """KEP-3990's additions to PodTopologySpread's hints: the pod's own status, and time.
 
-Upstream's hints do not know of it. With the gate PodTopologySpreadFallbackMode off there is nothing more than
-upstream has.
+Upstream does not implement them. If the gate PodTopologySpreadFallbackMode is off, the hints equal
+upstream's.
 """
 
 from collections.abc import Hashable
@@ -28,11 +28,11 @@ class FallbackSpread(PodTopologySpread):
         events = super().events_to_register()
         if not self.gates.enabled("PodTopologySpreadFallbackMode"):
             return events
-        own = ClusterEvent(Resource.UNSCHEDULABLE_POD, Action.UPDATE)
-        events = (*events, Registration(own, self._after_status, concerns=self._may_fall_back))
+        pod_updated = ClusterEvent(Resource.UNSCHEDULABLE_POD, Action.UPDATE)
+        events = (*events, Registration(pod_updated, self._after_status, concerns=self._may_fall_back))
         if self._args.node_provisioning_timeout is not None:
-            waits = Registration(TIME_PASSED, self._after_time, concerns=self._may_fall_back)
-            events = (*events, waits)
+            timeout = Registration(TIME_PASSED, self._after_time, concerns=self._may_fall_back)
+            events = (*events, timeout)
         return events
 
     def traits(self, pod: Pod) -> Hashable:
@@ -48,25 +48,27 @@ class FallbackSpread(PodTopologySpread):
     def _args(self) -> "PodTopologySpreadArgs":
         return cast("PodTopologySpreadArgs", self.args)
 
-    def _soft(self, pod: Pod, now: datetime | None) -> set[int]:
-        """Return the places of the constraints that fall back; without a time, by statuses alone."""
+    def _falling_back(self, pod: Pod, now: datetime | None) -> set[int]:
+        """Return the indices of the constraints that fall back; the timeout is ignored if `now` is None."""
         args = self._args
         if now is None:
             args = args.model_copy(update={"node_provisioning_timeout": None})
-        held = criteria_held(pod, args, now or datetime.max.replace(tzinfo=UTC))
+        criteria = criteria_held(pod, args, now or datetime.max.replace(tzinfo=UTC))
         constraints: tuple[TopologySpreadConstraint, ...] = (
             pod.spec.topology_spread_constraints or args.default_constraints
         )
-        return {k for k, c in enumerate(constraints) if c.is_hard and falls_back(c.fallback_criteria, held)}
+        return {
+            k for k, c in enumerate(constraints) if c.is_hard and falls_back(c.fallback_criteria, criteria)
+        }
 
     def _after_status(self, pod: Pod, old: Pod | None, new: Pod | None) -> QueueingHint:
         if old is None or new is None or identity(new) != identity(pod):
             return skip("another pod's status changed")
-        if self._soft(new, None) - self._soft(old, None):
+        if self._falling_back(new, None) - self._falling_back(old, None):
             return queue("a constraint starts to fall back")
         return skip("no constraint starts to fall back")
 
     def _after_time(self, pod: Pod, old: object, new: Moment) -> QueueingHint:
-        if self._soft(pod, new.now) - self._soft(pod, None):
+        if self._falling_back(pod, new.now) - self._falling_back(pod, None):
             return queue("node provisioning timed out")
         return skip("node provisioning has not timed out yet")

@@ -62,7 +62,7 @@ class Verdict:
         return any(item.answer.queue for item in self.events)
 
     def document(self) -> dict[str, Any]:
-        """Return the verdict for programs, in upstream's spelling."""
+        """Return the verdict as JSON data, in upstream's spelling."""
         return {
             "events": [str(item.event) for item in self.events],
             "registered": self.registered,
@@ -88,7 +88,7 @@ def judge(
     gates : FeatureGates, optional
         All on by default.
     version : KubeVersion
-        Whose plugins register events.
+        The release whose plugins register events.
     """
     gates = (gates or FeatureGates()).known_to(version)
     pod, old, new = case.pod, case.old, case.new
@@ -98,11 +98,11 @@ def judge(
         pod = new
     hints = HintMap(_profile(case, gates, version), store, gates)
     verdicts = []
-    for happened in occurrences(old, new, gates) if case.time is None else (time_event(case.time),):
-        waiting = hints.matching(happened.event)
+    for occurrence in occurrences(old, new, gates) if case.time is None else (time_event(case.time),):
+        waiting = hints.matching(occurrence.event)
         # For other kinds there is no handler unless some plugin waits for the action.
-        handled = bool(waiting) or isinstance(happened.old or happened.new, (Pod, Node))
-        offered = handled and happened.offered(pod)
+        handled = bool(waiting) or isinstance(occurrence.old or occurrence.new, (Pod, Node))
+        offered = handled and occurrence.offered(pod)
         matched = [
             item
             for name, item in waiting
@@ -110,16 +110,16 @@ def judge(
         ]
         answer, failed = NOT_OFFERED if not offered else NOT_REGISTERED, False
         for item in matched:
-            answer, failed = ask(item.function, pod, happened.old, happened.new)
+            answer, failed = ask(item.function, pod, occurrence.old, occurrence.new)
             if answer.queue:
                 break
         automatic = bool(matched) and all(item.automatic for item in matched)
-        verdicts.append(EventVerdict(happened.event, offered, bool(matched), automatic, answer, failed))
+        verdicts.append(EventVerdict(occurrence.event, offered, bool(matched), automatic, answer, failed))
     return Verdict(tuple(verdicts))
 
 
 def _profile(case: HintCase, gates: FeatureGates, version: KubeVersion) -> Profile:
-    """Return the profile of the pod that waits: without a configuration there is one for all."""
+    """Return the pending pod's profile; without a configuration, all pods use the default one."""
     profiles = profiles_of(case.configuration, RELEASES[version], gates)
     if case.configuration is None:
         [profile] = profiles.values()

@@ -48,7 +48,7 @@ class VolumeRestrictions(HintPlugin):
 
 
 def named_claims(pod: Pod) -> set[str]:
-    """Return the claims that a pod refers to by name, which those of its ephemeral volumes are not."""
+    """Return the claims that a pod refers to by name, excluding those of ephemeral volumes."""
     return {
         volume.persistent_volume_claim.claim_name
         for volume in pod.spec.volumes

@@ -12,7 +12,7 @@ from .queued_pod import QueuedPod
 
 
 class BackoffQueue:
-    """Both heaps, and how long a pod has to wait.
+    """The two backoff heaps and the calculation of backoff durations.
 
     Parameters
     ----------
@@ -48,11 +48,11 @@ class BackoffQueue:
         failures = item.consecutive_errors or item.unschedulable_count
         if failures == 0 or self._longest == 0:
             return 0
-        # More doublings than these pass any limit.
+        # 62 doublings exceed any limit, so the shift is capped.
         return min(self._initial << min(failures - 1, 62), self._longest)
 
     def expiration(self, item: QueuedPod) -> int:
-        """Return when a pod's backoff ends (nanoseconds), with windows the second in which it does."""
+        """Return when a pod's backoff ends (nanoseconds), rounded down to a second with windows."""
         if item.expiration is None:
             end = item.timestamp + self.duration(item)
             item.expiration = floor_to_second(end) if self._windows else end
@@ -93,7 +93,7 @@ class BackoffQueue:
         return completed
 
     def next_completion(self) -> int | None:
-        """Return the whole second at which the first backoff is seen to be over (nanoseconds), or None."""
+        """Return the time of the first tick that finds a completed backoff (nanoseconds), or None."""
         firsts = [first for heap in (self.rejected, self.errors) if (first := heap.peek()) is not None]
         if not firsts:
             return None

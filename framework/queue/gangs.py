@@ -1,6 +1,6 @@
-"""GangScheduling's PreEnqueue: members wait for their group's object, and for minCount of their kind.
+"""GangScheduling's PreEnqueue: members wait until their group exists and has minCount members.
 
-Members of a tree of groups wait for the tree instead: no minCount keeps one of its groups out by itself.
+Members of a tree of groups wait for the whole tree instead of their own group's minCount.
 
 Source: kube-scheduler 1.36 and later, plugins/gangscheduling.
 """
@@ -18,7 +18,7 @@ from ..rules.groups import missing_of_group
 
 
 class Gangs:
-    """The groups of a cluster that changes.
+    """The gang admission check, on the current contents of an object store.
 
     Parameters
     ----------
@@ -55,7 +55,7 @@ class Gangs:
         spec = self._spec(name)
         has_workload = self._objects.get(Workload, f"{name.namespace}/{name.workload}") is not None
         gang = spec.scheduling_policy.gang if spec is not None else None
-        n_members = sum(map(self._counts, self._objects.members(name)))
+        n_members = sum(map(self._counts_as_member, self._objects.members(name)))
         min_count = gang.min_count if gang is not None else None
         return (
             missing_of_group(
@@ -72,7 +72,7 @@ class Gangs:
         templates = workload.spec.pod_group_templates if workload is not None else ()
         return next((template for template in templates if template.name == name.group), None)
 
-    def _counts(self, pod: Pod) -> bool:
+    def _counts_as_member(self, pod: Pod) -> bool:
         return (
             not self._cycle.counts_schedulable
             or bool(pod.spec.node_name)

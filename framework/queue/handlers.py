@@ -1,4 +1,4 @@
-"""Handlers: from a change in the cluster to calls of the queue.
+"""Event handlers, which translate cluster changes into calls to the queue.
 
 Source: kube-scheduler 1.34.1 eventhandlers.go.
 """
@@ -43,16 +43,16 @@ class EventHandlers:
         Returns
         -------
         tuple of Occurrence
-            The events that the change makes, whether or not any pod waits for them.
+            The events that the change emits, whether or not any pod waits for them.
         """
         self._queue.objects.apply(old, new)
-        happened = occurrences(old, new, self._queue.gates)
-        if not happened:
+        emitted = occurrences(old, new, self._queue.gates)
+        if not emitted:
             return ()
         if not self._queue.trees.known and isinstance(new or old, CompositePodGroup):
             return ()  # such a scheduler does not watch them
         updated = False
-        for occurrence in happened:
+        for occurrence in emitted:
             event, audience = occurrence.event, occurrence.audience
             if audience is Audience.OWN:
                 # One update may be several events; the queue derives them itself.
@@ -61,10 +61,10 @@ class EventHandlers:
                 updated = True
                 continue
             if event is events.POD_ADD or event is events.POD_DELETE:
-                self._come_or_go(occurrence)
+                self._add_or_delete(occurrence)
             if audience is not Audience.NOBODY:
                 self._move(occurrence)
-        return happened
+        return emitted
 
     # Shortcuts of `change` for callers that already know the kind of pod change.
 
@@ -75,13 +75,13 @@ class EventHandlers:
         if queue.responsible_for(pod):
             queue.add(pod)
         if group_name(pod) is not None:
-            self._offer(events.POD_ADD, None, pod)
+            self._notify(events.POD_ADD, None, pod)
 
     def bound(self, old: Pod, new: Pod) -> None:
         """Handle the binding of a pod that waited."""
         queue = self._queue
         queue.objects.put_pod(new)
-        self._offer(events.ASSIGNED_POD_ADD, None, new)
+        self._notify(events.ASSIGNED_POD_ADD, None, new)
         if queue.responsible_for(old):
             queue.delete(old)
         if old.status.nominated_node_name:
@@ -90,29 +90,29 @@ class EventHandlers:
     def ran(self, old: Pod, new: Pod) -> None:
         """Handle an update of an assigned pod that raises no more specific event."""
         self._queue.objects.put_pod(new)
-        self._offer(events.ASSIGNED_POD_UPDATE, old, new)
+        self._notify(events.ASSIGNED_POD_UPDATE, old, new)
 
     def gone(self, pod: Pod) -> None:
-        """Handle the end of a pod on a node."""
+        """Handle the completion or deletion of an assigned pod."""
         self._queue.objects.remove(pod)
-        self._offer(events.ASSIGNED_POD_DELETE, pod, None)
+        self._notify(events.ASSIGNED_POD_DELETE, pod, None)
 
-    def _offer(self, event: ClusterEvent, old: Pod | None, new: Pod | None) -> None:
+    def _notify(self, event: ClusterEvent, old: Pod | None, new: Pod | None) -> None:
         queue = self._queue
         if not queue.heeds(event):
             return
-        happened = Occurrence(event, old, new)
+        occurrence = Occurrence(event, old, new)
         if queue.hints_enabled:
-            queue.move_all(happened)
+            queue.move_all(occurrence)
         else:
-            self._move(happened)
+            self._move(occurrence)
 
     def _update(self, occurrence: Occurrence) -> None:
         old, new = occurrence.old, occurrence.new
         if isinstance(old, Pod) and isinstance(new, Pod) and self._queue.responsible_for(old):
             self._queue.update(old, new)
 
-    def _come_or_go(self, occurrence: Occurrence) -> None:
+    def _add_or_delete(self, occurrence: Occurrence) -> None:
         pod = occurrence.new or occurrence.old
         if not isinstance(pod, Pod) or not self._queue.responsible_for(pod):
             return
@@ -147,12 +147,12 @@ class EventHandlers:
         event = occurrence.event
         scaled = event.action == Action.UPDATE_POD_SCALE_DOWN
         if isinstance(changed, Pod) and event.resource is Resource.ASSIGNED_POD and not scaled:
-            return [item for item in waiting if self._looks_at(item, changed)]
+            return [item for item in waiting if self._depends_on(item, changed)]
         if occurrence.audience is Audience.LOWER_OR_EQUAL:
             return [item for item in waiting if occurrence.offered(item.pod)]
         return None
 
-    def _looks_at(self, item: QueuedPod, other: Pod) -> bool:
+    def _depends_on(self, item: QueuedPod, other: Pod) -> bool:
         if names.POD_TOPOLOGY_SPREAD in item.unschedulable_plugins and item.pod.namespace == other.namespace:
             return True
         namespace = self._queue.objects.get(Namespace, other.namespace)

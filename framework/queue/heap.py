@@ -9,17 +9,17 @@ Order = tuple[int, ...]
 
 
 class PodHeap:
-    """Pods by a fixed order; a pod's place is settled when it is pushed.
+    """A heap of pods; a pod's sort key is computed when it is pushed.
 
     Parameters
     ----------
     order : callable
-        A pod's place; never equal for two pods.
+        Returns a pod's sort key, which must be unique.
 
     Attributes
     ----------
     by_key : dict
-        The pods with their places; not to be changed.
+        The pods with their sort keys; read-only.
     """
 
     def __init__(self, order: Callable[[QueuedPod], Order]) -> None:
@@ -51,7 +51,7 @@ class PodHeap:
             entry = self.by_key.get(key)
             if entry is not None and entry[0] == order:
                 return entry[1]
-            heapq.heappop(self._heap)  # taken by its key, or moved
+            heapq.heappop(self._heap)  # stale entry of a pod that was removed or pushed again
         return None
 
     def pop(self) -> QueuedPod | None:

@@ -20,7 +20,7 @@ class InFlight:
     Attributes
     ----------
     pods_by_uid : dict
-        The pods with their places in the list; not to be changed.
+        The pods with their positions in the list; read-only.
     """
 
     def __init__(self) -> None:
@@ -36,24 +36,24 @@ class InFlight:
 
     def by_event(self) -> Counter[str]:
         """Return how many events are kept, by event."""
-        return Counter(str(happened.event) for _, happened in self._events)
+        return Counter(str(occurrence.event) for _, occurrence in self._events)
 
     def start(self, item: QueuedPod) -> None:
         """Put a pod at the end of the list."""
         self._position += 1
         self.pods_by_uid[item.uid] = (self._position, item)
 
-    def record(self, happened: Occurrence) -> None:
+    def record(self, occurrence: Occurrence) -> None:
         """Put an event at the end of the list, if any pod needs it."""
         if self.pods_by_uid:
             self._position += 1
-            self._events.append((self._position, happened))
+            self._events.append((self._position, occurrence))
 
     def events_for(self, uid: str) -> Iterator[Occurrence]:
         """Yield the events that came since a pod was popped, in order."""
         start = self.pods_by_uid[uid][0]
-        for _, happened in dropwhile(lambda entry: entry[0] < start, self._events):
-            yield happened
+        for _, occurrence in dropwhile(lambda entry: entry[0] < start, self._events):
+            yield occurrence
 
     def done(self, uid: str) -> None:
         """Take a pod off the list, with the events that no pod needs any more."""
@@ -61,7 +61,7 @@ class InFlight:
             return
         if not self._events:
             return
-        # Pods are in the order of their positions, since they only ever come at the end.
+        # Pods are in the order of their positions, since they are only appended.
         oldest = next(iter(self.pods_by_uid.values()))[0] if self.pods_by_uid else self._position + 1
         while self._events and self._events[0][0] < oldest:
             self._events.popleft()

@@ -1,4 +1,4 @@
-"""The nominated node of each pending pod, from its status or an unwritten decision.
+"""The nominated node of each pending pod, from its status or a decision not yet written to it.
 
 Source: kube-scheduler 1.34.1 backend/queue/nominator.go.
 """
@@ -15,13 +15,13 @@ class Nominator:
         self._pods: dict[str, dict[str, Pod]] = {}
 
     def add(self, pod: Pod, node: str | None = None) -> None:
-        """Expect a pod on a node.
+        """Record a pod's nomination.
 
         Parameters
         ----------
         pod : Pod
         node : str, optional
-            The decision of this moment; without it the pod's status counts.
+            The newly nominated node; by default the one in the pod's status.
         """
         if self._node_of:
             self.delete(pod)
@@ -32,16 +32,16 @@ class Nominator:
 
     def update(self, old: Pod | None, new: Pod) -> None:
         """Record a pod's new version; a local nomination survives an update that has none."""
-        decided: str | None = None
+        local_nomination: str | None = None
         before = (old.status.nominated_node_name if old is not None else None) or ""
         if not before and not new.status.nominated_node_name:
-            decided = self._node_of.get(identity(new))
+            local_nomination = self._node_of.get(identity(new))
         if old is not None:
             self.delete(old)
-        self.add(new, decided)
+        self.add(new, local_nomination)
 
     def delete(self, pod: Pod) -> None:
-        """Expect a pod nowhere."""
+        """Remove a pod's nomination."""
         node = self._node_of.pop(identity(pod), None) if self._node_of else None
         if node is not None:
             pods = self._pods[node]
@@ -50,9 +50,9 @@ class Nominator:
                 del self._pods[node]
 
     def node_of(self, pod: Pod) -> str | None:
-        """Return the node on which a pod is expected, or None."""
+        """Return a pod's nominated node, or None."""
         return self._node_of.get(identity(pod))
 
     def pods_on(self, node: str) -> list[Pod]:
-        """Return the pods that are expected on a node, in the order in which they were nominated."""
+        """Return the pods that are nominated to a node, in the order in which they were nominated."""
         return list(self._pods.get(node, {}).values())

@@ -13,7 +13,7 @@ TIME: Final = "time"
 def next_work(queue: SchedulingQueue) -> tuple[int, str] | None:
     """Return the time and kind of the queue's next periodic work; None if there is none.
 
-    At one time the tick comes before the flush, and the flush before the time event.
+    If due at the same time, the tick comes before the flush, and the flush before the time event.
     """
     if not queue.has_waiting:
         return None
@@ -26,7 +26,7 @@ def next_work(queue: SchedulingQueue) -> tuple[int, str] | None:
 
 
 def do(queue: SchedulingQueue, name: str) -> None:
-    """Do some periodic work."""
+    """Run the periodic task with this name."""
     if name == TICK:
         queue.tick()
     elif name == FLUSH:

@@ -47,15 +47,15 @@ class PreEnqueue:
     ) -> None:
         self._pod_claims = pod_claims(objects, gates)
         self._preempting = preempting
-        checks: dict[str, Callable[[Pod], str]] = {names.DYNAMIC_RESOURCES: self._claims}
+        checks: dict[str, Callable[[Pod], str]] = {names.DYNAMIC_RESOURCES: self._check_claims}
         if gangs.enabled:
             checks[names.GANG_SCHEDULING] = gangs.reason
         if gates.enabled("PodSchedulingReadiness"):
             checks[names.SCHEDULING_GATES] = _scheduling_gates
         if gates.enabled("SchedulerAsyncPreemption"):
-            checks[names.DEFAULT_PREEMPTION] = self._victims
+            checks[names.DEFAULT_PREEMPTION] = self._check_preemption
         self._checks = {
-            name: {plugin: checks[plugin] for plugin in _called(profile) if plugin in checks}
+            name: {plugin: checks[plugin] for plugin in _pre_enqueue_plugins(profile) if plugin in checks}
             for name, profile in profiles.items()
         }
 
@@ -86,7 +86,7 @@ class PreEnqueue:
         check = self._checks[item.scheduler].get(item.gating_plugin)
         return "" if check is None else check(item.pod)
 
-    def _claims(self, pod: Pod) -> str:
+    def _check_claims(self, pod: Pod) -> str:
         if not pod.spec.resource_claims:
             return ""
         try:
@@ -95,14 +95,15 @@ class PreEnqueue:
             return str(problem)
         return ""
 
-    def _victims(self, pod: Pod) -> str:
+    def _check_preemption(self, pod: Pod) -> str:
         return PREEMPTING if self._preempting and identity(pod) in self._preempting else ""
 
 
-def _called(profile: Profile) -> tuple[str, ...]:
-    """Return the plugins that a profile calls; gates hold in any, for the API server binds no gated pod.
+def _pre_enqueue_plugins(profile: Profile) -> tuple[str, ...]:
+    """Return a profile's PreEnqueue plugins.
 
-    Gangs also apply in every profile, as in a round.
+    SchedulingGates is always included, because the API server never binds a gated pod. GangScheduling also
+    applies in every profile, as in a round.
     """
     return tuple(dict.fromkeys((*profile.points[PRE_ENQUEUE], names.SCHEDULING_GATES, names.GANG_SCHEDULING)))
 

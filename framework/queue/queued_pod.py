@@ -1,4 +1,4 @@
-"""A pod in the queue, with all that the queue remembers of it.
+"""A pod in the queue, with the queue's bookkeeping for it.
 
 Source: kube-scheduler 1.34.1 framework/types.go (QueuedPodInfo).
 """
@@ -21,10 +21,10 @@ class QueuedPod:
     timestamp : int
         When it last came back into the queue (nanoseconds).
     sequence : int
-        Grows with every such return: the order among equal timestamps.
+        Increases with every requeue, and breaks ties between equal timestamps.
     attempts : int
     unschedulable_count : int
-        Attempts that a plugin ended.
+        The number of attempts that a plugin rejected.
     consecutive_errors : int
         Attempts in a row that ended in an internal error.
     initial_attempt : int or None
@@ -32,7 +32,7 @@ class QueuedPod:
     unschedulable_plugins, pending_plugins : set of str
         The plugins that rejected the last attempt; those that answered Pending are in the second.
     gating_plugin : str
-        Whose PreEnqueue keeps it out; empty if none does.
+        The plugin whose PreEnqueue rejects it; empty if there is none.
     expiration : int or None
         The cached end of its backoff.
     traits : dict
@@ -40,7 +40,7 @@ class QueuedPod:
     traits_of : Pod or None
         The version of the pod that `traits` describe.
     key : str
-        `namespace/name`; no other version of the pod has another one, nor the next two.
+        `namespace/name`; like `uid` and `scheduler`, it is the same for all versions of the pod.
     uid : str
         Distinguishes it from a later pod of the same name.
     scheduler : str
@@ -81,5 +81,5 @@ class QueuedPod:
 
     @property
     def rank(self) -> tuple[int, int, int]:
-        """Its place in the order of the queue: priority descending, then the time of its return."""
+        """The queue's sort key: descending priority, then the time at which it was last queued."""
         return (-self.pod.priority, self.timestamp, self.sequence)

@@ -17,7 +17,7 @@ from .periodic import work_until
 from .queued_pod import QueuedPod
 from .scheduling_queue import SchedulingQueue
 
-_OWN_FIELDS: Final = frozenset(
+_OUTPUT_FIELDS: Final = frozenset(
     {
         "active",
         "backoff",
@@ -49,7 +49,7 @@ def replay(
     gates : FeatureGates, optional
         All on by default.
     version : KubeVersion
-        Whose plugins register events.
+        The release whose plugins register events.
 
     Returns
     -------
@@ -76,9 +76,9 @@ class _Replay:
             version=version,
             start=timeline.start,
         )
-        # The proposal's cycle is for groups with a topology alone, and a script has no cycles.
+        # The proposal's cycle applies only to groups with a topology, and a script has no cycles.
         cycle = RELEASES[version].workload_cycle
-        self._as_one = gates.enabled("GenericWorkload") and cycle is not PROPOSAL
+        self._pops_whole_groups = gates.enabled("GenericWorkload") and cycle is not PROPOSAL
         self._handlers = EventHandlers(self._queue)
         self._popped: dict[str, QueuedPod] = {}
         self._operations: dict[str, Callable[[Step], dict[str, Any]]] = {
@@ -103,7 +103,7 @@ class _Replay:
                 before = after
             if step.periodic:
                 if (time, step.op) not in listed:
-                    yield {**_kept(step), **self._state()}
+                    yield {**_input_fields(step), **self._state()}
                     listed.add((time, step.op))
                 continue
             try:
@@ -111,20 +111,20 @@ class _Replay:
             except InputError as error:
                 place = f"{self._timeline.name}: step {number}"
                 raise InputError(self._timeline.file, place, error.field, error.message) from None
-            yield {**_kept(step), **output, **self._state()}
+            yield {**_input_fields(step), **output, **self._state()}
 
     def _event(self, step: Step) -> dict[str, Any]:
-        happened = self._handlers.change(step.old, step.new)
-        return {"events": [str(occurrence.event) for occurrence in happened]}
+        occurrences = self._handlers.change(step.old, step.new)
+        return {"events": [str(occurrence.event) for occurrence in occurrences]}
 
     def _pop(self, step: Step) -> dict[str, Any]:
         popped = self._queue.pop()
         if popped is None:
             return {"poppedFrom": "nothing"}
-        together = self._queue.pull_group(popped.item) if self._as_one else []
-        self._popped.update((item.key, item) for item in (popped.item, *together))
+        other_members = self._queue.pull_group(popped.item) if self._pops_whole_groups else []
+        self._popped.update((item.key, item) for item in (popped.item, *other_members))
         output = {"popped": popped.item.key, "poppedFrom": "backoff" if popped.early else "active"}
-        return {**output, "poppedWith": _keys(together)} if together else output
+        return {**output, "poppedWith": _keys(other_members)} if other_members else output
 
     def _take(self, step: Step) -> QueuedPod:
         item = self._popped.pop(step.pod, None)
@@ -167,5 +167,5 @@ def _keys(items: list[QueuedPod]) -> list[str]:
     return sorted(item.key for item in items)
 
 
-def _kept(step: Step) -> dict[str, Any]:
-    return {name: value for name, value in step.raw.items() if name not in _OWN_FIELDS}
+def _input_fields(step: Step) -> dict[str, Any]:
+    return {name: value for name, value in step.raw.items() if name not in _OUTPUT_FIELDS}

@@ -27,7 +27,7 @@ class Strategy(IntEnum):
     """Its last attempt was not wasted: the plugin that now returns Queue had returned Pending."""
 
 
-class Judge:
+class HintEvaluator:
     """Evaluates queueing hints.
 
     Parameters
@@ -43,8 +43,8 @@ class Judge:
         self._counts = counts
         self._interest: dict[ClusterEvent, bool] = {}
 
-    def know(self, item: QueuedPod) -> None:
-        """Make sure that every rejector of a pod is known; one without hints waits for everything."""
+    def register_rejectors(self, item: QueuedPod) -> None:
+        """Register a pod's rejecting plugins; one without hints reacts to every event."""
         hints = self.hints[item.scheduler]
         for plugin in item.rejectors:
             if hints.know(plugin):
@@ -68,15 +68,15 @@ class Judge:
         self._counts.evaluations += 1
         return answer.queue
 
-    def worth(self, item: QueuedPod, occurrence: Occurrence) -> Strategy:
+    def requeue_strategy(self, item: QueuedPod, occurrence: Occurrence) -> Strategy:
         """Return how one pod goes back into the queue because of an event."""
         rejectors = item.rejectors
         if not rejectors:
             return Strategy.AFTER_BACKOFF
         if occurrence.event.is_wildcard:
-            # One that names a pod is meant for that pod.
-            other = isinstance(occurrence.new, Pod) and identity(occurrence.new) != item.uid
-            return Strategy.SKIP if other else Strategy.AFTER_BACKOFF
+            # A wildcard event that names a pod applies only to that pod.
+            for_other_pod = isinstance(occurrence.new, Pod) and identity(occurrence.new) != item.uid
+            return Strategy.SKIP if for_other_pod else Strategy.AFTER_BACKOFF
         strategy = Strategy.SKIP
         for plugin, registration in self.hints[item.scheduler].matching(occurrence.event):
             if plugin in rejectors and self.ask(plugin, registration, item, occurrence):
@@ -87,7 +87,9 @@ class Judge:
                 strategy = Strategy.AFTER_BACKOFF
         return strategy
 
-    def woken(self, waiting: UnschedulablePods, occurrence: Occurrence) -> dict[QueuedPod, Strategy]:
+    def pods_to_requeue(
+        self, waiting: UnschedulablePods, occurrence: Occurrence
+    ) -> dict[QueuedPod, Strategy]:
         """Find all waiting pods that an event wakes.
 
         Only the groups of plugins registered for the event are considered, each of them once.
@@ -99,57 +101,59 @@ class Judge:
         """
         if not len(waiting):
             return {}
-        survey = _Survey(self, waiting, occurrence)
+        event_evaluation = _EventEvaluation(self, waiting, occurrence)
         event = occurrence.event
-        highest: int | None = None
+        max_priority: int | None = None
         if occurrence.audience is Audience.LOWER_OR_EQUAL and isinstance(occurrence.old, Pod):
-            highest = occurrence.old.priority
+            max_priority = occurrence.old.priority
         for scheduler, hints in self.hints.items():
             for plugin, registration in hints.matching(event):
                 for group in waiting.groups(scheduler, plugin):
-                    if highest is not None and group.priority > highest:
+                    if max_priority is not None and group.priority > max_priority:
                         continue
                     if group.gating_plugin and not hints.waits(group.gating_plugin, event):
                         continue
-                    survey.ask(plugin, registration, group)
-        return survey.found
+                    event_evaluation.ask(plugin, registration, group)
+        return event_evaluation.strategies
 
 
-class _Survey:
+class _EventEvaluation:
     """The evaluation of one event, group by group. A settled pod is not evaluated again."""
 
-    def __init__(self, judge: Judge, waiting: UnschedulablePods, occurrence: Occurrence) -> None:
-        self.found: dict[QueuedPod, Strategy] = {}
-        self._judge = judge
+    def __init__(self, evaluator: HintEvaluator, waiting: UnschedulablePods, occurrence: Occurrence) -> None:
+        self.strategies: dict[QueuedPod, Strategy] = {}
+        self._evaluator = evaluator
         self._waiting = waiting
         self._occurrence = occurrence
         self._settled: set[QueuedPod] = set()
         self._n_settled: Counter[Group] = Counter()
         changed = occurrence.new if occurrence.new is not None else occurrence.old
-        self._own = changed.key if isinstance(changed, Pod) else ""
+        self._changed_key = changed.key if isinstance(changed, Pod) else ""
 
     def ask(self, plugin: str, registration: Registration, group: Group) -> None:
         """Evaluate the changed pod individually, and all other pods of a group together."""
-        changed_pod = group.pods.get(self._own)
+        changed_pod = group.pods.get(self._changed_key)
         if changed_pod is not None and changed_pod in self._settled:
             changed_pod = None
         others = len(group.pods) - self._n_settled[group] - (changed_pod is not None)
-        if changed_pod is not None and self._judge.ask(plugin, registration, changed_pod, self._occurrence):
+        if changed_pod is not None and self._evaluator.ask(
+            plugin, registration, changed_pod, self._occurrence
+        ):
             self._wake(changed_pod, plugin)
         if others:
-            one = next(item for item in group.pods.values() if item.key != self._own)
-            if self._judge.ask(plugin, registration, one, self._occurrence, others):
+            representative = next(item for item in group.pods.values() if item.key != self._changed_key)
+            if self._evaluator.ask(plugin, registration, representative, self._occurrence, others):
                 for item in group.pods.values():
-                    if item.key != self._own and item not in self._settled:
+                    if item.key != self._changed_key and item not in self._settled:
                         self._wake(item, plugin)
 
     def _wake(self, item: QueuedPod, plugin: str) -> None:
         if plugin in item.pending_plugins:
-            self.found[item] = Strategy.IMMEDIATELY
+            self.strategies[item] = Strategy.IMMEDIATELY
         else:
-            self.found.setdefault(item, Strategy.AFTER_BACKOFF)
+            self.strategies.setdefault(item, Strategy.AFTER_BACKOFF)
             if item.pending_plugins:
-                return  # one of those may still let it skip its backoff
+                return  # a plugin that returned Pending may still let it skip its backoff
         self._settled.add(item)
         for group in self._waiting.groups_of(item):
             self._n_settled[group] += 1

@@ -1,7 +1,7 @@
 """The scheduling queue on a virtual clock.
 
-A pod is in exactly one place: activeQ (to be tried next), backoffQ (paying for a failed attempt), among the
-unschedulable pods (waiting for an event, or kept out by PreEnqueue), or in flight (being scheduled).
+A pod is in exactly one place: activeQ (to be tried next), backoffQ (delayed after a failed attempt), among
+the unschedulable pods (waiting for an event, or kept out by PreEnqueue), or in flight (being scheduled).
 
 Source: kube-scheduler 1.34.1 backend/queue/scheduling_queue.go; KEP-4247, KEP-5142.
 """
@@ -33,7 +33,7 @@ from .metrics import ACTIVE, UNSCHEDULABLE, QueueCounts
 from .nominator import Nominator
 from .pre_enqueue import PreEnqueue
 from .queued_pod import QueuedPod
-from .requeue import Judge, Strategy
+from .requeue import HintEvaluator, Strategy
 from .transitions import Transitions
 from .unschedulable import UnschedulablePods
 
@@ -70,16 +70,16 @@ class SchedulingQueue:
         `SchedulerQueueingHints`, `SchedulerPopFromBackoffQ`, `SchedulerAsyncPreemption` and the gates of the
         fields that hints and PreEnqueue read; all on by default.
     version : KubeVersion
-        Whose plugins register events.
+        The release whose plugins register events.
     max_in_unschedulable : int
         Upstream's flag `pod-max-in-unschedulable-pods-duration` (nanoseconds).
     start : datetime
-        The time of day at 0, by which pods wait for time (KEP-3990's timeout).
+        The wall-clock time at which the clock reads 0, used for KEP-3990's timeout.
 
     Attributes
     ----------
     gates : FeatureGates
-        Those of the release.
+        The gates that the release supports.
     nominator : Nominator
     counts : QueueCounts
     trees : GroupTrees
@@ -119,8 +119,8 @@ class SchedulingQueue:
         self._move_request_cycle = -1
         profiles = profiles_of(configuration, RELEASES[version], gates)
         hints = {name: HintMap(profile, objects, gates) for name, profile in profiles.items()}
-        self._judge = Judge(hints, self.counts)
-        self._timed = any(each.registers(TIME_PASSED) for each in hints.values())
+        self._evaluator = HintEvaluator(hints, self.counts)
+        self._has_time_hints = any(each.registers(TIME_PASSED) for each in hints.values())
         gangs = Gangs(objects, gates, profiles, RELEASES[version].workload_cycle)
         self.trees = gangs.trees
         self._pre_enqueue = PreEnqueue(profiles, objects, gates, self.preempting, gangs)
@@ -140,21 +140,21 @@ class SchedulingQueue:
             pop_early=self._pop_early,
         )
 
-    # -- pods come, change and go ------------------------------------------------------------
+    # -- adding, updating and deleting pods ------------------------------------------------------------
 
     def responsible_for(self, pod: Pod) -> bool:
         """Whether a pod's schedulerName is one of the profiles."""
-        return pod.spec.scheduler_name in self._judge.hints
+        return pod.spec.scheduler_name in self._evaluator.hints
 
     def add(self, pod: Pod) -> None:
-        """Take in a pod that is new."""
+        """Add a new pod."""
         self._transitions.to_active(self._new(pod), _ADDED)
 
     def update(self, old: Pod, new: Pod) -> None:
         """Record a pending pod's new version, which may requeue it."""
-        happened = [Occurrence(event, old, new) for event in pod_events(old, new)]
+        occurrences = [Occurrence(event, old, new) for event in pod_events(old, new)]
         if self.hints_enabled and identity(new) in self._in_flight:
-            for occurrence in happened:
+            for occurrence in occurrences:
                 self._in_flight.record(occurrence)
             return
         item = self._transitions.active.get(new.key) or self._transitions.backoff.get(new.key)
@@ -173,8 +173,8 @@ class SchedulingQueue:
             if schedulable_change(old, new):
                 self._transitions.requeue(item, Strategy.AFTER_BACKOFF, str(events.POD_UPDATE))
             return
-        for occurrence in happened:
-            strategy = self._judge.worth(item, occurrence)
+        for occurrence in occurrences:
+            strategy = self._evaluator.requeue_strategy(item, occurrence)
             if strategy and self._transitions.requeue(item, strategy, str(occurrence.event)) != UNSCHEDULABLE:
                 return
 
@@ -228,7 +228,7 @@ class SchedulingQueue:
         elif self._pop_early and waiting.backoff.rejected.by_key:
             item, early = waiting.backoff.pop_early(), True
         else:
-            return None  # as most often in a simulation
+            return None  # the most common case in a simulation
         if item is None:
             return None
         if early:
@@ -237,7 +237,7 @@ class SchedulingQueue:
         return Popped(item, early)
 
     def pull_group(self, item: QueuedPod) -> list[QueuedPod]:
-        """Take the other members of a popped pod's group or tree from wherever they wait: it is tried as one.
+        """Pop the other members of a popped pod's group or tree, so that they are scheduled together.
 
         Upstream pops them from any queue, even during their backoff (PopSpecificPod). Gated pods stay.
         """
@@ -270,10 +270,10 @@ class SchedulingQueue:
         Parameters
         ----------
         item : QueuedPod
-            Popped and not given back since.
+            A pod that is in flight.
         plugins, pending : collections of str
-            The plugins that rejected it, and those that did so with the status Pending. None means an
-            internal error.
+            The plugins that rejected it, and those that did so with the status Pending. If both are empty,
+            the attempt ended with an internal error.
         """
         latest = self.objects.get(Pod, item.key)
         is_stale = latest is None or identity(latest) != item.uid or bool(latest.spec.node_name)
@@ -290,8 +290,8 @@ class SchedulingQueue:
             item.consecutive_errors += 1
         self._sequence += 1
         item.timestamp, item.sequence, item.expiration = self.clock.now, self._sequence, None
-        self._judge.know(item)
-        self._transitions.requeue(item, self._after_attempt(item), labels.SCHEDULE_ATTEMPT_FAILURE)
+        self._evaluator.register_rejectors(item)
+        self._transitions.requeue(item, self._strategy_after_attempt(item), labels.SCHEDULE_ATTEMPT_FAILURE)
         self.done(item)
 
     def done(self, item: QueuedPod) -> None:
@@ -302,16 +302,16 @@ class SchedulingQueue:
         self._sequence += 1
         return QueuedPod(pod, self.clock.now, self._sequence)
 
-    def _after_attempt(self, item: QueuedPod) -> Strategy:
+    def _strategy_after_attempt(self, item: QueuedPod) -> Strategy:
         """Return a pod's requeue strategy, given the events while it was in flight."""
         if not item.rejectors:
             return Strategy.AFTER_BACKOFF
         if not self.hints_enabled:
-            # Any event since the last pod was popped, whichever pod that was, may have been the one.
+            # Without hints, any event since the last pop of any pod may have made this pod schedulable.
             return Strategy.AFTER_BACKOFF if self._move_request_cycle >= self.cycle else Strategy.SKIP
         best = Strategy.SKIP
-        for happened in self._in_flight.events_for(item.uid):
-            best = max(best, self._judge.worth(item, happened))
+        for occurrence in self._in_flight.events_for(item.uid):
+            best = max(best, self._evaluator.requeue_strategy(item, occurrence))
             if best is Strategy.IMMEDIATELY or (best and not item.pending_plugins):
                 break
         return best
@@ -320,14 +320,14 @@ class SchedulingQueue:
 
     def is_of_interest(self, event: ClusterEvent) -> bool:
         """Whether any plugin waits for an event; any other moves no pod."""
-        return self._judge.of_interest(event)
+        return self._evaluator.of_interest(event)
 
     def heeds(self, event: ClusterEvent) -> bool:
         """Whether an event is offered to a pod now, or kept for one in flight; any other changes nothing."""
         if not self.hints_enabled:
-            return True  # the cycle in which it came is kept
+            return True  # the cycle of the latest event must be recorded
         concerned = self._in_flight.pods_by_uid or self._transitions.unschedulable.by_key
-        return bool(concerned) and self._judge.of_interest(event)
+        return bool(concerned) and self._evaluator.of_interest(event)
 
     def move_all(self, happened: Occurrence, among: Iterable[QueuedPod] | None = None) -> None:
         """Wake the pods that an event may help.
@@ -338,18 +338,18 @@ class SchedulingQueue:
         among : iterable of QueuedPod, optional
             The unschedulable pods to consider; all by default.
         """
-        if not self._judge.of_interest(happened.event):
+        if not self._evaluator.of_interest(happened.event):
             return
         if among is None:
-            woken = self._judge.woken(self._transitions.unschedulable, happened)
+            strategies = self._evaluator.pods_to_requeue(self._transitions.unschedulable, happened)
         else:
-            hints = self._judge.hints
-            woken = {
-                item: self._judge.worth(item, happened)
+            hints = self._evaluator.hints
+            strategies = {
+                item: self._evaluator.requeue_strategy(item, happened)
                 for item in among
                 if not item.gated or hints[item.scheduler].waits(item.gating_plugin, happened.event)
             }
-        for item, strategy in woken.items():
+        for item, strategy in strategies.items():
             if strategy:
                 self._transitions.requeue(item, strategy, str(happened.event))
         self._move_request_cycle = self.cycle
@@ -394,13 +394,13 @@ class SchedulingQueue:
         return (max(oldest + self.max_in_unschedulable, self.clock.now) // FLUSH_EVERY + 1) * FLUSH_EVERY
 
     def next_time(self) -> int | None:
-        """Return the next multiple of 30 seconds, None if no waiting pod can wait for time."""
+        """Return the next multiple of 30 seconds, or None if time events can affect no pod."""
         waiting = self._transitions.unschedulable
-        if not self._timed or len(waiting) == waiting.n_gated:
+        if not self._has_time_hints or len(waiting) == waiting.n_gated:
             return None
         return (self.clock.now // TIME_EVENTS_EVERY + 1) * TIME_EVENTS_EVERY
 
-    # -- what is where ------------------------------------------------------------
+    # -- inspection ------------------------------------------------------------
 
     @property
     def active(self) -> list[QueuedPod]:

@@ -19,7 +19,7 @@ from .queued_pod import QueuedPod
 from .requeue import Strategy
 from .unschedulable import UnschedulablePods
 
-_ENTRIES: Final = (str(events.POD_ADD), str(events.POD_UPDATE))
+_ADD_OR_UPDATE: Final = (str(events.POD_ADD), str(events.POD_UPDATE))
 
 
 class Transitions:
@@ -78,12 +78,12 @@ class Transitions:
         item : QueuedPod
         strategy : Strategy
         event : str
-            Why, for the counts.
+            The event label for the metrics.
 
         Returns
         -------
         str
-            The place: `active`, `backoff` or `unschedulable`.
+            The destination: `active`, `backoff` or `unschedulable`.
         """
         if strategy is Strategy.SKIP:
             return self.to_unschedulable(item, event)
@@ -110,8 +110,8 @@ class Transitions:
 
     def to_active(self, item: QueuedPod, event: str, *, from_backoff: bool = False) -> str:
         """Move a pod to activeQ, or let it wait if PreEnqueue keeps it out."""
-        asked_before = from_backoff and self._pop_early
-        if not asked_before and not self._pre_enqueue.run(item):
+        already_checked = from_backoff and self._pop_early
+        if not already_checked and not self._pre_enqueue.run(item):
             return self.to_unschedulable(item, event)
         if item.initial_attempt is None:
             item.initial_attempt = self._clock.now
@@ -119,6 +119,6 @@ class Transitions:
             self.unschedulable.remove(item.key)
         self.active.push(item)
         self._counts.incoming[ACTIVE, event] += 1
-        if event in _ENTRIES:
+        if event in _ADD_OR_UPDATE:
             self._nominator.add(item.pod)
         return ACTIVE

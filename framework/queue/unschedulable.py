@@ -39,7 +39,7 @@ class UnschedulablePods:
         self.by_key: dict[str, QueuedPod] = {}
         self._ungated: dict[str, QueuedPod] = {}
         self._groups: dict[tuple[str, str], dict[Hashable, Group]] = {}
-        self._places: dict[str, list[tuple[tuple[str, str], Hashable]]] = {}
+        self._memberships: dict[str, list[tuple[tuple[str, str], Hashable]]] = {}
 
     def __len__(self) -> int:
         return len(self.by_key)
@@ -67,17 +67,17 @@ class UnschedulablePods:
             if not item.gated:
                 self._ungated[key] = item
         hints = self._hints[item.scheduler]
-        places: list[tuple[tuple[str, str], Hashable]] = []
+        memberships: list[tuple[tuple[str, str], Hashable]] = []
         for plugin in sorted(item.rejectors):
             traits = _traits(item, plugin, hints)
-            place = (item.scheduler, plugin)
-            kind = (item.gating_plugin, item.pod.priority, traits)
-            group = self._groups.setdefault(place, {}).get(kind)
+            rejector = (item.scheduler, plugin)
+            group_key = (item.gating_plugin, item.pod.priority, traits)
+            group = self._groups.setdefault(rejector, {}).get(group_key)
             if group is None:
-                group = self._groups[place][kind] = Group(item.gating_plugin, item.pod.priority)
+                group = self._groups[rejector][group_key] = Group(item.gating_plugin, item.pod.priority)
             group.pods[key] = item
-            places.append((place, kind))
-        self._places[key] = places
+            memberships.append((rejector, group_key))
+        self._memberships[key] = memberships
 
     def remove(self, key: str) -> QueuedPod | None:
         """Take a pod by its key; None if it is not here."""
@@ -88,12 +88,12 @@ class UnschedulablePods:
         return item
 
     def _leave_groups(self, key: str) -> None:
-        for place, kind in self._places.pop(key, ()):
-            groups = self._groups[place]
-            group = groups[kind]
+        for rejector, group_key in self._memberships.pop(key, ()):
+            groups = self._groups[rejector]
+            group = groups[group_key]
             del group.pods[key]
             if not group.pods:
-                del groups[kind]
+                del groups[group_key]
 
     def groups(self, scheduler: str, plugin: str) -> list[Group]:
         """Return the groups of a profile's pods that a plugin rejected."""
@@ -101,11 +101,11 @@ class UnschedulablePods:
 
     def groups_of(self, item: QueuedPod) -> Iterator[Group]:
         """Yield the groups that a pod is in, one for each rejector."""
-        for place, kind in self._places[item.key]:
-            yield self._groups[place][kind]
+        for rejector, group_key in self._memberships[item.key]:
+            yield self._groups[rejector][group_key]
 
     def older_than(self, time: int) -> list[QueuedPod]:
-        """Return the pods that no gate keeps out and that came before a time (nanoseconds), oldest first."""
+        """Return the ungated pods that were queued before a time (nanoseconds), oldest first."""
         old: list[QueuedPod] = []
         for item in self._ungated.values():
             if item.timestamp >= time:
@@ -114,8 +114,8 @@ class UnschedulablePods:
         return old
 
     def oldest(self) -> int | None:
-        """Return the earliest return of a pod that no gate keeps out (nanoseconds), or None."""
-        # They come here only when an attempt fails, so they are in the order of their timestamps.
+        """Return the earliest timestamp of an ungated pod (nanoseconds), or None."""
+        # Ungated pods are added only when an attempt fails, so they are in the order of their timestamps.
         first = next(iter(self._ungated.values()), None)
         return None if first is None else first.timestamp
 

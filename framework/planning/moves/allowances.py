@@ -79,7 +79,7 @@ class Allowances:
     def refusing_budget(self, state: State, pod: int) -> EvictionBudget | None:
         """Return the budget that refuses a pod's eviction now."""
         for budget in covering(self._cluster, pod):
-            gained = _alive(state, self._counted[budget.index]) - self._healthy_before[budget.index]
+            gained = _count_running(state, self._counted[budget.index]) - self._healthy_before[budget.index]
             if budget.refuses(self._cluster, pod, gained):
                 return budget
         return None
@@ -96,7 +96,11 @@ class Allowances:
     def permit(self, state: State, pod: int) -> bool:
         """Whether a pod may be evicted now. Only the replay counts repeated evictions against a Job."""
         limit = self.job_of.get(pod)
-        if limit and pod in limit.pods and len(limit.pods) - _alive(state, limit.pods) >= limit.retries:
+        if (
+            limit
+            and pod in limit.pods
+            and len(limit.pods) - _count_running(state, limit.pods) >= limit.retries
+        ):
             return False
         if self.ready.refuses(state, pod):
             return False
@@ -138,5 +142,5 @@ class Allowances:
         return True
 
 
-def _alive(state: State, pods: Ints | list[int]) -> int:
+def _count_running(state: State, pods: Ints | list[int]) -> int:
     return int(np.count_nonzero((state.node_of[pods] >= 0) & ~state.terminating[pods]))

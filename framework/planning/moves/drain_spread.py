@@ -1,8 +1,8 @@
 """Hard spread constraints whose meaning changes during a drain.
 
-With `nodeTaintsPolicy: Honor` a node is no domain while it is cordoned (KEP-3094), and a constraint with
-`fallbackCriteria` yields once the pod fits nowhere (KEP-3990). The filters see fixed nodes and pod statuses,
-so such a pod's hard constraints are taken away from them and checked here.
+With `nodeTaintsPolicy: Honor` a cordoned node does not count as a domain (KEP-3094), and a constraint with
+`fallbackCriteria` is relaxed once the pod fits nowhere (KEP-3990). The filters see fixed nodes and pod
+statuses, so such a pod's hard constraints are hidden from the filters and checked here.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class _Constraint(NamedTuple):
     parsed: SpreadConstraint
     eligible: Bools
     honours_cordon: bool
-    yields: bool
+    can_relax: bool
 
 
 class DrainSpread:
@@ -54,27 +54,27 @@ class DrainSpread:
         for i in (i for i in pods if hard_constraints(cluster, i)):
             pod = after_failed_attempt(cluster.pods[i].pod)
             args = cast("PodTopologySpreadArgs", cluster.profile(i).args(names.POD_TOPOLOGY_SPREAD))
-            held = criteria_held(pod, args, cluster.snapshot.now)
-            repelled = (
+            criteria_met = criteria_held(pod, args, cluster.snapshot.now)
+            blocked_by_cordon = (
                 rolling and first_untolerated([CORDON_TAINT], pod.spec.tolerations, cluster.gates) is not None
             )
             constraints = [
                 _Constraint(
                     c,
                     eligible_nodes(cluster, i, c),
-                    repelled and c.taints_policy == "Honor",
-                    falls_back(c.criteria, held),
+                    blocked_by_cordon and c.taints_policy == "Honor",
+                    falls_back(c.criteria, criteria_met),
                 )
                 for c in hard_constraints(cluster, i)
             ]
-            if any(c.honours_cordon or c.yields for c in constraints):
+            if any(c.honours_cordon or c.can_relax for c in constraints):
                 self.strict[i], self._constraints[i] = pod, constraints
 
     def softened(self, snapshot: Snapshot) -> Snapshot:
-        """Return a snapshot in which the constraints that are checked here only score."""
+        """Return a snapshot in which the constraints that are checked here are soft."""
         changed = {}
         for i, pod in self.strict.items():
-            # Any constraint of the pod's own switches the profile's defaults off.
+            # An explicit constraint on the pod disables the profile's defaults.
             key = self._constraints[i][0].parsed.topology_key
             explicit = pod.spec.topology_spread_constraints or (
                 TopologySpreadConstraint(max_skew=1, topology_key=key, when_unsatisfiable=SOFT),
@@ -90,7 +90,7 @@ class DrainSpread:
             allowed = _within_skew(
                 state, c.parsed, c.eligible & uncordoned if c.honours_cordon else c.eligible
             )
-            strict, relaxed = strict & allowed, relaxed if c.yields else relaxed & allowed
+            strict, relaxed = strict & allowed, relaxed if c.can_relax else relaxed & allowed
         if np.array_equal(strict, relaxed):
             return strict
         return (

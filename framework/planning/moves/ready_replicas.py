@@ -41,8 +41,11 @@ def service_of(pod: Pod) -> str:
     return f"{owner.kind} {pod.namespace}/{owner.name}"
 
 
-def _guarded(cluster: Cluster, ready: Mapping[str, list[int]]) -> list[str]:
-    """Return the workloads whose ready pods have a budget that needs one and covers nothing else."""
+def _protected_by_budget(cluster: Cluster, ready: Mapping[str, list[int]]) -> list[str]:
+    """Return the workloads whose ready pods have a budget that requires a healthy pod.
+
+    Budgets that also cover other workloads do not count.
+    """
     covered: dict[int, set[str]] = defaultdict(set)
     for i in cluster.bound if ready else ():
         for budget in covering(cluster, i):
@@ -59,8 +62,8 @@ def _guarded(cluster: Cluster, ready: Mapping[str, list[int]]) -> list[str]:
 class ReadyReplicas:
     """The workloads whose ready pods are all movable. A ready pod's replacement is ready once it is bound.
 
-    An unready pod may stay so, and so may its replacement. Neither prevents an outage, unless the workload's
-    own PodDisruptionBudget holds back the eviction of its last ready pod until one of them is ready.
+    An unready pod and its replacement may never become ready. Neither prevents an outage, unless the
+    workload's own PodDisruptionBudget blocks the eviction of its last ready pod until one of them is ready.
 
     Attributes
     ----------
@@ -83,7 +86,7 @@ class ReadyReplicas:
             if any(p in replacement for p in (*pods, *ready.get(key, ())))
             for i in pods
         ]
-        for workload in _guarded(cluster, {key: ready[key] for key in unready if key in ready}):
+        for workload in _protected_by_budget(cluster, {key: ready[key] for key in unready if key in ready}):
             del ready[workload]
         self._ready = {key: pods for key, pods in ready.items() if all(i in replacement for i in pods)}
         self._members = {key: [*pods, *(replacement[i] for i in pods)] for key, pods in self._ready.items()}

@@ -32,7 +32,7 @@ class MoveRules:
     replacement : mapping
         Running pod to the pod that replaces it.
     sharers, wholes : list of tuple
-        Running pods that move together: to one node for a volume's sake, or as a group evicted whole.
+        Running pods that move together: to one node because they share a volume, or as a whole group.
     cohort : dict
         Replacement to a number that it shares with the pods of its gang and its volumes.
     migrating : frozenset of int
@@ -59,7 +59,7 @@ class MoveRules:
         self.wholes = [pods for pods in wholes if pods[0] in replacement]
         shared = [[*pods, *(replacement[i] for i in pods)] for pods in self.sharers]
         self._same_node = {i: pods for pods in shared for i in pods}
-        self._after = {replacement[i]: list(pods) for pods in self.wholes for i in pods}
+        self._must_leave_first = {replacement[i]: list(pods) for pods in self.wholes for i in pods}
         trees = ((group, *above(cluster, group))[-1].members for group in groups(cluster))
         self.cohort = {i: pods[0] for pods in merged_sets((*shared, *trees)) for i in pods}
         self.nominees = {
@@ -81,7 +81,7 @@ class MoveRules:
         return pod in self.allowances.restarts or bool(self.cluster.pods[pod].pod.spec.resource_claims)
 
     def domains_of(self, pod: int) -> Ints:
-        """Number the nodes so that those on which a pod commits its cohort to the same domain are equal."""
+        """Return an id per node; nodes with equal ids tie the pod's cohort to the same domain."""
         keys = [key for group in self.groups_of(pod) for key in group.topology_keys]
         if pod in self._same_node or (not keys and self.cluster.pods[pod].pod.spec.resource_claims):
             return np.arange(self.cluster.n_nodes)
@@ -95,13 +95,15 @@ class MoveRules:
     def nodes(self, state: State, pod: int, uncordoned: Bools | None = None) -> Bools:
         """Return where a replacement's group, shared volumes and changing spread constraints allow it."""
         mask = np.ones(self.cluster.n_nodes, dtype=np.bool_)
-        for _, allowed in self._ties(state, pod):
+        for _, allowed in self._restrictions(state, pod):
             mask &= allowed
         return mask if uncordoned is None else self.spread.narrow(state, pod, mask, uncordoned)
 
-    def _ties(self, state: State, pod: int) -> Iterator[tuple[str, Bools]]:
+    def _restrictions(self, state: State, pod: int) -> Iterator[tuple[str, Bools]]:
         for group in self.groups_of(pod):
-            ready = group.waits is None and not (state.node_of[self._after.get(pod, [])] >= 0).any()
+            ready = (
+                group.waits is None and not (state.node_of[self._must_leave_first.get(pod, [])] >= 0).any()
+            )
             yield (
                 "its pod group's constraints reject it",
                 nodes_in_domains(self.cluster, state, group) & ready,
@@ -111,7 +113,7 @@ class MoveRules:
 
     def refusal(self, state: State, pod: int, node: int, uncordoned: Bools | None = None) -> str:
         """Return why a replacement that passes the filters may not be bound to a node; empty if it may."""
-        for reason, allowed in self._ties(state, pod):
+        for reason, allowed in self._restrictions(state, pod):
             if not allowed[node]:
                 return reason
         if pod in self.spread.strict:

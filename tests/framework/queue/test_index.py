@@ -13,7 +13,7 @@ from kubestow.framework.events.objects import ObjectStore
 from kubestow.framework.hints.registry import HINT_PLUGINS, HintMap
 from kubestow.framework.queue.metrics import QueueCounts
 from kubestow.framework.queue.queued_pod import QueuedPod
-from kubestow.framework.queue.requeue import Judge
+from kubestow.framework.queue.requeue import HintEvaluator
 from kubestow.framework.queue.unschedulable import UnschedulablePods
 from kubestow.models.kubernetes.features import FeatureGates
 from kubestow.models.kubernetes.kube_version import DEFAULT_KUBE_VERSION
@@ -123,7 +123,7 @@ def test_grouped_hints_match_per_pod_hints(data):
         unschedulable.put(item)
     store.apply(old, new)
     for occurrence in occurrences(*map(identified, (old, new))):
-        strategies = Judge(hints, grouped_counts).woken(unschedulable, occurrence)
+        strategies = HintEvaluator(hints, grouped_counts).pods_to_requeue(unschedulable, occurrence)
         assert {item: strategy for item, strategy in strategies.items() if strategy} == {
             item: strategy
             for item in items
@@ -142,4 +142,4 @@ def one_by_one(hints, counts, item, occurrence: Occurrence):
         return None
     if item.gated and not hints[item.scheduler].waits(item.gating_plugin, occurrence.event):
         return None
-    return Judge(hints, counts).worth(item, occurrence)
+    return HintEvaluator(hints, counts).requeue_strategy(item, occurrence)
