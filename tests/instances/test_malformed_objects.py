@@ -6,7 +6,7 @@ import json
 
 import pytest
 import yaml
-from hypothesis import given, settings
+from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 from kubestow.instances.inputs.recordings import read_cases, read_timelines
@@ -320,4 +320,7 @@ def file(tmp_path_factory):
 )
 def test_damaged_script_or_scenario_gives_no_multiline_error(read, file, content):
     file.write_bytes(content)
-    assert "\n" not in error_message(read, file)
+    message = error_message(read, file)
+    assume(message)  # only rejected files count as examples
+    assert "\n" not in message
+    assert file.name in message

@@ -22,15 +22,15 @@ ROUNDS = [(make, seed) for make in (tiny, tiny_groups, tiny_devices) for seed in
 
 def round_model(make, seed):
     problem = build_problem(build_cluster(make(seed)))
-    return RoundModel(problem, SolveOptions(workers=1)) if problem.classes else None
+    assert problem.classes, "the round has no pod to place; choose another seed"
+    return RoundModel(problem, SolveOptions(workers=1))
 
 
 @pytest.mark.parametrize("make, seed", ROUNDS)
 def test_submodel_with_all_variables_free_has_same_optimum(make, seed):
     model = round_model(make, seed)
-    if model is None:
-        return
     rows = model.rows
+    assert model.goals
     for name in list(model.goals)[:2]:
         cost = model.cost(name)
         value, solution = best(model.context.model, cost)
@@ -44,8 +44,6 @@ def test_submodel_with_all_variables_free_has_same_optimum(make, seed):
 @pytest.mark.parametrize("make, seed", ROUNDS)
 def test_submodel_keeps_fixed_variables(make, seed):
     model = round_model(make, seed)
-    if model is None:
-        return
     rows = model.rows
     cost = model.cost(next(iter(model.goals)))
     value, solution = best(model.context.model, cost)

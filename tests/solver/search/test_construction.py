@@ -54,18 +54,22 @@ def test_returned_end_state_matches_replayed_moves(make):
     assert evaluate_outcome(problem.cluster, outcome, end=end) == evaluate_outcome(problem.cluster, outcome)
 
 
-@pytest.mark.parametrize("make", ROUNDS.values(), ids=ROUNDS)
-def test_repaired_outcome_is_admissible(make):
+def test_repaired_outcome_is_admissible():
     """Drop half of greedy's placements, so that some victims have no preemptor."""
-    problem = build_problem(build_cluster(make()))
-    greedy, _ = greedy_outcome(problem.cluster)
-    placed = list(bound_nodes(greedy.moves))
-    missing = set(placed[: len(placed) // 2])
-    broken = Outcome(
-        moves=tuple(move for move in greedy.moves if move.pod not in missing), allocations=greedy.allocations
-    )
-    repaired = admissible_part(problem, broken)
-    assert repaired is None or violations(problem, repaired) == []
+    needed_repair = []
+    for name, make in ROUNDS.items():
+        problem = build_problem(build_cluster(make()))
+        greedy, _ = greedy_outcome(problem.cluster)
+        placed = list(bound_nodes(greedy.moves))
+        missing = set(placed[: len(placed) // 2])
+        moves = tuple(move for move in greedy.moves if move.pod not in missing)
+        broken = Outcome(moves=moves, allocations=greedy.allocations)
+        repaired = admissible_part(problem, broken)
+        assert repaired is not None, name
+        assert violations(problem, repaired) == [], name
+        if violations(problem, broken):
+            needed_repair.append(name)
+    assert len(needed_repair) >= 3
 
 
 def test_wasted_eviction_is_undone():

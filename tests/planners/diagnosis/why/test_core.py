@@ -325,16 +325,28 @@ def test_unknown_or_running_subject_raises(name, message):
 # -- promises --
 
 
-@pytest.mark.parametrize("seed", [3, 6, 8, 9, 12, 13, 16, 17, 19, 30162, 30213])
-def test_pod_core_matches_exhaustive_search(seed):
+@pytest.mark.parametrize(
+    "seed, kind",
+    [
+        *((seed, "placed") for seed in (3, 16)),
+        *((seed, "counted") for seed in (6, 17, 30162)),
+        *((seed, "searched") for seed in (8, 9, 12, 13, 19, 30213)),
+    ],
+)
+def test_pod_core_matches_exhaustive_search(seed, kind):
     snapshot = round_with_queried_pod(seed)
-    assert snapshot is None or faults(snapshot)[0] == []
+    assert snapshot is not None, "no pod is pending; choose another seed"
+    assert faults(snapshot) == ([], kind)
 
 
-@pytest.mark.parametrize("seed", [301, 302, 320, 328, 331])
-def test_group_core_matches_exhaustive_search(seed):
+@pytest.mark.parametrize(
+    "seed, kind",
+    [(301, "searched"), (302, "searched"), (320, "counted"), (328, "counted"), (331, "searched")],
+)
+def test_group_core_matches_exhaustive_search(seed, kind):
     query = round_with_queried_group(seed)
-    assert query is None or faults(*query)[0] == []
+    assert query is not None, "no group is pending; choose another seed"
+    assert faults(*query) == ([], kind)
 
 
 @pytest.mark.slow
@@ -344,6 +356,7 @@ def test_group_cores_match_exhaustive_search_on_many_seeds(start):
         seed: faults(*query) for seed in range(start, start + 20) if (query := round_with_queried_group(seed))
     }
     assert {seed: errors for seed, (errors, _) in problems.items() if errors} == {}
+    assert {kind for _, kind in problems.values()} - {"placed"}
 
 
 @pytest.mark.slow
