@@ -1,4 +1,4 @@
-"""What every test may rely on: repeatable hypothesis runs, no network, output as a pipe would get it."""
+"""Shared test setup: repeatable Hypothesis runs, no network access and plain-text output."""
 
 import gc
 import os
@@ -15,8 +15,8 @@ from support.sweeps import is_in_slice, parse_slice, sweep_all
 
 import kubestow
 
-# A slow machine is no failure, and a failing example must be the same on every machine and every run; seeds
-# beyond these are for the longer runs of a developer: pytest --hypothesis-profile=explore.
+# No deadlines, so that slow machines pass, and fixed seeds, so that failures reproduce everywhere.
+# To try other seeds: pytest --hypothesis-profile=explore.
 settings.register_profile(
     "kubestow", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow]
 )
@@ -29,7 +29,7 @@ gc.set_threshold(50_000, 10, 10)
 # Internal errors of a search are fatal here, and in the processes that tests start.
 os.environ["KUBESTOW_STRICT"] = "1"
 
-# A shell starts what runs in its background with Ctrl-C ignored, and processes of tests would inherit that.
+# Shells start background jobs with SIGINT ignored, and the tests' subprocesses would inherit that.
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     signal.signal(signal.SIGINT, signal.default_int_handler)
 
@@ -82,7 +82,7 @@ def _no_network(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture(autouse=True)
 def _ctrl_c() -> None:
-    """Ctrl-C is Python's, whatever a bare solver of another test has put in the handler's place."""
+    """Reinstall Python's SIGINT handler, which a native solver in an earlier test may have replaced."""
     if threading.current_thread() is threading.main_thread():
         signal.signal(signal.SIGINT, signal.getsignal(signal.SIGINT))
 
