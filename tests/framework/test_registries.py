@@ -31,7 +31,7 @@ def test_the_registries_agree():
 @pytest.mark.parametrize(
     "entries, factories, message",
     [
-        pytest.param(entry(FILTER), {"Toy": Toy}, None, id="a filter with a class is whole"),
+        pytest.param(entry(FILTER), {"Toy": Toy}, None, id="filter with class is valid"),
         pytest.param(entry(QUEUE_SORT), {}, None, id="what neither filters nor scores needs no class"),
         pytest.param(
             entry(FILTER),
@@ -67,7 +67,7 @@ def test_the_registries_agree():
             {"Other": PluginEntry("Other", frozenset({FILTER}), hints=False)},
             {"Other": Toy},
             "FACTORIES: Other creates a plugin named Toy",
-            id="a class goes by its own name",
+            id="class name must match entry",
         ),
     ],
 )
@@ -82,19 +82,19 @@ def test_plugin_entry_must_match_factory(entries, factories, message):
 @pytest.mark.parametrize(
     "entries, hints, message",
     [
-        pytest.param(entry(FILTER), {}, None, id="an entry may say that it has no hints"),
-        pytest.param(entry(FILTER, hints=True), {"Toy": object}, None, id="hints that the entry announces"),
+        pytest.param(entry(FILTER), {}, None, id="entry without hints"),
+        pytest.param(entry(FILTER, hints=True), {"Toy": object}, None, id="declared hints exist"),
         pytest.param(
             entry(FILTER, hints=True),
             {},
             "HINT_PLUGINS: Toy is missing; its entry in PLUGINS has hints=True",
-            id="hints that are announced and missing",
+            id="declared hints are missing",
         ),
         pytest.param(
             entry(FILTER),
             {"Toy": object},
             "HINT_PLUGINS: Toy is registered, but no entry in PLUGINS of that name has hints=True",
-            id="hints that the entry denies",
+            id="undeclared hints exist",
         ),
         pytest.param(
             {},
@@ -125,8 +125,8 @@ def test_plugin_entry_requires_hints_argument():
 @pytest.mark.parametrize(
     "points, named",
     [
-        pytest.param(frozenset({"filters"}), "filters", id="a point that is not there"),
-        pytest.param(frozenset(), "none", id="no point at all"),
+        pytest.param(frozenset({"filters"}), "filters", id="unknown extension point"),
+        pytest.param(frozenset(), "none", id="no extension point"),
     ],
 )
 def test_plugin_without_valid_extension_point_raises(points, named):

@@ -70,17 +70,17 @@ MADE = {"resourceClaimStatuses": [{"name": "g", "resourceClaimName": "gpus"}]}
 SELECTOR = {"matchLabels": {"team": "a"}}
 
 MISSING = [
-    ("a pod without anything depends on nothing", [pod()], []),
-    ("a claim", [of_claim()], ["PersistentVolumeClaim"]),
-    ("a claim of a pod that runs", [of_claim(nodeName="n")], ["PersistentVolumeClaim"]),
-    ("a claim of a pod that has finished", [of_claim(status={"phase": "Succeeded"})], []),
-    ("one claim is there and another is not", [of_claim(), claim() | {"metadata": {"name": "x"}}], []),
+    ("pod without dependencies", [pod()], []),
+    ("claim of pending pod", [of_claim()], ["PersistentVolumeClaim"]),
+    ("claim of running pod", [of_claim(nodeName="n")], ["PersistentVolumeClaim"]),
+    ("claim of finished pod", [of_claim(status={"phase": "Succeeded"})], []),
+    ("input has only another claim", [of_claim(), claim() | {"metadata": {"name": "x"}}], []),
     ("the volume of a bound claim", [of_claim(), claim(volumeName="pv")], ["PersistentVolume"]),
-    ("the class of a claim that waits", [of_claim(), claim(storageClassName="fast")], ["StorageClass"]),
+    ("StorageClass of unbound claim", [of_claim(), claim(storageClassName="fast")], ["StorageClass"]),
     ("a claim without a class", [of_claim(), claim(storageClassName="")], []),
     ("a claim that no pod uses", [pod(), claim(storageClassName="fast")], []),
-    ("volumes of a driver on a node", [of_claim(), claim(volumeName="pv"), VOLUME], ["CSINode"]),
-    ("a pod that has its node", [of_claim(nodeName="n"), claim(volumeName="pv"), VOLUME], []),
+    ("CSI volume of pending pod", [of_claim(), claim(volumeName="pv"), VOLUME], ["CSINode"]),
+    ("CSI volume of bound pod", [of_claim(nodeName="n"), claim(volumeName="pv"), VOLUME], []),
     ("an inline volume", [pod(volumes=[{"name": "v", "csi": {"driver": "d"}}])], ["CSINode"]),
     ("a ResourceClaim", [of_devices(resourceClaimName="gpus")], ["ResourceClaim"]),
     (
@@ -88,7 +88,7 @@ MISSING = [
         [of_devices(resourceClaimName="gpus"), DEVICES],
         ["DeviceClass", "ResourceSlice"],
     ),
-    ("devices that are chosen already", [of_devices(resourceClaimName="gpus"), ALLOCATED], []),
+    ("allocated ResourceClaim", [of_devices(resourceClaimName="gpus"), ALLOCATED], []),
     ("a template", [of_devices(resourceClaimTemplateName="gpus")], ["ResourceClaimTemplate"]),
     (
         "the devices of a template",
@@ -96,18 +96,18 @@ MISSING = [
         ["DeviceClass", "ResourceSlice"],
     ),
     (
-        "a claim that was made from a template",
+        "claim generated from template",
         [pod(resourceClaims=[{"name": "g", "resourceClaimTemplateName": "gpus"}], status=MADE)],
         ["ResourceClaim"],
     ),
     ("a pod group", [pod(schedulingGroup={"podGroupName": "g"})], ["PodGroup"]),
     ("a Workload", [pod(workloadRef={"name": "w", "podGroup": "g"})], ["Workload"]),
-    ("namespaces for a selector", [other_namespaces(SELECTOR)], ["Namespace"]),
-    ("namespaces to be away from", [other_namespaces(SELECTOR, "podAntiAffinity")], ["Namespace"]),
-    ("a selector of all namespaces", [other_namespaces({})], []),
-    ("the owner of a pod that waits", [pod(owner="ReplicaSet")], ["ReplicaSet"]),
-    ("the owner of a pod that runs", [pod(owner="ReplicaSet", nodeName="n")], []),
-    ("an owner by which nothing is spread", [pod(owner="Job")], []),
+    ("affinity with namespaceSelector", [other_namespaces(SELECTOR)], ["Namespace"]),
+    ("anti-affinity with namespaceSelector", [other_namespaces(SELECTOR, "podAntiAffinity")], ["Namespace"]),
+    ("empty namespaceSelector", [other_namespaces({})], []),
+    ("owner of pending pod", [pod(owner="ReplicaSet")], ["ReplicaSet"]),
+    ("owner of running pod", [pod(owner="ReplicaSet", nodeName="n")], []),
+    ("owner kind that default spreading ignores", [pod(owner="Job")], []),
 ]
 
 
@@ -155,11 +155,11 @@ TREE = make(
 MEMBER = pod(schedulingGroup={"podGroupName": "g"})
 PARENTS = [
     ("the parent of a pod's group", [MEMBER, PART], "1.37", FeatureGates(), ["CompositePodGroup"]),
-    ("a parent that is there", [MEMBER, PART, TREE], "1.37", FeatureGates(), []),
+    ("parent exists", [MEMBER, PART, TREE], "1.37", FeatureGates(), []),
     ("the parent of a group without pods", [pod(), PART], "1.37", FeatureGates(), []),
-    ("a release that knows no parents", [MEMBER, PART], "1.36", FeatureGates(), []),
+    ("release without CompositePodGroup", [MEMBER, PART], "1.36", FeatureGates(), []),
     (
-        "a scheduler that overlooks parents",
+        "CompositePodGroup gate disabled",
         [MEMBER, PART],
         "1.37",
         FeatureGates(frozenset({"CompositePodGroup"})),
@@ -207,7 +207,7 @@ UNKNOWN = [
         "labelSelector",
     ),
     ("in a pod", pod(toleration=[]), "spec.toleration", "tolerations"),
-    ("beside the spec", make("Node", "n", sepc={}), "sepc", "spec"),
+    ("at the top level", make("Node", "n", sepc={}), "sepc", "spec"),
     (
         "in metadata",
         make("Node", "n") | {"metadata": {"name": "n", "lables": {}}},
@@ -239,7 +239,7 @@ UNKNOWN = [
         "minCount",
     ),
     (
-        "in a map of parts",
+        "in a map value",
         make(
             "ResourceSlice",
             "s",
@@ -254,7 +254,7 @@ UNKNOWN = [
         "spec.devices[0].basic.attribute",
         "attributes",
     ),
-    ("like nothing", pod(colour="blue"), "spec.colour", ""),
+    ("no similar field", pod(colour="blue"), "spec.colour", ""),
 ]
 
 
@@ -292,8 +292,8 @@ KNOWN = [
             {"devices": {"requests": [{"name": "r", "deviceClassName": "g", "count": 1}]}},
         ),
     ),
-    ("what is no map at all", make("Pod", "p", [1])),
-    ("a list of other things", pod(containers=[1, None, [{"x": 1}]])),
+    ("spec is not a map", make("Pod", "p", [1])),
+    ("list items are not maps", pod(containers=[1, None, [{"x": 1}]])),
 ]
 
 

@@ -85,13 +85,13 @@ def test_every_plugin_has_extension_points_and_one_name():
             {"score": {"disabled": [{"name": "*"}], "enabled": [{"name": "ImageLocality", "weight": 7}]}},
             SCORE,
             ("ImageLocality",),
-            id="a star switches a point's defaults off",
+            id="wildcard disables defaults of extension point",
         ),
         pytest.param(
             {"postFilter": {"disabled": [{"name": "DynamicResources"}]}},
             POST_FILTER,
             ("DefaultPreemption",),
-            id="one may be switched off at one point",
+            id="plugin disabled at one extension point",
         ),
         pytest.param(
             {"filter": {"enabled": [{"name": "InterPodAffinity"}, {"name": "NodePorts"}]}},
@@ -115,7 +115,7 @@ def test_every_plugin_has_extension_points_and_one_name():
             },
             FILTER,
             (*(name for name in FILTERS if name != "NodePorts"), "NodePorts"),
-            id="switched off and on again it comes last",
+            id="re-enabled plugin comes last",
         ),
         pytest.param(
             {
@@ -126,7 +126,7 @@ def test_every_plugin_has_extension_points_and_one_name():
             },
             FILTER,
             ("NodeName",),
-            id="multiPoint may start from nothing",
+            id="multiPoint with all defaults disabled",
         ),
         pytest.param(
             {
@@ -148,9 +148,11 @@ def test_profile_determines_plugin_order(plugins, point, expected):
     [
         pytest.param({}, 3, id="the default weight"),
         pytest.param(
-            {"score": {"enabled": [{"name": "TaintToleration", "weight": 9}]}}, 9, id="the point's own"
+            {"score": {"enabled": [{"name": "TaintToleration", "weight": 9}]}}, 9, id="weight set at score"
         ),
-        pytest.param({"score": {"enabled": [{"name": "TaintToleration"}]}}, 1, id="no weight is 1"),
+        pytest.param(
+            {"score": {"enabled": [{"name": "TaintToleration"}]}}, 1, id="missing weight defaults to 1"
+        ),
         pytest.param(
             {"multiPoint": {"enabled": [{"name": "TaintToleration", "weight": 5}]}}, 5, id="multiPoint's"
         ),
@@ -160,7 +162,7 @@ def test_profile_determines_plugin_order(plugins, point, expected):
                 "score": {"enabled": [{"name": "TaintToleration", "weight": 4}]},
             },
             4,
-            id="the point's own wins over multiPoint's",
+            id="score weight overrides multiPoint weight",
         ),
     ],
 )
@@ -186,15 +188,15 @@ def test_profile_determines_score_weight(plugins, weight):
         pytest.param(
             {"queueSort": {"disabled": [{"name": "*"}]}},
             "queueSort.*PrioritySort",
-            id="no order of the queue",
+            id="no queueSort plugin",
         ),
         pytest.param(
-            {"bind": {"disabled": [{"name": "*"}]}}, "plugins.bind: DefaultBinder", id="nothing that binds"
+            {"bind": {"disabled": [{"name": "*"}]}}, "plugins.bind: DefaultBinder", id="no bind plugin"
         ),
         pytest.param(
             {"multiPoint": {"disabled": [{"name": "*"}], "enabled": [{"name": "PrioritySort"}]}},
             "plugins.bind: DefaultBinder",
-            id="nothing that binds, switched off with all others",
+            id="bind plugin disabled by wildcard",
         ),
         pytest.param(
             {"permit": {"enabled": [{"name": "VolumeBinding"}]}},

@@ -45,7 +45,7 @@ ROWS = [
     pytest.param(
         [on_a(A, B), *pod_with(claim("c", request("r", count=2)))],
         {"c": ["r=g0", "r=g1"]},
-        id="two devices come in their order",
+        id="devices are allocated in order",
     ),
     pytest.param(
         [on_a(A, B), *pod_with(claim("c", request("r", count=2), match="model"))],
@@ -55,7 +55,7 @@ ROWS = [
     pytest.param(
         [on_a(A, B), *pod_with(claim("c", request("r1", model("a", "b")), request("r2", model("a"))))],
         {"c": ["r1=g1", "r2=g0"]},
-        id="an easy request steps back for a picky one",
+        id="search backtracks for a more selective request",
     ),
     pytest.param(
         [
@@ -65,12 +65,12 @@ ROWS = [
             ),
         ],
         {"c": ["r/small=g0", "r/small=g1"]},
-        id="the second alternative serves where the first cannot",
+        id="second alternative is used if first fails",
     ),
     pytest.param(
         [on_a(A, B, gpu("g2")), HELD, *pod_with(claim("c", request("r", mode="All")))],
         NONE,
-        id="all devices cannot be had where one is taken",
+        id="mode All fails if a device is in use",
     ),
     pytest.param(
         [on_a(A, of=2), *pod_with(claim("c", request("r", mode="All")))],
@@ -95,7 +95,7 @@ ROWS = [
             *pod_with(claim("c")),
         ],
         {"c": ["r=early"]},
-        id="slices of a pool come by object name",
+        id="slices are ordered by name",
     ),
     pytest.param(
         [
@@ -105,12 +105,12 @@ ROWS = [
             *pod_with(claim("c", request("r", of="any"))),
         ],
         {"c": ["r=own"]},
-        id="pools come by driver, then by name",
+        id="pools are ordered by driver and name",
     ),
     pytest.param(
         [on_a(A, B), *pod_with(claim("d"), claim("c"))],
         {"d": ["r=g0"], "c": ["r=g1"]},
-        id="claims come in the order of the pod",
+        id="claims are allocated in pod order",
     ),
     # device ownership
     pytest.param([on_a(A), HELD, *pod_with(claim("c"))], NONE, id="a device belongs to one claim"),
@@ -122,7 +122,7 @@ ROWS = [
     pytest.param(
         [on_a(A), HELD, *pod_with(claim("c", request("r", admin=True)))],
         {"c": ["r=g0"]},
-        id="adminAccess looks past other claims",
+        id="adminAccess ignores other claims",
     ),
     pytest.param(
         [on_a(A), *pod_with(claim("c", request("r", admin=True, count=2)))],
@@ -177,7 +177,7 @@ ROWS = [
             *pod_with(claim("c", request("r"), request("s", count=2), match="numa", over=["s"])),
         ],
         {"c": ["r=g0", "s=g1", "s=g2"]},
-        id="a constraint is about the requests that it lists",
+        id="constraint applies only to listed requests",
     ),
     pytest.param(
         [
@@ -213,12 +213,12 @@ ROWS = [
     pytest.param(
         [on_a(A, B), *pod_with(claim("c", request("r", model("b"), mode="All")))],
         {"c": ["r=g1"]},
-        id="all devices are those that match",
+        id="mode All selects matching devices",
     ),
     pytest.param(
         [on_a(A), *pod_with(claim("c", request("r", model("b"), mode="All")))],
         NONE,
-        id="all devices are at least one",
+        id="mode All requires at least one device",
     ),
     pytest.param(
         [
@@ -228,7 +228,7 @@ ROWS = [
         ],
         "error: claim default/c, request r: asks for all devices, but resource pool nic.example.com/far is "
         "currently being updated",
-        id="all devices mind every pool in reach, of whichever driver",
+        id="mode All checks reachable pools of every driver",
     ),
     pytest.param(
         [
@@ -271,7 +271,7 @@ ROWS = [
             ),
         ],
         {"c": [f"r/few=g{k:02}" for k in range(10)] + [f"s=g{k:02}" for k in range(10, 30)]},
-        id="an alternative with which the claim would have more is left out",
+        id="alternative above the device limit is skipped",
     ),
     # where
     pytest.param(

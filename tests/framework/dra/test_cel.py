@@ -111,29 +111,31 @@ def test_true_expression_matches_device(expression):
         pytest.param(
             f"{ATTRS}.model", "CEL result of type string could not be converted to bool", id="no bool"
         ),
-        pytest.param('quantity("40GB") == quantity("1")', "'40GB' is not a quantity", id="no quantity"),
-        pytest.param('semver("1") == semver("1.0.0")', "'1' is not a semantic version", id="no version"),
+        pytest.param('quantity("40GB") == quantity("1")', "'40GB' is not a quantity", id="invalid quantity"),
+        pytest.param('semver("1") == semver("1.0.0")', "'1' is not a semantic version", id="invalid version"),
         pytest.param(
-            f'{ATTRS}.model.isGreaterThan(quantity("1"))', "no such overload", id="no method of a text"
+            f'{ATTRS}.model.isGreaterThan(quantity("1"))', "no such overload", id="unknown string method"
         ),
         pytest.param(
-            'quantity("0.5").asInteger() == 0', "cannot convert value to integer", id="no whole number"
+            'quantity("0.5").asInteger() == 0', "cannot convert value to integer", id="not an integer"
         ),
         pytest.param(
-            'ip("1.2.3.4").compareTo(quantity("1")) == 0', "no such overload", id="no quantity but an address"
+            'ip("1.2.3.4").compareTo(quantity("1")) == 0',
+            "no such overload",
+            id="address instead of quantity",
         ),
-        pytest.param("[].min() == 1", "min called on empty list", id="the smallest of nothing"),
-        pytest.param('"x".find("[") == ""', "Illegal regex", id="no regular expression"),
+        pytest.param("[].min() == 1", "min called on empty list", id="min of empty list"),
+        pytest.param('"x".find("[") == ""', "Illegal regex", id="invalid regular expression"),
         pytest.param(
             '"x".find("(?=x)") == ""',
             "Illegal regex: invalid perl operator: (?=",
             id="unsupported regular expression",
         ),
-        pytest.param('url("path").getPort() == ""', "URL parse error", id="no absolute URL"),
+        pytest.param('url("path").getPort() == ""', "URL parse error", id="URL is not absolute"),
         pytest.param(
             f"{MANY}.all(x, {MANY}.all(y, {MANY}.all(z, x + y + z >= 0)))",
             "Iteration budget exceeded",
-            id="more turns than the runtime allows",
+            id="iteration limit exceeded",
         ),
     ],
 )
@@ -149,10 +151,10 @@ def test_runtime_failure_raises_evaluation_error(expression, text):
     [
         pytest.param("", "Syntax error", id="nothing"),
         pytest.param("device.driver ==", "column 17: Syntax error", id="incomplete comparison"),
-        pytest.param("device.attributes[", "Syntax error", id="half a look-up"),
+        pytest.param("device.attributes[", "Syntax error", id="incomplete lookup"),
         pytest.param('devices.driver == "x"', "undeclared reference to 'devices", id="no such variable"),
         pytest.param("device.name == 1", "undeclared reference to 'device.name'", id="no such field"),
-        pytest.param("device.driver == 1", "no matching overload for '_==_'", id="a text is no number"),
+        pytest.param("device.driver == 1", "no matching overload for '_==_'", id="string used as number"),
         pytest.param(
             f'{MEMORY} > quantity("1")', "no matching overload for '_>_'", id="quantities have no >"
         ),
@@ -196,20 +198,28 @@ def test_long_condition_chain_compiles(sign):
 @pytest.mark.parametrize(
     "expression, rewritten",
     [
-        pytest.param("a == b // device.attributes.x", "a == b", id="comments go"),
-        pytest.param("'device.attributes.x' != \"]\"", "'device.attributes.x' != \"]\"", id="texts stay"),
-        pytest.param(r'r"\" + b"\"" + """"]"""', r'r"\" + b"\"" + """"]"""', id="raw and byte strings stay"),
-        pytest.param("x.device.attributes.y", "x . device . attributes . y", id="other things' fields stay"),
+        pytest.param("a == b // device.attributes.x", "a == b", id="comments are removed"),
+        pytest.param(
+            "'device.attributes.x' != \"]\"", "'device.attributes.x' != \"]\"", id="strings are unchanged"
+        ),
+        pytest.param(
+            r'r"\" + b"\"" + """"]"""', r'r"\" + b"\"" + """"]"""', id="raw and byte strings are unchanged"
+        ),
+        pytest.param(
+            "x.device.attributes.y", "x . device . attributes . y", id="fields of other objects are unchanged"
+        ),
         pytest.param(
             "device.attributes[f(device.attributes.a)]",
             'device . attributes [ ? f ( device . attributes [ ? "a" ] . orValue ( { } ) ) ] '
             ". orValue ( { } )",
-            id="look-ups in look-ups",
+            id="nested lookups",
         ),
         pytest.param(
-            "device.attributes.all(x, true)", "device . attributes . all ( x , true )", id="loops stay"
+            "device.attributes.all(x, true)",
+            "device . attributes . all ( x , true )",
+            id="loops are unchanged",
         ),
-        pytest.param("a ? [1][0] : b", "a ? [ 1 ] [ 0 ] : b", id="what is not about devices stays"),
+        pytest.param("a ? [1][0] : b", "a ? [ 1 ] [ 0 ] : b", id="expression without device is unchanged"),
     ],
 )
 def test_rewrite_makes_only_device_lookups_optional(expression, rewritten):

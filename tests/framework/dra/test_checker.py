@@ -65,14 +65,14 @@ ROWS = [
         claim("c"),
         [result("g0"), result("g1")],
         ["claim default/c: r has 2 devices, not 1"],
-        id="one too many",
+        id="one device too many",
     ),
     pytest.param(
         [SLICE],
         claim("c"),
         [result("g0"), result("g1", request="s")],
         ["claim default/c: has a result for the unknown request s"],
-        id="a request that is none",
+        id="unknown request",
     ),
     pytest.param(
         [SLICE],
@@ -93,7 +93,7 @@ ROWS = [
         claim("c"),
         [result("g9")],
         ["claim default/c: r has gpu.example.com/a/g9, which node a cannot access"],
-        id="a device that is nowhere",
+        id="unknown device",
     ),
     pytest.param(
         [slice_on("b", gpu("g0"))],
@@ -114,7 +114,7 @@ ROWS = [
         claim("c", request("r", model("b"))),
         [result("g0")],
         ["claim default/c: r has gpu.example.com/a/g0, which its selectors do not match"],
-        id="a device that the selectors do not take",
+        id="device does not match selectors",
     ),
     pytest.param(
         [slice_on("a", gpu("g0"))],
@@ -135,7 +135,7 @@ ROWS = [
         claim("c"),
         [result("g0", admin=True)],
         ["claim default/c: r has gpu.example.com/a/g0 with adminAccess True, not False"],
-        id="access that was not asked for",
+        id="adminAccess not requested",
     ),
     pytest.param(
         [slice_on("a", gpu("g0", taints=[("bad", "NoSchedule")]))],
@@ -249,14 +249,14 @@ ROWS = [
         claim("c", request("r", capacity={"mem": "5"})),
         [share("s", 4)],
         ["claim default/c: r consumes 4 of gpu.example.com/mem of gpu.example.com/a/s: not a valid amount"],
-        id="less than was asked for",
+        id="share smaller than requested",
     ),
     pytest.param(
         [slice_on("a", SHARED)],
         claim("c", request("r", capacity={"mem": "5"})),
         [share("s", 6)],
         ["claim default/c: r consumes 6 of gpu.example.com/mem of gpu.example.com/a/s: not a valid amount"],
-        id="no step",
+        id="share is not a valid step",
     ),
     pytest.param(
         [slice_on("a", SHARED)],
@@ -294,7 +294,7 @@ ROWS = [
         claim("c"),
         [result("g0", share="1")],
         ["claim default/c: r has gpu.example.com/a/g0 as a share, contrary to its allowMultipleAllocations"],
-        id="a share of a device of its own",
+        id="share of exclusive device",
     ),
 ]
 

@@ -61,10 +61,12 @@ def pod_with(*claims):
         pytest.param(
             [claim_holding("half-0"), *pod_with(claim("c"))],
             {"c": ["r=half-1"]},
-            id="half of it is left beside a half",
+            id="one half remains if the other is allocated",
         ),
         pytest.param(
-            [claim_holding("whole"), *pod_with(claim("c"))], NONE, id="nothing is left beside the whole"
+            [claim_holding("whole"), *pod_with(claim("c"))],
+            NONE,
+            id="nothing remains if whole device is allocated",
         ),
         pytest.param(
             [*pod_with(claim("c", request("r", count=2)))],
@@ -137,7 +139,7 @@ BAD = [("bad", "NoSchedule")]
     "devices, rules, demand, expected",
     [
         pytest.param(
-            [gpu("g0", taints=BAD), gpu("g1")], [], {}, {"c": ["r=g1"]}, id="a tainted device is passed over"
+            [gpu("g0", taints=BAD), gpu("g1")], [], {}, {"c": ["r=g1"]}, id="tainted device is skipped"
         ),
         pytest.param(
             [gpu("g0", taints=BAD)],
@@ -149,7 +151,9 @@ BAD = [("bad", "NoSchedule")]
         pytest.param(
             [gpu("g0", taints=BAD)], [], {"tolerate": [""]}, {"c": ["r=g0"]}, id="an empty key tolerates all"
         ),
-        pytest.param([gpu("g0", taints=BAD)], [], {"tolerate": ["worse"]}, NONE, id="another key does not"),
+        pytest.param(
+            [gpu("g0", taints=BAD)], [], {"tolerate": ["worse"]}, NONE, id="other key does not tolerate taint"
+        ),
         pytest.param(
             [gpu("g0", taints=[("bad", "NoExecute"), ("b", "NoSchedule")])],
             [],
@@ -165,7 +169,7 @@ BAD = [("bad", "NoSchedule")]
             [],
             {"mode": "All"},
             NONE,
-            id="all devices are not without the tainted one",
+            id="mode All fails on tainted device",
         ),
         pytest.param(
             [gpu("g0"), gpu("g1")],
@@ -193,7 +197,7 @@ BAD = [("bad", "NoSchedule")]
             [taint_rule("t", "bad", "NoExecute", model("a"))],
             {},
             {"c": ["r=g0"]},
-            id="a rule is not about devices on which its selector fails",
+            id="rule skips devices on which its selector fails",
         ),
         pytest.param(
             [gpu("g0")], [taint_rule("t", "bad", deviceClassName="gpu")], {}, NONE, id="a rule by class"
@@ -228,16 +232,16 @@ def shared(policy=None, total="40"):
 @pytest.mark.parametrize(
     "policy, requested, consumed",
     [
-        pytest.param(None, "7", "7", id="without a policy what is asked for"),
+        pytest.param(None, "7", "7", id="requested amount is used without policy"),
         pytest.param(None, None, "40", id="without a request the whole capacity"),
         pytest.param(RANGE, None, "10", id="the default, which need not be a step"),
         pytest.param(RANGE, "1", "4", id="the minimum of a range"),
         pytest.param(RANGE, "9", "12", id="the next step"),
-        pytest.param(RANGE, "12", "12", id="a step as it is"),
-        pytest.param(RANGE, "31", None, id="more than the maximum cannot be had"),
+        pytest.param(RANGE, "12", "12", id="exact step is not rounded"),
+        pytest.param(RANGE, "31", None, id="request above maximum fails"),
         pytest.param({**RANGE, "default": None}, None, None, id="the whole capacity exceeds the range"),
         pytest.param(VALUES, "6", "10", id="the next listed value"),
-        pytest.param(VALUES, "21", None, id="more than all listed values cannot be had"),
+        pytest.param(VALUES, "21", None, id="request above all valid values fails"),
         pytest.param({"default": "10"}, "11", "11", id="a policy with nothing but a default"),
     ],
 )
@@ -271,13 +275,13 @@ def test_claims_share_a_device_until_it_is_full():
             gpu("g0", capacity={"mem": "40"}),
             {"capacity": {"mem": "40"}},
             {"c": ["r=g0"]},
-            id="a device of its own: enough",
+            id="exclusive device with enough capacity",
         ),
         pytest.param(
             gpu("g0", capacity={"mem": "40"}),
             {"capacity": {"mem": "41"}},
             NONE,
-            id="a device of its own: too little",
+            id="exclusive device with too little capacity",
         ),
         pytest.param(
             shared(),
@@ -315,8 +319,8 @@ def test_a_shared_device_belongs_to_one_claim_without_the_gate():
     "release, amount, expected",
     [
         pytest.param("1.34", "20", {"c": ["r=g0", "r=g0"]}, id="1.34 gives a request two shares of a device"),
-        pytest.param("1.34", "21", NONE, id="but not beyond its capacity"),
-        pytest.param("1.36", "20", NONE, id="1.36 gives it one"),
+        pytest.param("1.34", "21", NONE, id="1.34 limits repeated shares to capacity"),
+        pytest.param("1.36", "20", NONE, id="1.36 gives a request one share of a device"),
     ],
 )
 def test_only_1_34_gives_request_two_shares_of_one_device(release, amount, expected):

@@ -21,8 +21,8 @@ def pre_filter_message(*objects):
     "objects, text",
     [
         pytest.param([pod("p")], "", id="a pod without claims"),
-        pytest.param([user("p", "c"), claim("c")], "", id="a claim that is there"),
-        pytest.param([user("p", "c")], 'could not find ResourceClaim "default/c"', id="a claim that is not"),
+        pytest.param([user("p", "c"), claim("c")], "", id="existing claim"),
+        pytest.param([user("p", "c")], 'could not find ResourceClaim "default/c"', id="missing claim"),
         pytest.param(
             [user("p", "c"), claim("c", deletionTimestamp="2026-03-01T11:00:00Z")],
             'resourceclaim "c" is being deleted',
@@ -31,9 +31,9 @@ def pre_filter_message(*objects):
         pytest.param(
             [user("p", made=[("e",)])],
             'pod "default/p": ResourceClaim not created yet',
-            id="a template of which nothing was made yet",
+            id="claim not yet generated from template",
         ),
-        pytest.param([user("p", made=[("e", None)])], "", id="a template of which nothing is needed"),
+        pytest.param([user("p", made=[("e", None)])], "", id="template needs no claim"),
         pytest.param(
             [user("p", made=[("e", "p-e-x")]), claim("p-e-x", owner="p")], "", id="the pod's own claim"
         ),
@@ -45,12 +45,12 @@ def pre_filter_message(*objects):
         pytest.param(
             [user("p", made=[("e", "p-e-x")]), claim("p-e-x")],
             "ResourceClaim default/p-e-x was not created for pod default/p (pod is not owner)",
-            id="nobody's claim",
+            id="claim without owner",
         ),
         pytest.param(
             [user("p").changed(lambda d: d["spec"].update(resourceClaims=[{"name": "e"}]))],
             "pod default/p, spec.resourceClaim e: none of the supported fields are set",
-            id="an entry that names nothing",
+            id="entry without claim or template",
         ),
     ],
 )

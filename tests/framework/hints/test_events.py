@@ -45,15 +45,15 @@ def annotated(builder):
 @pytest.mark.parametrize(
     "old, new, expected",
     [
-        pytest.param(None, N, ["NodeAdd"], id="a node comes"),
-        pytest.param(N, None, ["NodeDelete"], id="a node goes"),
+        pytest.param(None, N, ["NodeAdd"], id="node added"),
+        pytest.param(N, None, ["NodeDelete"], id="node deleted"),
         pytest.param(N, N, [], id="a heartbeat is no event"),
         pytest.param(N, N.image("i", size=1), [], id="images are no event"),
-        pytest.param(N.cordoned(), N, ["NodeUpdateNodeTaint"], id="a cordon is lifted"),
-        pytest.param(N, N.offer(cpu="5"), ["NodeUpdateNodeAllocatable"], id="a node grows"),
-        pytest.param(N, N.offer(cpu="4000m"), [], id="the same amount in other words is no event"),
-        pytest.param(N, N.label(a="b"), ["NodeUpdateNodeLabel"], id="a label comes"),
-        pytest.param(N, annotated(N), ["NodeUpdateNodeAnnotation"], id="an annotation comes"),
+        pytest.param(N.cordoned(), N, ["NodeUpdateNodeTaint"], id="node uncordoned"),
+        pytest.param(N, N.offer(cpu="5"), ["NodeUpdateNodeAllocatable"], id="node allocatable increased"),
+        pytest.param(N, N.offer(cpu="4000m"), [], id="equal quantity in another notation is no event"),
+        pytest.param(N, N.label(a="b"), ["NodeUpdateNodeLabel"], id="label added"),
+        pytest.param(N, annotated(N), ["NodeUpdateNodeAnnotation"], id="annotation added"),
         pytest.param(
             condition("True", reason="A"),
             condition("True", reason="B"),
@@ -61,7 +61,7 @@ def annotated(builder):
             id="a condition's reason is no event",
         ),
         pytest.param(
-            condition("True"), condition("False"), ["NodeUpdateNodeCondition"], id="a condition turns"
+            condition("True"), condition("False"), ["NodeUpdateNodeCondition"], id="condition status changed"
         ),
         pytest.param(
             N.cordoned().taint("k"),
@@ -74,13 +74,13 @@ def annotated(builder):
             ],
             id="one update can be several events, in a fixed order",
         ),
-        pytest.param(None, P, ["UnschedulablePodAdd"], id="a pod waits"),
-        pytest.param(P, None, ["UnschedulablePodDelete"], id="a waiting pod goes"),
+        pytest.param(None, P, ["UnschedulablePodAdd"], id="pending pod added"),
+        pytest.param(P, None, ["UnschedulablePodDelete"], id="pending pod deleted"),
         pytest.param(
             P.nominated("n"),
             None,
             ["UnschedulablePodDelete", "AssignedPodDelete"],
-            id="with its nomination goes what counted as a pod on the node",
+            id="nominated pod deleted",
         ),
         pytest.param(
             P.nominated("n"),
@@ -88,13 +88,16 @@ def annotated(builder):
             ["UnschedulablePodUpdate", "AssignedPodDelete"],
             id="a nomination changes",
         ),
-        pytest.param(P, P.nominated("n"), ["UnschedulablePodUpdate"], id="a nomination comes"),
-        pytest.param(None, RUNNING, ["AssignedPodAdd"], id="a pod runs"),
-        pytest.param(RUNNING, None, ["AssignedPodDelete"], id="a running pod goes"),
-        pytest.param(RUNNING, finished(RUNNING), ["AssignedPodDelete"], id="a pod that finishes is gone"),
-        pytest.param(finished(RUNNING), None, [], id="a finished pod has been gone before"),
+        pytest.param(P, P.nominated("n"), ["UnschedulablePodUpdate"], id="nomination added"),
+        pytest.param(None, RUNNING, ["AssignedPodAdd"], id="running pod added"),
+        pytest.param(RUNNING, None, ["AssignedPodDelete"], id="running pod deleted"),
+        pytest.param(RUNNING, finished(RUNNING), ["AssignedPodDelete"], id="finishing counts as deletion"),
+        pytest.param(finished(RUNNING), None, [], id="finished pod emits no further event"),
         pytest.param(
-            P, RUNNING, ["AssignedPodAdd", "UnschedulablePodDelete"], id="a pod is bound: both sides notice"
+            P,
+            RUNNING,
+            ["AssignedPodAdd", "UnschedulablePodDelete"],
+            id="binding emits assigned and pending pod events",
         ),
         pytest.param(
             P.nominated("n"),
@@ -102,7 +105,7 @@ def annotated(builder):
             ["AssignedPodAdd", "UnschedulablePodDelete", "AssignedPodDelete"],
             id="a nominated pod is bound",
         ),
-        pytest.param(RUNNING, RUNNING, ["AssignedPodUpdate"], id="an update without news is a general one"),
+        pytest.param(RUNNING, RUNNING, ["AssignedPodUpdate"], id="update without specific change is general"),
         pytest.param(P, P.label(a="b"), ["UnschedulablePodUpdatePodLabel"], id="a label of a waiting pod"),
         pytest.param(
             RUNNING.req(cpu="2", memory="1Gi"),
@@ -111,18 +114,24 @@ def annotated(builder):
             id="a pod shrinks in one resource",
         ),
         pytest.param(
-            RUNNING.req(cpu="2"), RUNNING, ["AssignedPodUpdatePodScaleDown"], id="a request that goes is one"
+            RUNNING.req(cpu="2"),
+            RUNNING,
+            ["AssignedPodUpdatePodScaleDown"],
+            id="removed request is a scale-down",
         ),
         pytest.param(RUNNING.req(cpu="1"), RUNNING.req(cpu="2"), ["AssignedPodUpdate"], id="a pod grows"),
         pytest.param(
-            P.gated("a").gated("b"), P.gated("b"), ["UnschedulablePodUpdate"], id="one of two gates goes"
+            P.gated("a").gated("b"), P.gated("b"), ["UnschedulablePodUpdate"], id="one of two gates removed"
         ),
         pytest.param(
-            P.gated("a"), P, ["UnschedulablePodUpdatePodSchedulingGatesEliminated"], id="the last gate goes"
+            P.gated("a"), P, ["UnschedulablePodUpdatePodSchedulingGatesEliminated"], id="last gate removed"
         ),
-        pytest.param(P, P.tolerate("k"), ["UnschedulablePodUpdatePodToleration"], id="a toleration comes"),
+        pytest.param(P, P.tolerate("k"), ["UnschedulablePodUpdatePodToleration"], id="toleration added"),
         pytest.param(
-            P, claims(c="p-c"), ["UnschedulablePodUpdatePodGeneratedResourceClaim"], id="a claim is noted"
+            P,
+            claims(c="p-c"),
+            ["UnschedulablePodUpdatePodGeneratedResourceClaim"],
+            id="generated claim recorded",
         ),
         pytest.param(
             P.gated("a"),
@@ -134,9 +143,9 @@ def annotated(builder):
             ],
             id="a pod's update can be several events, too",
         ),
-        pytest.param(None, CLASS, ["storage.k8s.io/StorageClassAdd"], id="another kind comes"),
+        pytest.param(None, CLASS, ["storage.k8s.io/StorageClassAdd"], id="other kind added"),
         pytest.param(CLASS, CLASS, ["storage.k8s.io/StorageClassUpdate"], id="another kind changes"),
-        pytest.param(CLASS, None, ["storage.k8s.io/StorageClassDelete"], id="another kind goes"),
+        pytest.param(CLASS, None, ["storage.k8s.io/StorageClassDelete"], id="other kind deleted"),
     ],
 )
 def test_object_change_produces_events(old, new, expected):
@@ -183,16 +192,16 @@ PODS = ClusterEvent(Resource.POD, Action.ADD | Action.DELETE | Action.UPDATE_POD
             PODS,
             ClusterEvent(Resource.ASSIGNED_POD, Action.UPDATE),
             False,
-            id="a general update is more than the update that was registered",
+            id="general update does not match specific registration",
         ),
         pytest.param(
             ClusterEvent(Resource.CSI_NODE, Action.ADD | Action.UPDATE),
             ClusterEvent(Resource.CSI_NODE, Action.UPDATE),
             True,
-            id="a general update meets a registered general update",
+            id="general update matches general registration",
         ),
         pytest.param(ANY_EVENT, NODE_ADD, True, id="the wildcard matches every event"),
-        pytest.param(NODES, FORCE_ACTIVATE, False, id="an event about everything is not about nodes"),
+        pytest.param(NODES, FORCE_ACTIVATE, False, id="wildcard event does not match node registration"),
     ],
 )
 def test_event_matches_registration(registered, incoming, expected):

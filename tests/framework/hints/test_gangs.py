@@ -23,18 +23,20 @@ def pod_group(min_count, name="g"):
 @pytest.mark.parametrize(
     "old, new, queue",
     [
-        pytest.param(None, member("b").build(), True, id="a member comes"),
-        pytest.param(None, member("b").on("n").build(), True, id="a member that is on a node comes"),
+        pytest.param(None, member("b").build(), True, id="member added"),
+        pytest.param(None, member("b").on("n").build(), True, id="assigned member added"),
         pytest.param(None, member("b", "other").build(), False, id="a member of another group"),
-        pytest.param(None, pod("b").build(), False, id="a pod of no group"),
-        pytest.param(member("b").on("n").build(), None, False, id="a member goes"),
-        pytest.param(None, pod_group(2), True, id="the group comes"),
-        pytest.param(None, pod_group(2, "other"), False, id="another group comes"),
-        pytest.param(pod_group(3), pod_group(2), True, id="it asks for fewer"),
-        pytest.param(pod_group(2), pod_group(3), False, id="it asks for more"),
-        pytest.param(pod_group(3, "other"), pod_group(2, "other"), False, id="another one asks for fewer"),
-        pytest.param(pod_group(None), pod_group(None), False, id="a group that is no gang changes"),
-        pytest.param(None, node("n").build(), False, id="a node comes"),
+        pytest.param(None, pod("b").build(), False, id="pod without group"),
+        pytest.param(member("b").on("n").build(), None, False, id="member deleted"),
+        pytest.param(None, pod_group(2), True, id="group added"),
+        pytest.param(None, pod_group(2, "other"), False, id="other group added"),
+        pytest.param(pod_group(3), pod_group(2), True, id="minCount decreased"),
+        pytest.param(pod_group(2), pod_group(3), False, id="minCount increased"),
+        pytest.param(
+            pod_group(3, "other"), pod_group(2, "other"), False, id="minCount of other group decreased"
+        ),
+        pytest.param(pod_group(None), pod_group(None), False, id="basic group updated"),
+        pytest.param(None, node("n").build(), False, id="node added"),
     ],
 )
 def test_gang_member_is_requeued_by_changes_to_its_group(old, new, queue):

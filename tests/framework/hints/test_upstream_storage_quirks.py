@@ -200,25 +200,27 @@ def user(*names):
             claim("b", allocated=True),
             None,
             [claim("a")],
-            id="18: the deletion of an allocated one does not",
+            id="18: deletion of allocated claim does not requeue",
         ),
         pytest.param(
             SKIP,
             claim("b", allocated=True),
             claim("b"),
             [],
-            id="18: nor does a deallocation while a claim of the pod is missing",
+            id="18: deallocation is ignored while pod's claim is missing",
         ),
         pytest.param(
             SKIP,
             claim("b", allocated=True),
             claim("b"),
             [claim("a", deleted=True)],
-            id="18: nor while a claim of the pod is being deleted",
+            id="18: deallocation is ignored while pod's claim is terminating",
         ),
-        pytest.param(SKIP, claim("a"), claim("a", app="x"), [], id="18: nor a label of the pod's own claim"),
-        pytest.param(QUEUE, None, claim("a"), [], id="18: the pod's own claim comes"),
-        pytest.param(SKIP, None, claim("b"), [claim("a")], id="18: another claim comes"),
+        pytest.param(
+            SKIP, claim("a"), claim("a", app="x"), [], id="18: label change of pod's claim does not requeue"
+        ),
+        pytest.param(QUEUE, None, claim("a"), [], id="18: pod's claim added"),
+        pytest.param(SKIP, None, claim("b"), [claim("a")], id="18: other claim added"),
         pytest.param(
             QUEUE,
             claim("a"),

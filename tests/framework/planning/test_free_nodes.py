@@ -48,7 +48,7 @@ ROWS = [
         (2, 0, 0),
         id="Pods that belong to their node leave it free",
     ),
-    pytest.param([A, B, web().on("a").terminating()], (2, 0, 0), id="So does a pod that terminates"),
+    pytest.param([A, B, web().on("a").terminating()], (2, 0, 0), id="Terminating pod leaves its node free"),
     pytest.param([A, B, web("v").on("a"), web("w").on("b")], (0, 1, 1), id="One node holds both pods"),
     pytest.param([A, B, web("v").on("a")], (1, 0, 0), id="A pod on its own needs a node as well"),
     pytest.param([A, B, web("v", "3").on("a"), web("w", "3").on("b")], (0, 0, 0), id="No node holds both"),
@@ -56,7 +56,7 @@ ROWS = [
     pytest.param(
         [A, B, web("v").on("a"), pod("alone").req(cpu="1").on("b")],
         (0, 1, 1),
-        id="A pod without a controller stays, and others come to it",
+        id="Pod without controller stays and others move to its node",
     ),
     pytest.param(
         [A, B, local(web("v")).on("a"), local(web("w")).on("b")],
@@ -76,7 +76,7 @@ ROWS = [
     pytest.param(
         [A, B, pod("v").req(cpu="1").on("a"), pod("alone").req(cpu="1").on("b")],
         (0, 0, 0),
-        id="Two that stay keep two nodes",
+        id="Two unmovable pods keep two nodes",
     ),
     pytest.param(
         [A, B, web("v").on("a"), web("w").on("b"), budget("none", app="web", allowed=0)],
@@ -86,12 +86,12 @@ ROWS = [
     pytest.param(
         [A, B, C, *(web(n).on(n) for n in "abc"), budget("one", app="web", allowed=1)],
         (0, 1, 2),
-        id="A budget is for all nodes together",
+        id="Budget applies across all nodes",
     ),
     pytest.param(
         [A, B, C, *(web(n).on(n) for n in "abc"), budget("two", app="web", allowed=9)],
         (0, 2, 2),
-        id="The node that took a pod in takes the next one as well",
+        id="Destination node is reused for next pod",
     ),
     pytest.param(
         [A, B, web("v").on("a"), web("w").on("b"), *(budget(n, app="web", allowed=9) for n in ("x", "y"))],
@@ -104,17 +104,17 @@ ROWS = [
     pytest.param(
         [A.cordoned(), B.cordoned(), web("v").on("a"), web("w").on("b")],
         (0, 0, 1),
-        id="Filters decide where pods go, sums alone the bound",
+        id="Placement uses filters but bound uses only resource sums",
     ),
     pytest.param(
         [A, B, web("v").anti("kubernetes.io/hostname", {"app": "web"}).on("a"), web("w").on("b")],
         (0, 0, 1),
-        id="Pods that will not be beside each other keep two nodes",
+        id="Mutually exclusive pods keep two nodes",
     ),
     pytest.param(
         [A, B, web("v").on("a"), web("w").on("b"), pod("p").req(cpu="3").priority(9).nominated("b")],
         (0, 1, 1),
-        id="The room of a nominated pod is left to it",
+        id="Capacity of nominated pod stays reserved",
     ),
 ]
 

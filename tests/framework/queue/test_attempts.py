@@ -47,7 +47,9 @@ class TestBackoff:
         [
             pytest.param({"podInitialBackoffSeconds": 3}, 5.0, id="the first backoff is configured"),
             pytest.param(
-                {"podInitialBackoffSeconds": 60, "podMaxBackoffSeconds": 4}, 6.0, id="so is the limit"
+                {"podInitialBackoffSeconds": 60, "podMaxBackoffSeconds": 4},
+                6.0,
+                id="maximum backoff is configured",
             ),
         ],
     )

@@ -30,7 +30,7 @@ def test_unregistered_event_does_not_requeue_pod():
 @pytest.mark.parametrize(
     "pending_pod, running, place",
     [
-        pytest.param(pod("a").req(cpu="2"), [], "backoff", id="room enough"),
+        pytest.param(pod("a").req(cpu="2"), [], "backoff", id="enough capacity"),
         pytest.param(pod("a").req(cpu="5"), [], "unschedulable", id="a node too small"),
         pytest.param(
             pod("a").req(cpu="2"),

@@ -219,27 +219,35 @@ SAME = "all pods in a single pod group should "
             {},
             [p.scheduler("one") for p in PRIORITIES],
             None,
-            id="priorities may differ at first",
+            id="priorities may differ in early API versions",
         ),
         pytest.param(
             "v1beta1",
             {},
             [p.scheduler("one") for p in PRIORITIES],
             SAME + "match the priority of the pod group, got: 1 and 2",
-            id="later they may not",
+            id="priorities must match in later API versions",
         ),
         pytest.param(
-            "v1beta1", {"priority": 2}, [PRIORITIES[0].scheduler("one")], None, id="the group's own fits"
+            "v1beta1",
+            {"priority": 2},
+            [PRIORITIES[0].scheduler("one")],
+            None,
+            id="group priority matches members",
         ),
         pytest.param(
             "v1beta1",
             {"priority": 3},
             [PRIORITIES[0].scheduler("one")],
             SAME + "match the priority of the pod group, got: 2 and 3",
-            id="the group's own differs",
+            id="group priority differs from members",
         ),
         pytest.param(
-            "v1beta1", {}, [PRIORITIES[0].scheduler("one")], None, id="a group without takes its pods'"
+            "v1beta1",
+            {},
+            [PRIORITIES[0].scheduler("one")],
+            None,
+            id="group without priority inherits it from pods",
         ),
     ],
 )
@@ -302,8 +310,8 @@ def test_classes_do_not_mix_groups():
 @pytest.mark.parametrize(
     "nodes, pinned",
     [
-        pytest.param([], set(), id="nobody runs"),
-        pytest.param(["a"], {"r1"}, id="one does"),
+        pytest.param([], set(), id="no running member"),
+        pytest.param(["a"], {"r1"}, id="one running member"),
         pytest.param(["a", "b"], {"r1", "r2"}, id="in two racks"),
         pytest.param(["b", "c"], {"r2", None}, id="and on a node without the label"),
     ],
@@ -365,7 +373,7 @@ def test_preemptor_nodes_cover_topmost_whole_composite():
             "PodGroup", "", {"a1": "ab", "b1": "ab", "dying": "c", "alone": "b"}, id="evicted whole"
         ),
         pytest.param(
-            {"all": {}}, "", {"a1": "ab", "b1": "ab", "dying": "c", "alone": "b"}, id="v1beta1's word"
+            {"all": {}}, "", {"a1": "ab", "b1": "ab", "dying": "c", "alone": "b"}, id="v1beta1 spelling"
         ),
         pytest.param("Pod", "", {"a1": "a", "b1": "b", "dying": "c", "alone": "b"}, id="pod by pod"),
         pytest.param(
