@@ -329,32 +329,32 @@ class SchedulingQueue:
         concerned = self._in_flight.pods_by_uid or self._transitions.unschedulable.by_key
         return bool(concerned) and self._evaluator.of_interest(event)
 
-    def move_all(self, happened: Occurrence, among: Iterable[QueuedPod] | None = None) -> None:
+    def move_all(self, occurrence: Occurrence, among: Iterable[QueuedPod] | None = None) -> None:
         """Wake the pods that an event may help.
 
         Parameters
         ----------
-        happened : Occurrence
+        occurrence : Occurrence
         among : iterable of QueuedPod, optional
             The unschedulable pods to consider; all by default.
         """
-        if not self._evaluator.of_interest(happened.event):
+        if not self._evaluator.of_interest(occurrence.event):
             return
         if among is None:
-            strategies = self._evaluator.pods_to_requeue(self._transitions.unschedulable, happened)
+            strategies = self._evaluator.pods_to_requeue(self._transitions.unschedulable, occurrence)
         else:
             hints = self._evaluator.hints
             strategies = {
-                item: self._evaluator.requeue_strategy(item, happened)
+                item: self._evaluator.requeue_strategy(item, occurrence)
                 for item in among
-                if not item.gated or hints[item.scheduler].waits(item.gating_plugin, happened.event)
+                if not item.gated or hints[item.scheduler].waits(item.gating_plugin, occurrence.event)
             }
         for item, strategy in strategies.items():
             if strategy:
-                self._transitions.requeue(item, strategy, str(happened.event))
+                self._transitions.requeue(item, strategy, str(occurrence.event))
         self._move_request_cycle = self.cycle
         if self.hints_enabled:
-            self._in_flight.record(happened)
+            self._in_flight.record(occurrence)
 
     # -- time ------------------------------------------------------------
 

@@ -139,10 +139,8 @@ def time_case(item, now, **settings):
 @pytest.mark.parametrize(
     "item, now, queue",
     [
-        pytest.param(
-            pending_pod(REJECTION), "2026-03-01T08:14:59Z", False, id="it counts from the rejection"
-        ),
-        pytest.param(pending_pod(REJECTION), "2026-03-01T08:15:00Z", True, id="and ends after the timeout"),
+        pytest.param(pending_pod(REJECTION), "2026-03-01T08:14:59Z", False, id="timeout starts at rejection"),
+        pytest.param(pending_pod(REJECTION), "2026-03-01T08:15:00Z", True, id="timeout reached"),
         pytest.param(
             pending_pod(REJECTION, PROVISIONING), "2026-03-01T09:00:00Z", False, id="a node is coming"
         ),
@@ -150,10 +148,10 @@ def time_case(item, now, **settings):
             pending_pod(REJECTION, PROVISIONING_FAILED),
             "2026-03-01T09:00:00Z",
             False,
-            id="the status woke it before",
+            id="already requeued by status",
         ),
-        pytest.param(pending_pod(), "2026-03-01T09:00:00Z", False, id="its creation does not count"),
-        pytest.param(pending_pod(GATED), "2026-03-01T09:00:00Z", False, id="nor the time behind a gate"),
+        pytest.param(pending_pod(), "2026-03-01T09:00:00Z", False, id="creation time does not start timeout"),
+        pytest.param(pending_pod(GATED), "2026-03-01T09:00:00Z", False, id="gated time does not count"),
         pytest.param(
             pending_pod(REJECTION, criteria=("PreemptionFailed",)),
             "2026-03-01T09:00:00Z",

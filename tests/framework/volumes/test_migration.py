@@ -20,30 +20,35 @@ def gce(**labels):
     [
         pytest.param({"awsElasticBlockStore": {"volumeID": "vol-1"}}, {}, "vol-1", id="an EBS volume"),
         pytest.param(
-            {"awsElasticBlockStore": {"volumeID": "aws://eu-west-1a/vol-1"}}, {}, "vol-1", id="in a URL"
+            {"awsElasticBlockStore": {"volumeID": "aws://eu-west-1a/vol-1"}},
+            {},
+            "vol-1",
+            id="EBS volume as URL",
         ),
         pytest.param(
-            {"awsElasticBlockStore": {"volumeID": "aws:///vol-1"}}, {}, "vol-1", id="without a zone"
+            {"awsElasticBlockStore": {"volumeID": "aws:///vol-1"}}, {}, "vol-1", id="EBS URL without zone"
         ),
-        pytest.param(
-            {"awsElasticBlockStore": {"volumeID": "aws://eu/disk"}}, {}, "", id="in a URL without sense"
-        ),
+        pytest.param({"awsElasticBlockStore": {"volumeID": "aws://eu/disk"}}, {}, "", id="invalid EBS URL"),
         pytest.param(*gce(), "projects/UNSPECIFIED/zones/UNSPECIFIED/disks/d", id="a GCE disk"),
-        pytest.param(*gce(**{ZONE: "eu-1-a"}), "projects/UNSPECIFIED/zones/eu-1-a/disks/d", id="in a zone"),
+        pytest.param(
+            *gce(**{ZONE: "eu-1-a"}), "projects/UNSPECIFIED/zones/eu-1-a/disks/d", id="zonal GCE disk"
+        ),
         pytest.param(
             *gce(**{OLD_ZONE: "eu-1-b", ZONE: "eu-1-a"}),
             "projects/UNSPECIFIED/zones/eu-1-b/disks/d",
             id="the old label comes first",
         ),
         pytest.param(
-            *gce(**{ZONE: "eu-1-a__eu-1-b"}), "projects/UNSPECIFIED/regions/eu-1/disks/d", id="in a region"
+            *gce(**{ZONE: "eu-1-a__eu-1-b"}),
+            "projects/UNSPECIFIED/regions/eu-1/disks/d",
+            id="regional GCE disk",
         ),
-        pytest.param(*gce(**{ZONE: "eu-1-a__us-1-b"}), "", id="in two regions"),
-        pytest.param(*gce(**{ZONE: "x__y"}), "", id="in zones of unknown regions"),
+        pytest.param(*gce(**{ZONE: "eu-1-a__us-1-b"}), "", id="GCE disk in two regions"),
+        pytest.param(*gce(**{ZONE: "x__y"}), "", id="GCE disk in malformed zones"),
         pytest.param({"azureDisk": {"diskName": "d", "diskURI": "/uri"}}, {}, "/uri", id="an Azure disk"),
         pytest.param({"cinder": {"volumeID": "c"}}, {}, "c", id="a Cinder volume"),
         pytest.param({"portworxVolume": {"volumeID": "p"}}, {}, "p", id="a Portworx volume"),
-        pytest.param({"vsphereVolume": {"volumePath": "x"}}, {}, "", id="one that is not counted"),
+        pytest.param({"vsphereVolume": {"volumePath": "x"}}, {}, "", id="vSphere volume has no handle"),
     ],
 )
 def test_in_tree_volume_translates_to_csi_handle(source, labels, handle):
@@ -63,8 +68,8 @@ def affine(*conditions, labels=(), plugin="awsElasticBlockStore"):
 @pytest.mark.parametrize(
     "persistent_volume, expected",
     [
-        pytest.param(affine((ZONE, ["z1"])), {EBS_ZONE: ("z1",)}, id="the zone"),
-        pytest.param(affine((OLD_ZONE, ["z1"])), {EBS_ZONE: ("z1",)}, id="in the old spelling"),
+        pytest.param(affine((ZONE, ["z1"])), {EBS_ZONE: ("z1",)}, id="zone label"),
+        pytest.param(affine((OLD_ZONE, ["z1"])), {EBS_ZONE: ("z1",)}, id="deprecated zone label"),
         pytest.param(
             affine((OLD_ZONE, ["z1"]), (OLD_REGION, ["r"])),
             {EBS_ZONE: ("z1",), REGION: ("r",)},
@@ -73,7 +78,7 @@ def affine(*conditions, labels=(), plugin="awsElasticBlockStore"):
         pytest.param(
             affine((ZONE, ["z1"]), (OLD_REGION, ["r"])),
             {EBS_ZONE: ("z1",), OLD_REGION: ("r",)},
-            id="unless the zone was new already",
+            id="old region is kept if zone label is current",
         ),
         pytest.param(
             affine((ZONE, ["z1"]), labels={ZONE: "z2"}), {EBS_ZONE: ("z1",)}, id="the affinity decides"
@@ -83,8 +88,8 @@ def affine(*conditions, labels=(), plugin="awsElasticBlockStore"):
             {"disk": ("ssd",), EBS_ZONE: ("z1", "z2")},
             id="labels are added",
         ),
-        pytest.param(affine(labels={OLD_ZONE: "z1"}), {EBS_ZONE: ("z1",)}, id="to nothing, too"),
-        pytest.param(affine(), None, id="nothing stays nothing"),
+        pytest.param(affine(labels={OLD_ZONE: "z1"}), {EBS_ZONE: ("z1",)}, id="labels without affinity"),
+        pytest.param(affine(), None, id="no affinity and no labels"),
         pytest.param(
             affine((ZONE, ["z1"]), plugin="portworxVolume"),
             {ZONE: ("z1",)},

@@ -43,12 +43,12 @@ TWO_CPU = pod("p").member("g").req(cpu="2")
         pytest.param(
             [group("g", "rack"), pod("r").member("g").on("b")],
             {"r1": ["a", "b"]},
-            id="a running member pins it",
+            id="running member pins the domain",
         ),
         pytest.param(
             [group("g", "rack", "kubernetes.io/hostname")],
             {"r1/a": ["a"], "r1/b": ["b"], "r2/c": ["c"], "r3/d": ["d"]},
-            id="a second key divides on",
+            id="second key subdivides domains",
         ),
         pytest.param(
             [group("g", "rack", "kubernetes.io/hostname"), pod("r").member("g").on("b")],
@@ -63,10 +63,10 @@ TWO_CPU = pod("p").member("g").req(cpu="2")
         pytest.param(
             [group("g", "rack"), pod("r").member("g").on("lost")],
             UNDECIDED + "no topology domain found for pod default/r",
-            id="off the key",
+            id="member on node without the key",
         ),
         pytest.param(
-            [group("g", "row")], "no placement: no node has the labels row", id="nobody has the label"
+            [group("g", "row")], "no placement: no node has the labels row", id="no node has the label"
         ),
     ],
 )
@@ -112,8 +112,10 @@ RACKS = (NODES, group("g", "rack", gang=3), TWO_CPU.times(3))
 @pytest.mark.parametrize(
     "scorer, in_r1, in_r2",
     [
-        pytest.param(PlacementBinPacking, 75, 100, id="bin packing prefers the rack that is full then"),
-        pytest.param(PlacementPodCountScorer, 4, 3, id="the pod count the one with room for a fourth"),
+        pytest.param(PlacementBinPacking, 75, 100, id="bin packing prefers the rack it fills"),
+        pytest.param(
+            PlacementPodCountScorer, 4, 3, id="pod count prefers the rack with room for a fourth pod"
+        ),
     ],
 )
 def test_proposal_scorers_match_worked_example(scorer, in_r1, in_r2):
@@ -144,15 +146,15 @@ def test_members_that_ran_before_count_in_the_current_form():
 @pytest.mark.parametrize(
     "running, requests, share",
     [
-        pytest.param([], {"cpu": "3"}, 50.0, id="of one resource"),
-        pytest.param([pod("x").req(cpu="3").on("c")], {"cpu": "3"}, 100.0, id="with what others take"),
-        pytest.param([], {"cpu": "3", "memory": "8Gi"}, 75.0, id="the mean of two"),
+        pytest.param([], {"cpu": "3"}, 50.0, id="one resource"),
+        pytest.param([pod("x").req(cpu="3").on("c")], {"cpu": "3"}, 100.0, id="running pods count"),
+        pytest.param([], {"cpu": "3", "memory": "8Gi"}, 75.0, id="mean of two resources"),
         pytest.param(
-            [pod("x").req(memory="8Gi").on("c")], {"cpu": "3"}, 50.0, id="not of what is not asked for"
+            [pod("x").req(memory="8Gi").on("c")], {"cpu": "3"}, 50.0, id="unrequested resource is ignored"
         ),
-        pytest.param([pod("x").req(cpu="9").on("c")], {"cpu": "3"}, 100.0, id="never more than all"),
-        pytest.param([], {"cpu": "0"}, 0.0, id="nothing is asked for"),
-        pytest.param([], {"example.com/gpu": "1"}, 0.0, id="nobody has it"),
+        pytest.param([pod("x").req(cpu="9").on("c")], {"cpu": "3"}, 100.0, id="capped at 100"),
+        pytest.param([], {"cpu": "0"}, 0.0, id="zero request"),
+        pytest.param([], {"example.com/gpu": "1"}, 0.0, id="resource that no node has"),
     ],
 )
 def test_bin_packing_score_is_mean_utilisation(running, requests, share):
@@ -163,9 +165,9 @@ def test_bin_packing_score_is_mean_utilisation(running, requests, share):
 @pytest.mark.parametrize(
     "extra, pods, count",
     [
-        pytest.param({}, TWO_CPU, 4, id="by cpu"),
-        pytest.param({}, TWO_CPU.req(memory="7Gi"), 2, id="by the scarcest"),
-        pytest.param({"pods": "1"}, TWO_CPU, 2, id="by slots"),
+        pytest.param({}, TWO_CPU, 4, id="limited by cpu"),
+        pytest.param({}, TWO_CPU.req(memory="7Gi"), 2, id="limited by scarcest resource"),
+        pytest.param({"pods": "1"}, TWO_CPU, 2, id="limited by pod slots"),
         pytest.param({}, TWO_CPU.select(rack="r2"), 1, id="only where a pod may go: the assignment counts"),
     ],
 )
@@ -183,8 +185,8 @@ def test_pod_count_score_extrapolates_largest_pod_set():
 @pytest.mark.parametrize(
     "objects, needed, too_small",
     [
-        pytest.param([TWO_CPU.times(3)], 3, [], id="enough in both"),
-        pytest.param([TWO_CPU.times(4)], 4, ["r2"], id="not for a fourth"),
+        pytest.param([TWO_CPU.times(3)], 3, [], id="both racks fit"),
+        pytest.param([TWO_CPU.times(4)], 4, ["r2"], id="one rack cannot fit four pods"),
         pytest.param([TWO_CPU.times(4)], 0, [], id="nothing is needed"),
         pytest.param(
             [TWO_CPU.req(cpu="3").times(3)], 3, ["r1", "r2"], id="node by node: 3 cpu fit once into 4"
@@ -193,7 +195,10 @@ def test_pod_count_score_extrapolates_largest_pod_set():
             [TWO_CPU.times(2), TWO_CPU.named("q").req(cpu="5")], 3, ["r1", "r2"], id="the sum is too much"
         ),
         pytest.param(
-            [TWO_CPU.times(2), TWO_CPU.named("q").req(cpu="5")], 2, [], id="but two of three are not"
+            [TWO_CPU.times(2), TWO_CPU.named("q").req(cpu="5")],
+            2,
+            [],
+            id="only two of three pods are required",
         ),
         pytest.param(
             [TWO_CPU.times(3), pod("x").req(cpu="1").on("c")], 3, ["r2"], id="running pods take room"
@@ -232,15 +237,15 @@ def users(*claims):
     "members, needed, too_small",
     [
         pytest.param(users(["c0"], ["c1"]), 2, ["r2"], id="a device each: three are free, two in r1"),
-        pytest.param(users(["c0"], ["c1"], ["c2"]), 3, ["r1", "r2"], id="not for a third"),
+        pytest.param(users(["c0"], ["c1"], ["c2"]), 3, ["r1", "r2"], id="no rack has three free devices"),
         pytest.param(users(["two"]), 1, ["r1", "r2"], id="two on one node"),
-        pytest.param(users(["some"]), 1, ["r1", "r2"], id="the least of several alternatives"),
-        pytest.param(users(["every"]), 1, [], id="all there are, one at least"),
-        pytest.param(users(["watch"], ["watch"]), 2, [], id="an administrator takes none"),
-        pytest.param(users(["c0"], ["c0"]), 2, [], id="a common claim is no claim of each"),
+        pytest.param(users(["some"]), 1, ["r1", "r2"], id="smallest alternative counts"),
+        pytest.param(users(["every"]), 1, [], id="mode All needs at least one device"),
+        pytest.param(users(["watch"], ["watch"]), 2, [], id="adminAccess consumes no device"),
+        pytest.param(users(["c0"], ["c0"]), 2, [], id="shared claim is not counted per member"),
         pytest.param(users(["c0"], []), 2, [], id="one member needs none"),
         pytest.param(users(["c0"], ["missing"]), 2, [], id="a claim is missing"),
-        pytest.param(users(["busy"], ["c1"]), 2, [], id="one has its devices already"),
+        pytest.param(users(["busy"], ["c1"]), 2, [], id="one claim is already allocated"),
     ],
 )
 def test_prefilter_drops_placements_with_too_few_devices(members, needed, too_small):

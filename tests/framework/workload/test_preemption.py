@@ -108,7 +108,7 @@ PAIR = member().times(2)
                 budget("keep", app="v", allowed=0),
             ],
             ["mark v", "mark w", "leave v", "leave w", "bind p-0 a", "bind p-1 b"],
-            id="a budget does not stop it",
+            id="PDB does not prevent preemption",
         ),
         pytest.param(
             [
@@ -120,17 +120,17 @@ PAIR = member().times(2)
                 budget("keep", app="v", allowed=0),
             ],
             [],
-            id="a guarded one stays",
+            id="protected pod is not evicted",
         ),
         pytest.param(
             [TWO, group("g"), PAIR, *BOTH],
             ["mark v", "mark w", "leave v", "leave w", "bind p-0 a", "bind p-1 b"],
-            id="a group without a gang of which nobody fits",
+            id="basic group with no member that fits",
         ),
         pytest.param(
             [TWO, group("g"), PAIR, BOTH[0]],
             ["bind p-0 b", "mark v", "leave v", "bind p-1 a"],
-            id="and one of which somebody does: room for the rest is made in the next pass",
+            id="basic group that partly fits preempts in next pass",
         ),
         pytest.param(
             [TWO, GANG, pod("r").member("g").req(cpu="2").priority(10).on("b"), member("p"), BOTH[0]],
@@ -159,7 +159,7 @@ PAIR = member().times(2)
                 pod("w").label(app="p").priority(0).on("b"),
             ],
             ["mark v", "mark w", "leave v", "leave w", "bind p-0 a", "bind p-1 b"],
-            id="pods that keep members away",
+            id="victims with anti-affinity conflict",
         ),
         pytest.param(
             [
@@ -170,7 +170,7 @@ PAIR = member().times(2)
                 pod("v").label(app="v").priority(0).on("b"),
             ],
             ["mark v", "leave v", "bind p a"],
-            id="on other nodes, too",
+            id="conflicting victims on other nodes",
         ),
         pytest.param(
             [node("a", cpu="2"), GANG, PAIR, running_pod("v", "a").terminating()],
@@ -250,13 +250,13 @@ NOT_HELPFUL = "pod group preemption: Preemption is not helpful for scheduling"
             [TWO, GANG, PAIR, running_pod("v", "a", priority=10), running_pod("w", "b", priority=10)],
             CURRENT,
             "pod group preemption: No preemption victims found for incoming pod",
-            id="nobody is less important",
+            id="no pod has lower priority",
         ),
         pytest.param(
             [TWO, GANG, PAIR, running_pod("v", "a"), running_pod("w", "b", priority=10)],
             CURRENT,
             NOT_HELPFUL,
-            id="not enough of them",
+            id="too few lower-priority pods",
         ),
     ],
 )

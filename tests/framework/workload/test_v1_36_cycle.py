@@ -39,13 +39,13 @@ def member(name="p", *, cpu="2", of="g"):
 @pytest.mark.parametrize(
     "release, configuration, variant",
     [
-        pytest.param("1.34", None, Proposal, id="1.34 has none of its own: the proposal"),
-        pytest.param("1.34", CURRENT, V1_37, id="1.34 with Current: the newest"),
+        pytest.param("1.34", None, Proposal, id="1.34 defaults to Proposal"),
+        pytest.param("1.34", CURRENT, V1_37, id="1.34 with Current uses 1.37"),
         pytest.param("1.36", None, V1_36, id="1.36"),
-        pytest.param("1.36", CURRENT, V1_36, id="1.36 with Current: the same"),
+        pytest.param("1.36", CURRENT, V1_36, id="1.36 with Current uses 1.36"),
         pytest.param("1.36", profile(workloadCycle="Proposal"), Proposal, id="the proposal in 1.36"),
         pytest.param("1.37", None, V1_37, id="1.37"),
-        pytest.param("1.37", CURRENT, V1_37, id="1.37 with Current: the same"),
+        pytest.param("1.37", CURRENT, V1_37, id="1.37 with Current uses 1.37"),
         pytest.param("1.37", profile(workloadCycle="Proposal"), Proposal, id="the proposal in 1.37"),
     ],
 )
@@ -75,17 +75,17 @@ KNOWN = [node("a", cpu="8"), group("g", gang=2), member("p", cpu="1")]
     "other, gated",
     [
         pytest.param([], ["p"], id="alone"),
-        pytest.param([member("q", cpu="1")], [], id="with another one that waits"),
-        pytest.param(
-            [member("q", cpu="1").gated()], ["q"], id="one with gates counts, and is kept out itself"
-        ),
-        pytest.param([member("q", cpu="1").terminating()], [], id="one that is being deleted counts"),
-        pytest.param([member("q", cpu="1").on("a")], [], id="one that runs counts"),
+        pytest.param([member("q", cpu="1")], [], id="pending member counts"),
+        pytest.param([member("q", cpu="1").gated()], ["q"], id="gated member counts but stays gated"),
+        pytest.param([member("q", cpu="1").terminating()], [], id="terminating pending member counts"),
+        pytest.param([member("q", cpu="1").on("a")], [], id="running member counts"),
         pytest.param(
             [member("q", cpu="1").on("a").terminating()], [], id="a terminating running member counts"
         ),
-        pytest.param([FINISHED], ["p"], id="one that finished does not"),
-        pytest.param([member("q", cpu="1").scheduler("other")], ["p"], id="nor does a foreign scheduler's"),
+        pytest.param([FINISHED], ["p"], id="finished member does not count"),
+        pytest.param(
+            [member("q", cpu="1").scheduler("other")], ["p"], id="member of another scheduler does not count"
+        ),
     ],
 )
 def test_gang_is_gated_until_enough_members_exist(other, gated):
@@ -133,7 +133,7 @@ def test_evicted_members_do_not_count_towards_min_count():
         pytest.param(
             [member("p").created(1).priority(5), member("q").created(2)], "p q", id="higher priority first"
         ),
-        pytest.param([member("q"), member("p")], "q p", id="as listed where nothing tells them apart"),
+        pytest.param([member("q"), member("p")], "q p", id="input order breaks ties"),
     ],
 )
 def test_members_are_tried_in_the_order_of_the_queue(members, order):
@@ -148,7 +148,11 @@ def test_members_are_tried_in_the_order_of_the_queue(members, order):
         pytest.param(
             [member("d").created(9).terminating()], "p q lone", id="a terminating member sets the position"
         ),
-        pytest.param([member("d").created(9).terminating().gated()], "lone p q", id="not a gated one"),
+        pytest.param(
+            [member("d").created(9).terminating().gated()],
+            "lone p q",
+            id="gated member does not set the position",
+        ),
     ],
 )
 def test_group_is_tried_at_position_of_first_member(first, order):
@@ -212,7 +216,7 @@ def test_all_members_are_tried_even_if_min_count_is_unreachable():
         pytest.param(
             [group("g", gang=2), member("r").on("a").terminating()],
             "Success Success Success",
-            id="those that terminate among them",
+            id="terminating members count",
         ),
     ],
 )
@@ -247,8 +251,8 @@ def test_member_tries_nominated_node_first():
 @pytest.mark.parametrize(
     "priority, node_",
     [
-        pytest.param(0, "b", id="a slot, against members of priority 0"),
-        pytest.param(1, "a", id="nothing against more important ones"),
+        pytest.param(0, "b", id="slot is reserved against priority 0"),
+        pytest.param(1, "a", id="nothing is reserved against higher priority"),
     ],
 )
 def test_in_flight_member_takes_only_a_slot(priority, node_):
@@ -261,8 +265,8 @@ def test_in_flight_member_takes_only_a_slot(priority, node_):
 @pytest.mark.parametrize(
     "gang, result",
     [
-        pytest.param(None, "scheduled", id="where others start"),
-        pytest.param(2, "unschedulable", id="where nobody does"),
+        pytest.param(None, "scheduled", id="other members are scheduled"),
+        pytest.param(2, "unschedulable", id="no member is scheduled"),
     ],
 )
 def test_a_member_that_fits_nowhere_keeps_its_nomination(gang, result):

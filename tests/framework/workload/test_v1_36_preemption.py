@@ -62,14 +62,14 @@ WHOLE = group("h", disruptionMode="PodGroup")
     "objects, victims",
     [
         pytest.param([TWO, GANG, PAIR, *BOTH], "v w", id="both nodes are needed"),
-        pytest.param([TWO, GANG, PAIR, BOTH[0]], "v", id="one is free"),
+        pytest.param([TWO, GANG, PAIR, BOTH[0]], "v", id="one node is free"),
         pytest.param(
             [
                 [node("a", cpu="2"), node("b", cpu="2"), group("g", gang=3, priority=10)],
                 [member(cpu="1").times(3), running_pod("whole", "a"), running_pod("half", "b", cpu="1")],
             ],
             "whole",
-            id="members may stand elsewhere in each try",
+            id="members may change nodes between trials",
         ),
         pytest.param(
             [
@@ -88,7 +88,7 @@ WHOLE = group("h", disruptionMode="PodGroup")
                 ],
             ],
             "old",
-            id="the more important one before that",
+            id="higher priority is reprieved before earlier start",
         ),
         pytest.param(
             [
@@ -135,7 +135,7 @@ WHOLE = group("h", disruptionMode="PodGroup")
                 [group("g", gang=1, priority=10), member(cpu="1"), running_pod("m", "a", of="h").times(2)],
             ],
             "",
-            id="nobody of a whole group that is as important, whatever its pods are",
+            id="whole group of equal priority is never a victim",
         ),
         pytest.param(
             [
@@ -148,7 +148,7 @@ WHOLE = group("h", disruptionMode="PodGroup")
         pytest.param(
             [node("a", cpu="2"), group("g", gang=1), member().priority(99), running_pod("v", "a")],
             "",
-            id="nobody for a group without a priority, whatever its members' is",
+            id="group without priority does not preempt",
         ),
         pytest.param(
             [
@@ -158,7 +158,7 @@ WHOLE = group("h", disruptionMode="PodGroup")
                 running_pod("v", "a"),
             ],
             "v",
-            id="more important pods for unimportant members of an important group",
+            id="group priority overrides member priority",
         ),
         pytest.param(
             [node("a", cpu="2"), group("g", gang=1, priority=10), member(), running_pod("r", "a", of="g")],
@@ -168,7 +168,7 @@ WHOLE = group("h", disruptionMode="PodGroup")
         pytest.param(
             [node("a", cpu="2"), group("g", gang=2, priority=10), member(), running_pod("r", "a", of="g")],
             "r",
-            id="which still counts as standing",
+            id="evicted member still counts as placed",
         ),
         pytest.param(
             [
@@ -178,17 +178,17 @@ WHOLE = group("h", disruptionMode="PodGroup")
                 running_pod("v", "a").terminating(),
             ],
             "v",
-            id="one that terminates already",
+            id="victim is already terminating",
         ),
         pytest.param([TWO, group("g", priority=10), PAIR, *BOTH], "w", id="a basic group needs one node"),
-        pytest.param([TWO, GANG, PAIR.never(), *BOTH], "", id="nobody where a member does not preempt"),
+        pytest.param([TWO, GANG, PAIR.never(), *BOTH], "", id="no victims if a member does not preempt"),
         pytest.param(
             [
                 [[node(n, cpu="2").label(rack=n) for n in "ab"], group("g", "rack", gang=1, priority=10)],
                 [PAIR, *BOTH],
             ],
             "",
-            id="nobody for a constrained group",
+            id="no victims for a constrained group",
         ),
     ],
 )
@@ -209,13 +209,13 @@ def test_group_preemption_selects_victims(objects, victims):
             [TWO, GANG, PAIR, running_pod("v", "a", priority=10), running_pod("w", "b", priority=10)],
             "UnschedulableAndUnresolvable",
             "No preemption victims found for incoming preemptor",
-            id="nobody is less important",
+            id="no pod has lower priority",
         ),
         pytest.param(
             [TWO, GANG, PAIR, running_pod("v", "a"), running_pod("w", "b", priority=10)],
             "Unschedulable",
             TEXT,
-            id="it would not help",
+            id="preemption would not help",
         ),
     ],
 )
@@ -280,9 +280,9 @@ def test_victim_units_are_sorted_by_importance():
 @pytest.mark.parametrize(
     "allowed, pods, broken",
     [
-        pytest.param({"x": 1, "y": 1}, ["x", "x"], [1], id="the second of one budget"),
+        pytest.param({"x": 1, "y": 1}, ["x", "x"], [1], id="second pod exceeds the budget"),
         pytest.param({"x": 0, "y": 1}, ["x y", "y"], [0], id="a pod stops at the first empty budget"),
-        pytest.param({"x": 1, "y": 0}, ["x y", "x"], [0, 1], id="what it drew on before that is gone"),
+        pytest.param({"x": 1, "y": 0}, ["x y", "x"], [0, 1], id="earlier budgets stay consumed"),
         pytest.param({"x": 1, "y": 1}, ["", "y", "x"], [], id="a pod without a PDB violates none"),
     ],
 )
@@ -509,11 +509,11 @@ def test_equivalent_member_count_matches_full_attempt():
     "members, equivalent",
     [
         pytest.param(PAIR, True, id="equal members"),
-        pytest.param([member("p"), member("q", cpu="1")], False, id="of two sizes"),
-        pytest.param([member("p"), member("q").nominated("a")], False, id="one with a node of its own"),
-        pytest.param(PAIR.host_port(80), False, id="on ports that they take from each other"),
-        pytest.param(PAIR.label(app="p").anti("hostname", {"app": "p"}), False, id="that keep apart"),
-        pytest.param(PAIR.label(app="p").spread("hostname"), False, id="that spread"),
+        pytest.param([member("p"), member("q", cpu="1")], False, id="different requests"),
+        pytest.param([member("p"), member("q").nominated("a")], False, id="one member is nominated"),
+        pytest.param(PAIR.host_port(80), False, id="conflicting host ports"),
+        pytest.param(PAIR.label(app="p").anti("hostname", {"app": "p"}), False, id="anti-affinity"),
+        pytest.param(PAIR.label(app="p").spread("hostname"), False, id="topology spread"),
     ],
 )
 def test_only_equivalent_members_are_counted(members, equivalent):

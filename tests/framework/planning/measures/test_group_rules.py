@@ -44,9 +44,11 @@ QUORUM = "gang default/g has only {} of {} members"
 @pytest.mark.parametrize(
     "objects, placed, victims, faults",
     [
-        pytest.param([GANG, *members()], {}, (), [], id="a gang that gains nobody"),
-        pytest.param([GANG, *members()], {"p0": "a"}, (), [QUORUM.format(1, 2)], id="one of two"),
-        pytest.param([GANG, *members()], {"p0": "a", "p1": "lost"}, (), [], id="two of two"),
+        pytest.param([GANG, *members()], {}, (), [], id="gang without new members"),
+        pytest.param(
+            [GANG, *members()], {"p0": "a"}, (), [QUORUM.format(1, 2)], id="one of two required members"
+        ),
+        pytest.param([GANG, *members()], {"p0": "a", "p1": "lost"}, (), [], id="both required members"),
         pytest.param([GANG, *members()], {"p0": "a", "p1": "b", "p2": "c"}, (), [], id="more than enough"),
         pytest.param([GANG, *members(running=["a"])], {"p0": "b"}, (), [], id="running members count"),
         pytest.param(
@@ -54,10 +56,14 @@ QUORUM = "gang default/g has only {} of {} members"
             {"p0": "b"},
             ["r0"],
             [QUORUM.format(1, 2)],
-            id="evicted ones do not",
+            id="evicted members do not count",
         ),
         pytest.param(
-            [GANG, *members(running=["a", "b"])], {}, ["r0"], [], id="a gang may be broken that gains nobody"
+            [GANG, *members(running=["a", "b"])],
+            {},
+            ["r0"],
+            [],
+            id="gang without new members may fall below quorum",
         ),
         pytest.param([group("g"), *members()], {"p0": "a"}, (), [], id="the basic policy has no quorum"),
         pytest.param(
@@ -69,7 +75,7 @@ QUORUM = "gang default/g has only {} of {} members"
                 "waiting for minCount pods from a gang to appear in scheduling queue",
                 QUORUM.format(1, 9),
             ],
-            id="a group that waits gains nobody",
+            id="waiting group may not gain members",
         ),
         pytest.param([RACK, *members()], {"p0": "a", "p1": "b"}, (), [], id="one rack"),
         pytest.param(
@@ -91,20 +97,20 @@ QUORUM = "gang default/g has only {} of {} members"
             {"p0": "c"},
             (),
             ["pod group default/g is in more than one domain of rack: r1, r2"],
-            id="apart from one that runs",
+            id="different rack than running member",
         ),
         pytest.param(
-            [RACK, *members(running=["a"])], {"p0": "c"}, ["r0"], [], id="apart from an evicted member"
+            [RACK, *members(running=["a"])], {"p0": "c"}, ["r0"], [], id="different rack than evicted member"
         ),
         pytest.param(
-            [RACK, *members(running=["a", "c"])], {}, (), [], id="already in two racks, and gains nobody"
+            [RACK, *members(running=["a", "c"])], {}, (), [], id="already in two racks without new members"
         ),
         pytest.param(
             [RACK, *members(running=["a", "lost"])],
             {"p0": "b"},
             (),
             ["pod group default/g: default/r1 is on lost, which lacks the label rack"],
-            id="one runs off the key",
+            id="running member on node without the key",
         ),
         pytest.param(
             [group("g", "rack", "row"), *members()],
@@ -126,7 +132,7 @@ QUORUM = "gang default/g has only {} of {} members"
             {},
             ["r0", "r1"],
             [],
-            id="evicted whole, and a terminating member takes its time",
+            id="evicted whole except for terminating member",
         ),
         pytest.param(
             [WHOLE, *members(running=["a"]), pod("dying").member("g").on("b").terminating()],
@@ -140,7 +146,7 @@ QUORUM = "gang default/g has only {} of {} members"
             {},
             ["r0"],
             [],
-            id="evicted whole, but for one on a node that is not there",
+            id="evicted whole except for member on missing node",
         ),
         pytest.param(
             [WHOLE, *members(running=["a"])],
@@ -167,7 +173,7 @@ TREE = [
 @pytest.mark.parametrize(
     "placed, victims, faults",
     [
-        pytest.param({}, ["r0", "other"], [], id="all below it leave"),
+        pytest.param({}, ["r0", "other"], [], id="all descendant pods are evicted"),
         pytest.param(
             {},
             ["r0"],
@@ -208,7 +214,7 @@ def test_composite_group_must_be_evicted_whole(placed, victims, faults):
             [("default/g", "row", "1", 1), ("default/g", "rack", "r2", 1)],
             id="a line for each key",
         ),
-        pytest.param([BOTH, *members(running=["a"])], {}, (), [], id="nobody is new"),
+        pytest.param([BOTH, *members(running=["a"])], {}, (), [], id="no new members"),
         pytest.param([RACK, *members()], {"p0": "a", "p1": "c"}, (), [], id="broken rules have no domain"),
         pytest.param(
             [RACK, *members(running=["a"])],
