@@ -27,7 +27,7 @@ from ..reports.html.timeline import timelines
 from ..reports.html.whys import read_whys
 from ..reports.plots.figures import draw
 from ..reports.plots.images import save
-from ..reports.studies.figures import figure_of, images_of
+from ..reports.plots.studies import figure_of, images_of
 from ..reports.studies.formats import statistics_csv, statistics_latex, statistics_markdown
 from ..solver.plans.replay import ReplayFailure
 from ..studies.folder import MANIFEST

@@ -15,8 +15,8 @@ import orjson
 from ..instances.generators.registry import generate
 from ..instances.manifests import parse_snapshot, snapshot_of
 from ..instances.parsing.files import read_files
+from ..instances.scenarios.trace_rounds import objects_at, round_of
 from ..instances.traces.openb import openb_objects, read_openb
-from ..instances.traces.rounds import objects_at, round_of
 from ..instances.traces.sktrace import opened
 from ..models.errors import InputError
 

@@ -9,9 +9,9 @@ from ..instances import catalogue
 from ..instances.parsing.field_reader import Section
 from ..instances.parsing.files import read_files
 from ..instances.scenarios.cluster import ClusterSource, read_cluster
+from ..instances.scenarios.trace_rounds import scan
 from ..instances.traces.openb import read_openb
 from ..instances.traces.openb_options import OpenbOptions
-from ..instances.traces.rounds import scan
 from ..models.errors import KubestowError
 from ..models.inputs.scenario import SECOND
 from ..models.kubernetes.base import parse_duration

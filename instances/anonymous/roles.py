@@ -123,7 +123,8 @@ _ROLES: Final = {
     "RuntimeScheduling": "nodeSelector=labels",
     # devices
     "ResourceSliceSpec": "driver=driver nodeName=node",
-    "ResourcePool": "name=name",
+    # Devices are tried in the order of their pools, and many pools are named after a node.
+    "ResourcePool": "name=node",
     "Device": (
         "name=name attributes=qualified capacity=qualified nodeName=node "
         "bindingConditions=condition bindingFailureConditions=condition"
@@ -141,13 +142,13 @@ _ROLES: Final = {
     "DeviceClaim": "config=drop",
     "DeviceConstraint": "requests=request matchAttribute=attribute_name distinctAttribute=attribute_name",
     "DeviceRequestAllocationResult": (
-        "request=request driver=driver pool=name device=name shareID=uid consumedCapacity=qualified "
+        "request=request driver=driver pool=node device=name shareID=uid consumedCapacity=qualified "
         "bindingConditions=condition bindingFailureConditions=condition"
     ),
     "ResourceClaimConsumerReference": "apiGroup=group resource=consumer name=name uid=uid",
-    "AllocatedDeviceStatus": "driver=driver pool=name device=name shareID=uid",
+    "AllocatedDeviceStatus": "driver=driver pool=node device=name shareID=uid",
     "DeviceClassSpec": "extendedResourceName=resource config=drop",
-    "DeviceTaintSelector": "deviceClassName=name driver=driver pool=name device=name",
+    "DeviceTaintSelector": "deviceClassName=name driver=driver pool=node device=name",
     # custom resources
     "TopologyLevel": "nodeLabel=key alias=key",
     "CoschedulingSpec": "minResources=amounts",

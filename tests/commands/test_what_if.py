@@ -40,9 +40,8 @@ def test_scenarios_are_independent_and_files_come_first(tmp_path):
         ("two", []),
         ("options", ["b-1"]),
     ]
-    table = run(WEB, *files, "--remove", "b-1").stdout
-    head = table.partition("\n\none\n")[0]
-    assert [line.split()[0] for line in head.splitlines()[6:]] == ["before", "one", "two", "options"]
+    table = run(WEB, *files, "--remove", "b-1").stdout.split("\n\n")[1]
+    assert [line.split()[0] for line in table.splitlines()[3:]] == ["before", "one", "options", "two"]
 
 
 def test_scenario_may_come_from_standard_input():

@@ -7,7 +7,7 @@ import kubestow as ks
 from kubestow.cli import main
 from kubestow.models.errors import KubestowError
 from kubestow.reports.plots.images import render_figure
-from kubestow.reports.studies.figures import figure_of
+from kubestow.reports.plots.studies import figure_of
 from kubestow.reports.studies.formats import statistics_latex, statistics_markdown
 
 pytestmark = pytest.mark.slow

@@ -76,7 +76,8 @@ class GroupGenerator(Choices):
         nodes = tuple(self._node(k, node) for k, node in enumerate(self.base.nodes))
         if self.replicas:
             templates = [{"name": name, **spec} for name, spec in specs.items()]
-            return replace(self.base, nodes=nodes, pods=pods, workloads=(workload("w", *templates),))
+            workloads = (workload("w", *templates),) if templates else ()
+            return replace(self.base, nodes=nodes, pods=pods, workloads=workloads)
         version = "v1beta1" if self.chance(0.1) else "v1alpha2"
         groups = tuple(self._group(name, spec, version) for name, spec in specs.items())
         return replace(self.base, nodes=nodes, pods=pods, pod_groups=groups)

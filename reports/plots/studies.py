@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
 from ...models.tiers import importance
-from ..plots.images import add_legend, new_figure, render_figure
-from .tables import scored_schedulers
+from ..studies.tables import scored_schedulers
+from .images import add_legend, new_figure, render_figure
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

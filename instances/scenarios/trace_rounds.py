@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ...models.errors import InputError
 from ...models.inputs.scenario import SECOND
 from ...models.kubernetes.pod import Pod
-from .sktrace import TraceReader, opened
+from ..traces.sktrace import TraceReader, opened
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -29,8 +29,8 @@ if TYPE_CHECKING:
     from ...models.kubernetes.features import FeatureGates
     from ...models.snapshot import Snapshot
     from ..parsing.packed_stream import Readable
-    from ..scenarios.cluster import ClusterSource
-    from .sktrace import TraceObject
+    from ..traces.sktrace import TraceObject
+    from .cluster import ClusterSource
 
 
 class TraceSummary(NamedTuple):

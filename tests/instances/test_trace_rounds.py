@@ -8,7 +8,7 @@ from support.builders.traces import CRON_JOB, DEPLOYMENT, START, event, pod, wri
 from support.paths import EXTERNAL_DATA
 
 from kubestow.instances.scenarios.cluster import ClusterSource
-from kubestow.instances.traces.rounds import objects_at, round_of, scan
+from kubestow.instances.scenarios.trace_rounds import objects_at, round_of, scan
 from kubestow.models.errors import InputError
 from kubestow.models.inputs.scenario import SECOND
 from kubestow.models.kubernetes.features import FeatureGates
