@@ -184,6 +184,8 @@ BUILDING_PHASE: Final = "building the plan: pods"
 
 # The largest share of the time limit that is reserved for building and replaying the plan.
 _MAX_RESERVED_SHARE: Final = 0.5
+# The same for the caller's work on the plan, which must not leave the search without time.
+_MAX_FOLLOW_UP_SHARE: Final = 0.1
 
 # The most of the time limit that is reserved for the final passes, and the seconds that they always get.
 _POLISH_SHARE: Final = 0.1
@@ -398,7 +400,8 @@ class _Round:
         certifying = min(_CERTIFY_SHARE * limit, _CERTIFY_SECONDS) if self._options.certifier else 0.0
         finishing = min(self._reserve(), _MAX_RESERVED_SHARE * limit)
         if self._follow_up is not None:
-            self._reserved_for_caller = self._follow_up(self._cluster) * finishing
+            seconds = self._follow_up(self._cluster) * finishing
+            self._reserved_for_caller = min(seconds, _MAX_FOLLOW_UP_SHARE * limit)
         self._reserved = finishing + self._reserved_for_caller
         polishing = min(_POLISH_SHARE * limit, finishing + self._spent.wall)
         return max(limit - self._reserved - polishing - certifying, _INSTANT)
