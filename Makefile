@@ -16,9 +16,11 @@ INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check --co
 PYTHONS ?= $(PYTHON)
 # Test processes, one per core by default: make test JOBS=4.
 JOBS   ?= auto
-# The part of the full sweeps that `make test-sweep` runs, by default chosen by the commit: make test-sweep SLICE=3/12.
+# The part of the full sweeps that `make test-sweep` runs: make test-sweep SLICE=3/12. By default it is chosen by a
+# checksum of the code that the sweeps test, so it rotates with each change there and is the same on every machine.
 SLICES := 12
-SLICE  ?= $(shell echo $$((0x$$(git rev-parse --short=7 HEAD 2>/dev/null || echo 0) % $(SLICES) + 1)))/$(SLICES)
+SWEPT  := encoders framework planners solver
+SLICE  ?= $(shell find $(SWEPT) -name '*.py' | LC_ALL=C sort | xargs cat | cksum | awk '{print $$1 % $(SLICES) + 1}')/$(SLICES)
 # The tests of `make coverage`: make coverage TESTS=tests/solver.
 TESTS  ?= tests
 # The control plane of `make test-cluster`, from conda-forge: make test-cluster KUBE_VERSION=1.34.3 CONDA=mamba.
@@ -78,7 +80,7 @@ test-slow: $(STAMP) ## only the tests that `make test` omits
 	@$(COMPILE)
 	$(BIN)/pytest -q -n $(JOBS) -m slow
 
-test-sweep: $(STAMP) ## one slice of the full sweeps, chosen by the commit or by SLICE
+test-sweep: $(STAMP) ## one slice of the full sweeps, chosen by the source code or by SLICE
 	@$(COMPILE)
 	@echo "To repeat this run: make test-sweep SLICE=$(SLICE)"
 	$(BIN)/pytest -q -n $(JOBS) --sweep-slice $(SLICE)
