@@ -36,7 +36,7 @@ class PlainPods:
     Attributes
     ----------
     plan : Plan
-    known : Outcome or None
+    gang_outcome : Outcome or None
         The plan with gangs that was derived from it.
     """
 

@@ -47,7 +47,7 @@ class Placement:
 
     Attributes
     ----------
-    pods, kind, origin, node : int64[P]
+    pods, pod_class, origin, node : int64[P]
         The pending pod or replacement, its class, its node in the input and its node now, or `OUT`.
     allowed : bool[C, N]
     demand, free : float[D, P], float[D, N]

@@ -47,7 +47,7 @@ def draw(
     ----------
     path : str
         The extension selects the format.
-    read : Rounds, Study or Simulated
+    document : Rounds, Study or Simulated
     figure : str or None
         `utilisation`, `tiers`, `progress` or `timeline`; None selects the document's default.
     solved, timelines : mapping or None

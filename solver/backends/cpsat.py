@@ -58,7 +58,7 @@ class Result:
 
     Attributes
     ----------
-    found : bool
+    has_solution : bool
         Whether there is a solution.
     optimal : bool
         Whether it is optimal, within the solver's gap limit.

@@ -8,11 +8,11 @@ plan's value:
 
 **Values.** Vectors of integers with the lexicographic order are an ordered group: a < b implies a + d < b +
 d. If x*_k is best in X_k, then v_k(x*_k) <= v_k(x_k) for each k, and adding these up keeps the order: v(x*)
-<= v(x) for every x in X. The best plan of the round is the union of the parts' best plans, in all tiers at
-once and not only in the first; and the union of plans no worse than greedy's parts is no worse than greedy's.
+<= v(x) for every x in X. So the union of the parts' best plans is optimal in all tiers. Likewise, if each
+part's plan is no worse than greedy's in that part, the union is no worse than greedy's plan.
 
-**Violating victims.** The set that makes the vector best is chosen for the whole round; a budget that could
-be exceeded lies in one part, the others allow everything, so the best set is the union of the parts' best.
+**Violating victims.** They are chosen for the whole round. A PDB that can be exceeded has all its possible
+victims in one part, so the best choice is the union of the parts' best choices.
 
 **Bounds.** A tier's bound holds for the plans that are no worse in the higher tiers. Such a plan can be worse
 in one part only if it is better in another. So a part's bound applies for as long as all other parts are at
@@ -106,7 +106,7 @@ def search_round(
     except OutOfTime:
         return round_unsearched(cluster, greedy, options.prefer, interrupted=False)
     parts: Sequence[Part] = ()
-    # Out of time, one pass over the whole round is cheaper too.
+    # After the deadline, one pass over the whole round is cheaper than splitting it.
     if not (deadline.expired or local or _leaves_nothing_to_gain(problem, greedy, options.prefer)):
         with suppress(OutOfTime), deadline.enforced():
             parts = find_parts(problem, options.prefer)

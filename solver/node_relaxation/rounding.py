@@ -20,11 +20,11 @@ if TYPE_CHECKING:
 
 # Rounds of column generation after a step of a dive.
 _DIVE_ROUNDS: Final = 3
-# How many times more nodes a step may fix if their patterns are whole already.
+# The factor on the nodes that a step may fix, if their patterns already have integer values.
 _WHOLE_STEP: Final = 2.5
 # The violation at which a step needs no further round.
 _DIVE_VIOLATION: Final = 0.1
-# The chance of freeing a node without waste, relative to one with the average.
+# The chance of freeing a node that wastes no capacity, relative to a node with average waste.
 _FREE_AT_RANDOM: Final = 0.3
 # Work on one knapsack during a dive.
 _DIVE_EFFORT: Final = 5_000

@@ -56,7 +56,7 @@ def violating_victims(
         this order is chosen if it is among them; otherwise the last victims of each kind.
     allowed : sequence of int
         How many more disruptions each budget takes.
-    most : int, optional
+    max_violations : int, optional
         How many victims may violate (`models.eviction_limits`).
     """
     charged = Counter(b for c in charges for b in c.budgets)

@@ -54,7 +54,7 @@ class Duration(NamedTuple):
 
     Attributes
     ----------
-    clock, processor : float
+    wall, cpu : float
         Wall time and thread CPU time, in seconds.
     """
 

@@ -59,7 +59,7 @@ class ObjectiveVector:
 
     Attributes
     ----------
-    guarded : bool
+    within_limits : bool
         False if the outcome is invalid: no violating set respects the guards (KEP-4664) and the violation
         limit, or another eviction limit is exceeded.
     in_turn : bool

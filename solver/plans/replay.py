@@ -110,7 +110,7 @@ class StepRun(NamedTuple):
     ----------
     end : State
         The state after the last valid step.
-    fault : str
+    error : str
         Why the sequence is invalid with its chosen devices; empty if it is valid.
     """
 

@@ -102,7 +102,7 @@ class SearchState:
         The costs of the best plan or candidate, as of the last `update`.
     interrupted : bool
         Whether Ctrl-C was received.
-    watch : ProgressListener
+    listener : ProgressListener
         Receives the progress of model building, and aborts it at the deadline.
     decisions : int
         The number of placement and eviction variables in the model.

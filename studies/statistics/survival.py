@@ -2,7 +2,7 @@
 
 This is the Kaplan-Meier estimate with the proof as the event; an unproven run is censored when it ends. At a
 time t with d proofs among r runs at risk, including those censored at t, the share is multiplied by 1 - d /
-r. Times cover the whole run, including loading and the replay. Failed runs are excluded.
+r. Times cover the whole run, including loading and the replay. A failed run stays unproven.
 
 Source: Kaplan and Meier, "Nonparametric Estimation from Incomplete Observations", JASA 53 (1958).
 """

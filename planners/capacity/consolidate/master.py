@@ -30,7 +30,7 @@ class ConsolidationMaster:
 
     Parameters
     ----------
-    most : tuple of int
+    max_nodes : tuple of int
         How many nodes of each offer may be of use.
     """
 

@@ -108,7 +108,7 @@ class PurchaseRound:
     Attributes
     ----------
     counts : tuple of int
-    bought : Bought
+    expanded : Bought
     round : MoveRound
     """
 

@@ -52,7 +52,7 @@ class PurchaseMaster:
 
     Parameters
     ----------
-    most : tuple of int
+    max_nodes : tuple of int
         The most nodes of each offer that can be useful; more are not modelled.
     budget : int or None
         The most that a purchase may cost, in millionths.

@@ -125,7 +125,7 @@ def decreasing(pods: Ints, priorities: Ints, usage: Floats, total_capacity: Floa
         Numbers, by which pods that are equal are ordered.
     priorities : int array (P,)
     usage : float array (P, R)
-    whole : float array (R,)
+    total_capacity : float array (R,)
         The total capacity of all nodes, by resource.
     """
     sizes = np.round((usage / np.maximum(total_capacity, 1.0)).sum(axis=1), _DECIMALS)

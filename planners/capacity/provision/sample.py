@@ -29,7 +29,7 @@ class Sample:
     ----------
     nodes, twins : int array (K,)
         The two nodes of each offer in the problem.
-    existing, here : int array
+    existing, usable : int array
         The nodes of the cluster, and those of them that take a pod.
     """
 

@@ -21,7 +21,7 @@ class Relocations:
 
     Attributes
     ----------
-    leaving : tuple of int
+    victims : tuple of int
         Running pods, by index.
     counts : dict
         (class, node) -> the number of pods to bind, both replacements and pending pods.

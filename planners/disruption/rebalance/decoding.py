@@ -43,7 +43,7 @@ class DecodedMoves:
     ----------
     outcome, end : Outcome, State
         The plan, or the part of it that has an order by itself.
-    whole : bool
+    is_complete : bool
         Whether it is all of the solution.
     conflict : (Component, Component) or None
         If no order exists: the pods in conflict, and those whose eviction might resolve it.

@@ -24,7 +24,7 @@ def min_squared_loads(problem: Problem, max_moves: int) -> list[int]:
 
     Parameters
     ----------
-    most : int
+    max_moves : int
         Most moves.
     """
     cluster = problem.cluster

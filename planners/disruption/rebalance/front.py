@@ -59,7 +59,7 @@ def front(
         The search with the full move limit. Its plan is the last point, and its bound is valid for all.
     plans : list of Outcome
         Starting plans; one with too many moves is truncated.
-    until : Deadline
+    deadline : Deadline
         When to stop; remaining points get the values and bounds known by then.
     """
     mobility = problem.mobility

@@ -28,13 +28,13 @@ class MoveOrder:
     ----------
     state : State
     moves : list of Move
-    clean : int
+    prefix_length : int
         The length of the longest prefix of the moves in which every evicted pod is replaced.
-    here : dict
+    to_evict : dict
         Running pods that are still to leave.
     places : Counter
         (class, node) -> the number of pods still to bind.
-    away : dict
+    unbound : dict
         Class -> the unbound replacements of evicted pods.
     below_quorum : frozenset of int
         Bound replacements whose gang is not complete yet.

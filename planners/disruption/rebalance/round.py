@@ -77,7 +77,7 @@ class MoveRound:
     moving : Moving
     mobility : Mobility
         The same for the encoders, with the request.
-    staying : mapping
+    unmovable : mapping
         Unmovable running pod -> the reason. Pods that belong to their node or are about to end are omitted.
     price_unit : str or None
     protected : mapping
