@@ -143,11 +143,11 @@ def test_packing_rows_aggregate_by_nodes_and_time():
         shares = {f"{solver_name}_{metric}": share for solver_name in ways for metric in packing_.SHARES}
         return {"nodes": 4, "seconds": 1.0, "ways": ways, "every": every, "count": 10, **shares}
 
-    contested, kubestow_only = row(packing_.EVERYBODY, 5), row(("ours",), 10)
+    contested, kubestow_only = row(packing_.ALL_SOLVERS, 5), row(("ours",), 10)
     [line] = packing_.fold([contested, kubestow_only])
     assert (line["count"], line["ours"]) == (20, "75% · 75% · 75%")
     assert (line["rivals"], line["mip"], line["best"]) == (10, "50% · 50% · 50%", "50%")
-    [line] = packing_.fold([row(packing_.EVERYBODY, 5, every=3), kubestow_only])
+    [line] = packing_.fold([row(packing_.ALL_SOLVERS, 5, every=3), kubestow_only])
     assert (line["count"], line["ours"]) == (10, "100% · 100% · 100%"), "cells left out weigh nothing"
     assert (line["rivals"], line["mip"]) == (10, "50% · 50% · 50%")
     [line] = packing_.fold([kubestow_only])
