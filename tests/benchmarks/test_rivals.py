@@ -69,7 +69,7 @@ def test_model_not_built_in_time_gives_no_plan():
 @pytest.mark.slow
 def test_baseline_crash_raises(monkeypatch):
     contest = module("contest")
-    monkeypatch.setitem(contest.RIVALS, "counts", "benchmarks.rivals.nobody")
+    monkeypatch.setitem(contest.BASELINE_SOLVERS, "counts", "benchmarks.rivals.nobody")
     with pytest.raises(RuntimeError, match="counts failed"):
         contest.contest(ROUNDS["packing with priorities"](), 1, ["counts"])
 

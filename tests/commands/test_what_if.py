@@ -41,7 +41,8 @@ def test_scenarios_are_independent_and_files_come_first(tmp_path):
         ("options", ["b-1"]),
     ]
     table = run(WEB, *files, "--remove", "b-1").stdout.split("\n\n")[1]
-    assert [line.split()[0] for line in table.splitlines()[3:]] == ["before", "one", "options", "two"]
+    rows = [line for line in table.splitlines()[3:] if not line.startswith("   ")]
+    assert [row.split()[0] for row in rows] == ["before", "one", "options", "two"]
 
 
 def test_scenario_may_come_from_standard_input():

@@ -7,7 +7,7 @@ from unittest.mock import ANY
 
 import pytest
 import yaml
-from hypothesis import example, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.assertions.plans import OPTIONS, check_same
 from support.generators.devices import tiny_devices, tiny_mixed
@@ -145,9 +145,8 @@ MAKERS = [tiny, small, tiny_groups, tiny_devices, tiny_mixed, tiny_volumes, tiny
 
 
 @pytest.mark.slow
-@settings(max_examples=12)
-@given(st.sampled_from(MAKERS), st.integers(min_value=0, max_value=10_000))
-@example(tiny_devices, 401)  # A shared pool sorts between the pools of two nodes.
+@pytest.mark.parametrize("make", MAKERS)
+@pytest.mark.parametrize("seed", [0, 401])  # 401 has a shared pool between the pools of two nodes.
 def test_anonymised_random_round_has_same_greedy_plan(make, seed):
     original = make(seed)
     raw = to_documents(original)
@@ -158,8 +157,8 @@ def test_anonymised_random_round_has_same_greedy_plan(make, seed):
 
 
 @pytest.mark.slow
-@settings(max_examples=5)
-@given(st.sampled_from(MAKERS), st.integers(min_value=0, max_value=10_000))
+@pytest.mark.parametrize("make", MAKERS)
+@pytest.mark.parametrize("seed", [0])
 def test_anonymised_random_round_has_same_optimum(make, seed):
     original = make(seed)
     raw = to_documents(original)
