@@ -1,4 +1,8 @@
-"""The assumptions behind a planner's verdict. Each is listed only if the input gives it a subject."""
+"""Describe the assumptions behind a planner's verdict, for its report.
+
+Each `of_…` function yields sentences for one kind of question. Most assumptions name the objects that they
+concern, and are omitted if the input has no such object.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,7 @@ if TYPE_CHECKING:
 
 
 def about(text: str, names: Iterable[str]) -> Iterator[str]:
-    """Yield an assumption with its first few subjects, if it has any."""
+    """Yield the assumption `text` followed by the first few `names`, or nothing without names."""
     if subjects := list(dict.fromkeys(names)):
         yield f"{text}: {first_few(subjects)}"
 
@@ -33,18 +37,19 @@ def workloads_of(pods: Iterable[Pod]) -> Iterator[str]:
     return (" ".join(owner_key(pod)).strip() or pod.key for pod in pods)
 
 
-def _criteria(pod: Pod) -> set[str]:
+def _fallback_criteria(pod: Pod) -> set[str]:
+    """Return the `fallbackCriteria` of the pod's topology spread constraints."""
     return {name for item in pod.spec.topology_spread_constraints for name in item.fallback_criteria}
 
 
 def of_new_pods(snapshot: Snapshot, pods: Sequence[Pod], *, fall_back: bool = True) -> Iterator[str]:
-    """Yield what is assumed about pods that are created or replaced."""
+    """Yield the assumptions about pods that are created or replaced."""
     owners = Owners(snapshot)
-    running = {owner_key(pod) for pod in snapshot.pods if pod.spec.node_name} - {("", "")}
+    running_owners = {owner_key(pod) for pod in snapshot.pods if pod.spec.node_name} - {("", "")}
     runtimes = {None, "", *(item.name for item in snapshot.runtime_classes)}
-    with_running_peer = [pod for pod in pods if owner_key(pod) in running]
-    without_running_peer = [pod for pod in pods if owner_key(pod) not in running]
-    rows = {
+    with_running_peer = [pod for pod in pods if owner_key(pod) in running_owners]
+    without_running_peer = [pod for pod in pods if owner_key(pod) not in running_owners]
+    pods_by_assumption = {
         "new pods equal the old ones, as the input lacks their controller": (
             pod
             for pod in with_running_peer
@@ -62,14 +67,14 @@ def of_new_pods(snapshot: Snapshot, pods: Sequence[Pod], *, fall_back: bool = Tr
         ),
         "a pod that fits nowhere falls back (NodeProvisioningFailed needs nodeProvisioningTimeout)"
         if fall_back
-        else "no move relies on fallbackCriteria": filter(_criteria, pods),
+        else "no move relies on fallbackCriteria": filter(_fallback_criteria, pods),
     }
-    for text, subjects in rows.items():
+    for text, subjects in pods_by_assumption.items():
         yield from about(text, workloads_of(subjects))
 
 
 def of_new_nodes(snapshot: Snapshot) -> Iterator[str]:
-    """Yield what is assumed about nodes that are added."""
+    """Yield the assumptions about nodes that are added."""
     yield "new nodes become ready with their template's allocatable resources and lose their startup taints"
     running = {owner_key(pod)[1] for pod in snapshot.pods if is_daemon(pod) and pod.spec.node_name}
     daemon_sets = {item.key for item in snapshot.daemon_sets}
@@ -85,7 +90,7 @@ def of_new_nodes(snapshot: Snapshot) -> Iterator[str]:
 
 
 def of_purchase(snapshot: Snapshot, catalogue: Catalogue, owned: Container[str]) -> Iterator[str]:
-    """Yield what is assumed about the offers."""
+    """Yield the assumptions of `provision`. `owned` has the nodes that belong to a node group."""
     yield from of_new_nodes(snapshot)
     yield from about(
         "offers without a stock never sell out", (o.group for o in catalogue.offers if o.stock is None)
@@ -97,7 +102,7 @@ def of_purchase(snapshot: Snapshot, catalogue: Catalogue, owned: Container[str])
 
 
 def of_changes(before: Snapshot, changed: ChangedCluster) -> Iterator[str]:
-    """Yield what a what-if scenario assumes."""
+    """Yield the assumptions of a what-if scenario."""
     created = {*changed.new_pods, *changed.recreated}
     pods = [pod for pod in changed.snapshot.pods if pod.key in created]
     yield from of_new_pods(before, pods)
@@ -139,7 +144,7 @@ def of_changes(before: Snapshot, changed: ChangedCluster) -> Iterator[str]:
 
 
 def of_fit(snapshot: Snapshot, pod: Pod, *, evict: bool) -> Iterator[str]:
-    """Yield what a count of copies assumes."""
+    """Yield the assumptions of `fit`, which counts the copies of a pod that can be placed."""
     yield f"no node is added, and no running pod {'moves' if evict else 'moves or is preempted'}"
     yield from of_new_pods(snapshot, [pod])
     if not any(item.namespace == pod.namespace for item in snapshot.resource_quotas):
@@ -155,7 +160,7 @@ def of_fit(snapshot: Snapshot, pod: Pod, *, evict: bool) -> Iterator[str]:
 
 
 def of_suggestions(snapshot: Snapshot, answers: Sequence[Suggestions]) -> Iterator[str]:
-    """Yield what the suggested changes, or the lack of any, assume."""
+    """Yield the assumptions of `suggest`, whether or not it found any changes."""
     pending = [answer for answer in answers if answer.answer != "placed"]
     if pending:
         yield "only a step moves pods, and pods go to the planned nodes, which kube-scheduler may not choose"

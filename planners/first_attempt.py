@@ -1,4 +1,8 @@
-"""The first scheduling attempt of the pods of `--expand`, after which they can fall back (KEP-3990)."""
+"""Simulate the first scheduling attempt of the pods that `--expand` creates.
+
+A topology spread constraint with `fallbackCriteria` (KEP-3990) becomes soft only after an attempt has failed.
+Pods created from a template have no such history, so this module supplies it.
+"""
 
 from dataclasses import replace
 

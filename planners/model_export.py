@@ -29,7 +29,7 @@ def require_format(path: str) -> None:
 
 
 def exported(solved: SolvedRound, options: SolveOptions, tier: str | None, path: str) -> bytes:
-    """Return the content of a model file. Without a `tier` it is the first that has variables."""
+    """Return the content of a model file. `tier` defaults to the first tier that has variables."""
     model = RoundModel(build_problem(solved.cluster), options)
     values = {t.name: t.value for t in solved.plan.tiers if t.name in model.goals}
     names = list(values)
@@ -55,7 +55,10 @@ def exported(solved: SolvedRound, options: SolveOptions, tier: str | None, path:
 
 
 def _mps(model: RoundModel, tier: str) -> Iterator[str]:
-    """Yield the lines. Enforced constraints become big-M rows, which are exact for integers."""
+    """Yield the lines of an MPS file.
+
+    Conditional constraints become big-M rows, which are exact for integers.
+    """
     proto, goal, rows = model.context.model.proto, model.goals[tier], linear(model.rows)
     row_names = [
         c.name for c in proto.constraints for _ in (c.bool_and.literals if c.has_bool_and() else [0])
@@ -83,6 +86,7 @@ def _mps(model: RoundModel, tier: str) -> Iterator[str]:
 
 
 def _unique(names: Iterable[str]) -> list[str]:
+    """Return the names as distinct, valid MPS identifiers."""
     unique: dict[str, None] = {}
     for name in names:
         plain = re.sub(r"[^!-}]", "_", name)[:240]

@@ -1,4 +1,4 @@
-"""The `SolveOptions.certifier` of `solve` and `compare`."""
+"""The entry point that `solve` and `compare` pass as `SolveOptions.certifier`."""
 
 from __future__ import annotations
 

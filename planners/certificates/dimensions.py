@@ -1,6 +1,7 @@
-"""Countable node capacities: resources, pod slots, host ports, volumes and devices.
+"""Express node capacities as knapsack dimensions: resources, pod slots, host ports, volumes and devices.
 
-Demands are never overstated, and neither free capacity nor releases are understated.
+Every approximation errs on the safe side for a bound. A pod's demand is never overstated. A node's free
+capacity, and the amount that an eviction releases, are never understated.
 """
 
 from __future__ import annotations
@@ -33,7 +34,11 @@ if TYPE_CHECKING:
 
 
 class Dimension(NamedTuple):
-    """`free` by node; `amount` by pod is a pending pod's demand, or the amount a victim releases."""
+    """One kind of capacity.
+
+    `free` is indexed by node. `amount` is indexed by pod, and is a pending pod's demand or the amount that
+    evicting a running pod releases.
+    """
 
     name: str
     free: Ints
@@ -41,7 +46,7 @@ class Dimension(NamedTuple):
 
 
 class DeviceSelection(NamedTuple):
-    """Devices with their nodes, and the pods with a request whose alternatives select no other device."""
+    """A set of (node, device) pairs, and the pods' requests that only these devices can satisfy."""
 
     devices: list[tuple[int, Device]]
     requests: list[tuple[int, list[Alternative]]]
@@ -64,6 +69,7 @@ def _zeros(size: int) -> Ints:
 
 
 def _filtered(cluster: Cluster, plugin: str) -> list[int]:
+    """Return the pending pods whose scheduler profile runs a filter plugin."""
     return [i for i in cluster.pending if cluster.profile(i).filters(plugin)]
 
 
@@ -72,7 +78,8 @@ def _resources(cluster: Cluster, state: State) -> Iterator[Dimension]:
     for i in cluster.pending:
         demand = resource_demand(cluster, i)
         amounts[i], slots[i] = np.minimum(amounts[i], demand or 0), demand is not None
-        for name in requested(cluster, i):  # devices serve it on nodes that do not offer it
+        # An extended resource is not counted if devices serve it on some nodes.
+        for name in requested(cluster, i):
             amounts[i, cluster.resource_index[name]] *= bool(offered(cluster, name).all())
     yield Dimension("pods", cluster.allowed_pods - state.pod_count, slots)
     for r, name in enumerate(cluster.resources):
@@ -113,7 +120,10 @@ def _volumes(cluster: Cluster, state: State) -> Iterator[Dimension]:
 def _requests(
     cluster: Cluster, index: DeviceIndex, claims: ClaimState
 ) -> Iterator[tuple[int, list[Alternative]]]:
-    """Yield the alternatives of each request for a number of devices, in claims that one pod alone uses."""
+    """Yield a pod and a request's alternatives for each request of a fixed number of devices.
+
+    Only unallocated ResourceClaims that a single pod uses are considered.
+    """
     users = defaultdict(list)
     for i in cluster.pending:
         try:
@@ -135,7 +145,10 @@ def _requests(
 
 
 def device_selections(cluster: Cluster, state: State) -> Iterator[DeviceSelection]:
-    """Yield each set of devices that a request selects. A device counts on all its nodes."""
+    """Yield each set of devices that a request selects.
+
+    A device that is accessible from several nodes counts on each of them.
+    """
     index, claims = device_index(cluster), state.claims
     if index is None or claims is None:
         return
@@ -178,7 +191,10 @@ def _devices(cluster: Cluster, state: State) -> Iterator[Dimension]:
 
 
 def _exclusive(cluster: Cluster, claims: ClaimState, devices: list[tuple[int, Device]]) -> tuple[Ints, Ints]:
-    """Count a device as released by one pod that holds it on the node, or as free if there is none."""
+    """Return the free devices by node, and the devices that each eviction releases.
+
+    A device in use is attributed to one pod that holds it on that node. Without such a pod it counts as free.
+    """
     holders = {
         (cluster.pods[pod].initial_node, result.id): pod
         for key, allocation in claims.allocations.items()
@@ -201,9 +217,11 @@ def _shares(
     devices: list[tuple[int, Device]],
     requests: list[tuple[int, list[Alternative]]],
 ) -> Iterator[Dimension]:
-    """Yield each capacity that all the devices have. Current allocations are ignored."""
-    kinds = {device.stock: device for _, device in devices}
-    capacities_of = {stock: capacities(device.spec, device.id.driver) for stock, device in kinds.items()}
+    """Yield a dimension for each capacity that all the shared devices have, ignoring current allocations."""
+    device_by_type = {device.stock: device for _, device in devices}
+    capacities_of = {
+        stock: capacities(device.spec, device.id.driver) for stock, device in device_by_type.items()
+    }
     for name in sorted(set.intersection(*map(set, capacities_of.values()))):
         if any(each[name].value > 2**40 for each in capacities_of.values()):
             continue
@@ -212,8 +230,8 @@ def _shares(
             free[node] += math.ceil(capacities_of[device.stock][name].value)
         for pod, alternatives in requests:
             amount[pod] += min(
-                w.count * int((w.consumption(d) or {}).get(name, 0))
-                for w in alternatives
-                for d in kinds.values()
+                alternative.count * int((alternative.consumption(device) or {}).get(name, 0))
+                for alternative in alternatives
+                for device in device_by_type.values()
             )
         yield Dimension(f"{label}:{name}", free, amount)

@@ -24,12 +24,14 @@ class Row(NamedTuple):
 
 
 class Program:
-    """Integer variables from 0 to `upper`. Each is in one block, whose sum is limited.
+    """Integer variables, each between 0 and its `upper` limit, with named rows and costs.
+
+    The variables are partitioned into *blocks*, and the sum of each block has a limit.
 
     Attributes
     ----------
     sums : dict
-        The variables of each quantity that a case distinction may refer to.
+        Named sums of variables, on which the cases of a certificate may branch.
     costs : dict
         For each tier, the coefficients to minimise.
     """
@@ -52,7 +54,7 @@ class Program:
         return variables
 
     def fix(self, tier: str, cost: int) -> None:
-        """Restrict the program to plans that cost no more in a tier."""
+        """Restrict the program to plans whose cost in `tier` is at most `cost`."""
         terms = self.costs.get(tier, Counter())
         if cost == 0 and all(a > 0 for a in terms.values()):
             for x in terms:

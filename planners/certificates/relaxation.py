@@ -1,6 +1,9 @@
-"""A round as counts of placed and evicted pods in node pools. Every admissible plan satisfies its rows.
+"""The relaxation behind certificates of versions 1 and 2.
 
-It shares no code with the solver: a certificate is evidence only if an error there cannot be in its rows too.
+Nodes are partitioned into at most `MAX_POOLS` pools, and variables count the placed and evicted pods in each
+pool. Every admissible plan satisfies the rows.
+
+This shares no code with the solver, so that an error in the solver cannot be in these rows too.
 """
 
 from __future__ import annotations
@@ -61,6 +64,7 @@ class Relaxation(Program):
     Attributes
     ----------
     free, amounts : int64[N, D], int64[P, D]
+        Each node's free capacity, and each pod's demand or the amount that its eviction releases.
     initial_nodes, pools : int64[P], int64[N]
         The node of each running pod, and the pool of each node.
     omits_victims : bool
@@ -77,10 +81,10 @@ class Relaxation(Program):
         self.amounts = np.stack([each.amount for each in capacities], axis=1)
         self.initial_nodes = np.array([info.initial_node for info in cluster.pods], dtype=np.int64)
         self._label_classes = _label_classes(cluster, version)
-        self.kinds = self._kinds()
+        self.classes = self._pending_classes()
         victims = self._victims(version)
         self.omits_victims = version != RELAXATION and victims != self._victims(RELAXATION)
-        self._limit_kinds(victims)
+        self._limit_classes(victims)
         self.pools = self._pools()
         self.evicted: dict[int, list[int]] = {}
         self._add_placements()
@@ -89,17 +93,17 @@ class Relaxation(Program):
         self._add_gangs()
 
     def placed(
-        self, kinds: Iterable[PendingClass], pools: Iterable[int] = range(MAX_POOLS), factor: int = 1
+        self, classes: Iterable[PendingClass], pools: Iterable[int] = range(MAX_POOLS), factor: int = 1
     ) -> dict[int, int]:
         """Return the terms that count placed pods."""
         selected_pools = set(pools)
-        return {x: factor for kind in kinds for pool, x in kind.variables.items() if pool in selected_pools}
+        return {x: factor for cls in classes for pool, x in cls.variables.items() if pool in selected_pools}
 
     def evictions_of(self, pods: Iterable[int], factor: int = -1) -> dict[int, int]:
         """Return terms that count at least the evictions among some running pods."""
         return {x: factor for pod in pods for x in self.evicted.get(pod, ())}
 
-    def _kinds(self) -> list[PendingClass]:
+    def _pending_classes(self) -> list[PendingClass]:
         cluster, weights = self.cluster, weights_of(self.cluster).of_pod
         by_key: dict[Hashable, PendingClass] = {}
         for i in cluster.pending:
@@ -114,10 +118,15 @@ class Relaxation(Program):
     def _victims(self, version: int) -> list[int]:
         """Return the running pods that some pending pod could preempt."""
         cluster, pods, never_evict = self.cluster, self.cluster.pods, never_evict_mask(self.cluster)
-        strongest = np.full(cluster.n_nodes, -(2**40))
-        for kind in self.kinds:
-            if pods[kind.pod].preempts:
-                np.maximum(strongest, pods[kind.pod].priority, out=strongest, where=kind.limit > 0)
+        max_preemptor_priority = np.full(cluster.n_nodes, -(2**40))
+        for cls in self.classes:
+            if pods[cls.pod].preempts:
+                np.maximum(
+                    max_preemptor_priority,
+                    pods[cls.pod].priority,
+                    out=max_preemptor_priority,
+                    where=cls.limit > 0,
+                )
 
         def needed(v: int) -> int:
             return pods[v].priority + 1 if version == 1 else min_preemptor_priority(cluster, v)
@@ -126,28 +135,33 @@ class Relaxation(Program):
             v
             for v in cluster.bound
             if never_evict is None or not never_evict[v]
-            if any(strongest[n] >= needed(v) for n in preemptor_nodes(cluster, v))
+            if any(max_preemptor_priority[n] >= needed(v) for n in preemptor_nodes(cluster, v))
         ]
 
-    def _limit_kinds(self, victims: list[int]) -> None:
+    def _limit_classes(self, victims: list[int]) -> None:
+        """Lower each class's limit on a node to the number of pods that fit once all victims are evicted."""
         max_free = self.free.copy()
         np.add.at(max_free, self.initial_nodes[victims], self.amounts[victims])
         waiting = {i for group in groups(self.cluster) if group.waits is not None for i in group.pending}
-        for kind in self.kinds:
-            demand = self.amounts[kind.pod]
-            fitting = (max_free[:, demand > 0] // demand[demand > 0]).min(axis=1, initial=len(kind.pods))
-            kind.limit *= np.maximum(fitting, 0) * (kind.pod not in waiting)
+        for cls in self.classes:
+            demand = self.amounts[cls.pod]
+            fitting = (max_free[:, demand > 0] // demand[demand > 0]).min(axis=1, initial=len(cls.pods))
+            cls.limit *= np.maximum(fitting, 0) * (cls.pod not in waiting)
 
     def _pools(self) -> Ints:
-        """Partition the nodes. Any partition is valid; those that matter to most pods come first."""
+        """Return the pool of each node.
+
+        Any partition is valid. This one is refined by the distinctions between nodes that affect the most
+        pods, as long as the number of pools allows.
+        """
         cluster = self.cluster
         if cluster.n_nodes <= MAX_POOLS:
             return np.arange(cluster.n_nodes)
         pods_by_partition: Counter[bytes] = Counter()
-        for kind in self.kinds:
-            spread = (cluster.domains(c.topology_key).ids for c in hard_constraints(cluster, kind.pod))
-            for labels in (kind.limit > 0, *spread):
-                pods_by_partition[labels.astype(np.int64).tobytes()] += len(kind.pods)
+        for cls in self.classes:
+            spread = (cluster.domains(c.topology_key).ids for c in hard_constraints(cluster, cls.pod))
+            for labels in (cls.limit > 0, *spread):
+                pods_by_partition[labels.astype(np.int64).tobytes()] += len(cls.pods)
         shapes = np.unique(self.free, axis=0, return_inverse=True)[1].astype(np.int64).tobytes()
         demand = np.maximum(self.amounts[list(cluster.pending)].sum(axis=0), 1)
         scarcest = (self.free / demand)[:, :3].argmin(axis=1)
@@ -164,19 +178,22 @@ class Relaxation(Program):
 
     def _add_placements(self) -> None:
         weights = weights_of(self.cluster).of_pod
-        for kind in self.kinds:
-            info = self.cluster.pods[kind.pod]
+        for cls in self.classes:
+            info = self.cluster.pods[cls.pod]
             limits = {
-                pool: int(limit) for pool, limit in enumerate(np.bincount(self.pools, kind.limit)) if limit
+                pool: int(limit) for pool, limit in enumerate(np.bincount(self.pools, cls.limit)) if limit
             }
-            variables = self.block(f"placed[{info.key}]", len(kind.pods), limits.values())
-            kind.variables = dict(zip(limits, variables, strict=True))
+            variables = self.block(f"placed[{info.key}]", len(cls.pods), limits.values())
+            cls.variables = dict(zip(limits, variables, strict=True))
             self.costs[tiers.scheduled(info.priority)].subtract(variables)
-            if weight := weights.get(kind.pod):
+            if weight := weights.get(cls.pod):
                 self.costs[tiers.weight(info.priority)].update(dict.fromkeys(variables, -weight))
 
     def _add_evictions(self, victims: list[int]) -> None:
-        """Add one variable for victims that keep their budgets, and one for those that violate them."""
+        """Add variables for each set of equivalent victims.
+
+        One counts the evictions within the PodDisruptionBudgets, and a second counts those that violate them.
+        """
         cluster, pods, all_budgets = self.cluster, self.cluster.pods, budgets(self.cluster)
         charged = {
             v: [b.index for b in budgets_of(cluster, v) if b.charges(cluster, v)]
@@ -186,7 +203,7 @@ class Relaxation(Program):
         counts = Counter(b for indices in charged.values() for b in indices)
         coupled = {
             self._label_classes[k.pod]
-            for k in self.kinds
+            for k in self.classes
             if pods[k.pod].pod.spec.affinity or hard_constraints(cluster, k.pod)
         }
         equivalent: dict[Hashable, list[int]] = defaultdict(list)
@@ -239,10 +256,13 @@ class Relaxation(Program):
         }
 
     def _add_capacity(self) -> None:
-        """Sum each dimension over a pool. A node's share is rounded down to the divisor of all amounts."""
+        """Add a row for each dimension and pool.
+
+        Each node's free capacity is first rounded down to a multiple of the amounts' greatest common divisor.
+        """
         victims = {x: v for v, variables in self.evicted.items() for x in variables}
         for pool in np.unique(self.pools).tolist():
-            incoming = {kind.variables[pool]: kind.pod for kind in self.kinds if pool in kind.variables}
+            incoming = {cls.variables[pool]: cls.pod for cls in self.classes if pool in cls.variables}
             outgoing = {x: v for x, v in victims.items() if self.pools[self.initial_nodes[v]] == pool}
             signed = np.concatenate(
                 (self.amounts[list(incoming.values())], -self.amounts[list(outgoing.values())])
@@ -256,13 +276,13 @@ class Relaxation(Program):
                     self.rows[f"capacity[{name},pool={pool}]"] = Row(terms, sum(usable.tolist())).reduced()
 
     def _add_gangs(self) -> None:
-        kind_of = {i: kind for kind in self.kinds for i in kind.pods}
+        class_of = {i: cls for cls in self.classes for i in cls.pods}
         counted = {gang.members[0]: gang.tier for gang in weights_of(self.cluster).gangs}
         for group in groups(self.cluster):
-            members = [i for i in group.pending if i in kind_of]
+            members = [i for i in group.pending if i in class_of]
             if members and (needed := (group.min_count or 0) - len(group.running)) > 0:
                 [starts] = self.block(f"starts[{group.key}]", 1, [1])
-                placed = self.placed(kind_of[i] for i in members)
+                placed = self.placed(class_of[i] for i in members)
                 self.rows[f"minCount[{group.key}]"] = Row({starts: needed, **dict.fromkeys(placed, -1)}, 0)
                 self.rows[f"members[{group.key}]"] = Row({starts: -len(members), **placed}, 0)
                 if members[0] in counted:

@@ -1,11 +1,12 @@
-"""Rows that account for a pool's capacity being split over nodes.
+"""Rounding rows, which account for a pool's capacity being fragmented over its nodes.
 
-Measure capacity in whole units of a size, which has an amount for each dimension. Let m_n(j) be the units
-that node n holds without its uncounted victims and the j largest counted ones. For every slope s >= 0,
+Choose a *size*, which has an amount for each dimension, and measure capacities and demands in whole units of
+it. Choose a priority, and call the victims at or above it *counted*. Let m_n(j) be the units that node n
+holds after evicting all its other victims and its j largest counted ones. Then for every slope s >= 0,
 
-    Σ units(pod)·placed − s·(counted evictions) <= Σ_n max_j (m_n(j) − s·j).
+`Σ units(pod)·placed − s·(counted evictions) <= Σ_n max_j (m_n(j) − s·j)`.
 
-The counted victims are those at or above a priority. Victims whose variables are fixed at 0 stay.
+A pod whose eviction variables are fixed at 0 is not a victim.
 """
 
 from __future__ import annotations
@@ -43,9 +44,9 @@ class Rounding:
 
     def __init__(self, model: Relaxation, pool: int, priority: int) -> None:
         self._label = f"pool={pool},priority={priority}"
-        kinds = [kind for kind in model.kinds if pool in kind.variables]
-        self.placed = [kind.variables[pool] for kind in kinds]
-        self.demands = model.amounts[[kind.pod for kind in kinds]]
+        classes = [cls for cls in model.classes if pool in cls.variables]
+        self.placed = [cls.variables[pool] for cls in classes]
+        self.demands = model.amounts[[cls.pod for cls in classes]]
         counted: dict[int, list[int]] = {n: [] for n in np.flatnonzero(model.pools == pool).tolist()}
         free = model.free.copy()
         for v in victims_in(model, pool):

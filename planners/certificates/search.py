@@ -1,6 +1,7 @@
-"""Find certificates of version 2 by a small branch and cut. Nothing here has to be trusted.
+"""Find certificates of version 2 with a small branch and cut.
 
-It is the fallback for bounds that need a case distinction, and for installations without compiled kernels.
+This is the fallback for bounds that need branching, and for installations without compiled kernels. An error
+here cannot prove a false bound, because the verifier checks every case.
 """
 
 from __future__ import annotations
@@ -90,6 +91,7 @@ class _BranchAndCut:
         return None
 
     def _solve(self, given: tuple[str, ...]) -> tuple[Floats, dict[str, float]] | None:
+        """Solve the LP under the `given` conditions; return its values and the dual values by row name."""
         if self._deadline.expired:
             return None
         model, cost = self._model, self._model.costs[self._tier]
@@ -142,7 +144,10 @@ class _BranchAndCut:
 
 
 def _sizes(demands: Ints) -> Ints:
-    """Return the largest demands of each dimension, alone and with the rest of their pod's demand."""
+    """Return the sizes to try in rounding rows.
+
+    They are the largest demands in each dimension, both alone and with their pod's other demands.
+    """
     candidates = []
     for d, unit in enumerate(np.eye(demands.shape[1], dtype=np.int64)):
         _, first = np.unique(demands[:, d], return_index=True)

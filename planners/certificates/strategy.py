@@ -1,4 +1,4 @@
-"""Divide the time for certificates among a plan's bounds and the ways to certify them."""
+"""Divide the time for certificates among a plan's bounds and the methods that find certificates."""
 
 from __future__ import annotations
 

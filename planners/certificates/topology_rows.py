@@ -1,4 +1,8 @@
-"""Rows for self-anti-affinity and topology spread: conditions that hold at the end of every valid order."""
+"""Add anti-affinity and topology spread to the relaxation of certificate versions 1 and 2.
+
+The rows hold for the final placement, whatever the order of bindings. A *carrier* is a pending pod that has
+the constraint in its spec.
+"""
 
 from __future__ import annotations
 
@@ -29,24 +33,26 @@ if TYPE_CHECKING:
 
 
 def add_topology_rows(model: Relaxation) -> None:
-    """Add the rows of all constraints that match the pods that carry them."""
+    """Add rows for each constraint whose selector matches its own carriers."""
     cluster = model.cluster
     terms: dict[AffinityTerm, list[PendingClass]] = defaultdict(list)
     spreads: dict[Hashable, tuple[SpreadConstraint, list[PendingClass]]] = {}
-    for kind in model.kinds:
-        pod, filters = kind.pod, cluster.profile(kind.pod).filters
+    for cls in model.classes:
+        pod, filters = cls.pod, cluster.profile(cls.pod).filters
         for term in required_anti_affinity(cluster, pod) if filters(names.INTER_POD_AFFINITY) else ():
-            if cluster.domains(term.topology_key).present[kind.limit > 0].all() and matches_incoming(
+            if cluster.domains(term.topology_key).present[cls.limit > 0].all() and matches_incoming(
                 cluster, term, pod
             ):
-                terms[term].append(kind)
-        for each in hard_constraints(cluster, pod) if filters(names.POD_TOPOLOGY_SPREAD) else ():
-            usable = (kind.limit > 0) & cluster.domains(each.topology_key).present
-            if eligible_nodes(cluster, pod, each)[usable].all() and spread_matches(cluster, each, pod, pod):
-                spreads.setdefault(group_key(cluster, pod, each), (each, []))[1].append(kind)
+                terms[term].append(cls)
+        for constraint in hard_constraints(cluster, pod) if filters(names.POD_TOPOLOGY_SPREAD) else ():
+            usable = (cls.limit > 0) & cluster.domains(constraint.topology_key).present
+            if eligible_nodes(cluster, pod, constraint)[usable].all() and spread_matches(
+                cluster, constraint, pod, pod
+            ):
+                spreads.setdefault(group_key(cluster, pod, constraint), (constraint, []))[1].append(cls)
     by_labels = defaultdict(list)
-    kind_of = {kind.pod: kind for kind in model.kinds}
-    for i in (*cluster.bound, *kind_of):
+    class_of = {cls.pod: cls for cls in model.classes}
+    for i in (*cluster.bound, *class_of):
         by_labels[cluster.pods[i].label_cls].append(i)
 
     def select(selector: CompiledSelector | None, matches: Callable[[int], bool]) -> list[int]:
@@ -57,32 +63,32 @@ def add_topology_rows(model: Relaxation) -> None:
         )
         return [i for k in labels for i in by_labels.get(k, ()) if matches(i)]
 
-    for number, (term, kinds) in enumerate(terms.items()):
+    for number, (term, classes) in enumerate(terms.items()):
         running = [
-            i for i in select(term.selector, partial(matches_incoming, cluster, term)) if i not in kind_of
+            i for i in select(term.selector, partial(matches_incoming, cluster, term)) if i not in class_of
         ]
-        _anti_affinity(model, f"{cluster.pods[kinds[0].pod].key},{number}", term, kinds, running)
-    for number, (each, kinds) in enumerate(spreads.values()):
-        matching = select(each.selector, partial(spread_matches, cluster, each, kinds[0].pod))
-        running = [i for i in matching if i not in kind_of and not cluster.pods[i].terminating]
-        incoming = [kind_of[i] for i in matching if i in kind_of]
-        _spread(model, f"{cluster.pods[kinds[0].pod].key},{number}", each, kinds, running, incoming)
+        _anti_affinity(model, f"{cluster.pods[classes[0].pod].key},{number}", term, classes, running)
+    for number, (constraint, classes) in enumerate(spreads.values()):
+        matching = select(constraint.selector, partial(spread_matches, cluster, constraint, classes[0].pod))
+        running = [i for i in matching if i not in class_of and not cluster.pods[i].terminating]
+        incoming = [class_of[i] for i in matching if i in class_of]
+        _spread(model, f"{cluster.pods[classes[0].pod].key},{number}", constraint, classes, running, incoming)
 
 
 def _anti_affinity(
-    model: Relaxation, label: str, term: AffinityTerm, kinds: list[PendingClass], running: list[int]
+    model: Relaxation, label: str, term: AffinityTerm, classes: list[PendingClass], running: list[int]
 ) -> None:
-    """A domain takes one pod, and only after its matching pods are evicted."""
+    """Add the rows of one term: a domain takes at most one pod, once its matching pods are evicted."""
     ids = model.cluster.domains(term.topology_key).ids
     fixed = [i for i in running if i not in model.evicted]
-    reached = np.any([kind.limit for kind in kinds], axis=0)
+    reached = np.any([cls.limit for cls in classes], axis=0)
     usable = reached & ~np.isin(ids, ids[model.initial_nodes[fixed]])
     vacant = usable & ~np.isin(ids, ids[model.initial_nodes[running]])
     pools = np.unique(model.pools[reached]).tolist()
     for name, selected_pools in (("all", pools), *((pool, [pool]) for pool in pools)):
-        in_pools, placed = np.isin(model.pools, selected_pools), model.placed(kinds, selected_pools)
+        in_pools, placed = np.isin(model.pools, selected_pools), model.placed(classes, selected_pools)
         domains, empty = set(ids[usable & in_pools].tolist()), len(np.unique(ids[vacant & in_pools]))
-        if empty < sum(len(kind.pods) for kind in kinds):
+        if empty < sum(len(cls.pods) for cls in classes):
             evictions = model.evictions_of(i for i in running if ids[model.initial_nodes[i]] in domains)
             model.rows[f"domains[{label},pool={name}]"] = Row(placed, len(domains))
             model.rows[f"vacantDomains[{label},pool={name}]"] = Row(placed | evictions, empty)
@@ -96,7 +102,10 @@ def _spread(
     running: list[int],
     incoming: list[PendingClass],
 ) -> None:
-    """A domain that receives a carrier ends at most maxSkew above the minimum, in which victims count."""
+    """Add the rows of one constraint: a domain that receives a carrier ends within maxSkew of the minimum.
+
+    Victims count toward the minimum, because they may be evicted after the last binding.
+    """
     ids = model.cluster.domains(constraint.topology_key).ids
     counted = eligible_nodes(model.cluster, carriers[0].pod, constraint) & (ids >= 0)
     domains, skew = np.unique(ids[counted]), constraint.max_skew
@@ -109,7 +118,7 @@ def _spread(
     def count(pods: Iterable[int]) -> Ints:
         return by_domain(np.bincount(model.initial_nodes[list(pods)], minlength=len(ids)))
 
-    current, reachable = count(running), by_domain(np.sum([kind.limit for kind in incoming], axis=0))
+    current, reachable = count(running), by_domain(np.sum([cls.limit for cls in incoming], axis=0))
     too_few = len(domains) < (constraint.min_domains or 1)
     low, high = (0, 0) if too_few else (int(current.min()), int((current + reachable).min()))
     space = np.clip(high + skew - count(i for i in running if i not in model.evicted), 0, reachable)

@@ -1,4 +1,4 @@
-"""Verify certificates with integer arithmetic, on rows that are rebuilt from the input."""
+"""Verify certificates of versions 1 and 2 in integer arithmetic, on rows rebuilt from the input."""
 
 from __future__ import annotations
 
@@ -45,7 +45,10 @@ def certifiable(cluster: Cluster, tier: Tier) -> bool:
 
 
 class Verifier:
-    """Takes the tiers of a plan in order: `verify` one if it has a certificate, then `fix` its value."""
+    """Verifies the certificates of one round.
+
+    Go through the plan's tiers in order: `verify` a tier if it has a certificate, then `fix` its value.
+    """
 
     def __init__(self, cluster: Cluster, version: int = RELAXATION) -> None:
         self.model = Relaxation(cluster, version)
@@ -68,7 +71,7 @@ class Verifier:
             raise InvalidCertificate(f"it proves only {cost_of(tier, lower_bound)}")
 
     def lower_bound(self, tier: str, case: Case) -> int:
-        """Return the least cost that a case's multipliers prove."""
+        """Return the lower bound on a tier's cost that a case's multipliers prove."""
         for name, text in case.multipliers.items():
             if not _RATIONAL.fullmatch(text):
                 raise InvalidCertificate(f"the multiplier of {name} is not a non-negative rational")

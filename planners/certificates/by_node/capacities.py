@@ -1,4 +1,8 @@
-"""The dimensions of a node's knapsack: those of `dimensions`, local volumes, and single shared devices."""
+"""Build the capacity dimensions of each node's knapsack.
+
+These are the dimensions of `certificates.dimensions`, plus local PersistentVolumes and the capacities of
+shared devices, counted device by device.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +36,7 @@ _MAX_AMOUNT: Final = 2**44
 
 
 def node_dimensions(cluster: Cluster, evictable: Bools) -> list[Dimension]:
-    """Return all dimensions, given the running pods that may leave; bool[P]."""
+    """Return all dimensions. `evictable` (bool[P]) marks the running pods that may be evicted."""
     state, result = State.initial(cluster), dimensions(cluster)
     if state.volumes is not None:
         result += _local_volumes(cluster)
@@ -44,7 +48,11 @@ def node_dimensions(cluster: Cluster, evictable: Bools) -> list[Dimension]:
 
 
 def _local_volumes(cluster: Cluster) -> Iterator[Dimension]:
-    """A private claim that cannot be provisioned takes one of the available volumes that its node reaches."""
+    """Yield one dimension for each set of available PersistentVolumes that some claims can bind.
+
+    A claim that only one pod uses, and that cannot be provisioned dynamically, takes one of the available
+    volumes that are accessible from the pod's node.
+    """
     offers, users = unbound_volumes_of(cluster), defaultdict["VolumeRequirements", list[int]](list)
     for pod in cluster.pending:
         profile, claims = cluster.profile(pod), claims_of(cluster).of(pod)
@@ -79,10 +87,16 @@ def _local_volumes(cluster: Cluster) -> Iterator[Dimension]:
 def _shares(
     cluster: Cluster, claims: ClaimState, selection: DeviceSelection, evictable: Bools
 ) -> Iterator[Dimension]:
-    """Count a capacity in whole units, device by device. Rounding each share down keeps the sum valid."""
-    kinds = {device.stock: device for _, device in selection.devices}
-    stock = {key: capacities(device.spec, device.id.driver) for key, device in kinds.items()}
-    for name in sorted(set.intersection(*map(set, stock.values()))):
+    """Yield dimensions for each capacity of a set of shared devices.
+
+    Each device's capacity and each pod's share are rounded down to whole units before they are added up. The
+    shares that fit a device still fit it after rounding, so the dimension is valid.
+    """
+    device_by_type = {device.stock: device for _, device in selection.devices}
+    capacities_by_type = {
+        key: capacities(device.spec, device.id.driver) for key, device in device_by_type.items()
+    }
+    for name in sorted(set.intersection(*map(set, capacities_by_type.values()))):
         requests = [
             (
                 pod,
@@ -90,13 +104,16 @@ def _shares(
                 min(
                     Fraction((alternative.consumption(d) or {}).get(name, 0))
                     for alternative in alternatives
-                    for d in kinds.values()
+                    for d in device_by_type.values()
                 ),
             )
             for pod, alternatives in selection.requests
         ]
         sizes = sorted({size for _, _, size in requests if size > 0})
-        usable = {(node, device.id): stock[device.stock][name].value for node, device in selection.devices}
+        usable = {
+            (node, device.id): capacities_by_type[device.stock][name].value
+            for node, device in selection.devices
+        }
         victim_shares: list[tuple[int, Fraction]] = []
         for key, allocation in claims.allocations.items():
             consumers = [pod for pod in claims.reserved.get(key, ()) if isinstance(pod, int)]
@@ -107,9 +124,9 @@ def _shares(
                         victim_shares += [(pod, size)] if evictable[pod] else []
                         usable[slot] -= 0 if evictable[pod] else size
         largest = max(usable.values())
-        finest = Fraction(1, math.lcm(*(size.denominator for size in sizes)))
-        large = [next((size for size in sizes if size * k > largest), finest) for k in _DIVISORS]
-        for unit in dict.fromkeys([finest, *large]):
+        finest_unit = Fraction(1, math.lcm(*(size.denominator for size in sizes)))
+        large_units = [next((size for size in sizes if size * k > largest), finest_unit) for k in _DIVISORS]
+        for unit in dict.fromkeys([finest_unit, *large_units]):
             if max([largest, *sizes, *(size for _, size in victim_shares)]) > _MAX_AMOUNT * unit:
                 continue
             free, amount = np.zeros(cluster.n_nodes, np.int64), np.zeros(len(cluster.pods), np.int64)

@@ -1,4 +1,8 @@
-"""Anti-affinity and topology spread as limits on the pods in a domain, at the end of every valid order."""
+"""Express required anti-affinity and topology spread as limits on the pods in a topology domain.
+
+Such a limit is called a *ceiling*, and a pending pod that has the constraint in its spec is a *carrier*. The
+filters apply at each binding, but a ceiling holds for the final placement, whatever the order of bindings.
+"""
 
 from __future__ import annotations
 
@@ -27,20 +31,23 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, eq=False)
 class Ceiling:
-    """A domain that receives a carrier ends with at most `limit` counted pods, above the minimum for spread.
+    """A limit on the matching pods in each domain that receives a carrier.
+
+    Such a domain ends with at most `limit` counted pods. For topology spread, it may have `limit` more than
+    the minimum count over all domains.
 
     Attributes
     ----------
     name : str
-        A carrier and its constraint; empty if the ceiling has no rows.
+        The key of a carrier and the position of its constraint; empty if no certificate row refers to it.
     domain : int32[N]
-        A number for each value of the topology `key`; -1 on nodes that take no part.
+        Each node's domain, as a number for its value of the topology `key`; -1 if the node is not counted.
     carriers, counted : list of int
-        Classes.
+        The classes of pending pods that have the constraint, and those that count toward the limit.
     running : list of int
-        The running pods that count unless they leave.
+        The running pods that count toward the limit unless they are evicted.
     raising : list of int or None
-        The classes that raise the minimum; None if the minimum is 0.
+        The classes whose pods can raise the minimum; None if the minimum is always 0.
     """
 
     name: str
@@ -53,7 +60,10 @@ class Ceiling:
     raising: list[int] | None = None
 
     def by_domain(self, nodes: Ints) -> Ints:
-        """Count some nodes, with repetition, by domain. A last entry is zero, and stands for domain -1."""
+        """Count the entries of `nodes` in each domain.
+
+        The result has an extra last entry of zero, so that it can be indexed with the domain -1.
+        """
         domains = self.domain[nodes]
         return np.bincount(domains[domains >= 0], minlength=self.domain.max() + 2)
 
@@ -73,7 +83,11 @@ def ceilings_of(model: NodeModel) -> list[Ceiling]:
 
 
 def _anti_affinity(model: NodeModel) -> Iterator[Ceiling]:
-    """Whichever of two pods is bound later is rejected, by its own term or by that of the other."""
+    """Yield the ceilings of required anti-affinity terms.
+
+    The order of bindings does not matter: whichever of two conflicting pods is bound later is rejected, by
+    its own term or by that of the other pod.
+    """
     cluster, pods = model.cluster, [members[0] for members in model.classes]
     filtered = [cluster.profile(pod).filters(names.INTER_POD_AFFINITY) for pod in pods]
     pending, running = defaultdict(list), defaultdict(list)
@@ -99,7 +113,11 @@ def _anti_affinity(model: NodeModel) -> Iterator[Ceiling]:
 
 
 def _spread(model: NodeModel) -> Iterator[Ceiling]:
-    """The last carrier in a domain saw the earlier ones. Other matching pods may be bound after it."""
+    """Yield the ceilings of hard topology spread constraints.
+
+    When the last carrier is bound in a domain, its filter counts all earlier carriers. Matching pods without
+    the constraint may be bound after it, so they do not count toward the limit.
+    """
     cluster, pods = model.cluster, [members[0] for members in model.classes]
     groups: dict[Hashable, tuple[SpreadConstraint, dict[int, None]]] = {}
     for cls, pod in enumerate(pods):

@@ -1,4 +1,7 @@
-"""Write the prices of the solver's cuts as certificates. Nothing here has to be trusted."""
+"""Convert the dual values (prices) of the solver's node relaxation into certificates.
+
+An error here cannot prove a false bound, because every certificate is verified before it is written.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +31,10 @@ _CEILING_ROWS: Final = ("total", "ceiling", "skew", "minimum", "lastStep")
 
 
 def certificate_of(tier: str, multipliers: Mapping[str, float], margin: float, n_pods: int) -> Certificate:
-    """Round dual values to as few decimals as their margin allows."""
+    """Build a certificate, with the dual values rounded to as few decimals as possible.
+
+    `margin` is the amount by which the unrounded values exceed what the bound needs.
+    """
     error = _ROUNDING_SHARE * max(margin, 1e-9) / n_pods
     decimals = min(max(math.ceil(-math.log10(error)), 1), MAX_DECIMALS)
     texts = {name: f"{y:.{decimals}f}".rstrip("0").rstrip(".") for name, y in multipliers.items()}
@@ -52,7 +58,10 @@ class PriceNames:
         }
 
     def multipliers(self, prices: FloatVector, given: Sequence[int]) -> dict[str, float]:
-        """Return the dual values of a tier's cut by row name, without the rows that the verifier lacks."""
+        """Return the dual values by the verifier's row names, without the rows that it lacks.
+
+        `given` has the plan's cost in each tier above the one to certify.
+        """
         result: dict[str, float] = defaultdict(float)
         for position, name in enumerate(self._model.costs.names[: len(given)], start=1):
             result[name] = prices[position]
@@ -64,7 +73,8 @@ class PriceNames:
             for pods in self._verifier.model.classes
         ]
         for position, name in enumerate(self._model.costs.names[: len(given)], start=1):
-            # The master requires all pods of a tier without slack. Here its row must pay for their values.
+            # If a tier above has no slack, the solver's master problem requires all its pods to be placed.
+            # The verifier has no such rule, so the tier's multiplier must outweigh those pods' values.
             if given[position - 1] <= self._program.forced[position]:
                 gains = self._verifier.model.gains.get(name, Counter())
                 result[name] = max(
@@ -75,6 +85,7 @@ class PriceNames:
         return result
 
     def _rows(self, label: RowLabel, prices: FloatVector) -> Iterator[tuple[str, float]]:
+        """Yield the verifier's row names and multipliers for one labelled block of the solver's rows."""
         problem, pods, price = self._model.problem, self._cluster.pods, prices[label.first]
         if label.kind in ("maxEvictions", "maxViolations"):
             yield label.kind, price
@@ -99,11 +110,11 @@ class PriceNames:
 
     def _gang_rows(self, label: RowLabel, cls: int, prices: FloatVector) -> Iterator[tuple[str, float]]:
         model, members = self._verifier.model, self._model.problem.classes[cls].pods
-        firsts = [pod for pod in members if model.classes[model.class_of[pod]][0] == pod]
+        representatives = [pod for pod in members if model.classes[model.class_of[pod]][0] == pod]
         for domain in np.flatnonzero(prices).tolist():
             nodes = np.flatnonzero(self._model.keys.domains[label.key] == domain).tolist()
             for node in nodes if label.kind == "membersOnNode" else nodes[:1]:
-                for pod in members[:1] if label.kind == "quorum" else firsts:
+                for pod in members[:1] if label.kind == "quorum" else representatives:
                     name = f"{self._cluster.pods[pod].key},node={self._cluster.node_names[node]}"
                     yield f"{label.kind}[{name}]", prices[domain]
 

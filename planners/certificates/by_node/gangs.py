@@ -1,4 +1,4 @@
-"""Rows for a pod group that starts in at most one topology domain.
+"""Certificate rows for a pod group whose new members must all be in one topology domain.
 
 With `starts[d]` = 1 if the group's new members are in domain d, for each domain, class c and node n of d:
 
@@ -34,7 +34,11 @@ GANG_ROW: Final = re.compile(r"(quorum|members|membersOnNode)\[([^,]+),node=(.+)
 def gang_terms(
     model: NodeModel, placements: Placements, multipliers: Mapping[str, int]
 ) -> tuple[int, dict[int, Ints]]:
-    """Return the lowest cost of the `starts` variables, and the profit of some classes on each node."""
+    """Return the contribution of these rows to the Lagrangian.
+
+    The first value is the minimum cost of the `starts` variables. The second maps each affected class to the
+    additional profit of one of its pods on each node.
+    """
     cluster, by_group = model.cluster, defaultdict(list)
     node_numbers = {name: node for node, name in enumerate(cluster.node_names)}
     for name, multiplier in multipliers.items():

@@ -27,7 +27,10 @@ _STEP_WORK: Final = 300
 
 
 class Items(NamedTuple):
-    """Items with a positive profit, each of which fits by itself; `demand` is int64[J, D]."""
+    """The items of a knapsack. Each has a positive profit and fits by itself.
+
+    `profit` and `copies` (the number available) are int64[J]. `demand` is int64[J, D], for D dimensions.
+    """
 
     profit: Ints
     demand: Ints
@@ -35,7 +38,11 @@ class Items(NamedTuple):
 
 
 class Rules(NamedTuple):
-    """If an item that `carries` rule r is taken, at most `spare[r]` that it `counts` are; int64[J, R]."""
+    """Conditional limits among the items, from anti-affinity and topology spread.
+
+    If an item that `carries` rule r is selected, at most `spare[r]` items that the rule `counts` may be
+    selected. `counts` and `carries` are int64[J, R].
+    """
 
     counts: Ints
     carries: Ints
@@ -51,10 +58,11 @@ class _LinearBound:
         self._size_before = np.append(0, np.cumsum(size * copies))
 
     def critical_item(self, capacity: Ints) -> Ints:
+        """Return the first item that does not fit completely, for each capacity."""
         return np.asarray(self._size_before.searchsorted(capacity, side="right") - 1)
 
     def from_item(self, item: int, capacity: Ints) -> Ints:
-        """Bound the profit of the items from one on."""
+        """Return an upper bound on the profit of `item` and all later items, for each capacity."""
         end = self._size_before[item] + capacity
         last = self.critical_item(end)
         fraction = (end - self._size_before[last]) * self.profit[last] // self.size[last]
@@ -62,12 +70,14 @@ class _LinearBound:
 
 
 class Knapsack:
-    """A knapsack whose `bound` starts as that of its linear relaxation. `rules` is called on first need.
+    """One node's knapsack, with an upper `bound` that `tighten` lowers step by step.
+
+    The bound starts as that of the linear relaxation. `rules` is called only when the rules are first needed.
 
     Attributes
     ----------
     finished : bool
-        Whether `tighten` can gain nothing more.
+        Whether further calls of `tighten` cannot lower the bound.
     """
 
     def __init__(self, items: Items, capacity: Ints, rules: Callable[[], Rules]) -> None:
@@ -88,11 +98,14 @@ class Knapsack:
 
     @property
     def bound(self) -> int:
-        """No solution has more profit."""
+        """The current upper bound on the profit of any solution."""
         return self._upper << self._shift
 
     def tighten(self, amount: int, spend: Callable[[int], None]) -> None:
-        """Try to lower the bound by `amount`, or to the optimum if that is closer. Work goes to `spend`."""
+        """Try to lower the bound by `amount`, or to the optimum if that is closer.
+
+        `spend` is called with the amount of work done.
+        """
         if self._rules is None:
             self._rules = self._find_rules()
             self._merge_equal_items(self._rules)
@@ -112,7 +125,10 @@ class Knapsack:
         return _LinearBound(self._profit[order], self._surrogate(self._demand[order]), copies)
 
     def _by_efficiency(self) -> Ints:
-        """Sort exactly: two different quotients of these numbers differ by more than 2^-64."""
+        """Return the items in order of decreasing profit per surrogate size.
+
+        The order is exact, because two different quotients of these numbers differ by more than 2^-64.
+        """
         pairs = zip(self._profit.tolist(), self._surrogate(self._demand).tolist(), strict=True)
         keys = [(profit << 64) // size if size else 1 << 128 for profit, size in pairs]
         return np.array(sorted(range(len(keys)), key=keys.__getitem__, reverse=True), dtype=np.int64)
@@ -152,9 +168,11 @@ class Knapsack:
         return np.where(reduced > 0, copies - changes, 0), np.where(reduced > 0, copies, changes)
 
     def _search(self, rules: Rules, best: int, width: int, spend: Callable[[int], None]) -> tuple[int, int]:
-        """Return the best profit, at least `best`, and the highest bound of a state beyond the width.
+        """Run the dynamic program, keeping at most `width` states after each step.
 
-        A state is a column: minus each rule's carriers, each rule's spare count, and the free capacity.
+        Return the best profit found (at least `best`), and the highest bound of any state that was dropped
+        because of the width. A state is a column with three parts: for each rule, the negated number of
+        selected items that carry it; for each rule, the remaining spare count; and the free capacity.
         """
         spend(4 * _STEP_WORK)
         min_copies, max_copies = self._copies_above(best)
@@ -212,7 +230,11 @@ def _is_feasible(states: Ints, n_rules: int) -> Bools:
 
 
 def _undominated(states: Ints, profits: Ints) -> Ints:
-    """Drop each state that another matches in profit and in the last entry, with all other entries equal."""
+    """Return the indices of the states that no other state dominates.
+
+    A state is dominated if another has at least its profit and its last entry, and equals it in all other
+    entries.
+    """
     span = int(profits.max()) + 1
     if not len(states) or span * len(profits) >= 2**62:
         return np.arange(len(profits))

@@ -1,8 +1,10 @@
-"""Add multiples of named rows to a tier's cost, which leaves an independent knapsack on each node.
+"""Build the Lagrangian relaxation of a tier from a certificate's multipliers.
+
+Adding multiples of the named rows to the tier's cost leaves an independent knapsack on each node.
 
 The cost of a tier that is maximised is minus its value. For every plan that satisfies the rows,
 
-    scale · cost >= constant − Σ_n (the most profit of new pods and remaining victims on node n).
+    scale · cost >= constant − Σ_n (the maximum profit of new pods and remaining victims on node n).
 """
 
 from __future__ import annotations
@@ -33,7 +35,7 @@ _SIGNED: Final = ("pod[", "unit[")
 
 
 class Lagrangian:
-    """The terms of that inequality.
+    """The `constant` and the per-node knapsacks of the inequality in the module docstring.
 
     Parameters
     ----------
@@ -73,7 +75,7 @@ class Lagrangian:
         self.constant += sum(self._eviction_cost[placements.victims].tolist())
 
     def nodes(self) -> Iterator[Knapsack | int]:
-        """Yield each node's knapsack, or its profit if no new pod has any there."""
+        """Yield each node's knapsack, or just its profit if no pending pod is profitable there."""
         model, placements = self._model, self._placements
         classes = np.union1d(np.flatnonzero(self._class_profit > 0), list(self._local_profit)).astype(
             np.int64
@@ -97,10 +99,14 @@ class Lagrangian:
             yield Knapsack(items, capacity, partial(placements.rules, node, pods.tolist()))
 
     def _take(self, kind: str, pod: int) -> int:
+        """Remove and return the multiplier of the row `kind[pod]`, or 0 if it is omitted."""
         return self._unused.pop(f"{kind}[{self._model.cluster.pods[pod].key}]", 0)
 
     def _add_pods(self, prices: Mapping[str, int]) -> None:
-        """A class's row limits its placed pods; its multiplier is a pod's gain minus its value."""
+        """Add the row that limits the placed pods of each class.
+
+        The certificate gives the value of one pod. The row's multiplier is the pod's gain minus that value.
+        """
         model, gains = self._model, [0] * len(self._model.classes)
         for tier, price in prices.items():
             for cls, gain in model.gains.get(tier, {}).items():
@@ -110,7 +116,7 @@ class Lagrangian:
             self.constant -= (gains[cls] - value) * placeable
 
     def _add_gangs(self, prices: Mapping[str, int]) -> None:
-        """A gang that counts as started in a weight tier has its quorum: `needed·started − placed <= 0`."""
+        """Add the rows `needed·started − placed <= 0`, so that a gang counts only with its quorum."""
         for gang in weights_of(self._model.cluster).gangs:
             multiplier = self._take("gang", gang.members[0])
             self._class_profit[list({self._model.class_of[pod] for pod in gang.members})] += multiplier
@@ -124,7 +130,7 @@ class Lagrangian:
             self._local_profit[cls] += profit
 
     def _add_units(self) -> None:
-        """A pod of a group that is evicted whole leaves exactly if the group does."""
+        """Add the rows of groups that are evicted as a whole: a member is evicted exactly if its group is."""
         for group in units(self._model.cluster):
             multipliers = [self._take("unit", pod) for pod in group.unit]
             self._eviction_cost[list(group.unit)] += multipliers
@@ -132,10 +138,13 @@ class Lagrangian:
                 self.constant += min(-sum(multipliers), 0)
 
     def _add_domain_rows(self) -> None:
-        """Add the remaining rows, which must belong to ceilings. A row without a domain sums all."""
+        """Add the remaining rows, which must belong to ceilings.
+
+        A row whose name has no domain is the sum of the rows of all domains.
+        """
         ceilings = {ceiling.name: ceiling for ceiling in self._placements.occupancy}
         last_steps = {
-            each: self._unused.pop(f"lastStep[{name}]", 0) for name, each in ceilings.items() if name
+            ceiling: self._unused.pop(f"lastStep[{name}]", 0) for name, ceiling in ceilings.items() if name
         }
         multipliers: dict[Ceiling, dict[str, Ints]] = defaultdict(dict)
         multipliers.update((ceiling, {}) for ceiling, multiplier in last_steps.items() if multiplier)
@@ -161,10 +170,10 @@ class Lagrangian:
         """Add three rows for each domain. `new` counts carriers, and the minimum is low + t·(high − low).
 
         ceiling:  new                            <= max(limit + high − staying, 0)
-        skew:     new − evicted                  <= (1 − t)·room(low) + t·room(high)
+        skew:     new − evicted                  <= (1 − t)·free(low) + t·free(high)
         minimum:  t·(high − low) − raising pods  <= running − low
 
-        `room(minimum)` is max(limit + minimum − running, 0). It is convex, so its chord is above it. One more
+        `free(minimum)` is max(limit + minimum − running, 0). It is convex, so its chord is above it. One more
         row holds for the sum over all domains, with the line of `_last_step_line`:
 
         lastStep: new − evicted                  <= intercept + slope·t·(high − low)
@@ -195,9 +204,10 @@ class Lagrangian:
         ]
 
     def _last_step_line(self, ceiling: Ceiling) -> tuple[int, int]:
-        """Return a line above the carriers that all domains admit, for each whole rise of the minimum.
+        """Return the intercept and slope of a linear upper bound on the carriers that all domains admit.
 
-        Any slope is valid. This one is that of the last step, which admits only the pods that are left.
+        The line is a function of the integer rise of the minimum. Any slope gives a valid row. This one is
+        the slope of the last rise, which admits only the pods that remain to be placed.
         """
         low, high, running, _ = self._placements.occupancy[ceiling]
         running = running[ceiling.by_domain(np.arange(len(ceiling.domain))) > 0]

@@ -1,4 +1,7 @@
-"""A round as classes of pending pods, possible victims and node capacities, and each tier as a cost."""
+"""The verifier's view of a round: classes of pending pods, possible victims, capacities and tier costs.
+
+Array shapes use K for classes, N for nodes, P for pods and D for capacity dimensions.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,10 @@ if TYPE_CHECKING:
     from ....models.kubernetes.label_selectors import CompiledSelector
 
 Eviction = tuple[str, ...]
-"""One way for a pod to leave, within its PodDisruptionBudgets or not: the rows and tiers that count it."""
+"""One way to evict a pod, as the names of the rows and tiers that count the eviction.
+
+A pod has up to two ways: within its PodDisruptionBudgets, and in violation of them.
+"""
 
 
 class NodeModel:
@@ -39,13 +45,15 @@ class NodeModel:
     masks : bool[K, N]
         The nodes that pass a class's static filters.
     initial_nodes : int64[P]
+        The node of each running pod.
     evictable : bool[P]
+        The running pods that some pending pod could preempt, or wait for.
     free, amounts : int64[N, D], int64[P, D]
-        As in `Dimension`.
+        Each node's free capacity, and each pod's demand or the amount that its eviction releases.
     gains : dict
         For each tier that is maximised, the gain from one pod of each class.
     evictions : dict
-        The possible victims, grouped by the ways in which they can leave.
+        The possible victims, grouped by the ways in which they can be evicted.
     limits : dict
         The limit of each row that counts evictions, other than tiers.
     """
@@ -81,7 +89,10 @@ class NodeModel:
         selector: CompiledSelector | None,
         matches: Callable[[int], bool],
     ) -> tuple[list[int], list[int]]:
-        """Return the classes and the running pods whose labels match, among those that a selector selects."""
+        """Return the classes and the running pods that a selector selects and that pass `matches`.
+
+        `matches` is called for one pod of each set of pods with equivalent labels.
+        """
         labels = () if selector is None else self.cluster.units.select(namespaces, selector)
         groups = (self._by_labels[label] for label in labels if label in self._by_labels)
         pods = [pod for group in groups if matches(group[0]) for pod in group]
@@ -89,11 +100,11 @@ class NodeModel:
         return classes, [pod for pod in pods if pod not in self.class_of]
 
     def possible_evictions(self, zero_tiers: Collection[str]) -> dict[tuple[Eviction, ...], list[int]]:
-        """Return `evictions` for the plans in which some tiers of violations and evictions are zero."""
-        closed = {*zero_tiers, *(name for name, limit in self.limits.items() if limit == 0)}
+        """Return the `evictions` that remain possible if the given tiers have the value zero."""
+        forbidden = {*zero_tiers, *(name for name, limit in self.limits.items() if limit == 0)}
         ways_of = {}
         for ways, pods in self.evictions.items():
-            if usable := tuple(way for way in ways if closed.isdisjoint(way)):
+            if usable := tuple(way for way in ways if forbidden.isdisjoint(way)):
                 ways_of.update(dict.fromkeys(pods, usable))
         for group in units(self.cluster):
             if not all(pod in ways_of for pod in group.unit):
@@ -151,13 +162,13 @@ class NodeModel:
 
 def _evictable(cluster: Cluster, masks: dict[int, Bools]) -> Bools:
     """Return the running pods that some pending pod could preempt, or wait for."""
-    strongest, protected = np.full(cluster.n_nodes, -(2**40)), never_evict_mask(cluster)
+    max_preemptor_priority, protected = np.full(cluster.n_nodes, -(2**40)), never_evict_mask(cluster)
     preemptors = {
         (cluster.pods[i].priority, id(mask)): mask for i, mask in masks.items() if cluster.pods[i].preempts
     }
     for (priority, _), mask in preemptors.items():
-        np.maximum(strongest, priority, out=strongest, where=mask)
-    evictable, on_node = np.zeros(len(cluster.pods), dtype=np.bool_), strongest.tolist()
+        np.maximum(max_preemptor_priority, priority, out=max_preemptor_priority, where=mask)
+    evictable, on_node = np.zeros(len(cluster.pods), dtype=np.bool_), max_preemptor_priority.tolist()
     for pod in cluster.bound:
         highest = max(on_node[node] for node in preemptor_nodes(cluster, pod))
         evictable[pod] = highest >= min_preemptor_priority(cluster, pod)

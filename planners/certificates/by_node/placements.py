@@ -1,4 +1,9 @@
-"""How many pods of each class each node can take, given the running pods that may leave."""
+"""Compute an upper bound on the pods of each class that each node can hold.
+
+The bound assumes that all possible victims may be evicted. It accounts for capacity, static filters, required
+affinity, pod groups and the ceilings of anti-affinity and topology spread (see `ceilings` for the terms
+*ceiling* and *carrier*). It becomes the number of copies of an item in the node's knapsack.
+"""
 
 from __future__ import annotations
 
@@ -24,24 +29,32 @@ if TYPE_CHECKING:
 
 
 class Occupancy(NamedTuple):
-    """A ceiling's minimum lies between `low` and `high`. By domain: its running pods, and those that stay."""
+    """The running pods that count toward a ceiling, and the range of its minimum over all domains."""
 
     low: int
+    """The minimum count over all domains before any pod is placed."""
     high: int
+    """An upper bound on the minimum that the last carrier can see."""
     running: Ints
+    """The number of counted running pods in each domain."""
     staying: Ints
+    """The number of those that cannot be evicted."""
 
 
 class Placements:
-    """The limits of all nodes, for the plans that evict only `victims`.
+    """The placement limits of all nodes, valid for every plan that evicts no pod outside `victims`.
 
     Attributes
     ----------
     capacity : int64[N, D]
-        Free capacity once all victims have left. On an overcommitted node, they may all stay too.
+        Each node's free capacity without its victims. On an overcommitted node it is raised so that all
+        victims can also stay.
     copies : int64[K, N]
+        The maximum number of pods of each class on each node.
     placeable : int64[K]
+        The maximum number of pods of each class on all nodes together.
     is_victim : bool[P]
+        Whether each pod is one of `victims`.
     """
 
     def __init__(self, model: NodeModel, ceilings: Sequence[Ceiling], victims: Ints) -> None:
@@ -54,7 +67,8 @@ class Placements:
         self.copies = self._fitting(np.maximum(model.free + released, 0))
         self.occupancy = {ceiling: self._occupancy(ceiling) for ceiling in ceilings}
         self._carried: dict[int, list[Ceiling]] = defaultdict(list)
-        self._counting: dict[int, list[Ceiling]] = defaultdict(list)  # by victim, or by a class's first pod
+        # Both are indexed by pod; a class is represented by its first pod.
+        self._counting: dict[int, list[Ceiling]] = defaultdict(list)
         for ceiling in ceilings:
             self._apply_ceiling(ceiling)
         self._apply_affinity()
@@ -62,7 +76,11 @@ class Placements:
         self.placeable = np.minimum(self.copies.sum(axis=1), model.sizes)
 
     def rules(self, node: int, pods: Sequence[int]) -> Rules:
-        """Return the ceilings that `copies` does not settle among some victims and first pods of classes."""
+        """Return the ceilings that limit combinations of items in a node's knapsack.
+
+        `pods` has one pod for each item: a victim, or the first pod of a class. A ceiling that involves only
+        one item is omitted, because `copies` already enforces it.
+        """
         carriers: dict[Ceiling, list[int]] = defaultdict(list)
         counted: dict[Ceiling, list[int]] = defaultdict(list)
         for item, pod in enumerate(pods):
@@ -82,38 +100,55 @@ class Placements:
         return Rules(counts, carries, np.array(spare, dtype=np.int64))
 
     def spare(self, ceiling: Ceiling) -> Ints:
-        """Return how many counted pods each domain allows besides those that stay; it may be negative."""
+        """Return how many more counted pods each domain allows, besides those that cannot be evicted.
+
+        The number is negative if a domain is already above the ceiling.
+        """
         occupancy = self.occupancy[ceiling]
         return ceiling.limit + occupancy.high - occupancy.staying
 
     def _fitting(self, free: Ints) -> Ints:
+        """Return how many pods of each class fit on each node by capacity and static filters alone."""
         model = self._model
         copies = np.zeros(model.masks.shape, dtype=np.int64)
         fitting: dict[bytes, Ints] = {}
         for cls, demand in enumerate(model.demand):
             if (key := demand.tobytes()) not in fitting:
                 fitting[key] = (free[:, demand > 0] // demand[demand > 0]).min(axis=1, initial=2**31)
-            keyed = nodes_with_keys(model.cluster, hard_constraints(model.cluster, model.classes[cls][0]))
-            copies[cls] = np.minimum(fitting[key], model.sizes[cls]) * (model.masks[cls] & keyed)
+            has_topology_keys = nodes_with_keys(
+                model.cluster, hard_constraints(model.cluster, model.classes[cls][0])
+            )
+            copies[cls] = np.minimum(fitting[key], model.sizes[cls]) * (model.masks[cls] & has_topology_keys)
         return copies
 
     def _occupancy(self, ceiling: Ceiling) -> Occupancy:
-        """The minimum counts victims, which may leave late. New pods at best fill the lowest domains."""
+        """Count a ceiling's running pods, and bound its minimum.
+
+        Victims count toward the minimum, because they may be evicted after the last binding. The minimum
+        rises most if new pods fill the domains with the lowest counts first.
+        """
         model, pods = self._model, np.array(ceiling.running, dtype=np.int64)
         running = ceiling.by_domain(model.initial_nodes[pods])
         staying = ceiling.by_domain(model.initial_nodes[pods[~self.is_victim[pods]]])
         if ceiling.raising is None:
             return Occupancy(0, 0, running, staying)
-        exists, reachable = ceiling.by_domain(np.arange(len(ceiling.domain))) > 0, running.copy()
+        exists, max_counts = ceiling.by_domain(np.arange(len(ceiling.domain))) > 0, running.copy()
         for cls in ceiling.raising:
-            reachable += model.sizes[cls] * (ceiling.by_domain(np.flatnonzero(self.copies[cls])) > 0)
-        # A carrier that counts is judged before it is bound.
-        earlier = model.sizes[ceiling.raising].sum() - (len(ceiling.counted) == len(ceiling.carriers))
-        lowest = np.sort(running[exists])
-        level = ((np.cumsum(lowest) + earlier) // np.arange(1, len(lowest) + 1)).min()
-        return Occupancy(int(lowest[0]), int(min(level, reachable[exists].min())), running, staying)
+            max_counts += model.sizes[cls] * (ceiling.by_domain(np.flatnonzero(self.copies[cls])) > 0)
+        # A carrier is filtered before it is bound, so it does not count itself.
+        max_earlier_pods = model.sizes[ceiling.raising].sum() - (
+            len(ceiling.counted) == len(ceiling.carriers)
+        )
+        sorted_counts = np.sort(running[exists])
+        filled_level = (
+            (np.cumsum(sorted_counts) + max_earlier_pods) // np.arange(1, len(sorted_counts) + 1)
+        ).min()
+        return Occupancy(
+            int(sorted_counts[0]), int(min(filled_level, max_counts[exists].min())), running, staying
+        )
 
     def _apply_ceiling(self, ceiling: Ceiling) -> None:
+        """Limit the `copies` of the ceiling's carriers, and record the pods that it involves."""
         classes, counted = self._model.classes, set(ceiling.counted)
         spare, inside = self.spare(ceiling)[ceiling.domain], ceiling.domain >= 0
         for cls in ceiling.carriers:
@@ -128,7 +163,10 @@ class Placements:
             self._counting[pod].append(ceiling)
 
     def _apply_affinity(self) -> None:
-        """A pod that does not match its own terms needs a domain that may hold a pod which does."""
+        """Exclude the nodes on which a class's required affinity cannot be satisfied.
+
+        Unless a pod matches its own terms, it needs a domain that has or may receive a matching pod.
+        """
         model, cluster = self._model, self._model.cluster
         for cls, (pod, *_) in enumerate(model.classes):
             terms = required_affinity(cluster, pod)
@@ -143,7 +181,7 @@ class Placements:
                 self.copies[cls] *= (domain >= 0) & np.isin(domain, domain[hosts])
 
     def _apply_groups(self) -> None:
-        """A pod group needs one domain that holds its quorum."""
+        """Exclude the topology domains that cannot hold a pod group's quorum."""
         model = self._model
         for group in groups(model.cluster):
             classes = sorted({model.class_of[pod] for pod in group.pending if pod in model.class_of})

@@ -1,4 +1,7 @@
-"""Find certificates of version 3 with the solver's node relaxation. Nothing here has to be trusted."""
+"""Find certificates of version 3 with the solver's node relaxation.
+
+An error here cannot prove a false bound, because every certificate is verified before it is returned.
+"""
 
 from __future__ import annotations
 
@@ -26,14 +29,17 @@ if TYPE_CHECKING:
     from ....solver.arrays.model import Assignment
     from ....solver.deadline import Deadline
 
-# Work units of a search, for one unit of the verifier's work.
+# Converts the verifier's work into the units of a search's work limit.
 _UNITS_PER_WORK: Final = 2e-7
 # The share of the remaining time for one tier's column generation.
 _SOLVING_SHARE: Final = 0.5
 
 
 class Prover:
-    """Certifies a plan's bounds in any order, with the search's relaxation of the round if there is one."""
+    """Finds certificates for a plan's bounds, in any order of tiers.
+
+    It reuses the node relaxation of the search that produced the plan, if there is one.
+    """
 
     def __init__(self, cluster: Cluster, plan: Plan) -> None:
         self._cluster, self._plan, cached = cluster, plan, kept_relaxations(cluster)
@@ -42,7 +48,10 @@ class Prover:
         self._refused: set[str] = set()
 
     def from_known_prices(self, tier: Tier, deadline: Deadline) -> Certificate | None:
-        """Certify a bound by the best cut so far, or without multipliers if the pods' nodes imply it."""
+        """Certify a tier's bound with the best dual values found so far; return None if that fails.
+
+        If the bound already follows from which pods have a feasible node, the certificate has no multipliers.
+        """
         if self._relaxation is not None:
             *given, target = self._costs(self._relaxation, tier)
             model, program, cut = self._relaxation.best_cut(given)
@@ -56,7 +65,7 @@ class Prover:
         return self._verified(tier, certificate_of(tier.name, {}, 1, 1), deadline)
 
     def from_new_prices(self, tier: Tier, deadline: Deadline) -> Certificate | None:
-        """Generate columns until the relaxation reaches a bound, and certify that."""
+        """Run column generation until the relaxation reaches the tier's bound, then try to certify it."""
         self._relaxation = self._relaxation or self._new_relaxation(deadline)
         if self._relaxation is None:
             return None
@@ -90,6 +99,8 @@ class Prover:
         return [costs.cost(position, value) for position, value in enumerate(values, start=1)]
 
     def _verified(self, tier: Tier, certificate: Certificate, deadline: Deadline) -> Certificate | None:
+        """Return the certificate if the verifier accepts it before the deadline, otherwise None."""
+
         def spend(work: int) -> None:
             charge(_UNITS_PER_WORK * work)
             if deadline.expired:

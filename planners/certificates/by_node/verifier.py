@@ -1,4 +1,7 @@
-"""Verify a certificate of version 3: solve as much of the nodes' knapsacks as its bound needs."""
+"""Verify a certificate of version 3.
+
+The nodes' knapsacks are solved only as far as is needed to confirm the bound.
+"""
 
 from __future__ import annotations
 
@@ -87,7 +90,10 @@ class NodeVerifier:
         return Lagrangian(self.model, self._placements, evictions, given, multipliers)
 
     def _step(self, tier: str) -> int:
-        """Return a divisor of the tier's value in every plan. A gang without spare members starts whole."""
+        """Return a number that divides the tier's value in every plan.
+
+        A gang that needs all its members for its quorum is placed completely or not at all.
+        """
         model = self.model
         if tier not in model.gains or any(gang.tier == tier for gang in weights_of(model.cluster).gangs):
             return 1
@@ -115,6 +121,7 @@ def _as_integers(multipliers: Mapping[str, str]) -> tuple[int, dict[str, int]]:
 
 
 def _limited(spend: Callable[[int], None]) -> Callable[[int], None]:
+    """Wrap `spend` so that it raises InvalidCertificate once the total work exceeds `MAX_WORK`."""
     total = 0
 
     def count(work: int) -> None:
@@ -128,7 +135,10 @@ def _limited(spend: Callable[[int], None]) -> Callable[[int], None]:
 
 
 def _profit_is_at_most(knapsacks: list[Knapsack], limit: int, spend: Callable[[int], None]) -> bool:
-    """Lower the bounds in passes. Each asks every unfinished knapsack for twice its share of the excess."""
+    """Try to prove that the knapsacks' total profit is at most `limit`.
+
+    Each pass asks every unfinished knapsack to lower its bound by twice its share of the excess.
+    """
     excess, amount = sum(knapsack.bound for knapsack in knapsacks) - limit, 0
     while excess > 0 and (knapsacks := [knapsack for knapsack in knapsacks if not knapsack.finished]):
         amount = max(2 * excess // len(knapsacks), amount)
