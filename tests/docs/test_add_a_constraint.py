@@ -41,12 +41,12 @@ def toy(tmp_path, monkeypatch):
     monkeypatch.syspath_prepend(tmp_path)
     plugin = importlib.import_module("toy_family.plugin").Followers
     family = importlib.import_module("toy_family.encoder").FAMILY
-    # the three lines of the recipe
+    # The registrations that CONTRIBUTING.md asks for.
     entry = PluginEntry(plugin.name, frozenset({PRE_FILTER, FILTER}), hints=False)
     monkeypatch.setitem(PLUGINS, plugin.name, entry)
     monkeypatch.setitem(FACTORIES, plugin.name, plugin)
     ENCODERS.append(family)
-    # what an import of the registries does
+    # The checks that run when the registries are imported.
     check_factories(PLUGINS, FACTORIES)
     check_hints(PLUGINS, HINT_PLUGINS)
     yield family

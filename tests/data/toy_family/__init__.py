@@ -1,23 +1,23 @@
-"""A constraint family for the test of the recipe: pods that follow others.
+"""An example constraint for "Add a constraint" in CONTRIBUTING.md: pods that follow a leader.
 
-A pod with the label `follows: x` comes only when a pod with the label `leads: x` is somewhere in the cluster,
-and a node with the label `followers: n` takes at most n pods that follow.
+A pod labelled `follows: x` is scheduled only while a pod labelled `leads: x` runs somewhere in the cluster. A
+node labelled `followers: n` holds at most n followers.
 """
 
 FOLLOWERS = "Followers"
 
 
-def most_on(node):
-    """Return how many followers a node takes; None where it does not say."""
-    most = node.metadata.labels.get("followers")
-    return None if most is None else int(most)
+def max_followers(node):
+    """Return the number of followers that a node may hold; None if it has no limit."""
+    limit = node.metadata.labels.get("followers")
+    return None if limit is None else int(limit)
 
 
 def follows(info):
-    """Return what a pod follows; None where it follows nothing."""
+    """Return the pod's `follows` label, or None."""
     return info.pod.metadata.labels.get("follows")
 
 
 def leads(info):
-    """Return what a pod leads; None where it leads nothing."""
+    """Return the pod's `leads` label, or None."""
     return info.pod.metadata.labels.get("leads")

@@ -1,9 +1,9 @@
-"""The rows: in the end a leader is there for each pod that follows, and no node has too many followers.
+"""The encoder: in the final state each new follower has a leader, and no node has too many followers.
 
-    lands(c, anywhere) -> Σ leaders that run + Σ leaders placed >= 1
-    Σ_c y[c,n] − Σ_v evicted[v] <= max(0, most(n) − followers that run)
+    lands(c, anywhere) -> Σ running leaders + Σ newly placed leaders >= 1
+    Σ_c y[c,n] − Σ_v evicted[v] <= max(0, limit(n) − running followers)
 
-Source: made up.
+Source: none; this is an example.
 """
 
 import numpy as np
@@ -11,26 +11,26 @@ import numpy as np
 from kubestow.encoders.family import Family, Relation, Tie
 from kubestow.encoders.terms import Terms
 
-from . import FOLLOWERS, follows, leads, most_on
+from . import FOLLOWERS, follows, leads, max_followers
 
 
-def matching(problem, what, wanted=None):
-    """Return the running pods, classes and victims of which something is said."""
+def matching(problem, label_of, value=None):
+    """Return the running pods, classes and victims that have a label, or a given value of it."""
     pods = problem.cluster.pods
 
-    def ask(i):
-        return what(pods[i]) is not None if wanted is None else what(pods[i]) == wanted
+    def matches(i):
+        return label_of(pods[i]) is not None if value is None else label_of(pods[i]) == value
 
-    return problem.select(problem.by_labels(ask))
+    return problem.select(problem.by_labels(matches))
 
 
 def applies(problem):
-    """Only where a pending pod follows."""
+    """Whether a pending pod is a follower."""
     return any(followers(problem))
 
 
 def followers(problem):
-    """Return the classes that follow, with what they follow."""
+    """Return each class of followers with the value of its `follows` label."""
     pods = problem.cluster.pods
     return [
         (c, follows(pods[c.pod])) for c in problem.asking(FOLLOWERS, problem.classes) if follows(pods[c.pod])
@@ -38,43 +38,43 @@ def followers(problem):
 
 
 def encode(ctx):
-    """Add both kinds of rows."""
+    """Require a leader for each follower, and limit the followers on each node."""
     problem = ctx.problem
-    for cls, wanted in followers(problem):
-        found = matching(problem, leads, wanted)
-        lands = ctx.lands(cls, range(problem.cluster.n_nodes))
-        if lands is not None and not found.fixed.any() and not found.victims:
-            ctx.at_most(Terms().extend(ctx.placed(found.classes), -1), -1, when=lands)
-    found = matching(problem, follows)
+    for cls, value in followers(problem):
+        pods = matching(problem, leads, value)
+        is_placed = ctx.lands(cls, range(problem.cluster.n_nodes))
+        if is_placed is not None and not pods.fixed.any() and not pods.victims:
+            ctx.at_most(Terms().extend(ctx.placed(pods.classes), -1), -1, when=is_placed)
+    pods = matching(problem, follows)
     for n, node in enumerate(problem.cluster.nodes):
-        most = most_on(node)
-        if most is not None:
-            here = [v for v in found.victims if v.node == n]
-            there = int(found.fixed[n]) + sum(v.size for v in here)
-            terms = ctx.placed([c for c, _ in followers(problem)], [n]).extend(ctx.evicted(here), -1)
-            ctx.at_most(terms, max(most - there, 0))
+        node_limit = max_followers(node)
+        if node_limit is not None:
+            victims = [v for v in pods.victims if v.node == n]
+            n_running = int(pods.fixed[n]) + sum(v.size for v in victims)
+            terms = ctx.placed([c for c, _ in followers(problem)], [n]).extend(ctx.evicted(victims), -1)
+            ctx.at_most(terms, max(node_limit - n_running, 0))
 
 
 def limit(problem, cls):
-    """Bound the members of a class that follows by what each node takes."""
+    """Return the maximum number of a class's followers on each node."""
     if not follows(problem.cluster.pods[cls.pod]):
         return None
-    most = [most_on(node) for node in problem.cluster.nodes]
-    return np.array([cls.size if n is None else n for n in most], dtype=np.int64)
+    node_limits = [max_followers(node) for node in problem.cluster.nodes]
+    return np.array([cls.size if n is None else n for n in node_limits], dtype=np.int64)
 
 
 def ties(problem):
-    """Tie followers to leaders, wherever they are."""
-    for cls, wanted in followers(problem):
-        found = matching(problem, leads, wanted)
-        yield Tie([cls, *found.classes], found.victims)
+    """Couple followers to their leaders, on any node."""
+    for cls, value in followers(problem):
+        leaders = matching(problem, leads, value)
+        yield Tie([cls, *leaders.classes], leaders.victims)
 
 
 def order_sensitive(problem):
-    """Relate followers to leaders, which come first and go last."""
-    for cls, wanted in followers(problem):
-        found = matching(problem, leads, wanted)
-        yield Relation(cls, found.classes, found.victims, supporting=True)
+    """Declare that a follower needs its leader to be bound earlier, or evicted later."""
+    for cls, value in followers(problem):
+        leaders = matching(problem, leads, value)
+        yield Relation(cls, leaders.classes, leaders.victims, supporting=True)
 
 
 FAMILY = Family(FOLLOWERS, applies, encode, limit=limit, ties=ties, order_sensitive=order_sensitive)
