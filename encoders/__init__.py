@@ -1,8 +1,15 @@
-"""Constraint families of the CP-SAT model: one module each, registered here in order.
+"""Build the CP-SAT model of a round from constraint families, one module each.
 
-An encoder states necessary conditions on the final state of every admissible order; the replay decides
-whether an order exists. Each module ends with its `Family`, the interface to the model, the decomposition and
-the step ordering.
+An encoder adds linear constraints (*rows*) that the final placement must satisfy if any order of steps is
+valid. The replay later decides whether such an order exists. Each module ends with its `Family`, which is its
+interface to the model, the decomposition and the step ordering.
+
+The formulas in this package share a notation:
+
+    y[c,n]        the number of pods of class c that are placed on node n
+    evicted[v]    the number of evicted pods of victim class v
+    lands(c, n)   a Boolean that is true if a pod of class c is placed on n (`Context.lands`)
+    a -> b        a implies b
 """
 
 from __future__ import annotations
@@ -64,7 +71,7 @@ def encode(
     watch: ProgressListener = ignore_progress,
     families: list[Family] = ENCODERS,
 ) -> Context:
-    """Build the model of a round with every family that it uses; `watch` receives progress in families."""
+    """Build the model of a round from the families that apply to it; `watch` receives the progress."""
     n_encoded = 0
 
     def report() -> None:

@@ -49,7 +49,7 @@ def build_problem(
     Parameters
     ----------
     mobility : Mobility, optional
-        The pods that may move; if given, no pod is evicted.
+        The pods that may move. If it is given, they are the victim classes, and no pod is preempted.
     """
     listener("finding classes: pods")
     state = State.initial(cluster)
@@ -88,7 +88,7 @@ def build_problem(
 def _refined_class_key(
     cluster: Cluster, class_key: Callable[[int], Hashable], mobility: Mobility | None
 ) -> Callable[[int], Hashable]:
-    """Keep the pods of `Snapshot.asked` and `Snapshot.kept` out of the classes of other pods."""
+    """Extend a class key so that pods stay apart if the objective or the move rules distinguish them."""
     distinct = {} if mobility is None else mobility.distinctions
     weights = weights_of(cluster).of_pod
     if not (cluster.asked or cluster.kept or distinct or weights):
@@ -97,9 +97,10 @@ def _refined_class_key(
 
 
 def _class_key(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int], Hashable]:
-    """Key of each pod's class: its signature, with private claims compared only by their requests.
+    """Return a function that gives each pod's class key: its signature, ignoring names of private claims.
 
-    Private claims with equal requests are counted together if that stays exact (`may_merge`).
+    A private ResourceClaim has only one user. Pods whose private claims have equal requests share a class if
+    counting them together is still exact (`may_merge`).
     """
     if devices is None or devices.distinct_devices:
         return lambda i: cluster.pods[i].cls
@@ -153,14 +154,14 @@ def _victim_classes(
     static_masks: dict[Hashable, Bools],
     listener: ProgressListener,
 ) -> tuple[VictimClass, ...]:
-    """Running pods that a preemptor could evict, grouped by their cost and the resources they free.
+    """Return the running pods that a preemptor could evict, grouped by cost and freed resources.
 
     Pods that an eviction limit protects are excluded. A group that is evicted as a whole is included only
     if every member has a possible preemptor.
     """
     nodes_by_priority: dict[int, Bools] = {}
     preemptible: set[str] = set()
-    # For terminating pods, which queues do not protect.
+    # Nodes with a preemptor that only its queue restricts. It may still replace terminating pods.
     any_priority = np.zeros(cluster.n_nodes, dtype=np.bool_)
     for cls, pods in groups.items():
         info = cluster.pods[pods[0]]
@@ -222,7 +223,7 @@ def _victim_classes(
 def _moving_classes(
     cluster: Cluster, state: State, mobility: Mobility, class_key: Callable[[int], Hashable]
 ) -> tuple[VictimClass, ...]:
-    """Running pods that may move, grouped by the resources they free and their replacement's class."""
+    """Return the movable pods, grouped by the resources they free and their replacement's class."""
     claims = _reserved_claims(state)
     grouped: dict[tuple[object, ...], list[int]] = {}
     for i, successor in mobility.successors.items():
@@ -284,7 +285,7 @@ def _victim_class(cluster: Cluster, index: int, key: tuple[object, ...], pods: I
 
 
 def _reserved_claims(state: State) -> dict[int, tuple[str, ...]]:
-    """Running pod -> ResourceClaims reserved for it, whose devices it releases when it leaves."""
+    """Map each running pod to the ResourceClaims that are reserved for it and released when it leaves."""
     claims_by_pod: dict[int, tuple[str, ...]] = {}
     for key, consumers in state.claims.reserved.items() if state.claims is not None else ():
         for i in consumers:

@@ -1,12 +1,14 @@
-"""Node capacity: every resource that a new pod requests, and pod slots.
+"""Encode NodeResourcesFit: the pods on a node must fit its resources and its pod limit.
+
+For each node n and resource r, where y[c,n] counts the pods of class c placed on n:
 
     Σ request_r(c)·y[c,n] − Σ usage_r(v)·evicted[v] <= allocatable_r(n) − requested_r(n)
 
-for each node n and resource r; for slots, request and usage are 1. An overcommitted node rejects only pods
-that request the resource, so its row is enforced only if such a pod is placed there. Final counts suffice:
-the last pod bound sees all others, and no victim leaves after its preemptor.
+For the pod limit (*slots*), request and usage are 1. An overcommitted node rejects only pods that request the
+resource, so its row is enforced only if such a pod is placed there. Checking the final state is enough,
+because the last pod to be bound sees all others, and no victim leaves after its preemptor.
 
-Units: milli-CPU, bytes, whole units. Source: kube-scheduler 1.34.1 noderesources/fit.go.
+Units: milli-CPU, bytes, integer counts. Source: kube-scheduler 1.34.1 noderesources/fit.go.
 """
 
 from __future__ import annotations
@@ -31,12 +33,12 @@ name = names.NODE_RESOURCES_FIT
 
 
 def applies(problem: Problem) -> bool:
-    """Whether the family applies: always, since nodes have limits."""
+    """Whether there are pending pods; every node has capacity limits."""
     return bool(problem.classes)
 
 
 def encode(ctx: Context) -> None:
-    """Add the capacity rows of every node that a pending pod can reach."""
+    """Add the capacity rows of every node on which a pending pod may be placed."""
     problem = ctx.problem
     resources = problem.cluster.resources
     for node, node_name in enumerate(problem.cluster.node_names):
@@ -88,7 +90,7 @@ def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) 
 
 
 def limit(problem: Problem, cls: PodClass) -> Ints | None:
-    """Bound the members on each node by slots and resources, with every possible victim gone."""
+    """Bound the class's pods on each node by its free capacity, with every possible victim evicted."""
     if not cls.bounded:
         return None
     max_pods: Ints = problem.most_slots

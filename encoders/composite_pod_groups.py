@@ -1,21 +1,21 @@
-"""Composite pod groups: enough children run, and a whole subtree stays in one domain.
+"""Encode CompositePodGroups: enough children must run, and a subtree must stay in one topology domain.
 
-For a PodGroup g of a tree with quorum m (`minCount`, 1 without a gang), and a CompositePodGroup c with M
-(`minGroupCount`, 1 without a gang), with the literals stands[·], and gains[·], true whenever a member below
-is newly placed:
+Let g be a PodGroup in a tree, with quorum m (`minCount`, or 1 without a gang policy). Let c be a
+CompositePodGroup with quorum M (`minGroupCount`, or 1). The Boolean stands[x] may be true only if group x has
+its quorum, and gains[x] is true if any pod below x is newly placed:
 
-    Σ placed members of g + running members that stay >= m·stands[g]
+    Σ placed members of g + running members that are not evicted >= m·stands[g]
     Σ stands[children of c] >= M·stands[c]
     gains[child] -> gains[c] -> stands[c]
 
-For each constrained key k of c, with one literal per domain d, at most one of them true:
+For each required topology key k of c, in[c,k,d] means that c chooses domain d. At most one is true:
 
-    a member below is newly placed in d  ->  in[c,k,d]
-    in[c,k,d]  ->  every running member below that is outside d leaves
+    a member below c is newly placed in d  ->  in[c,k,d]
+    in[c,k,d]  ->  every running member below c that is outside d is evicted
     in[g,k',d']  ->  one of the in[c,k,d] that share nodes with d', for every constrained child g of c
 
-The last row is redundant; it gives the search the nesting of racks in blocks. A subproblem that lacks some
-groups of a tree omits the tree's constraints, which the full round enforces.
+The last row is redundant, but tells the search how racks nest in blocks. A subproblem that lacks some groups
+of a tree omits the tree's constraints, which the full round enforces.
 
 Source: KEP-6012; docs/reference/groups.md.
 """

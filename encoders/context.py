@@ -1,8 +1,9 @@
-"""The variables of one model, accessed by pod class, node and victim.
+"""`Context`: a CP-SAT model under construction, with the variables that all encoders share.
 
-Encoders call `count(cls, node)`, `lands(cls, nodes)` and `evicted(victims)` instead of indexing `y[...]`.
-Infeasible pairs have no variable, and helper literals are created on first use. Variables are named so that
-exported models are readable.
+There are two kinds of decision variables. y[c,n] is the number of pods of class c placed on node n, and
+evicted[v] the number of evicted pods of victim class v. Encoders use them through `count`, `placed`, `lands`
+and `evicted`. A class has no variable for a node that it cannot use, and helper literals (Boolean variables)
+are created on first use. Variables are named so that exported models are readable.
 """
 
 from __future__ import annotations
@@ -61,7 +62,7 @@ class Context:
         self.bought: dict[int, cp_model.IntVar] = {
             n: self.model.new_bool_var(f"bought[{names[n]}]") for n in sorted(problem.optional)
         }
-        """Whether each optional node is present."""
+        """For each node that the solution may buy, whether it is bought."""
         for (index, node), variable in self.counts.items():
             if node in self.bought:
                 limit = self._limits[index][node]
@@ -70,7 +71,7 @@ class Context:
         self._evicted_literals: dict[int, cp_model.IntVar] = {}
         self._memo: dict[Hashable, Any] = {}
         self.extras: dict[str, Any] = {}
-        """Variables that a family keeps for its decoder, by its name."""
+        """Variables that a family needs to read back from a solution, by family name."""
         for cls in problem.classes:
             self.at_most(self.placed([cls]), cls.size, name=f"size[{pods[cls.pod].key}]")
 
@@ -190,7 +191,7 @@ class Context:
         least: int | None = None,
         most: int | None = None,
     ) -> None:
-        """Register a tier; `least` and `most` tighten the range implied by its terms."""
+        """Add a tier to the objective; `least` and `most` are known bounds on its value."""
         low = terms.low if least is None else max(least, terms.low)
         high = terms.high if most is None else min(most, terms.high)
         self.goals.append(Goal(name, sense, terms, low, high))

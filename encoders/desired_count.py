@@ -1,14 +1,15 @@
-"""`desiredCount`: prefer a domain that can also hold the members still to come (KEP-5732).
+"""Encode the tier `desiredCount`: prefer a domain that can also hold a group's future members (KEP-5732).
+
+room[g,n] is the number of further members of group g that would fit on node n, starts[g] is true if g gains a
+member, and in[g,k,d] is true if g chooses domain d of topology key k. The tier minimises the shortfalls:
 
     shortfall(g) >= desiredCount·starts[g] − members on nodes − Σ room[g,n]
-    room[g,n] fits beside everything on node n            by resources and pod slots, not by devices;
-                                                          unbounded if the profile filters by neither
-    room[g,n] <= most·in[g,k,domain of n]                            for every required key k
+    room[g,n] <= upper bound·in[g,k,domain of n]        for every required key k
 
-room[g,n] counts the spare places for further members of g on node n.
+In addition, room[g,n] pods must fit on n together with all other pods. Only resources and pod slots are
+checked, not devices, and nothing is checked if the profile has no resource filter.
 
-The same measure of a finished plan is
-`framework.planning.measures.group_preferences.desired_count_shortfall`.
+`framework.planning.measures.group_preferences.desired_count_shortfall` measures the same for a finished plan.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ name = names.GANG_SCHEDULING
 
 
 def applies(problem: Problem) -> bool:
-    """Whether the family applies: always; without groups that state a count the tier is the constant 0."""
+    """Whether there are pending pods. If no group has a `desiredCount`, the tier is the constant 0."""
     return bool(problem.classes)
 
 

@@ -1,9 +1,10 @@
-"""Devices and claims as the encoders see them.
+"""The devices and ResourceClaims of a round (dynamic resource allocation), prepared for the encoders.
 
-Devices that no selector, constraint, taint, counter or node distinguishes form a `DeviceKind` and are
-counted. A claim is *private* if exactly one pending pod uses it and it is neither allocated nor reserved;
+Devices that no selector, constraint, taint, counter or node distinguishes form a `DeviceKind`, and the model
+counts them. A claim is *private* if exactly one pending pod uses it and it is neither allocated nor reserved;
 pods that differ only in equivalent private claims form one class. Other claims are *common*: shared by
-several pods, owned by a pod group, or already allocated.
+several pods, owned by a pod group, or already allocated. An *alternative* is a claim's exact request, or one
+entry of its `firstAvailable` list.
 """
 
 from __future__ import annotations
@@ -68,11 +69,11 @@ class DeviceKind:
 
     @property
     def is_multi_node(self) -> bool:
-        """Whether more than one node reaches the devices."""
+        """Whether the devices are accessible from more than one node."""
         return self.accessible_nodes is None or int(self.accessible_nodes.sum()) > 1
 
     def is_accessible_from(self, node: int) -> bool:
-        """Whether a node reaches the devices."""
+        """Whether the devices are accessible from a node."""
         return self.accessible_nodes is None or bool(self.accessible_nodes[node])
 
 
@@ -91,7 +92,7 @@ class DeviceProblem:
     blocked : set
         Pending pods that wait for claims that do not exist.
     distinct_devices : bool
-        Whether each device is its own kind, because device identity matters (`identity`).
+        Whether each device is its own kind, because it matters which one a claim gets (`devices.identity`).
     ignores_identity : bool
         Whether identity matters but devices are still aggregated.
     """
@@ -129,7 +130,7 @@ class DeviceProblem:
         return keys
 
     def options(self, alternative: Alternative, node: int) -> list[tuple[DeviceKind, list[Device]]]:
-        """Return the kinds, allocated or not, that may serve an alternative on a node, with devices."""
+        """Return each kind that may serve an alternative on a node, with its usable devices, free or not."""
         by_kind: dict[int, tuple[DeviceKind, list[Device]]] = {}
         for device in self.matching(alternative, node):
             if self.usable(alternative, device):
@@ -209,9 +210,8 @@ class DeviceProblem:
         """
         max_pods = limit.copy()
         specs = tuple(self.spec(key) for key in self.private.get(pod, ()))
-        same_on_all_nodes = not requested(
-            self.cluster, pod
-        )  # no extended resources that only some nodes offer
+        # The claim for extended resources depends on the node.
+        same_on_all_nodes = not requested(self.cluster, pod)
         for node in np.flatnonzero(limit).tolist():
             for spec in specs if same_on_all_nodes else self.private_specs(pod, node):
                 max_pods[node] = min(max_pods[node], self._max_claims(spec, node))
@@ -244,7 +244,7 @@ class DeviceProblem:
         return min(available, 1) if alternative.all_devices else available // alternative.count
 
     def may_be_free(self, kind: DeviceKind) -> bool:
-        """Whether the devices are free, or their holder may give them back in the round."""
+        """Whether the devices are free, or the claim that holds them may be deallocated in this round."""
         if kind.holder is None:
             return True
         consumers = self.claims.reserved.get(kind.holder, frozenset())
@@ -336,9 +336,9 @@ class DeviceProblem:
 def may_merge(spec: ClaimSpec) -> bool:
     """Whether several pods with such a claim can be counted together without losing exactness.
 
-    This requires exact device counts, no more than a claim can hold under any choice, and at most one
-    attribute that all of them share. Every distribution of the counted devices then satisfies each pod's
-    requests.
+    Every request must ask for an exact number of devices without `adminAccess`, their total must be within a
+    claim's limit under any choice of alternatives, and the only constraint may be one `matchAttribute`. Any
+    distribution of the counted devices then satisfies each pod's requests.
     """
     plain = all(
         not alternative.all_devices and not alternative.admin

@@ -1,20 +1,26 @@
-"""Evictions, their preemptors and their costs: preemption with PodDisruptionBudgets (KEP-4664).
+"""Encode preemption: each eviction needs a preemptor, and evictions and PDB violations have a cost.
+
+y[c,n] counts the pods of class c placed on node n. Of victim class v, evicted[v] pods are evicted, and
+violating[v] of those exceed a PodDisruptionBudget (PDB). A victim's *guard* A is the priority that a
+preemptor needs to violate its PDB (KEP-4664).
 
     evicted[v] > 0  ->  Σ y[c,n] >= 1    over preempting classes c of higher priority, n the node of v
-                                         (of a group that is evicted whole: the nodes of all its members)
-    Σ over victims v that budget b covers of (evicted[v] − violating[v]) <= disruptionsAllowed(b)
+                                         (for a group evicted as a whole: the nodes of all its members)
+    Σ over the victims v that PDB b covers of (evicted[v] − violating[v]) <= disruptionsAllowed(b)
     violating[v] <= evicted[v]
-    violating[v] > 0 and v guarded with A  ->  Σ y[c,n] >= 1 over preempting classes c of priority >= A
+    violating[v] > 0 and v has guard A  ->  Σ y[c,n] >= 1 over preempting classes c of priority >= A
 
-A victim is charged to the lowest pending priority above its own; a guarded, violating victim to the lowest
-that is also >= A (`framework.rules.victim_levels`). Each priority has a tier for violations and one for each
-victim priority. If a guarded victim's two levels differ, the first counts only evicted[v] − violating[v].
+A *level* is a priority of pending pods. A victim is charged to the lowest level above its own priority; a
+guarded, violating victim to the lowest that is also >= A (`framework.rules.victim_levels`). Each level has a
+tier for violations and one for each victim priority. If a guarded victim's two levels differ, the first
+counts only evicted[v] − violating[v].
+
 Terminating pods cost nothing, and need a preemptor of higher priority only if they are stuck. Eviction limits
 (`models.eviction_limits`) exclude protected pods from the victims, and add global rows:
 
     Σ evicted[v] <= evictions,    Σ violating[v] <= violations
 
-Source: docs/model.md, "The objective"; KEP-4664; kube-scheduler 1.34.1 defaultpreemption, budgets by
+Source: docs/model.md, "The objective"; KEP-4664; kube-scheduler 1.34.1 defaultpreemption;
 `framework.rules.budgets`.
 """
 
@@ -42,7 +48,7 @@ name = names.DEFAULT_PREEMPTION
 
 
 def applies(problem: Problem) -> bool:
-    """Whether it applies: always, unless pods move; without victims the tiers are the constant 0."""
+    """Whether the round may preempt, as opposed to moving pods. Without victims, the tiers are 0."""
     return bool(problem.classes) and problem.mobility is None
 
 
@@ -68,7 +74,7 @@ class _Preemptors:
         self._by_priority: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
 
     def of(self, v: VictimClass) -> cp_model.IntVar:
-        """Return the literal for the preemptors that the queues allow."""
+        """Return a literal that implies that a pod which may evict the victim is placed, given job queues."""
         ctx, cluster = self._ctx, self._ctx.problem.cluster
         if not (self._restricted or victim_class(cluster, v.pod)):
             return self.above(v, v.min_preemptor_priority)
@@ -88,7 +94,10 @@ class _Preemptors:
         return ctx.memo(("queued preemptor", None if everywhere else nodes, queue_class), new_literal)
 
     def above(self, v: VictimClass, priority: int) -> cp_model.IntVar:
-        """Return the literal for a victim's node, or for the nodes of all that leave with it."""
+        """Return a literal that implies that a preemptor of at least this priority is placed.
+
+        It must be on the victim's node, or on a node of the group that is evicted with the victim.
+        """
         ctx = self._ctx
         nodes = preemptor_nodes(ctx.problem.cluster, v.pod)
         cached_literal = self._by_priority.get((nodes, priority))
@@ -97,7 +106,7 @@ class _Preemptors:
         classes = {
             c.index: c for n in nodes for c in ctx.classes_on(n) if c.preempts and c.priority >= priority
         }
-        # equal sets of classes share a literal: the lowest priority among them names the set
+        # Equal sets of classes share a literal. Their lowest priority identifies the set.
         key = (nodes, min((c.priority for c in classes.values()), default=priority))
         if key not in self._literals:
             node_names = ",".join(ctx.problem.cluster.node_names[n] for n in nodes)
@@ -140,7 +149,7 @@ def _limit_rows(ctx: Context, violating: dict[int, cp_model.IntVar]) -> None:
 
 
 def _counted_victims(problem: Problem) -> list[VictimClass]:
-    """Return the victims whose eviction counts: those that do not terminate already."""
+    """Return the victims whose eviction counts towards the limit: those not already terminating."""
     return [v for v in problem.victims if not v.free]
 
 
@@ -154,7 +163,7 @@ def _violating(ctx: Context, preemptors: _Preemptors, v: VictimClass) -> cp_mode
 
 
 def _add_tiers(ctx: Context, violating: dict[int, cp_model.IntVar]) -> None:
-    """Register the tiers: each victim costs at its level, a guarded violating one at that of its guard."""
+    """Register the violation and eviction tiers of every level."""
     evictions = (
         EvictionCount(v.priority, v.guard, ctx.evictions[v.index], v.size, violating.get(v.index))
         for v in ctx.problem.victims

@@ -1,12 +1,14 @@
-"""Excess of domains over the maxSkew of soft constraints, as `framework.planning.measures.skew` measures it.
+"""The cost of exceeding the maxSkew of soft topology spread constraints, as a linear expression.
 
-    Σ over groups of carriers of
-        Σ over domains d that receive one of
-            max(0, running_left(d) + new_matching(d) − lowest − maxSkew)
-        + price · new_carriers on nodes without the key
-    lowest <= running_left(d') + new_matching(d')        for every domain d'   (0 below minDomains)
+A *carrier* is a pending pod that has the constraint. For each group of carriers with the same constraint, the
+cost is the sum of:
 
-The expression is a cost: minimising it drives `lowest` up and each excess down to its true value.
+    max(0, matching(d) − lowest − maxSkew)     for each domain d that receives a carrier
+    a fixed penalty                            for each carrier placed on a node without the topology key
+
+matching(d) counts the matching pods in d in the final state. `lowest` is at most matching(d) of every domain,
+or 0 if there are fewer domains than minDomains. Minimising the cost drives `lowest` up and each excess down
+to its true value. `framework.planning.measures.skew` measures the same for a finished plan.
 """
 
 from __future__ import annotations
@@ -30,7 +32,7 @@ if TYPE_CHECKING:
 def excess(
     ctx: Context, constraints_of: Callable[[Cluster, int], Sequence[SpreadConstraint]], label: str
 ) -> Terms:
-    """Build the cost of the constraints that `constraints_of` names for each pod."""
+    """Build the cost of the constraints that `constraints_of` returns for each pod."""
     cost = Terms()
     for number, group in enumerate(spread_groups(ctx.problem, constraints_of)):
         cost.extend(_group_excess(ctx, group, f"{label}[{number}]"))

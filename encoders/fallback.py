@@ -1,14 +1,15 @@
-"""Cost of breaking a fallen-back constraint (KEP-3990).
+"""Encode the tier `fallback`: the cost of violating spread constraints that have fallen back (KEP-3990).
 
-    fallback = Σ over constraints, over domains d that receive one of their fallen-back pods, of
-               max(0, matching(d) − lowest − maxSkew)
-             + a penalty, above any domain's cost, for each fallen-back pod on a node without the key
+A hard constraint *falls back*, and becomes soft, when its fallback criteria hold. The tier sums, over those
+constraints:
 
-in the end state, with `matching` all pods that count, running or new, and `lowest` their minimum over domains
-(0 below minDomains). A fallen-back constraint is not dropped: it is stated as before, and its violation costs
-in a tier of its own.
+    max(0, matching(d) − lowest − maxSkew)    for each domain d that receives a pod with the constraint
+    a penalty above any domain's cost         for each such pod on a node without the topology key
 
-Source: KEP-3990, "Design Details"; the sum is that of docs/model.md, "The objective".
+matching(d) counts the matching pods in d in the final state, running or new. `lowest` is their minimum over
+the domains, or 0 if there are fewer domains than minDomains.
+
+Source: KEP-3990, "Design Details"; docs/model.md, "The objective".
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ name = names.POD_TOPOLOGY_SPREAD
 
 
 def applies(problem: Problem) -> bool:
-    """Whether the family applies: always; without fallen-back constraints the tier is the constant 0."""
+    """Whether there are pending pods. If no constraint has fallen back, the tier is the constant 0."""
     return bool(problem.classes)
 
 

@@ -1,8 +1,8 @@
 """The interface between a constraint family and the model, decomposition and step ordering.
 
-`encode` states conditions that the final state of every admissible order satisfies. Three optional hooks are
-independent of any solution: `limit` bounds the pods of a class per node, `ties` couples classes and victims
-across nodes, and `order_sensitive` identifies filters that depend on earlier steps.
+A *family* encodes one scheduler plugin. Its `encode` adds conditions that the final placement must satisfy if
+any order of steps is valid. Its optional hooks do not depend on a solution. They let the solver bound the
+pods on a node, split a round into independent components, and find the pods whose order matters.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class Relation:
     classes, victims : sequence
         The classes and victims on which its decision depends.
     supporting : bool
-        Whether the filter may need a victim, or something that it holds, to be present.
+        Whether the filter may pass only while a victim is still running, as with pod affinity.
     choosing : bool
         Whether the result also depends on the family's own variables, such as device choices.
     """
@@ -66,12 +66,12 @@ def no_relations(problem: Problem) -> Iterable[Relation]:
 
 
 def never(problem: Problem, cls: PodClass) -> bool:
-    """Return False."""
+    """Return False: the class needs no steps other than bindings and evictions."""
     return False
 
 
 def never_bound_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
-    """Return False."""
+    """Return False: the class need not be bound after the others."""
     return False
 
 
@@ -116,7 +116,7 @@ class Family:
 
 
 def unfiltered(problem: Problem, name: str, cls: PodClass, others: Sequence[PodClass]) -> bool:
-    """Whether a class has a profile without a filter that some of the other classes have."""
+    """Whether the class's profile lacks filter `name`, while the profile of one of `others` has it."""
     return not problem.cluster.profile(cls.pod).filters(name) and bool(problem.asking(name, others))
 
 

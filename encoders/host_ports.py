@@ -1,8 +1,10 @@
-"""Host ports: two pods whose ports conflict never share a node.
+"""Encode NodePorts: two pods whose host ports conflict never share a node.
+
+lands(c, n) is true if a pod of class c is placed on node n, and y[c,n] counts those pods:
 
     Σ lands(c, n) <= 1                        over classes c that all conflict with each other
     y[c,n] <= 1                               for a class with any host port (`PodClass.limit`)
-    lands(c, n) -> every conflicting running pod of n leaves
+    lands(c, n) -> every conflicting running pod of n is evicted
 
 Source: kube-scheduler 1.34.1 nodeports/node_ports.go.
 """
@@ -71,7 +73,7 @@ def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) 
 
 
 def limit(problem: Problem, cls: PodClass) -> Ints | None:
-    """Limit a node to one member, since the ports of two conflict."""
+    """Allow one pod of the class per node, since two would use the same host port."""
     if not (problem.cluster.pods[cls.pod].ports and problem.asking(name, [cls])):
         return None
     return np.ones(problem.cluster.n_nodes, dtype=np.int64)

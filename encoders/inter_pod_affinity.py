@@ -1,21 +1,19 @@
-"""Required inter-pod affinity and anti-affinity, of pending and of running pods.
+"""Encode required inter-pod affinity and anti-affinity, of pending and of running pods.
 
-Anti-affinity on key k, domain d:
+A *carrier* is a pod that has a term. For anti-affinity, in each domain d of the term's topology key:
 
-    new pods that conflict in both binding orders do not share d: at most one of a clique
-    a new pod that conflicts with a running pod shares d only if that pod is evicted
+- New pods that conflict in both binding orders do not share d. (Upstream resolves a term's namespaces
+  differently for incoming and for existing pods, so a conflict can hold in one order only.)
+- A new pod that conflicts with a running pod is placed in d only if that pod is evicted.
 
-Affinity terms T of a class c, each term t with its own key:
+For the affinity terms T of a class, a *match* is a pod that satisfies all of T. A pod of the class is placed
+in a term's domain d only if d has a running match, a new match of another class, or the *starter*. The
+starter is the one pod that uses upstream's first-pod rule: a pod that matches its own terms may be scheduled
+if no other pod matches them, so every running match must be evicted. Classes that both carry and match T
+cannot be each other's first match: except for the starter, they need another one. Victims still count as
+matches, because they may be evicted later; this makes the model a relaxation.
 
-    lands(c, d of t) -> a running match in d, or a new match of another class in d, or the starter in d
-
-A match satisfies every term of T. The starter uses upstream's first-pod rule: one pod of the classes that
-carry and match T may start if nothing matches T, so every running match must be evicted. As a relaxation,
-victims still count as support, because they may leave later. Classes that carry and match T cannot support
-themselves initially: except for the starter, they need an existing match.
-
-Source: kube-scheduler 1.34.1 interpodaffinity/filtering.go (upstream resolves the namespaces of a term
-differently for incoming and for existing pods; a pair is excluded only where both orders fail).
+Source: kube-scheduler 1.34.1 interpodaffinity/filtering.go.
 """
 
 from __future__ import annotations
@@ -67,7 +65,7 @@ def encode(ctx: Context) -> None:
 
 
 def _domains(ctx: Context, key: str, classes: Iterable[PodClass]) -> Iterator[Bools]:
-    """Node sets of the domains of a key that any of the classes can reach."""
+    """Yield the node mask of each domain of a key in which any of the classes may be placed."""
     ids = ctx.problem.cluster.domains(key).ids
     reached = {int(d) for c in classes for d in np.unique(ids[c.mask]) if d >= 0}
     for domain in sorted(reached):
@@ -233,7 +231,7 @@ def _add_affinity_terms(ctx: Context, terms: tuple[AffinityTerm, ...], classes: 
 
 
 def _starters(ctx: Context, starters: list[PodClass], running: list[VictimClass]) -> dict[int, Terms]:
-    """Return a literal for each node if the first pod may start, at most one of them true."""
+    """Return, by node, a literal that the starter is placed there; at most one of them is true."""
     literals: dict[int, Terms] = {}
     total = Terms()
     for node in range(ctx.problem.cluster.n_nodes):
@@ -284,7 +282,7 @@ def couplings_of(
 ) -> Iterator[Tie]:
     """Couple pending carriers of terms to the pods that each term matches."""
     for term, classes in _carriers(problem, terms_of).items():
-        matching = _matching(problem, term)  # includes those that it matches on an existing pod
+        matching = _matching(problem, term)  # a superset of its matches as an existing pod's term
         yield Tie([*matching.classes, *classes], matching.victims)
 
 
@@ -299,7 +297,7 @@ def _carriers(
 
 
 def order_sensitive(problem: Problem) -> Iterator[Relation]:
-    """Relate carriers of affinity to the pods that match it, and pairs that repel in one order only."""
+    """Relate carriers of affinity to their matches, and pairs that conflict in only one binding order."""
     cluster = problem.cluster
     one_way = _one_way_pairs(problem)
     for cls in problem.classes:
@@ -312,9 +310,9 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
 
 
 def _one_way_pairs(problem: Problem) -> dict[PodClass, dict[PodClass, None]]:
-    """Return, for each class, the classes from which anti-affinity keeps it in one order of binding only.
+    """Return, for each class, the classes with which it conflicts in only one binding order.
 
-    That takes a term that is not symmetric, or a profile without the filter.
+    This happens only if an anti-affinity term is not symmetric, or a profile lacks the filter.
     """
     cluster = problem.cluster
     unfiltered = frozenset(problem.classes).difference(problem.asking(name, problem.classes))

@@ -1,9 +1,10 @@
-"""Exact linear rows within CP-SAT's safe range.
+"""Add linear constraints (rows) with large coefficients exactly, within CP-SAT's safe range.
 
 CP-SAT 9.15 can drop the enforcement of a row whose Boolean coefficients add up past 2**31
 (google/or-tools#5293), and sums past 2**63 are invalid. Memory in bytes reaches the first limit at 2 GiB. A
 row is divided by the gcd of its coefficients (the right side rounds down, which is exact for integers); if it
-is still too wide it becomes digit rows with a carry c, exact again:
+is still too large, each coefficient is split into high and low digits, 2^k·hi + lo. The row then becomes two
+rows that are linked by an integer carry c:
 
     Σ lo·x <= C_lo + 2^k·c      and      Σ hi·x + c <= C_hi
 
@@ -102,7 +103,7 @@ def add_at_most(
     base = 1 << bits
     low = [c % base for c in coefficients]
     high = [c // base for c in coefficients]
-    # low digits and variables are not negative, so the smallest carry that serves lies in [0, count]
+    # Low digits and variables are not negative, so the smallest sufficient carry lies in [0, count].
     carry = model.new_int_var(0, count, f"carry[{name}]")
     columns = [*variables, carry]
     uppers = [*uppers, count]

@@ -1,4 +1,7 @@
-"""The movable pods of a round and the goal of moving them: the input of `encoders.moves`."""
+"""The input of a round that moves pods (`encoders.moves`): which pods may move, and with what goal.
+
+To move a pod is to evict it and to place its replacement, which the round holds as a pending pod.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True, eq=False)
 class Mobility:
-    """Moves of running pods.
+    """The movable pods, the limits on moving them, and the goal.
 
     Attributes
     ----------
@@ -26,9 +29,9 @@ class Mobility:
         Movable pod -> the pending pod that replaces it.
     rules : MoveRules
     charges : mapping
-        Running pod that may move -> the budgets that cover it, by index.
+        Running pod that may move -> the indices of the PodDisruptionBudgets that cover it.
     floors : tuple
-        Sets of nodes, each with the maximum number that may be emptied.
+        The minimum sizes of node groups: each group's nodes, and how many of them may be emptied.
     kept : bool[N]
         Nodes that an unmovable pod prevents from being emptied.
     prices : int64[N] or None
@@ -36,7 +39,7 @@ class Mobility:
     most : int or None
         The maximum number of moves.
     memory : bool
-        Whether the memory of the pods that move is a tier.
+        Whether the objective also minimises the total memory of the moved pods.
     waiting : bool
         Whether pending pods are placed first, and keep nodes in use as moved pods do.
     """
@@ -54,12 +57,12 @@ class Mobility:
 
     @cached_property
     def retry_limits(self) -> list[RetryLimit]:
-        """The Jobs that do not survive the eviction of all their pods."""
+        """The Jobs that would exceed their retry limit if all their pods were evicted."""
         return [limit for limit in self.rules.allowances.jobs.values() if limit.retries < len(limit.pods)]
 
     @cached_property
     def distinctions(self) -> dict[int, Hashable]:
-        """Keys by which the move rules distinguish pending pods that the filters treat equally."""
+        """A key for each pending pod that the move rules single out; other keys mean other classes."""
         rules = self.rules
         jobs = {i: limit.job for limit in self.retry_limits for i in limit.pods}
         unique = {i for pods in rules.sharers for i in pods} | rules.allowances.unhealthy
@@ -73,16 +76,16 @@ class Mobility:
 
     @property
     def limit(self) -> int:
-        """The most moves that there can be."""
+        """The maximum number of moves."""
         return len(self.successors) if self.most is None else self.most
 
     @property
     def admits(self) -> bool:
-        """Whether pending pods are part of the round."""
+        """Whether the round also schedules the input's pending pods."""
         return self.waiting or self.goal == "admit"
 
     def at_floor(self, node: int, in_use: Bools) -> bool:
-        """Whether freeing a node would take its group below the minimum."""
+        """Whether emptying a node would take its node group below its minimum size."""
         return any(
             node in nodes and (~in_use[list(nodes)]).sum() >= max_emptied
             for nodes, max_emptied in self.floors

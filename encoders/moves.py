@@ -1,17 +1,19 @@
-"""Moves: a running pod is evicted, and its replacement is placed.
+"""Encode moves: a running pod is evicted, and its replacement is placed.
 
-    Σ_n y[c,n] >= Σ moved[v]                     over the victims v whose successors are of class c
-    Σ_n y[c,n] − Σ moved[v] <= pending(c)        a successor is there only once its pod has left
-    Σ moved[v] <= most
+The movable pods are the victim classes v, and moved[v] is their eviction variable. y[c,n] counts the pods of
+class c placed on node n. A class holds replacements, and possibly pods that are pending in the input:
 
-`moved` are the model's eviction variables. Moves need no preemptor. PodDisruptionBudgets add no row: they
-limit simultaneous disruptions, which the step ordering handles, and pods that can never be disrupted are not
-victims.
+    Σ_n y[c,n] >= Σ moved[v]                     over the v whose replacements are of class c
+    Σ_n y[c,n] − Σ moved[v] <= pending(c)        a replacement exists only once its pod is evicted
+    Σ moved[v] <= the limit on moves
 
-A node n is free if no movable pod stays or is placed on it:
+Moves need no preemptor. PodDisruptionBudgets add no row: they limit simultaneous disruptions, which the step
+ordering handles, and pods that can never be disrupted are not victims.
+
+A node n is *free* if no movable pod stays or is placed on it:
 
     free[n] -> moved[v] = size(v), y[c,n] = 0        (a node that can be bought: free[n] = 1 − bought[n])
-    Σ request_r(c)·y[c,n] + Σ usage_r(v)·(size(v) − moved[v]) <= room_r(n)·(1 − free[n])
+    Σ request_r(c)·y[c,n] + Σ usage_r(v)·(size(v) − moved[v]) <= capacity_r(n)·(1 − free[n])
 
 The second row is implied by the first and the capacity constraint, but makes the linear relaxation as tight
 as the aggregate bound. It is scaled, with requests rounded down.
@@ -50,7 +52,10 @@ _MAX_SCALED_CAPACITY: Final = 2**16
 
 
 def encode_move_rules(ctx: Context, mobility: Mobility) -> None:
-    """Add the rows. `Mobility.distinctions` keeps the pods concerned in classes of their own."""
+    """Add the rows for Job retries, quotas, pods that move together, and nominated pods.
+
+    `Mobility.distinctions` keeps the affected pods in classes of their own.
+    """
     problem, rules = ctx.problem, mobility.rules
     victim_of = {pod: v for v in problem.victims for pod in v.pods}
     class_of = {pod: c for c in problem.classes for pod in c.pods}
@@ -79,7 +84,7 @@ def encode_move_rules(ctx: Context, mobility: Mobility) -> None:
 
 
 def _reserve(ctx: Context, mobility: Mobility, node: int, priority: int) -> None:
-    """Reserve capacity for nominated pods of at least a priority, against replacements of at most it."""
+    """Keep the capacity of nominated pods of this priority or higher from pods of this priority or lower."""
     problem, cluster = ctx.problem, ctx.problem.cluster
     nominees = [
         i for i, n in mobility.rules.nominees.items() if n == node and cluster.pods[i].priority >= priority

@@ -1,15 +1,17 @@
-"""NodeVolumeLimits: the distinct volumes of each CSI driver attached to a node in the final state.
+"""Encode NodeVolumeLimits: each CSI driver attaches a limited number of distinct volumes to a node.
 
-For each node n and driver D with a limit:
+For each node n and driver D with a limit, own_D counts a pod's unshared volumes, and attached[s,n] is true if
+the shared volume s is attached in the final state. y[c,n] counts the pods of class c placed on n, and
+lands(c, n) is true if there are any:
 
     Σ_c own_D(c)·y[c,n] + Σ_s attached[s,n] - Σ_v own_D(v)·evicted[v] <= limit - attached now
-    lands(c, n) -> attached[s,n]            for a class c that uses the shared volume s
-    attached[s,n] or all of v leave         for running pods v that use it; it is not among those attached now
+    lands(c, n) -> attached[s,n]            for a class c that uses s
+    attached[s,n] or all of v are evicted   for victims v that use s; "attached now" then excludes s
 
-own_D counts a pod's unshared volumes. Only pods whose profile has the filter count, because the others may be
-bound later. They may also be bound first, and so attach shared volumes in advance:
+Only pods whose profile has the filter count, because the others may be bound later. Those may also be bound
+first, and so attach shared volumes in advance:
 
-    lands(c, n) -> attached[s,n] or lands(d, n)        for classes d with s whose profile has no such filter
+    lands(c, n) -> attached[s,n] or lands(d, n)        for classes d that use s and lack the filter
 
 A node already over its limit rejects only pods that need a new attachment, so its row is enforced only if
 such a pod is placed there.
@@ -47,7 +49,7 @@ def applies(problem: Problem) -> bool:
 
 
 def encode(ctx: Context) -> None:
-    """Add a row for each node and driver with a limit that a pending pod's volume can reach."""
+    """Add a row for each node and limited driver to which a pending pod could attach a volume."""
     problem = ctx.problem
     attachments = attachments_of(problem.cluster)
     with_volumes = [c for c in problem.asking(name, problem.classes) if attachments.of(c.pod)]
@@ -125,7 +127,7 @@ class _DriverLimit:
         return n_exclusive, shared
 
     def _always_attached(self) -> set[tuple[str, str]]:
-        """Volumes that stay attached in every plan: of pods that stay, or held by a VolumeAttachment."""
+        """Return the volumes that a non-evictable pod or a VolumeAttachment keeps attached in every plan."""
         problem = self.ctx.problem
         attachments = attachments_of(problem.cluster)
         attached = {
@@ -178,7 +180,7 @@ class _DriverLimit:
 
 
 def order_sensitive(problem: Problem) -> Iterator[Relation]:
-    """Relate classes whose volume others may attach first to all that attach volumes of its driver."""
+    """Relate a class to the other users of its driver, if one of them may attach its volume first."""
     attachments = attachments_of(problem.cluster)
     subject = problem.asking(name, problem.classes)
     pod_volumes = [(c, attachments.of(c.pod)) for c in subject if attachments.of(c.pod)]

@@ -1,36 +1,38 @@
-"""Pod groups: gangs start whole, a constrained group stays in one domain, and some are evicted whole.
+"""Encode pod groups: gang scheduling, placement in one topology domain, and eviction as a whole.
 
-For a gang g with minCount m and the literal starts[g], true whenever a member is newly placed:
+For a gang g with minCount m, starts[g] is true if any member is newly placed:
 
-    Σ placed members + running members that stay >= m·starts[g]
+    Σ placed members + running members that are not evicted >= m·starts[g]
 
-For each constrained key k of a group, with one literal per domain d, at most one of them true:
+For each required topology key k of a group, in[g,k,d] means that it chooses domain d. At most one is true,
+and nodes without the key are excluded:
 
     a member is newly placed in d  ->  in[g,k,d]
-    in[g,k,d]  ->  every running member outside d leaves
+    in[g,k,d]  ->  every running member outside d is evicted
 
-A gang with no running members and one class of m = minCount pending pods is all or nothing. For such gangs g
-with equal request a, where most(n) is the maximum free capacity of node n:
+A blocked group (missing object, too few or inconsistent members) places no member.
 
-    Σ placed members of g <= m·starts[g]
-    Σ starts[g] <= Σ_d floor(Σ_{n in d} floor(most(n)/a) / m)     over the domains of their key, or all nodes
-
-and if they are all the pods of a level, for every resource r and the classes c of other levels:
-
-    Σ placed members = m·gangs                                    the level's value is a multiple of m
-    m·Σ starts[g] + Σ floor(request_r(c)/a_r)·placed[c] <= Σ_n floor(most_r(n)/a_r)
-
-These cuts are valid because no gang can use a node's remainder after whole pods, or a domain's after whole
-gangs. With capacity rows alone, the relaxation fills it with fractional gangs that only branching excludes.
-
-Nodes without the key are excluded. A blocked group (missing object, too few or inconsistent members) places
-no member.
-
-A group or subtree with disruptionMode `all` has one literal whole[g] for all its victim classes v, on any
-node:
+A group or subtree with disruptionMode `all` is evicted as a whole. It has one literal whole[g] for all its
+victim classes v, on any node:
 
     evicted[v] = size(v)·whole[g]
     whole[g]  ->  not starts[h]         for h = g, or every PodGroup h below it
+
+The remaining rows are redundant cuts. A gang with no running members and one class of exactly m pending pods
+is placed completely or not at all. For such gangs with the same request a per pod, where free(n) is the
+maximum free capacity of node n:
+
+    Σ placed members of g <= m·starts[g]
+    Σ starts[g] <= Σ_d floor(Σ_{n in d} floor(free(n)/a) / m)     over the domains of their key, or all nodes
+
+If they are the only pods of their priority, then for every resource r and the other classes c:
+
+    Σ placed members = m·(an integer)
+    m·Σ starts[g] + Σ floor(request_r(c)/a_r)·placed[c] <= Σ_n floor(free_r(n)/a_r)
+
+These cuts are valid because a gang cannot use a remainder of a node that is too small for a pod, or of a
+domain that is too small for a gang. Without them, the linear relaxation fills such remainders with fractional
+gangs, which only branching excludes.
 
 Source: KEP-4671, KEP-5732, KEP-5710, KEP-6012; docs/reference/groups.md.
 """
@@ -252,7 +254,7 @@ def follow_running_members(
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
-    """Couple the pending members of each group to its evictable ones, and those that leave together."""
+    """Couple each group's pending members to its evictable ones, and the pods that are evicted together."""
     class_of = {p: v for v in problem.victims for p in v.pods}
     for unit in units(problem.cluster):
         classes = [cls for group in leaves_of(unit) for cls in classes_of(problem, group)]

@@ -1,12 +1,15 @@
-"""`preferredTopology`: minimise the domains that groups with preferred keys span (KEP-5732).
+"""Encode the tier `preferredTopology`: minimise the domains that groups with preferred keys span (KEP-5732).
 
-    Σ over groups g that gain a member, over preferred keys k of beyond[g,k]
+For a group g and a preferred topology key k, taken[g,k,d] is true if g occupies domain d. The tier is the sum
+of beyond[g,k], the number of domains after the first:
+
     beyond[g,k] >= Σ_d taken[g,k,d] − 1
     a member is newly placed in d  ->  taken[g,k,d]
-    g gains a member, and a running one in d stays  ->  taken[g,k,d]
+    g gains a member, and a running member in d is not evicted  ->  taken[g,k,d]
 
-All nodes without the label are one domain. The same measure of a finished plan is
-`framework.planning.measures.group_preferences.preferred_topology_excess`.
+All nodes without the label form one domain.
+`framework.planning.measures.group_preferences.preferred_topology_excess` measures the same for a finished
+plan.
 """
 
 from __future__ import annotations

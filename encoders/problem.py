@@ -3,6 +3,8 @@
 Pending pods with the same scheduling signature (`framework.index.cluster.PodInfo.cls`) form a `PodClass`,
 which the model counts. Running pods of one node with equal cost and usage form a `VictimClass`. All of it is
 computed once from the framework's index and is constant during the search.
+
+Pods and nodes are indices into the `Cluster`. In array shapes, N is the number of nodes and R of resources.
 """
 
 from __future__ import annotations
@@ -45,7 +47,8 @@ class PodClass:
     mask : bool array (N,)
         Nodes that pass the static filters and fit one pod once all possible victims are evicted.
     served : dict
-        Resource row -> nodes where devices serve the request, since the node does not offer it (KEP-5004).
+        For each requested extended resource, by index, the nodes that provide it through DRA devices instead
+        of through their allocatable resources (KEP-5004).
     limit : int array (N,)
         An upper bound on its pods per node; 0 if `mask` is false. Shared between classes, like `mask`.
     """
@@ -92,7 +95,7 @@ class VictimClass:
     guard : int or None
         `allowDisruptionByPriorityGreaterThanOrEqual` (KEP-4664).
     charges : tuple of int
-        Indices into `Problem.budgets` of the budgets that one eviction draws on.
+        The PodDisruptionBudgets that an eviction counts against, as indices into `Problem.budgets`.
     unit : int or None
         The group with which they are evicted as a whole; None if they are evicted individually.
     """
@@ -135,6 +138,8 @@ class Problem:
 
     Attributes
     ----------
+    levels : tuple of int
+        The distinct priorities of the pending pods. Each has its own tiers in the objective.
     optional : frozenset of int
         Nodes that exist only if the solution buys them (`planners/capacity/provision`). They start with only
         DaemonSet pods.
@@ -180,12 +185,12 @@ class Problem:
         )
 
     def belongs_to(self, priority: int, guard: int | None = None) -> int | None:
-        """Return the level at which a victim counts, given its guard if it violates; or None."""
+        """Return the level to which a victim is charged, or None; pass its `guard` if it violates a PDB."""
         return charged_level(self.levels, priority, guard)
 
     @cached_property
     def units(self) -> dict[int, tuple[VictimClass, ...]]:
-        """Group that may be evicted whole -> its classes of victims, which leave together."""
+        """The victim classes of each group that can only be evicted as a whole, by group index."""
         by_unit: dict[int, list[VictimClass]] = {}
         for v in self.victims:
             if v.unit is not None:
@@ -193,7 +198,7 @@ class Problem:
         return {unit: tuple(victims) for unit, victims in by_unit.items()}
 
     def asking(self, plugin: str, classes: Iterable[PodClass]) -> list[PodClass]:
-        """Return the classes whose profile filters with a plugin."""
+        """Return the classes whose scheduler profile has the given filter plugin."""
         return [c for c in classes if self.cluster.profile(c.pod).filters(plugin)]
 
     @property
@@ -242,7 +247,7 @@ class Problem:
         return tuple(p for p in self.cluster.bound if p not in self._victim_pods)
 
     def by_labels(self, matches: Callable[[int], bool]) -> Callable[[int], bool]:
-        """Memoise a relation that depends only on a pod's namespace and labels."""
+        """Memoise a predicate on pods that depends only on their namespace and labels."""
         verdicts: dict[int, bool] = {}
         pods = self.cluster.pods
 
@@ -262,11 +267,11 @@ class Problem:
         among: CompiledSelector | None = None,
         namespaces: frozenset[str] | None = None,
     ) -> Matching:
-        """Evaluate a relation that depends only on namespace and labels, once for each set of labels.
+        """Return the pods that satisfy `ask`, a predicate that depends only on a pod's namespace and labels.
 
-        With ``terminating=False``, pods that terminate in the input are excluded, as in topology spread.
-        `among` is a selector that every related pod matches, in `namespaces` if given; the label index then
-        avoids scanning the other pods.
+        It is evaluated once for each distinct set of labels. With ``terminating=False``, pods that are
+        terminating in the input are excluded, as in topology spread. `among` is an optional selector that
+        every such pod matches, in `namespaces` if given; the label index then avoids scanning the other pods.
         """
         groups = self._by_label_class
         labels = groups if among is None else self.cluster.units.select(namespaces, among)
@@ -317,7 +322,7 @@ class _LabelGroup:
 
 @dataclass(frozen=True, eq=False)
 class Matching:
-    """The pods in a relation: the node of each fixed running pod, victim classes and pending classes."""
+    """The result of `Problem.select`: the nodes of non-evictable pods, victim classes and pending classes."""
 
     fixed_nodes: Ints
     n_nodes: int
@@ -326,5 +331,5 @@ class Matching:
 
     @cached_property
     def fixed(self) -> Ints:
-        """The fixed running pods counted by node, (N,)."""
+        """The number of matching non-evictable pods on each node, (N,)."""
         return np.bincount(self.fixed_nodes, minlength=self.n_nodes).astype(np.int64, copy=False)

@@ -1,11 +1,15 @@
-"""QueueQuota: the final usage of each quota is within its limit.
+"""Encode QueueQuota: the final usage of each job queue's quota is within its limit.
 
-    U[q] = its initial usage + Σ amount·y[c,n] − Σ amount·evicted[v] + Σ children k (E[k] − initial E[k])
+Quotas form a tree. A child k covers `retained[k]` of its usage U[k] itself, and only the excess E[k] counts
+for its parent. With y[c,n] pods of class c placed on node n:
+
+    U[q] = initial usage + Σ amount·y[c,n] − Σ amount·evicted[v] + Σ children k (E[k] − initial E[k])
     E[k] >= U[k] − retained[k],  E[k] >= 0,  U[q] <= limit[q]
 
-A quota that is exceeded in the input evicts nothing, so its row holds or no placement raises its usage. The
-filter is stricter in that case, as the excess reduces retained amounts; the replay decides. Otherwise final
-counts suffice: usage only grows with placements, and victims may leave first.
+A quota that is already exceeded in the input forces no eviction: either its row holds, or no placement raises
+its usage. The filter is stricter in that case, because the excess reduces retained amounts, so the replay
+decides. Otherwise checking the final state is enough: placements only add usage, and victims may be evicted
+first.
 
 Source: docs/quotas.md; kueue pkg/cache/scheduler/resource_node.go.
 """
@@ -38,16 +42,16 @@ if TYPE_CHECKING:
 name = names.QUEUE_QUOTA
 
 _DIGIT: Final = 2**15
-"""Amounts of bytes are too large for one variable of `add_at_most`, so E has digits of this base."""
+"""The base of the digits into which E is split, since byte amounts are too large for one variable."""
 
 
 def applies(problem: Problem) -> bool:
-    """Whether a quota can bind."""
+    """Whether the pending pods could exceed a quota."""
     return bool(binding_quotas(problem))
 
 
 def encode(ctx: Context) -> None:
-    """Add a row for each quota that can bind."""
+    """Add a row for each quota that the pending pods could exceed."""
     for node in binding_quotas(ctx.problem):
         limit = node.quota.limit or 0
         if node.usage <= limit:
@@ -77,6 +81,8 @@ def _usage(ctx: Context, node: QuotaNode) -> Terms:
 
 
 def _parent_usage(ctx: Context, node: QuotaNode) -> Terms:
+    """Return E, the part of a quota's usage that counts for its parent."""
+
     def build() -> Terms:
         usage, parent_usage = _usage(ctx, node), Terms()
         if not usage.variables:
@@ -115,7 +121,7 @@ def _within_or_unreached(ctx: Context, node: QuotaNode, limit: int, when: cp_mod
 
 
 def limit(problem: Problem, cls: PodClass) -> Ints | None:
-    """Bound the members on each node by its quotas, with every possible victim gone."""
+    """Bound the class's pods on each node by its quotas, with every possible victim evicted."""
     if not is_charged(problem.cluster, cls.pod):
         return None
     usage = problem.memo("least quota usage", lambda: _without_victims(problem))
@@ -138,7 +144,7 @@ def _without_victims(problem: Problem) -> QuotaUsage:
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
-    """Couple the classes and victims below each quota that can bind."""
+    """Couple the classes and victims below each quota that could be exceeded."""
     for node in binding_quotas(problem):
         below = list(node.subtree())
         yield Tie(

@@ -1,4 +1,8 @@
-"""The quotas of a problem in terms of its classes, and as plain linear rows."""
+"""The tree of job queue quotas in terms of pod classes, and its limits as plain linear constraints.
+
+A quota covers its `retained` amount itself; only its usage above that counts for its parent. A quota is
+*binding* if the pending pods could exceed its limit.
+"""
 
 from __future__ import annotations
 
@@ -19,9 +23,9 @@ if TYPE_CHECKING:
 _MAX_ROWS_PER_QUOTA: Final = 32
 
 Placed = list[tuple["PodClass", "Bools", int]]
-"""The amount that one pod of a class takes on some nodes."""
+"""Entries of (class, node mask, the amount of quota that one pod placed on those nodes uses)."""
 Released = list[tuple["VictimClass", int]]
-"""The amount that one evicted pod of a class gives back."""
+"""Entries of (victim class, the amount of quota that one eviction frees)."""
 
 
 @dataclass(eq=False)
@@ -35,7 +39,7 @@ class QuotaNode:
     children: list[QuotaNode] = field(default_factory=list)
 
     def subtree(self) -> Iterator[QuotaNode]:
-        """Yield it and its descendants."""
+        """Yield this quota and its descendants."""
         yield self
         for child in self.children:
             yield from child.subtree()
@@ -89,10 +93,11 @@ def _binding_quotas(problem: Problem) -> list[QuotaNode]:
 
 
 def quota_rows(problem: Problem) -> list[QuotaRow]:
-    """Return linear rows for the quotas that can bind.
+    """Return linear rows for the binding quotas.
 
-    They are also sufficient, unless a limit is exceeded in the input or more than five quotas below one
-    retain something: `max(0, usage − retained)` takes a row for each of its two cases.
+    Every valid plan satisfies them. They are also sufficient, unless a limit is already exceeded in the input
+    or more than five descendants of one quota have a retained amount. Each of those doubles the rows, because
+    `max(0, usage − retained)` has two cases.
     """
     return [
         QuotaRow(node.quota.name, placed, released, max((node.quota.limit or 0) - node.usage, 0) - offset)

@@ -1,7 +1,7 @@
-"""The number of placed pods: the first tier of every priority.
+"""Encode the tiers that maximise the number of placed pods, one for each priority.
 
-Two optional tiers come earlier: first the number of placed `Snapshot.kept` pods, then whether any
-`Snapshot.asked` pod is placed.
+Two optional tiers come before them. The first maximises the placed pods of `Snapshot.kept`, which should not
+lose their place. The second is whether any pod of `Snapshot.asked`, the subject of a query, is placed.
 """
 
 from __future__ import annotations

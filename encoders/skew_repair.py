@@ -1,9 +1,10 @@
-"""The goal `skew` of a rebalancing: how far all workloads exceed their topology spread constraints.
+"""Encode the rebalancing goal `skew`: minimise how far workloads exceed their topology spread constraints.
 
     skew = Σ over constraints and their domains d of max(0, count(d) − lowest − maxSkew)
-    lowest <= count(d')        for every domain d'   (0 below minDomains)
 
-Counts are those of the final state. `framework.planning.measures.skew.total_excess` measures a finished plan.
+count(d) is the number of matching pods in d in the final state. `lowest` is at most every count(d), or 0 if
+there are fewer domains than minDomains. `framework.planning.measures.skew.total_excess` measures the same for
+a finished plan.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ class Skew:
     domain_of : int64[N]
         Domains are numbered from zero; -1 is a node that does not count.
     fixed, running : int64[domains]
-        The counted pods that cannot move, and all that run.
+        The number of matching pods that cannot move, and the number of all matching running pods.
     """
 
     constraint: SpreadConstraint

@@ -1,23 +1,26 @@
-"""Hard topology spread constraints.
+"""Encode hard topology spread constraints (`whenUnsatisfiable: DoNotSchedule`).
 
-    running_left(d) + stricter(d) − lowest <= maxSkew              for every domain d where a carrier lands
-    lowest <= running(d') + new_matching(d')                       for every domain d'
-    lowest  = 0                                                    with fewer domains than minDomains
+A *carrier* is a pending pod that has the constraint. Carriers form one group K if they have equal namespace,
+key, effective selector, maxSkew, minDomains and eligible nodes. For each group:
 
-A carrier is a pod with the constraint. A group K of carriers has equal namespace, key, effective selector,
-maxSkew, minDomains and eligible nodes. Counts cover non-terminating pods on eligible nodes. `stricter(d)` are
-the new pods in d that match the selector and carry the same constraint with K's maxSkew or less (and a
-minimum of 0 if K's is). The left side excludes other new pods and evicted victims, while `lowest` includes
-both: a matching pod without the constraint may be bound later, and a victim may leave later. Every admissible
-order satisfies this: the last pod of `stricter(d)` to be bound saw at least the left side and at most this
-minimum, and its own maxSkew is no larger.
+    remaining(d) + stricter(d) − lowest <= maxSkew      for every domain d that receives a carrier
+    lowest <= running(d') + new_matching(d')            for every domain d'
+    lowest  = 0                                         with fewer domains than minDomains
 
-A row is enforced only if a carrier is placed in d. It needs no enforcement literal if the running pods in d
-are within maxSkew by themselves.
+All counts cover matching, non-terminating pods on eligible nodes. `running` are those in the input, and
+`remaining` those that are not evicted. `stricter` are the new ones that carry the same constraint with K's
+maxSkew or less (and a minimum of 0 if K's is 0).
 
-A carrier on a node that the inclusion policies exclude is checked against its domain's count alone.
+The left side excludes other new pods and evicted victims, while `lowest` includes both, because a matching
+pod without the constraint may be bound later, and a victim may be evicted later. Every valid order satisfies
+the row: the last pod of `stricter(d)` to be bound saw at least the left side and at most this minimum, and
+its own maxSkew is no larger.
 
-A domain with only purchasable nodes counts towards the minimum and minDomains only if one is bought.
+Special cases:
+
+- If the running pods in d are within maxSkew by themselves, the row needs no enforcement literal.
+- A carrier on a node that the inclusion policies exclude is checked against its domain's count alone.
+- A domain whose nodes all have to be bought counts towards the minimum and minDomains only if one is.
 
 Source: KEP-895, KEP-3022, KEP-3094; kube-scheduler 1.34.1 podtopologyspread/filtering.go.
 """
@@ -56,9 +59,10 @@ name = names.POD_TOPOLOGY_SPREAD
 
 @dataclass(frozen=True, eq=False)
 class SpreadGroup:
-    """Carriers K of one constraint, with its domains and the pods that count for it.
+    """The carriers of one constraint, with its domains and the pods that its selector matches.
 
-    The first `n_existing` domains exist regardless of purchases.
+    `counting` holds the indices of the carriers that match the selector themselves. The first `n_existing`
+    domains exist regardless of purchases.
     """
 
     constraint: SpreadConstraint
@@ -96,24 +100,24 @@ class SpreadGroup:
         )
 
     def members(self, domain: int) -> Sequence[int]:
-        """Nodes of a domain that take part in the count."""
+        """Return the eligible nodes of a domain, whose pods are counted."""
         return self._members.get(domain, ())
 
     def excluded_nodes(self, domain: int) -> Sequence[int]:
-        """Nodes of a domain that take no part in the count."""
+        """Return the nodes of a domain that the inclusion policies exclude."""
         return self._excluded_nodes.get(domain, ())
 
     def carriers_in(self, ctx: Context, domain: int, others: Sequence[SpreadGroup] = ()) -> Terms:
-        """New matching carriers of this group and of `others`, on the counting nodes of a domain."""
+        """Count the matching carriers of this group and of `others` placed on a domain's eligible nodes."""
         counted = {c.index: c for group in (self, *others) for c in group.counted_carriers}
         return ctx.placed(counted.values(), self.members(domain))
 
     def matches_in(self, ctx: Context, domain: int) -> Terms:
-        """All new matching pods on the counting nodes of a domain."""
+        """Count all matching pods placed on a domain's eligible nodes."""
         return ctx.placed(self.matching.classes, self.members(domain))
 
     def running_in(self, ctx: Context, domain: int, *, after_evictions: bool) -> Terms:
-        """Running matching pods of a domain, optionally without the evicted ones."""
+        """Count the matching running pods of a domain, optionally without the evicted ones."""
         victims = self._victims.get(domain, ())
         terms = Terms(constant=self._fixed.get(domain, 0) + sum(v.size for v in victims))
         return terms.extend(ctx.evicted(victims), -1) if after_evictions else terms
@@ -173,7 +177,7 @@ def _by_domain(domain_of: npt.NDArray[np.int32], nodes: Bools) -> dict[int, list
 def spread_groups(
     problem: Problem, constraints_of: Callable[[Cluster, int], Sequence[SpreadConstraint]]
 ) -> tuple[SpreadGroup, ...]:
-    """Classes gathered by the constraint that they carry; found once for each problem."""
+    """Group the classes by the constraints that they carry; cached for each problem."""
     return problem.memo(("spread groups", constraints_of), lambda: _build_groups(problem, constraints_of))
 
 
@@ -242,7 +246,7 @@ def encode(ctx: Context) -> None:
 
 
 def add_skews(ctx: Context, constraints_of: Callable[[Cluster, int], Sequence[SpreadConstraint]]) -> None:
-    """Add the skew rows of some constraints of each pod, by the groups that carry them."""
+    """Add the skew rows of the constraints that `constraints_of` returns for each pod."""
     problem = ctx.problem
     groups = spread_groups(problem, constraints_of)
     by_selector: dict[tuple[object, ...], list[SpreadGroup]] = {}

@@ -1,18 +1,22 @@
-"""VolumeBinding: match unbound claims to volumes; smallest-first selection is left to the ordering.
+"""Encode VolumeBinding: there must be enough PersistentVolumes for the unbound claims of placed pods.
 
-Volumes with the same accessible nodes and compatible claims form a cell q. Nodes that access the same cells
-for a claim kind k form a region R. f[k,q,R] volumes of q serve claims of kind k in R:
+This is a flow from volumes to PersistentVolumeClaims. Volumes that are accessible from the same nodes and
+satisfy the same claims form a *cell* q. Claims with equal requirements have the same kind k. Nodes that can
+access the same cells for k form a *region* R. f[k,q,R] volumes of q serve claims of kind k in R, and y[c,n]
+pods of class c are placed on node n:
 
-    Σ_q f[k,q,R] >= Σ_{n in R} Σ_c claims_k(c)·y[c,n]        where no volume can be made for k
+    Σ_q f[k,q,R] >= Σ_{n in R} Σ_c claims_k(c)·y[c,n]        over nodes where k cannot be provisioned
     Σ_k Σ_R f[k,q,R] + Σ_x u[x,q] <= |q|
 
-A shared claim x is assigned to one cell, or provisioned for one node:
+A claim x that several pods share takes a volume of one cell (u[x,q]), or is provisioned for one node
+(s[x,n]):
 
     Σ_q u[x,q] + Σ_n s[x,n] <= 1
-    lands(c, n) -> Σ_{q reached from n} u[x,q] + s[x,n] >= 1      for a class c that uses x
+    a user of x is placed on n -> Σ_{q accessible from n} u[x,q] + s[x,n] >= 1
 
-A matching of this kind is necessary; whether smallest-first finds one depends on the order. Volumes of bound
-claims, topologies and free storage are in the static mask.
+Such a matching is necessary but not sufficient. kube-scheduler gives each claim the smallest volume that
+fits, so success can depend on the order of steps, which the ordering checks. The class's node mask already
+covers bound claims, allowed topologies and storage capacity.
 
 Source: kube-scheduler 1.34.1 plugins/volumebinding/binder.go.
 """
@@ -94,14 +98,14 @@ def encode(ctx: Context) -> None:
 
 @dataclass(frozen=True)
 class _SharedClaim:
-    """A claim that several pods use, with the classes that do."""
+    """A claim that several pods use, and their classes."""
 
     claim: Unbound
     users: list[PodClass]
 
 
 class _VolumeCells:
-    """Volumes grouped by the nodes that reach them and the claims they match, with each cell's usage."""
+    """Volumes grouped into cells by accessible nodes and matching claims, with each cell's usage."""
 
     def __init__(self, ctx: Context, all_requirements: dict[VolumeRequirements, None]) -> None:
         self._ctx = ctx
@@ -223,10 +227,10 @@ def _competing_classes(problem: Problem) -> list[list[PodClass]]:
 
 
 def _is_order_independent(problem: Problem, classes: list[PodClass]) -> bool:
-    """Whether smallest-first finds volumes for all in any order, if there are volumes for all.
+    """Whether taking the smallest fitting volume succeeds in every order, if a matching exists at all.
 
-    That holds where every node reaches one group of volumes, claims only differ in size, and no pod that
-    takes a volume could do without: then taking the smallest that is large enough never harms a larger claim.
+    This holds if each node can access only one group of volumes, the claims differ only in size, and none of
+    them can be provisioned instead. Taking the smallest volume that fits then never harms a larger claim.
     """
     unbound = unbound_volumes_of(problem.cluster)
     claims = [claim for cls in classes for claim in open_claims(problem, cls)]

@@ -1,12 +1,14 @@
-"""VolumeRestrictions: no disk conflicts on a node, and one pod per ReadWriteOncePod claim.
+"""Encode VolumeRestrictions: no disk conflicts on a node, and one pod per ReadWriteOncePod claim.
+
+y[c,n] counts the pods of class c placed on node n, and lands(c, n) is true if there are any:
 
     lands(c, n) + lands(d, n) <= 1                  for classes c, d whose disks conflict
-    y[c,n] <= 1                                     for a class whose members' disks conflict
-    lands(c, n) -> every running pod of n with a conflicting disk leaves
+    y[c,n] <= 1                                     for a class whose own pods' disks conflict
+    lands(c, n) -> every running pod of n with a conflicting disk is evicted
     Σ_c Σ_n y[c,n] <= 1                             over the classes that use a ReadWriteOncePod claim
-    lands(c, anywhere) -> every running pod that uses the claim leaves
+    lands(c, anywhere) -> every running pod that uses the claim is evicted
 
-Final counts suffice: conflicts are symmetric, and victims may be evicted before any binding.
+Checking the final state is enough: conflicts are symmetric, and victims may be evicted before any binding.
 
 Source: kube-scheduler 1.34.1 plugins/volumerestrictions.
 """
@@ -54,7 +56,7 @@ def encode(ctx: Context) -> None:
 def _exclusive_claims(
     problem: Problem, classes: list[PodClass] | tuple[PodClass, ...]
 ) -> dict[str, list[PodClass]]:
-    """Claims that only one pod can use, with the classes that use each."""
+    """Return the classes that use each ReadWriteOncePod claim."""
     claims = storage_of(problem.cluster).claims
     users: dict[str, list[PodClass]] = {}
     for cls in classes:

@@ -1,26 +1,28 @@
-"""Device assignment for one claim of a pod class on one node.
+"""Encode the choice of devices for one ResourceClaim of a pod class on one node.
 
-With `active` pods that have the claim there, for each value v of the attribute that all devices share (one
-part if there is none), each request r, each alternative a of it and each kind of devices κ:
+`active` is the number of pods that have the claim on that node. If the claim has a `matchAttribute`
+constraint, these pods are split by the attribute's value v; otherwise there is a single v. For each request
+r, each of its alternatives a and each kind κ of equivalent devices, taken[v,r,a] counts the pods that use the
+alternative, and devices[v,r,a,κ] the devices that they get:
 
     Σ_v active[v] = active
     Σ_a taken[v,r,a] = active[v]
     Σ_κ devices[v,r,a,κ] = count(a)·taken[v,r,a]
 
-A kind that lacks the attribute or has another value is excluded. If the release forbids two shares of one
-device in a request,
+A kind that lacks the attribute or has another value is excluded. If the Kubernetes release forbids two shares
+of one device in a request, then
 
     devices[v,r,a,κ] <= taken[v,r,a]                             κ shared
 
-which suffices because each device's shares can be dealt round-robin to the pods.
+This is sufficient, because each device's shares can be distributed round-robin among the pods.
 
 A claim of a single pod (active <= 1) may also request all devices, pairwise distinct values, or several
-matching attributes:
+matching attributes. has[j,w] means that constraint j uses the value w:
 
     Σ_{κ with value w} devices <= active                         distinctAttribute
     devices[r,a,κ] <= count·Σ_{w of κ} has[j,w],  Σ_w has[j,w] <= 1      matchAttribute, constraint j
 
-A kind with several values (KEP-5491) contributes to the part of each value.
+A kind whose attribute is a list (KEP-5491) can serve each of its values.
 
 A request for all devices takes every matching exclusive device, and every matching shared device that is not
 full (`OptionalDevice`; `devices.capacity` defines full).
@@ -204,7 +206,7 @@ class _AssignmentBuilder:
     def _add_all_devices(
         self, value: Attribute | None, r: int, rank: int, alternative: Alternative, pods: Terms
     ) -> None:
-        """Take every device that matches, at least one, all usable; shared ones unless they are full."""
+        """Add a request for all devices, which needs at least one device and skips only full shared ones."""
         exclusive, shared = self._devices.all_devices(alternative, self._node)
         usable = all(self._devices.usable(alternative, device) for device in exclusive)
         if not (exclusive or shared) or not usable:
@@ -233,7 +235,7 @@ class _AssignmentBuilder:
             self._ctx.model.add(shared_count.expression() >= pods.expression())
 
     def _add_constraints(self) -> None:
-        """Add the constraints of a claim that only one pod has, over device kinds by value."""
+        """Add the attribute constraints of a claim that belongs to a single pod."""
         for j, constraint in enumerate(self._spec.constraints):
             covered = [
                 device_count
@@ -246,7 +248,7 @@ class _AssignmentBuilder:
                 self._add_match_attribute(j, constraint, covered)
 
     def _limit_devices(self) -> None:
-        """Bound the claim by the most devices that a claim can hold."""
+        """Keep the claim within the API's maximum number of allocated devices."""
         total = _total_count(self._assignment.device_counts)
         if total.high > MAX_RESULTS:
             self._ctx.model.add(total.expression() <= MAX_RESULTS)

@@ -1,4 +1,4 @@
-"""Build the devices and claims of a round as encoders see them."""
+"""Build the `DeviceProblem` of a round: sort claims into private and common ones, and devices into kinds."""
 
 from __future__ import annotations
 

@@ -1,17 +1,17 @@
-"""Capacity constraints over all claims: devices, shared capacity and partition counters.
+"""Encode the limits that all ResourceClaims share: device counts, shared capacity and partition counters.
 
-    Σ devices of a kind taken <= devices that are free + devices of holders that are released
-    Σ capacity of a shared device taken <= capacity not held by other claims
-    Σ counters taken by devices that any claim has <= value
+    Σ allocated devices of a kind <= free devices + devices of claims that are deallocated
+    Σ consumed capacity of a shared device <= capacity not held by other claims
+    Σ counters consumed by all allocated devices <= the counter's value
 
-`adminAccess` is excluded, because it consumes nothing. But every allocation, including `adminAccess`, needs
-enough counters and capacity at its step:
+`adminAccess` is excluded from these sums, because it consumes nothing. But every allocation, including one
+with `adminAccess`, needs enough counters and capacity at its own step:
 
-    the pod's own devices + retained allocations <= value
+    the pod's own devices + earlier allocations that are retained <= value
 
 A request for all devices skips a shared device only if it is full, so the final state satisfies:
 
-    skipped ->  Σ capacity taken + capacity held before > capacity − requested amount
+    skipped ->  Σ newly consumed capacity + capacity held before > capacity − requested amount
 
 Amounts are fractions; each row is scaled by their common denominator to stay exact. An overcommitted resource
 rejects only claims that request it.
@@ -46,7 +46,7 @@ ScaledTerms = tuple[Terms, Fraction]
 
 
 def add_device_capacities(ctx: Context, devices: DeviceProblem, variables: DeviceVariables) -> None:
-    """Add the rows."""
+    """Add the constraints on device counts, shared capacities and counters."""
     rows = _CapacityRows(ctx, devices, variables)
     rows.kinds()
     rows.capacities()
@@ -196,7 +196,7 @@ class _CapacityRows:
             self._counters_for_admin(assignments)
 
     def _is_used(self, index: int, counts: Iterable[Terms]) -> Terms:
-        """Return a literal that is true whenever some claim has a shared device in the end."""
+        """Return a literal that is true if any claim holds a shared device in the final state."""
         device = self._devices.kinds[index].device
         literal = self._ctx.model.new_bool_var(f"used[{device.id}]")
         for count in counts:
@@ -218,7 +218,7 @@ class _CapacityRows:
         return [(self._is_held(identity, keys), consumers[identity]) for identity, keys in holders.items()]
 
     def _is_held(self, identity: int, keys: Sequence[str]) -> Terms:
-        """Return a literal that is true whenever one of some claims keeps a device."""
+        """Return a literal that is true if any of the given claims keeps a device."""
         if len(keys) == 1:
             return self._is_retained(keys[0])
         if any(key not in self._released for key in keys):
@@ -245,14 +245,17 @@ class _CapacityRows:
     # -- rows --
 
     def _is_retained(self, key: str) -> Terms:
-        """Expression that is 1 where a claim keeps its earlier devices."""
+        """Return an expression that is 1 if a claim keeps its initial allocation."""
         literal = self._released.get(key)
         return Terms(constant=1) if literal is None else Terms(constant=1).add(literal, 1, -1)
 
     def _add_limit(
         self, new: Sequence[ScaledTerms], old: Sequence[ScaledTerms], value: Fraction, label: str
     ) -> None:
-        """Limit a sum; if existing usage alone exceeds the limit, only once anything new is allocated."""
+        """Add `new + old <= value`.
+
+        If `old` alone exceeds it, the row applies only once `new` is positive.
+        """
         new = [(count, amount) for count, amount in new if amount]
         if not new:
             return

@@ -1,11 +1,15 @@
-"""Dynamic resource allocation: which device serves which request, each device once unless it may be shared.
+"""Encode the DynamicResources plugin: choose the devices for every ResourceClaim of the placed pods.
 
-    private claims of a class on a node        `encoders.devices.assignment` with y[c,n] pods
-    common claims                              allocated for at most one node n: allocated[C,n]
-        a user lands on m  ->  C is allocated and its devices are reached from m, or it keeps its old devices
-    released[C]  ->  every running consumer of C is evicted, and C has at most one pending consumer
-                     (it may then be deallocated, at no cost)
-    total consumption of devices, capacities and counters: `encoders.devices.capacity`
+A *private* claim is unallocated and has one pending user. `devices.assignment` chooses its devices for all
+pods of a class on a node together. Any other claim C is *common*, and has these constraints:
+
+- It is newly allocated for at most one node n, the node of its first user: allocated[C,n].
+- A user can be placed on node m only if C's new devices, or the old ones that it keeps, are accessible from
+  m.
+- It may be deallocated at no cost (released[C]), but only if every running consumer is evicted and it has at
+  most one pending consumer.
+
+`devices.capacity` limits the total consumption of devices, capacities and counters.
 
 Source: docs/reference/dra.md; KEP-4381, KEP-4815, KEP-5075, KEP-5729.
 """
@@ -40,12 +44,12 @@ MAX_CONSUMERS = 256
 
 
 def applies(problem: Problem) -> bool:
-    """Whether the family applies: always; without claims the tier `firstAvailable` is the constant 0."""
+    """Whether there are pending pods. Without claims, the tier `firstAvailable` is the constant 0."""
     return bool(problem.classes)
 
 
 def encode(ctx: Context) -> None:
-    """Add the choices, the device capacity rows, and the tier `firstAvailable`."""
+    """Add the device assignments, the device capacity rows, and the tier `firstAvailable`."""
     ranks = Terms()
     devices = ctx.problem.devices
     if devices is not None:
@@ -146,7 +150,7 @@ class _ClaimEncoder:
     def _restrict_user_nodes(
         self, key: str, classes: list[PodClass], chosen: dict[int, cp_model.IntVar]
     ) -> None:
-        """Restrict users to nodes from which the claim's devices are reached."""
+        """Restrict a claim's users to the nodes from which its devices are accessible."""
         ctx, devices = self._ctx, self._devices
         old = devices.claims.allocations.get(key)
         old_nodes = None if old is None else devices.index.accessible_nodes(old)
@@ -176,7 +180,7 @@ class _ClaimEncoder:
                         self._exclude_inaccessible(key, allocated_for, node, is_placed)
 
     def _may_be_accessible(self, key: str, allocated_for: int, node: int) -> bool:
-        """Whether an allocation for one node can consist of devices that another node reaches."""
+        """Whether an allocation for one node can consist of devices that another node can access."""
         assignment, _ = self._variables.common[key, allocated_for]
         needed = {(t.request, t.rank) for t in assignment.device_counts if t.kind.is_accessible_from(node)}
         return all(
@@ -187,7 +191,7 @@ class _ClaimEncoder:
     def _exclude_inaccessible(
         self, key: str, allocated_for: int, node: int, is_placed: cp_model.IntVar
     ) -> None:
-        """Exclude devices that a node does not reach while a user lands there."""
+        """Exclude the devices that a node cannot access, if a user of the claim is placed there."""
         assignment, _ = self._variables.common[key, allocated_for]
         if not self._may_be_accessible(key, allocated_for, node):
             return
@@ -214,7 +218,7 @@ def _forbid_placement(ctx: Context, cls: PodClass) -> None:
 
 
 def limit(problem: Problem, cls: PodClass) -> Ints | None:
-    """Bound the members on each node by the devices that their private claims may have."""
+    """Bound the class's pods on each node by the devices that are available to their private claims."""
     devices = problem.devices
     if devices is None or not devices.index.needs_devices(cls.pod):
         return None

@@ -6,8 +6,9 @@ Equivalent devices are symmetric as long as each belongs to one claim. The symme
 - allocator errors (a failing selector, an invalid pool, an all-devices request that breaks a constraint):
   whether the allocator reaches one depends on which earlier devices are in use.
 
-In small rounds, each device then gets its own kind and each pod with claims its own class. In large ones, a
-solution without a valid order is not cut off, because other devices could give it one.
+In small rounds, each device then gets its own kind and each pod with claims its own class. In large rounds,
+devices are still counted. A solution that has no valid order of steps is then not excluded from the model,
+because another choice of devices might give it one.
 """
 
 from __future__ import annotations
@@ -65,7 +66,7 @@ def may_break_constraint(devices: DeviceProblem, spec: ClaimSpec, node: int) -> 
 
 
 def _requested_specs(devices: DeviceProblem) -> Iterator[tuple[ClaimSpec, int]]:
-    """Yield the pending pods' requests, each with one of the nodes that see the same devices."""
+    """Yield each distinct claim specification of pending pods, with one node per set of visible devices."""
     cluster = devices.cluster
     nodes = list({id(devices.index.inventory.view(n)): n for n in range(cluster.n_nodes)}.values())
     keys = {key for keys in devices.private.values() for key in keys} | devices.common.keys()

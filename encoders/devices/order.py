@@ -1,7 +1,7 @@
-"""Claims whose allocation depends on the order of steps.
+"""Find the ResourceClaims whose allocation depends on the order of steps.
 
-Once victims are gone, exclusive devices, capacities and counters suffice either in the final state or in no
-order. These cases depend on the allocations at their own step:
+Usually the order is irrelevant: once the victims are gone, the devices, capacities and counters suffice in
+every order if they suffice in the final state. The exceptions depend on what is allocated at their own step:
 
 - requests for all devices, which include shared devices only while those are not full;
 - `adminAccess`, which consumes nothing but needs free counters and capacity at its step, and cannot use a
@@ -10,9 +10,10 @@ order. These cases depend on the allocations at their own step:
   reaches that device;
 - allocated claims of victims, which keep their devices only if a new consumer is bound first;
 - shared claims, for which the first pod's node determines the accessible devices;
-- pods whose profile has no device filter, and that pass through others' allocations (`DeviceIndex.follows`).
+- pods whose profile has no device filter, but that use claims which other pods allocate
+  (`DeviceIndex.follows`).
 
-If any such claim exists, all classes that need devices are related.
+If any such claim exists, the order of all classes that need devices is searched together.
 """
 
 from __future__ import annotations
@@ -58,7 +59,7 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
 
 
 def may_deallocate(problem: Problem, cls: PodClass) -> bool:
-    """Whether claims of the class may be deallocated: it needs devices."""
+    """Whether binding the class may involve deallocating claims, which is so if it needs devices."""
     index = device_index(problem.cluster)
     return index is not None and index.needs_devices(cls.pod)
 

@@ -1,4 +1,4 @@
-"""The device variables that the decoder reads."""
+"""The model's device variables, from which the solver reads the allocations of a solution."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ class DeviceVariables:
     Attributes
     ----------
     private : dict
-        (class, node) -> one choice for each private claim, in the pod's order.
+        (class, node) -> one assignment for each private claim, in the pod's order.
     common : dict
-        (claim, node) -> (its choice, the literal that it is allocated for the node).
+        (claim, node) -> (its assignment, the literal that it is allocated for the node).
     released : dict
         Claim -> the literal that its initial allocation is released.
     """
@@ -33,7 +33,7 @@ class DeviceVariables:
     released: dict[str, cp_model.IntVar] = field(default_factory=dict)
 
     def assignments(self) -> list[ClaimAssignment]:
-        """Return all choices."""
+        """Return the assignments of all private and common claims."""
         return [c for assignments in self.private.values() for c in assignments] + [
             c for c, _ in self.common.values()
         ]

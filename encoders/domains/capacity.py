@@ -1,4 +1,8 @@
-"""The capacity constraints of `domains.master`, based on the most that a domain can free."""
+"""Capacity constraints of the domain-level model (`domains.master`).
+
+The pods placed in a topology domain must fit the total capacity that its nodes would have with every possible
+victim evicted. This covers resources, pod slots and devices.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +47,10 @@ class DomainCapacity:
     def add(
         self, nodes: Bools, placed: Sequence[PlacedPods], label: str, options: Sequence[DomainOption]
     ) -> None:
-        """Bound the pods placed on some nodes, bool[N], in total and for each group that may choose them."""
+        """Add the capacity rows of one domain, given as a node mask (bool[N]).
+
+        `placed` are the pods placed in it, and `options` the CompositePodGroups that may choose it.
+        """
         problem = self._problem
         free, slots = np.maximum(problem.most_free, 0)[:, nodes], np.maximum(problem.most_slots, 0)
         rows = [([int(pods.cls.bounded) for pods in placed], int(slots[nodes].sum()))]

@@ -82,9 +82,9 @@ def group_types(problem: Problem, choosing: Collection[int], within: Bools) -> l
     Parameters
     ----------
     choosing : collection of int
-        The CompositePodGroups, by number, that have a domain to choose.
+        The indices of the CompositePodGroups that have a choice of domain.
     within : bool array (N,)
-        The nodes that matter.
+        The nodes that the model covers.
     """
     cluster = problem.cluster
     shapes = _Shapes(problem, within)
@@ -110,7 +110,7 @@ def group_types(problem: Problem, choosing: Collection[int], within: Bools) -> l
 
 
 class _Shapes:
-    """Numbers classes so that those with equal numbers are interchangeable in any plan."""
+    """Gives each class a *shape* number; classes of equal shape are interchangeable in any plan."""
 
     def __init__(self, problem: Problem, within: Bools) -> None:
         self._problem = problem

@@ -1,9 +1,9 @@
 """A relaxation that assigns pod groups to domains and aggregates capacity by domain.
 
-Let t be a group type with pending members (`domains.group_types`), and d a joint domain of its own and its
-ancestors' required keys, or the whole cluster if there are none. count[t,d] counts its groups in d,
-stand[t,c] its scheduled groups with parent c (none outside trees), and members[k,d] the placed pods of its
-k-th class:
+A group type t is a set of equivalent groups with pending members (`domains.group_types`). Its domains d are
+the intersections of the domains of its own and its ancestors' required topology keys, or the whole cluster if
+there are no keys. count[t,d] is the number of its groups in d, stand[t,c] the number of its scheduled groups
+with parent c (None outside trees), and members[k,d] the number of pods of its k-th class placed in d:
 
     Σ_d count[t,d] = Σ_c stand[t,c],      stand[t,c] <= groups of the type below c
     members[k,d] <= min(size(k), Σ_{n in d} limit(k,n))·count[t,d]
@@ -11,10 +11,10 @@ k-th class:
 
 and for each domain D, over the domains d within it:
 
-    Σ request·members[k,d] <= Σ_{n in D} most free capacity on n    for every resource, and the pod slots,
-                                                                    that its members' profiles look at
-    Σ floor(request/a)·members[k,d] <= Σ_{n in D} floor(free/a)     for every amount a that one of them asks
-                                                                    for: only whole pods fit a node
+    Σ request·members[k,d] <= Σ_{n in D} maximum free capacity of n    for pod slots and each resource
+                                                                       that the members' profiles check
+    Σ floor(request/a)·members[k,d] <= Σ_{n in D} floor(free/a)        for each requested amount a,
+                                                                       since a pod cannot be split
     Σ count·members[k,d] <= devices in D that match a request, summed over it and all narrower requests
 
 `domains.tree` adds the constraints of trees. The node-level model (`pod_groups`, `composite_pod_groups`,
@@ -104,7 +104,7 @@ class DomainMaster:
         return self.counts[self._type_of[group], domain].nodes
 
     def chosen(self, solver: cp_model.CpSolver) -> list[tuple[int, int]]:
-        """Return the (group, domain) pairs of a solution, the first of a type in the first of its domains."""
+        """Return the (group, domain) pairs of a solution; a type's groups take its domains in index order."""
         assignment: list[tuple[int, int]] = []
         for t, group_type in enumerate(self.types):
             domains = [
@@ -192,7 +192,7 @@ def _alternatives(problem: Problem) -> list[Bools]:
 
 
 def domain_master(problem: Problem, within: Bools) -> DomainMaster:
-    """Build the model by domains on some nodes, bool[N]."""
+    """Build the domain-level model for the nodes in `within`, bool[N]."""
     from ortools.sat.python import cp_model
 
     choices = domains_to_choose(problem, within)
@@ -222,7 +222,7 @@ def domain_master(problem: Problem, within: Bools) -> DomainMaster:
 
 
 def _by_parent(problem: Problem, group_type: GroupType) -> dict[int | None, list[int]]:
-    """Return the groups of a type by the CompositePodGroup that they are children of, None for none."""
+    """Return the groups of a type by the index of their parent CompositePodGroup; None if they have none."""
     children: dict[int | None, list[int]] = {}
     for group in group_type.groups:
         parents = above(problem.cluster, group)
@@ -262,7 +262,7 @@ def _place(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[PlacedPod
         yield nodes, members
     model.add(counts.expression() == scheduled.expression())
     for terms, cls in zip(placed, group_type.classes, strict=True):
-        # CP-SAT bounds the sum of all by this, which it does not see in the rows of single domains
+        # Redundant, but CP-SAT does not derive this bound on the total from the rows of single domains.
         model.add(terms.expression() <= cls.size * group_type.size)
         master.grouped.setdefault(cls.priority, Terms()).extend(terms)
 

@@ -1,16 +1,18 @@
-"""The constraints of `domains.master` that link groups to their ancestors.
+"""Constraints of the domain-level model (`domains.master`) that link pod groups to their ancestors.
 
-For each CompositePodGroup c with M (`minGroupCount`, 1 without a gang), with the literal stands[c], and
-in[c,D] for each domain D of its required keys that it may be in, if there is more than one:
+Let c be a CompositePodGroup with quorum M (`minGroupCount`, or 1 without a gang policy). The Boolean
+stands[c] means that it has its quorum, and in[c,D] that it chooses domain D, if it has a choice. For a type t
+of equivalent PodGroups, count[t,d] is the number in domain d, and stand[t,c] the number of scheduled children
+of c. A group's *chooser* is its nearest ancestor that has a choice of domain.
 
     Σ_D in[c,D] <= 1
-    count[t,d] <= most·Σ in[c,D] over the D that share nodes with d    c the nearest such one above t
-    in[b,d] -> one of the in[c,D] that share nodes with d              c the nearest such one above b
-    Σ stands[inner children of c] + Σ stand[t,c] >= M·stands[c]
-    stand[t,b] <= size·stands[c]                                       for b = c and every b below it
+    count[t,d] <= size(t)·Σ in[c,D] over the D that share nodes with d    c is the chooser of t
+    in[b,d] -> one of the in[c,D] that share nodes with d                 c is the chooser of b
+    Σ stands[composite children of c] + Σ stand[t,c] >= M·stands[c]
+    stand[t,b] <= size(t)·stands[c]                                       for b = c and every b below it
 
-where stand[t,c] counts the scheduled children of c of type t; a group with enough running members always
-counts. A group cannot use a domain if it has non-evictable members elsewhere. Source: KEP-6012.
+A group with enough running members always counts as scheduled. A group cannot use a domain if it has
+non-evictable members elsewhere. Source: KEP-6012.
 """
 
 from __future__ import annotations
@@ -72,7 +74,7 @@ def domains_to_choose(problem: Problem, within: Bools) -> dict[int, list[Bools]]
     Parameters
     ----------
     within : bool array (N,)
-        The nodes that the model is about.
+        The nodes that the model covers.
     """
     domains_by_group = {}
     for root in roots_of(problem):
@@ -130,7 +132,7 @@ class TreeRows:
         counts : mapping
             CompositePodGroup index to the groups for which it is the nearest ancestor that chooses a domain.
         scheduled : mapping
-            CompositePodGroup, by number, to the types among its children.
+            CompositePodGroup index to its scheduled children, by type.
         """
         self._add_quorum(root, scheduled)
         self._add_domain_choice(root, counts)
@@ -158,7 +160,7 @@ class TreeRows:
     def _add_domain_choice(
         self, composite: Composite, counts: Mapping[int, Sequence[DomainCount]]
     ) -> list[DomainCount]:
-        """Add the domains of a CompositePodGroup and all below; return the choices tied to those above."""
+        """Add the domain choices of a subtree; return the topmost ones, which an ancestor must enclose."""
         below = [
             count
             for child in composite.children

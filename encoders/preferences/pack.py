@@ -1,8 +1,6 @@
-"""`--prefer pack`: the fewest nodes in use.
+"""Encode `--prefer pack`: minimise the number of nodes that have a pod in the final state.
 
-    pack = number of nodes with a pod that stays or comes
-
-Sense: min. The same measure of a finished plan is `framework.planning.measures.preferences.nodes_in_use`.
+`framework.planning.measures.preferences.nodes_in_use` measures the same for a finished plan.
 """
 
 from __future__ import annotations

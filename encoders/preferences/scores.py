@@ -1,11 +1,14 @@
-"""`--prefer scores`: maximise the points of soft criteria (`framework.planning.measures.preferences`).
+"""Encode `--prefer scores`: maximise the points that placed pods get from soft constraints.
+
+With y[c,n] pods of class c placed on node n:
 
     scores = Σ static points(c, n)·y[c,n]
-             + Σ weight·(pods of c in domains with another match of a preferred term)
-             − Σ weight·(pods of c in domains with another match of a preferred anti-affinity term)
-             − 100·Σ excess over maxSkew of ScheduleAnyway constraints
+           + Σ weight·(pods of c in domains with another match of a preferred affinity term)
+           − Σ weight·(pods of c in domains with another match of a preferred anti-affinity term)
+           − 100·Σ excess over maxSkew of ScheduleAnyway constraints
 
-Sense: max. "Another" match: a class that matches its own term needs two pods in the domain.
+A pod is not its own match, so a class that matches its own term needs two pods in the domain.
+`framework.planning.measures.preferences` defines the static points, and measures a finished plan.
 """
 
 from __future__ import annotations
@@ -69,7 +72,11 @@ def _constraints_with_weight(weight: int, cluster: Cluster, i: int) -> tuple[Spr
 
 
 def _pods_meeting_term(ctx: Context, cls: PodClass, term: AffinityTerm, sign: int) -> Terms:
-    """Pods of the class that share a domain with another match, bounded in the objective's direction."""
+    """Count the pods of the class that share a domain with another pod that matches the term.
+
+    The count is bounded from above for a bonus (`sign` > 0) and from below for a penalty, so it is exact at
+    the optimum.
+    """
     problem = ctx.problem
     cluster = problem.cluster
     ids = cluster.domains(term.topology_key).ids
@@ -97,7 +104,7 @@ def _pods_meeting_term(ctx: Context, cls: PodClass, term: AffinityTerm, sign: in
 
 
 def _matches(ctx: Context, matching: Matching, nodes: Bools) -> Terms:
-    """Pods that match in a domain: running ones that stay, and newly scheduled ones."""
+    """Count the matching pods in a domain in the final state."""
     victims = [v for v in matching.victims if nodes[v.node]]
     terms = Terms(constant=int(matching.fixed[nodes].sum()) + sum(v.size for v in victims))
     terms.extend(ctx.evicted(victims), -1)
@@ -105,7 +112,7 @@ def _matches(ctx: Context, matching: Matching, nodes: Bools) -> Terms:
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
-    """Couple the classes of soft constraints and terms as hard ones of the same kinds do."""
+    """Couple the pods of soft spread constraints and affinity terms in the same way as for hard ones."""
     yield from spread_ties(problem, schedule_anyway)
     yield from affinity_ties(problem, preferred_affinity)
     yield from affinity_ties(problem, preferred_anti_affinity)

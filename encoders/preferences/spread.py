@@ -1,10 +1,8 @@
-"""`--prefer spread`: pods evenly over nodes.
+"""Encode `--prefer spread`: distribute pods evenly by minimising Σ over nodes of (final pod count)².
 
-    spread = Σ over nodes of (pods on the node in the end)²
-
-Sense: min. The square of a count is the sum of the odd numbers 1, 3, 5, … so each further pod of a node costs
-more than the one before and a minimising solver fills the cheap steps first. The same measure of a finished
-plan is `framework.planning.measures.preferences.squared_load`.
+A square is a sum of the odd numbers 1, 3, 5, …, so each further pod on a node gets a Boolean that costs more
+than the one before, and the solver sets the cheapest first.
+`framework.planning.measures.preferences.squared_load` measures the same for a finished plan.
 """
 
 from __future__ import annotations
