@@ -356,6 +356,9 @@ MOVED: Final[dict[str, str]] = {
     "solver.decomposition.engine": "solver.engines.engine",
     "solver.decomposition.dask_engine": "solver.engines.dask_engine",
     "solver.decomposition.shipping": "solver.engines.shipping",
+    "planners.diagnosis.suggest.menu": "planners.diagnosis.suggest.question",
+    "planners.diagnosis.why.cores": "planners.diagnosis.why.core",
+    "planners.diagnosis.why.helpers": "planners.diagnosis.why.pod_dependencies",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

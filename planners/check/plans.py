@@ -19,7 +19,7 @@ from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay
 from ..certificates.by_node.verifier import NodeVerifier
 from ..certificates.verifier import InvalidCertificate, Verifier, certifiable, cost_of
-from ..diagnosis.why.counting import covering
+from ..diagnosis.why.counting import core_by_counting
 from ..diagnosis.why.reasons import Subject, reasons_of
 from .answers import Finding
 
@@ -170,7 +170,7 @@ def _at_most_placeable(cluster: Cluster, plan: Plan, priority: int, bound: int) 
 
     def is_hopeless(i: int) -> bool:
         subject = Subject(cluster, f"Pod {cluster.pods[i].key}", (i,))
-        return covering(subject, reasons_of(subject)) is not None
+        return core_by_counting(subject, reasons_of(subject)) is not None
 
     undecided = []
     for pods in unplaced:

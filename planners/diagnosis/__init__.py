@@ -1,1 +1,5 @@
-"""Why a pod is pending, and which changes would schedule it."""
+"""Explain why pods are pending, and find changes that would let them be scheduled.
+
+`pending/` groups all unscheduled pods by cause, `why/` proves why one pod or group is pending, and `suggest/`
+searches for the cheapest remedy.
+"""

@@ -1,4 +1,4 @@
-"""The location of a PersistentVolume, for messages."""
+"""Describe where a PersistentVolume is accessible, for use in messages."""
 
 from __future__ import annotations
 

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from .simplex import dimension_weights
-
 if TYPE_CHECKING:
     from collections.abc import Callable
+
+    from numpy.typing import NDArray
 
     from ....framework.definitions.arrays import Bools, Ints
 
@@ -24,6 +24,10 @@ _BITS: Final = 30
 _WIDTHS: Final = (2**8, 2**12, 2**18)
 # The fixed work of one step, in states.
 _STEP_WORK: Final = 300
+
+_MAX_PIVOTS: Final = 50
+_TOLERANCE: Final = 1e-9
+_UNBOUNDED: Final = 1e12
 
 
 class Items(NamedTuple):
@@ -243,3 +247,44 @@ def _undominated(states: Ints, profits: Ints) -> Ints:
     run = np.append(0, np.cumsum((others[:, 1:] != others[:, :-1]).any(axis=0)))
     ranked = run * span + profits[order]
     return np.asarray(order[np.append(True, ranked[1:] > np.maximum.accumulate(ranked)[:-1])])
+
+
+# -- weights of the surrogate dimension --
+
+
+def dimension_weights(profit: Ints, shares: NDArray[np.float64], copies: Ints) -> NDArray[np.float64]:
+    """Return the dual values of `max profit·x` with `x·shares <= 1` and `0 <= x <= copies`, scaled to sum 1.
+
+    They become the weights of the knapsack's dimensions. Any non-negative weights give a valid bound, so
+    floating point suffices.
+
+    This is the dual simplex method with bound flipping, started with all items taken.
+    """
+    items, dimensions = shares.shape
+    if dimensions < 2:
+        return np.ones(dimensions)
+    inverse, basis = np.eye(dimensions), np.arange(items, items + dimensions)
+    matrix, upper = np.hstack((shares.T, inverse)), np.append(copies, np.full(dimensions, _UNBOUNDED))
+    reduced = np.append(profit / profit.max(), np.zeros(dimensions))
+    side = np.append(np.ones(items), np.zeros(dimensions))  # 1 at the upper bound, -1 at zero, 0 if basic
+    for _ in range(_MAX_PIVOTS):
+        values = inverse @ (1 - matrix @ (upper * (side > 0)))
+        violations = np.maximum(-values, values - upper[basis])
+        row = int(violations.argmax())
+        direction = 1 if values[row] < 0 else -1
+        entries = inverse[row] @ matrix
+        candidates = np.flatnonzero(direction * side * entries > _TOLERANCE)
+        if violations[row] <= _TOLERANCE or not len(candidates):
+            break
+        candidates = candidates[np.argsort(np.abs(reduced[candidates] / entries[candidates]), kind="stable")]
+        repaired = np.cumsum(np.abs(entries[candidates]) * upper[candidates])
+        flips = min(int(np.searchsorted(repaired, violations[row])), len(candidates) - 1)
+        entering = candidates[flips]
+        side[candidates[:flips]] *= -1
+        side[basis[row]], side[entering], basis[row] = -direction, 0, entering
+        reduced -= reduced[entering] / entries[entering] * entries
+        pivot_row = inverse[row] / entries[entering]
+        inverse -= np.outer(inverse @ matrix[:, entering], pivot_row)
+        inverse[row] = pivot_row
+    weights = np.where(reduced[items:] < 0, np.minimum(-reduced[items:], _UNBOUNDED), 0.0)
+    return np.asarray(weights / max(weights.sum(), _TOLERANCE))

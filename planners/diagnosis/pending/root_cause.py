@@ -1,8 +1,9 @@
-"""The root cause of one unscheduled pod.
+"""Find the root cause of one unscheduled pod.
 
-kube-scheduler's message counts each node under its first rejecting filter, which mixes the cause with nodes
-that were never candidates. Here the filters narrow the nodes, permanent rules first, then free capacity, then
-rules about other pods. The filter that removes the last node is the cause.
+kube-scheduler's message counts each node under the first filter that rejects it, which mixes the real cause
+with nodes that were never candidates. Here the filters narrow the set of nodes in a fixed order: permanent
+rules first, then free capacity, then rules about other pods. The filter that removes the last node is the
+cause.
 """
 
 from __future__ import annotations
@@ -37,7 +38,10 @@ if TYPE_CHECKING:
 
 
 class RootCause(NamedTuple):
-    """A cause. Its text names nothing that differs between the replicas of a workload."""
+    """The kind and description of a cause.
+
+    The text omits everything that differs between the replicas of a workload, so that they share one cause.
+    """
 
     kind: CauseKind
     text: str
@@ -66,7 +70,7 @@ _QUOTED_NAME: Final = re.compile(r' "[^"]*"')
 
 
 def root_cause(cluster: Cluster, state: State, i: int) -> RootCause:
-    """Return why pod i is on no node in the final state of a round."""
+    """Return why pod i is unscheduled in the final state of a round."""
     if hold_reason := _hold_reason(cluster, i):
         return RootCause("held", hold_reason)
     if i in state.nominated:
@@ -98,6 +102,7 @@ def root_cause(cluster: Cluster, state: State, i: int) -> RootCause:
 
 
 def _rank(plugin: FilterPlugin) -> tuple[bool, int]:
+    """Return the sort key of a filter: those of `_ORDER` first, and order-dependent ones last."""
     return plugin.in_turn, _ORDER.index(plugin.name) if plugin.name in _ORDER else len(_ORDER)
 
 
@@ -146,7 +151,7 @@ def _cause_of(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bool
 
 
 def _shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) -> RootCause:
-    """Name the resources that the eligible nodes lack, in total or free."""
+    """Name the resources that the eligible nodes lack, either altogether or as free capacity."""
     cluster, eligible = state.cluster, _eligible(state.cluster, i)
     checked = [
         (r, demand)
@@ -180,7 +185,10 @@ def _eligible(cluster: Cluster, i: int) -> str:
 
 
 def _selector(cluster: Cluster, i: int) -> str:
-    """Return a pod's conditions on node labels; empty if it has none, or alternatives."""
+    """Return a pod's conditions on node labels as a selector.
+
+    It is empty if the pod has no conditions, several alternative terms, or a term on node fields.
+    """
     spec = cluster.pods[i].pod.spec
     conditions = [f"{key}={value}" for key, value in sorted(spec.node_selector.items())]
     terms = _required_terms(cluster, i)
@@ -215,6 +223,7 @@ def _empty_locations(cluster: Cluster, i: int) -> list[str]:
 
 
 def _is_node(location: str) -> bool:
+    """Whether a location or selector identifies a single node."""
     return "kubernetes.io/hostname" in location or "metadata.name" in location
 
 
@@ -232,4 +241,5 @@ def _required_terms(cluster: Cluster, i: int) -> tuple[NodeSelectorTerm, ...]:
 
 @cached(Dependency.NODES)
 def _has_nodes_by_location(cluster: Cluster) -> dict[str, bool]:
+    """Return the cluster's cache of whether each volume location has a node."""
     return {}

@@ -31,26 +31,30 @@ def pending_causes(solved: SolvedRound, better: Plan | None = None) -> tuple[Pen
     Parameters
     ----------
     better : Plan, optional
-        Another plan of the round. The pods that it places in addition have the order as their cause.
+        A better plan of the same round. The additional pods that it places are reported as pending only
+        because of the scheduling order.
     """
     if not solved.plan.unschedulable:
         return ()
     cluster, state = solved.cluster, solved.end.copy()
     nominate_waiting(solved.outcome, state)
     gained = set() if better is None else _gained(cluster, solved.plan, better)
-    by_kind: dict[Hashable, RootCause] = {}
+    cause_by_signature: dict[Hashable, RootCause] = {}
     pods: dict[RootCause, list[str]] = defaultdict(list)
     for i, kind in unscheduled_pods(cluster, solved.outcome):
         key = cluster.pods[i].key
-        if key not in gained and kind not in by_kind:
-            by_kind[kind] = root_cause(cluster, state, i)
-        pods[_ORDER if key in gained else by_kind[kind]].append(key)
+        if key not in gained and kind not in cause_by_signature:
+            cause_by_signature[kind] = root_cause(cluster, state, i)
+        pods[_ORDER if key in gained else cause_by_signature[kind]].append(key)
     causes = (PendingCause(kind=kind, text=text, pods=tuple(keys)) for (kind, text), keys in pods.items())
     return tuple(sorted(causes, key=lambda cause: -len(cause.pods)))
 
 
 def _gained(cluster: Cluster, plan: Plan, better: Plan) -> set[str]:
-    """Return the net gain of `better` at each priority; a pod that only replaces another is no gain."""
+    """Return the pods that `better` places in addition to `plan`.
+
+    Only the net gain at each priority and in each class counts, not a pod that takes another's place.
+    """
     before, after = plan.placed(), better.placed()
     infos = {key: cluster.pods[cluster.pod_index[key]] for key in (*before, *after)}
     by_priority = Counter(infos[key].priority for key in after)
@@ -70,12 +74,16 @@ def _gained(cluster: Cluster, plan: Plan, better: Plan) -> set[str]:
 def pending_summary(
     snapshot: Snapshot, options: SolveOptions, progress: ProgressCallback | None, watch: ProgressListener
 ) -> PendingSummary:
-    """Run kube-scheduler's algorithm, then search for a better order in the rest of the time limit."""
+    """Run kube-scheduler's algorithm, and return the causes of the pods that it leaves pending.
+
+    The rest of the time limit is used to search for a better plan, which shows the pods that another order
+    would place.
+    """
     greedy = solve_greedy_round(options.applied_to(snapshot), watch=watch)
     plan, causes = greedy.plan, pending_causes(greedy)
     complete = all(cause.kind in _ORDER_INDEPENDENT for cause in causes)
     seconds = options.time_limit - plan.stats.wall_seconds
-    # The search starts by running greedy again.
+    # The search starts by running greedy again, so it needs at least that much time.
     if not complete and seconds > plan.stats.wall_seconds and not plan.stats.interrupted:
         options = replace(options, time_limit=seconds)
         best = solve_round(snapshot, options, progress, watch=watch, like=greedy.cluster).plan

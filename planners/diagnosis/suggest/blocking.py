@@ -1,6 +1,7 @@
-"""The minimal core of `explain --why`, and the steps that can affect it.
+"""Restrict the search for suggestions to the steps that can affect a blocking core.
 
-A core keeps the subject pending whatever happens to the other rules, so every helpful set has such a step.
+A core is a set of rules that keeps the subject pending whatever happens to all other rules, as reported by
+`explain --why`. Every set of steps that helps must therefore contain a step that affects the core.
 """
 
 from __future__ import annotations
@@ -12,8 +13,8 @@ from ....models.inputs import step_costs
 from ....models.inputs.changes import LIKE, AddNodes
 from ....solver.deadline import OutOfTime
 from ..why.core import COUNTING_DOMAINS, CoreSearch
-from ..why.counting import covering
-from ..why.domains import covering_of_group
+from ..why.counting import core_by_counting
+from ..why.domains import group_core_by_counting
 from ..why.placeable import Verdict, placeable
 from ..why.reasons import reasons_of
 
@@ -29,7 +30,7 @@ _PERMANENT: Final = ("schedulingGate", "schedulerName", "claim")
 _STATIC: Final = ("taint", "nodeSelector", "nodeAffinity", "unschedulable", "volumeReach")
 """Kinds of rules that do not depend on other pods."""
 _BY_LABELS: Final = ("nodeSelector", "volumeReach")
-"""Kinds of rules that exclude a node's copies with it, cordoned or not."""
+"""Kinds of rules that depend only on a node's labels, so uncordoning or copying a node cannot help."""
 _NEW_NODES: Final = (step_costs.UNCORDON, step_costs.ADD_NODE)
 _RELAXED: Final = {
     step_costs.TOLERATION: ("taint", "unschedulable"),
@@ -43,16 +44,19 @@ _RELAXED: Final = {
     step_costs.MATCH_LABEL_KEYS: (),
     step_costs.NODE_TAINTS_POLICY: (),
 }
-"""Steps that change the pod's own rules, and the kinds of monotone rules that each relaxes."""
+"""For each kind of step that changes the pod's own spec, the kinds of rules that it can relax."""
 
 
 def core_of(subject: Subject, options: SolveOptions | None, cutoff: Deadline) -> tuple[Reason, ...]:
-    """Return a proven core, or nothing. Without options, only counting is tried."""
+    """Return a proven core, or an empty tuple if none is found.
+
+    If `options` is None, only counting proofs are tried and no round is solved.
+    """
     reasons, cluster = reasons_of(subject), subject.cluster
     if len(subject.pods) == 1 and (permanent := next(filter(_is_permanent, reasons), None)):
         return (permanent,)
     if (
-        (counting_core := covering(subject, reasons) or covering_of_group(subject, reasons))
+        (counting_core := core_by_counting(subject, reasons) or group_core_by_counting(subject, reasons))
         or options is None
         or cutoff.expired
     ):
@@ -68,7 +72,10 @@ def core_of(subject: Subject, options: SolveOptions | None, cutoff: Deadline) ->
 
 
 def steps_affecting(core: Sequence[Reason], steps: Sequence[Step]) -> list[Step] | None:
-    """Return the steps that may lift a core; None if any change may, as with topology spread."""
+    """Return the steps that may relax a core.
+
+    Return None if any step may, as when the core includes topology spread.
+    """
     if not core or any(reason.kind in COUNTING_DOMAINS for reason in core):
         return None
     kinds = {reason.kind for reason in core if not _is_permanent(reason)}

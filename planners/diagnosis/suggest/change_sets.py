@@ -1,6 +1,7 @@
-"""A set of steps as changes for `kubestow what-if`, so that both describe the same round.
+"""Convert a set of steps into a `ChangeSet`, the input of `kubestow what-if`.
 
-All field changes are applied to the snapshot first; each changed object then becomes one JSON merge patch.
+A user can thus reproduce a suggestion's round with that command. All field changes are applied to the
+snapshot first, and each changed object then becomes one JSON merge patch.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ def change_set_of(
     name: str,
     node_groups: tuple[Mapping[str, Any], ...] = (),
 ) -> ChangeSet:
-    """Return steps as changes: patches first, then the changes that go beyond fields."""
+    """Return the steps as a change set: patches first, then other changes such as added nodes."""
     chosen = list(steps)
     changes = tuple(step.change for step in chosen if step.change is not None)
     adds_nodes = any("addNodes" in change.document() for change in changes)

@@ -1,4 +1,8 @@
-"""Steps that change the pods' environment: cordons, removed pods, added nodes, budgets, claims."""
+"""Build the steps of `suggest` that change the cluster around the pending pod.
+
+They uncordon a node, force-delete a terminating pod, deallocate an unused ResourceClaim, relax a
+PodDisruptionBudget or add a node.
+"""
 
 from __future__ import annotations
 
@@ -35,8 +39,8 @@ def cluster_steps(inputs: MenuInputs) -> Iterator[Step]:
 
 def _uncordon_steps(inputs: MenuInputs) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.UNCORDON)
-    counts = changes_spread_counts(inputs, inputs.subject.cluster.pending, honours_taints)
-    counts_for_subject = changes_spread_counts(inputs, placeable_pods(inputs), honours_taints)
+    may_harm = changes_spread_counts(inputs, inputs.subject.cluster.pending, honours_taints)
+    may_harm_subject = changes_spread_counts(inputs, placeable_pods(inputs), honours_taints)
     for node in inputs.snapshot.nodes if cost is not None else ():
         if node.spec.unschedulable and cost is not None:
             yield Step(
@@ -46,17 +50,17 @@ def _uncordon_steps(inputs: MenuInputs) -> Iterator[Step]:
                 cost=cost,
                 series=f"{step_costs.UNCORDON} {node.name}",
                 change=CordonNode(node.name, on=False),
-                counts=counts,
-                counts_for_subject=counts_for_subject,
+                may_harm=may_harm,
+                may_harm_subject=may_harm_subject,
             )
 
 
 def _force_delete_steps(inputs: MenuInputs) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.TERMINATING)
     cluster = inputs.subject.cluster
-    budgeted = bool(inputs.snapshot.pod_disruption_budgets)
-    counts = budgeted or any(cluster.pods[i].terms.required_affinity for i in cluster.pending)
-    counts_for_subject = budgeted or any(info.terms.required_affinity for info in inputs.subject.infos)
+    affects_pdbs = bool(inputs.snapshot.pod_disruption_budgets)
+    may_harm = affects_pdbs or any(cluster.pods[i].terms.required_affinity for i in cluster.pending)
+    may_harm_subject = affects_pdbs or any(info.terms.required_affinity for info in inputs.subject.infos)
     for v in cluster.bound if cost is not None else ():
         info = cluster.pods[v]
         if info.terminating and cost is not None:
@@ -67,8 +71,8 @@ def _force_delete_steps(inputs: MenuInputs) -> Iterator[Step]:
                 cost=cost,
                 series=f"{step_costs.TERMINATING} {info.key}",
                 change=DeletePod(f"pod/{info.key}"),
-                counts=counts,
-                counts_for_subject=counts_for_subject,
+                may_harm=may_harm,
+                may_harm_subject=may_harm_subject,
             )
 
 
@@ -96,7 +100,7 @@ def _deallocated(key: str, snapshot: Snapshot) -> Snapshot:
 
 
 def _budget_steps(inputs: MenuInputs) -> Iterator[Step]:
-    """Yield steps that allow more disruptions in the budgets of evictable pods."""
+    """Yield steps that allow more disruptions in the PodDisruptionBudgets of evictable pods."""
     cost = inputs.costs.of(step_costs.BUDGET)
     cluster = inputs.subject.cluster
     movable = [cluster.pod_index[key] for key in sorted(inputs.movable) if key in cluster.pod_index]
@@ -133,11 +137,11 @@ def _add_node_steps(inputs: MenuInputs) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.ADD_NODE)
     if cost is None:
         return
-    budgeted = bool(inputs.snapshot.daemon_sets and inputs.snapshot.pod_disruption_budgets)
-    counts = budgeted or changes_spread_counts(
+    affects_pdbs = bool(inputs.snapshot.daemon_sets and inputs.snapshot.pod_disruption_budgets)
+    may_harm = affects_pdbs or changes_spread_counts(
         inputs, inputs.subject.cluster.pending, lambda constraint: True
     )
-    counts_for_subject = budgeted or changes_spread_counts(
+    may_harm_subject = affects_pdbs or changes_spread_counts(
         inputs, placeable_pods(inputs), lambda constraint: True
     )
     sources = inputs.node_groups or tuple(LIKE + name for name in _distinct_nodes(inputs.snapshot))
@@ -152,8 +156,8 @@ def _add_node_steps(inputs: MenuInputs) -> Iterator[Step]:
             cost=cost,
             series=f"{step_costs.ADD_NODE} {source}",
             change=AddNodes(source),
-            counts=counts,
-            counts_for_subject=counts_for_subject,
+            may_harm=may_harm,
+            may_harm_subject=may_harm_subject,
         )
 
 
@@ -166,9 +170,9 @@ def _distinct_nodes(snapshot: Snapshot) -> Iterator[str]:
             devices.setdefault(item.spec.node_name, []).append(pool)
     seen = set()
     for node in snapshot.nodes:
-        kind = _node_signature(node), tuple(sorted(devices.get(node.name, ())))
-        if kind not in seen:
-            seen.add(kind)
+        signature = _node_signature(node), tuple(sorted(devices.get(node.name, ())))
+        if signature not in seen:
+            seen.add(signature)
             yield node.name
 
 

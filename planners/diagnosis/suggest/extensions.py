@@ -1,31 +1,46 @@
-"""Quick trials for large rounds: keep the best plan as it is, and add the subject to it.
+"""Quick trials for rounds that are too large to solve again for each set of steps.
 
-A success is a replayed plan that places more pods than the best plan. A failure proves nothing.
+Such a trial keeps the best plan of the unchanged round, and tries to add the subject to it. A success gives a
+replayed plan that places more pods than that plan. A failure proves nothing.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from dataclasses import replace
+from itertools import combinations, islice
+from typing import TYPE_CHECKING, Final
 
 from ....framework.build import build_cluster
+from ....framework.cycle.runtime import framework_for
+from ....models.inputs import step_costs
+from ....models.inputs.changes import LIKE, AddNodes
+from ....models.lifecycle.owners import renamed_pod
+from ....solver.plans.outcome import Outcome
 from ....solver.plans.outcome import Outcome as Decisions
 from ....solver.plans.replay import follow, inadmissible
 from ....solver.warm import start_from
-from ..why.helpers import co_scheduled
+from ..why.pod_dependencies import co_scheduled
 from ..why.witness import direct_plans
-from .candidates import candidates
+from .change_sets import changed_fields
+from .pod_steps import placeable_pods
 from .trial import Feasibility, StepTrial, TrialOutcome, TrialRunner
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from ....framework.index.cluster import Cluster
     from ....solver.plans.outcome import SolvedRound
     from .step import Menu, MenuInputs, Step
 
 
+_MAX_COPIES: Final = 200
+_MAX_STEPS: Final = 3
+_EVICTING: Final = (step_costs.PRIORITY, step_costs.BUDGET)
+_OF_GROUPS: Final = (step_costs.MIN_COUNT, step_costs.TOPOLOGY_WIDER, step_costs.TOPOLOGY_DROPPED)
+
+
 class Extensions:
-    """Trials that extend the plan of the unchanged round."""
+    """A substitute for `TrialRunner` that only extends the plan of the unchanged round."""
 
     def __init__(self, trials: TrialRunner, before: SolvedRound, keys: frozenset[str]) -> None:
         self._trials, self._before, self._keys = trials, before, keys
@@ -36,7 +51,7 @@ class Extensions:
         return candidates(inputs, menu, self._before)
 
     def feasibility(self, steps: Sequence[Step]) -> Feasibility:
-        """Return whether the plan can be extended."""
+        """Return FEASIBLE if the plan can be extended after the steps, and OPEN otherwise."""
         return (
             Feasibility.FEASIBLE if self.run(tuple(steps)).outcome is TrialOutcome.HELPS else Feasibility.OPEN
         )
@@ -48,14 +63,14 @@ class Extensions:
         placed = None
         if changed is not None:
             self._trials.rounds += 1
-            moved = [step.moves for step in steps if step.moves]
+            moved = [step.moved_pod for step in steps if step.moved_pod]
             placed = self._extended(build_cluster(changed, like=self._before.cluster), moved)
         if placed is None:
             return StepTrial(steps, TrialOutcome.OPEN, frozenset(), changes)
         return StepTrial(steps, TrialOutcome.HELPS, frozenset(), changes, placed=placed, proven=False)
 
     def _extended(self, cluster: Cluster, moved: Sequence[str]) -> dict[str, str] | None:
-        """Return the node of each pod in a plan that also places the subject and the moved pods."""
+        """Extend the plan by the subject and the `moved` pods; return each pod's node, or None on failure."""
         plan = start_from(self._before, cluster) or Decisions()
         moves, allocations = plan.moves, dict(plan.allocations)
         placed, (state, error) = self._before.plan.placed(), follow(cluster, moves, allocations)
@@ -77,3 +92,56 @@ class Extensions:
             }
             state, error = follow(cluster, moves, allocations)
         return None if error else placed
+
+
+# -- choosing the sets to try --
+
+
+def candidates(inputs: MenuInputs, menu: Menu, before: SolvedRound) -> list[tuple[Step, ...]]:
+    """Return the sets of steps that are worth a trial, cheapest first.
+
+    These are small sets of changes to the pod's own spec with which it fits after the best plan, and every
+    other step alone, except those that need evictions.
+    """
+    if not (pods := placeable_pods(inputs)):
+        return []
+    cluster = before.cluster
+    allowed = framework_for(cluster, pods[0]).static_mask(pods[0])
+    useless = {
+        LIKE + node.name
+        for n, node in enumerate(cluster.nodes)
+        if not (allowed[n] or node.spec.unschedulable)
+    }
+    own_steps = [step for step in menu.steps if step.subject_only and step.kind not in _OF_GROUPS]
+    others = [
+        (step,)
+        for step in menu.steps
+        if step not in own_steps
+        and step.kind not in _EVICTING
+        and not (isinstance(step.change, AddNodes) and step.change.source in useless)
+    ]
+    sets = (steps for size in range(1, _MAX_STEPS + 1) for steps in combinations(own_steps, size))
+    distinct = (steps for steps in sets if len({step.series for step in steps}) == len(steps))
+    fitting = _fitting(inputs, pods[0], list(islice(distinct, _MAX_COPIES)), before)
+    return sorted([*fitting, *others], key=lambda steps: (sum(step.cost for step in steps), len(steps)))
+
+
+def _fitting(
+    inputs: MenuInputs, i: int, sets: Sequence[tuple[Step, ...]], before: SolvedRound
+) -> Iterator[tuple[Step, ...]]:
+    """Yield the sets of steps with which pod i passes the filters after the best plan.
+
+    All sets are screened in one cluster, which has a changed copy of the pod for each set.
+    """
+    snapshot, pod = inputs.snapshot, before.cluster.pods[i].pod
+    alone = replace(snapshot, pods=(pod,))
+    copies = [
+        renamed_pod(changed_fields(alone, steps).pods[0], f"{pod.name}~{k}") for k, steps in enumerate(sets)
+    ]
+    cluster = build_cluster(replace(snapshot, pods=(*snapshot.pods, *copies)), like=before.cluster)
+    plan = start_from(before, cluster) or Outcome()
+    state = follow(cluster, plan.moves, plan.allocations).end
+    for steps, copy in zip(sets, copies, strict=True):
+        j = cluster.pod_index[copy.key]
+        if len(framework_for(cluster, j).bindable(state, j)):
+            yield steps

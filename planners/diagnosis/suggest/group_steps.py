@@ -1,4 +1,4 @@
-"""Steps that change a pod group: its minCount, its topology constraints, and its pods' priority."""
+"""Build the steps of `suggest` that change a pod group's minCount or topology, or the subject's priority."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def _min_count_steps(inputs: MenuInputs, group: Group) -> Iterator[Step]:
         text="",
         cost=cost,
         series=f"{step_costs.MIN_COUNT} {group.key}",
-        own=_is_own(inputs, group),
+        subject_only=_is_own(inputs, group),
     )
     texts = [
         (
@@ -91,7 +91,7 @@ def _topology_steps(inputs: MenuInputs, group: Group, key: str) -> Iterator[Step
             cost=cost,
             series=f"topology {group.key} {key}",
             level=level,
-            own=_is_own(inputs, group),
+            subject_only=_is_own(inputs, group),
             lift=partial(on_group, group.key, partial(_with_topology_key, key, new_key)),
         )
 
@@ -106,7 +106,10 @@ def _with_topology_key(key: str, new_key: str | None, spec: GroupSpec) -> dict[s
 
 
 def _next_wider_key(inputs: MenuInputs, key: str) -> str | None:
-    """Return the finest label whose domains are strictly coarser unions of this key's domains."""
+    """Return the node label of the next wider topology level, such as the zone for a rack.
+
+    It is the label with the most domains among those whose domains are unions of this key's domains.
+    """
     labels = [
         node.metadata.labels for node in inputs.snapshot.nodes if node.metadata.labels.get(key) is not None
     ]
@@ -124,7 +127,7 @@ def _next_wider_key(inputs: MenuInputs, key: str) -> str | None:
 
 
 def priority_steps(inputs: MenuInputs) -> Iterator[Step]:
-    """Yield one step for each priority that changes the pods' rank relative to others.
+    """Yield one step for each higher priority that changes the subject's rank among the other pods.
 
     Among priorities with the same rank, a PriorityClass's value is preferred, then the lowest.
     """

@@ -1,10 +1,12 @@
-"""Changes as kubectl commands, one shell line each.
+"""Translate a suggestion's changes into kubectl commands, one shell line each.
 
-A pod's spec is immutable, so its workload's template is patched. Pods without a controller, and Jobs, whose
-template is immutable too, are replaced, but only after a server-side dry run has accepted the replacement.
-Containers are never patched as a list, because only their resources are read.
+A pod's spec is immutable, so the template of its workload is patched instead. Pods without a controller, and
+Jobs, whose template is also immutable, are replaced, but only after a server-side dry run has accepted the
+replacement. The list of containers is never patched as a whole, because kubestow keeps only the containers'
+resources and would erase their other fields.
 
-Sources: kubernetes pkg/apis/core/validation (ValidatePodUpdate), kubectl patch, set resources, replace.
+Sources: kubernetes pkg/apis/core/validation (ValidatePodUpdate), and kubectl patch, set resources and
+replace.
 """
 
 from __future__ import annotations
@@ -37,7 +39,7 @@ _JOB_LABELS: Final = dict.fromkeys(
 
 
 class _InvalidName(ValueError):
-    """A name that no cluster has, and that a shell or kubectl could misread."""
+    """Raised for a name that Kubernetes would reject, and that a shell or kubectl could misread."""
 
 
 def kubectl_lines(snapshot: Snapshot, change_set: ChangeSet) -> tuple[str, ...]:
@@ -47,17 +49,18 @@ def kubectl_lines(snapshot: Snapshot, change_set: ChangeSet) -> tuple[str, ...]:
         try:
             lines.update(dict.fromkeys(_lines(snapshot, change)))
         except _InvalidName as error:
-            lines[f"# no command: {_text(str(error))} is not a valid name"] = None
+            lines[f"# no command: {_escape(str(error))} is not a valid name"] = None
     return tuple(lines)
 
 
 def _name(name: str) -> str:
+    """Return a name for use in a command; raise `_InvalidName` if that is not safe."""
     if not re.fullmatch(r"\w[\w.:-]*", name, re.ASCII):
         raise _InvalidName(name)
     return name
 
 
-def _text(text: str) -> str:
+def _escape(text: str) -> str:
     """Format a string for a comment: on one line, and quoted for shells that disable comments."""
     return quote(json.dumps(text)[1:-1])
 
@@ -72,7 +75,7 @@ def _lines(snapshot: Snapshot, change: Change) -> Iterator[str]:
         case AddNodes(source, count):
             plural = "" if count == 1 else "s"
             kind = "like" if source.startswith(LIKE) else "of group"
-            yield f"# add {count} node{plural} {kind} {_text(source.removeprefix(LIKE))}"
+            yield f"# add {count} node{plural} {kind} {_escape(source.removeprefix(LIKE))}"
         case Patch(target, merge):
             yield from _patch_lines(snapshot, target, merge)
 
@@ -102,7 +105,7 @@ def _patch_lines(snapshot: Snapshot, target: str, merge: Mapping[str, Any]) -> I
         group, _, version = queue.api_version.partition("/")
         yield f"kubectl patch {kind.lower()}s.{_name(version)}.{group} {_name(key)} {_merge(merge)}"
     elif system := _translated_from(snapshot, kind, key):
-        yield f"# change the job behind the {system} gang {_text(key)}, as in: {_json(merge)}"
+        yield f"# change the job behind the {system} gang {_escape(key)}, as in: {_json(merge)}"
     elif kind == "ResourceClaim":
         yield f"kubectl patch resourceclaim {_name_arguments(target)} --subresource=status {_merge(merge)}"
     else:
@@ -110,12 +113,16 @@ def _patch_lines(snapshot: Snapshot, target: str, merge: Mapping[str, Any]) -> I
 
 
 def _translated_from(snapshot: Snapshot, kind: str, key: str) -> str | None:
-    """Return the system whose gang a group stands for. The cluster has no such group to patch."""
+    """Return the batch system whose gang was translated into this pod group, or None.
+
+    Such a group does not exist in the cluster, so it cannot be patched.
+    """
     groups: tuple[PodGroup | CompositePodGroup, ...] = (*snapshot.pod_groups, *snapshot.composite_pod_groups)
     return next((item.spec.translated_from for item in groups if (item.kind, item.key) == (kind, key)), None)
 
 
 def _merge(patch: Mapping[str, Any]) -> str:
+    """Return the kubectl arguments for a merge patch."""
     return f"--type=merge -p {_json(patch)}"
 
 
@@ -169,14 +176,14 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec: Mapping[str, Any]) -> Iterato
     admitted, owner, controller = pod.spec.to_manifest(), owner_of(snapshot, pod), pod.metadata.controller
     if changed.keys() == {"tolerations"} and not requests and (not owner or owner.workload.kind == "Job"):
         if controller:
-            yield f"# later pods of {_text(f'{controller.kind}/{controller.name}')} need the toleration too"
+            yield f"# later pods of {_escape(f'{controller.kind}/{controller.name}')} need the toleration too"
         yield _toleration_command(pod, admitted["tolerations"], changed["tolerations"])
     elif owner:
         patch = rebased(changed, as_submitted(admitted), owner.spec.to_manifest())
         yield from _workload_lines(owner.workload, pod, patch, requests)
     elif controller:
         edits = " ".join([_json({"spec": changed}), *requests] if changed else requests)
-        workload = _text(f"{controller.kind}/{controller.name}")
+        workload = _escape(f"{controller.kind}/{controller.name}")
         yield f"# change the pod template of {workload}, which is not in the input: {edits}"
     else:
         patches = (difference(admitted, as_submitted(admitted)), changed)
@@ -184,6 +191,7 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec: Mapping[str, Any]) -> Iterato
 
 
 def _object(item: KubeObject) -> str:
+    """Return the kubectl arguments that identify an object."""
     return f"{item.kind.lower()} {_name(item.name)} -n {_name(item.namespace)}"
 
 
@@ -200,7 +208,7 @@ def _workload_lines(
 ) -> Iterator[str]:
     target = _object(workload)
     if parent := workload.metadata.controller:
-        yield f"# also change {_text(f'{parent.kind}/{parent.name}')}, which manages {workload.name}"
+        yield f"# also change {_escape(f'{parent.kind}/{parent.name}')}, which manages {workload.name}"
     if workload.kind == "Job":
         template = {"metadata": {"labels": _JOB_LABELS}, "spec": patch}
         spec = {"selector": None, "manualSelector": None, "template": template}
@@ -210,7 +218,7 @@ def _workload_lines(
     commands = [f"kubectl patch {target} {_merge({'spec': {'template': {'spec': patch}}})}"] if patch else []
     commands += [f"kubectl set resources {target} {request}" for request in requests]
     if not isinstance(workload, Deployment):
-        # These controllers may keep the pending pod. The selector spares it if it has been bound meanwhile.
+        # These controllers may keep the old pending pod, so delete it, unless it has been bound meanwhile.
         selector = f"metadata.name={_name(pod.name)},spec.nodeName="
         delete = f"kubectl delete pod -n {pod.namespace} --field-selector {selector} --ignore-not-found"
         generation = f"$(kubectl get {target} -o jsonpath={{.metadata.generation}})"

@@ -1,10 +1,11 @@
-"""The master problem: the cheapest set of steps not yet ruled out, with one Boolean for each step.
+"""The master problem of `suggest`: choose the cheapest set of steps that is not yet ruled out.
 
-The trial of one set of steps also rules out other sets: those that relax no rule further, and take the same
-step in certain series (`exact`). The trial's no-good cut requires that some step goes further, or that one of
-those series is at another level.
+The CP-SAT model has one Boolean for each step. Ties in cost are broken by the number of steps, then by their
+levels (see `Step` for *series* and *level*).
 
-Ties in cost are broken by the number of steps, then by their levels.
+A failed trial also rules out the sets that relax no rule further, provided that they take the same step in
+some series (`StepTrial.exact`). Its no-good cut therefore requires a higher level in any series, or a
+different level in one of those.
 """
 
 from __future__ import annotations
@@ -60,11 +61,11 @@ class MasterProblem:
         """Rule out the sets that have none of these steps."""
         self._model.add_bool_or([self._selected[step] for step in steps])
 
-    def rule_out(self, profile: StepLevels, exact: Collection[str]) -> None:
+    def rule_out(self, levels: StepLevels, exact: Collection[str]) -> None:
         """Rule out the sets with no higher level than a trial, and the same level in the `exact` series."""
         row: list[cp_model.LiteralT] = []
         for step, selected in self._selected.items():
-            level = profile.level(step.series)
+            level = levels.level(step.series)
             if step.level > level:
                 row.append(selected)
             elif step.series in exact and step.level == level:
@@ -72,7 +73,7 @@ class MasterProblem:
         self._model.add_bool_or(row)
 
     def demand_better(self, steps: Sequence[Step]) -> None:
-        """Rule out the sets that are no cheaper than a known one in any kind of step that it takes."""
+        """Require later sets to cost less than `steps` in at least one of the kinds of step that it uses."""
         row: list[cp_model.LiteralT] = []
         for kind, cost in costs_by_kind(steps).items():
             cheaper = self._model.new_bool_var("")

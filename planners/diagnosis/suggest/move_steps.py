@@ -1,4 +1,4 @@
-"""Steps that move one running pod out of the subject's way."""
+"""Build the steps of `suggest` that move one running pod away, to free capacity for the subject."""
 
 from __future__ import annotations
 
@@ -30,7 +30,10 @@ _MAX_EXAMINED: Final = 64
 
 
 def move_steps(inputs: MenuInputs) -> Iterator[Step]:
-    """Yield alternatives: the smallest movable pods that free enough capacity and fit on another node."""
+    """Yield a step for each of the smallest movable pods that free enough capacity and fit elsewhere.
+
+    The steps share one series, so at most one of them is taken.
+    """
     cost, cluster = inputs.costs.of(step_costs.MOVE), inputs.subject.cluster
     if cost is None or not (pods := placeable_pods(inputs)):
         return
@@ -46,14 +49,14 @@ def move_steps(inputs: MenuInputs) -> Iterator[Step]:
             series=step_costs.MOVE,
             level=level,
             change=DeletePod(f"pod/{info.key}"),
-            counts=True,
-            counts_for_subject=True,
-            moves=info.key,
+            may_harm=True,
+            may_harm_subject=True,
+            moved_pod=info.key,
         )
 
 
 def _blocking_pods(cluster: Cluster, state: State, i: int) -> list[int]:
-    """Return the pods without which pod i has enough capacity on their node, smallest first."""
+    """Return the running pods whose removal alone frees enough capacity for pod i, smallest first."""
     request = np.array(cluster.pods[i].request)[:, None]
     shortage = np.where(request > 0, request - (cluster.allocatable - state.requested), 0)
     full = framework_for(cluster, i).static_mask(i) & (shortage > 0).any(axis=0)
@@ -69,7 +72,10 @@ def _blocking_pods(cluster: Cluster, state: State, i: int) -> list[int]:
 
 
 def _can_move(cluster: Cluster, state: State, v: int) -> bool:
-    """Whether a pod may be evicted, and another node that it selects has the capacity; a trial decides."""
+    """Whether pod v may be evicted, and another node that it selects has the capacity for it.
+
+    This is only a quick screen; the trial checks the other filters.
+    """
     info = cluster.pods[v]
     request, selector = np.array(info.request)[:, None], info.pod.spec.node_selector.items()
     has_capacity = ((request == 0) | (cluster.allocatable - state.requested >= request)).all(axis=0)

@@ -1,4 +1,4 @@
-"""Steps that change the subject's own rules: topology spread, affinity terms and tolerations."""
+"""Build the steps of `suggest` that relax the subject's spread, affinity, selectors or tolerations."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ _KINDS: Final = {
     "podAntiAffinity": step_costs.POD_ANTI_AFFINITY,
     "topologySpread": step_costs.SCHEDULE_ANYWAY,
 }
-"""For each kind of reason that a single step lifts, the kind of that step."""
+"""Maps each kind of reason that one step can remove to the kind of that step."""
 
 
 def pod_steps(inputs: MenuInputs) -> Iterator[Step]:
-    """Yield the steps, merging those that are equivalent for pods of several classes."""
+    """Yield the steps. A rule that pods of several classes share gives only one step."""
     subject = inputs.subject
     for info in subject.kinds:
         yield from _max_skew_steps(inputs, info)
@@ -48,7 +48,10 @@ def pod_steps(inputs: MenuInputs) -> Iterator[Step]:
 def changes_spread_counts(
     inputs: MenuInputs, pods: Iterable[int], honours: Callable[[SpreadConstraint], bool]
 ) -> bool:
-    """Whether some pod has a spread constraint that counts other nodes once a step is taken."""
+    """Whether one of `pods` has a hard spread constraint for which `honours` is true.
+
+    Callers use this to tell whether a step can change the nodes that such a constraint counts.
+    """
     cluster = inputs.subject.cluster
     return any(honours(constraint) for i in pods for constraint in hard_constraints(cluster, i))
 
@@ -66,6 +69,7 @@ def _honours_affinity(constraint: SpreadConstraint) -> bool:
 
 
 def _lifting_steps(inputs: MenuInputs, reason: Reason) -> Iterator[Step]:
+    """Yield the step that removes the rule of a reason, if there is such a step and it is enabled."""
     kind = _KINDS.get(reason.kind)
     cost = None if kind is None else inputs.costs.of(kind)
     if kind is None or cost is None:
@@ -89,22 +93,25 @@ def _lifting_steps(inputs: MenuInputs, reason: Reason) -> Iterator[Step]:
     else:
         text = f"without {text}"
     honours = _WIDENING.get(reason.kind)
-    counts = honours is not None and changes_spread_counts(inputs, placeable_pods(inputs), honours)
+    may_harm = honours is not None and changes_spread_counts(inputs, placeable_pods(inputs), honours)
     yield Step(
         kind=kind,
         object=target,
         text=text,
         cost=cost,
         series=f"{kind} {reason.object} {reason.field} {reason.text}",
-        own=True,
+        subject_only=True,
         lift=reason.lift,
-        counts=counts,
-        counts_for_subject=counts,
+        may_harm=may_harm,
+        may_harm_subject=may_harm,
     )
 
 
 def _selects_flavor(inputs: MenuInputs, reason: Reason) -> bool:
-    """Whether a rule keeps a pod on the flavors of its queue. Elsewhere, it would be charged no quota."""
+    """Whether a rule keeps a pod on the nodes of its queue's flavors.
+
+    Such a rule must stay, because on other nodes the pod would not be charged to any quota.
+    """
     queueings = (info.pod.spec.queueing for info in inputs.subject.kinds)
     charges = (charge for item in queueings if item for choice in item.charges for charge in choice)
     keys = {key for charge in charges for key, _ in charge.node_labels}
@@ -129,7 +136,7 @@ _WIDENING: Final = {
     "nodeSelector": _honours_affinity,
     "nodeAffinity": _honours_affinity,
 }
-"""For each kind of reason that excludes nodes, a test for the spread constraints that lifting it affects."""
+"""Maps each kind of reason that excludes nodes to a test for the spread constraints that honour it."""
 
 
 # -- topology spread --
@@ -149,7 +156,7 @@ def _max_skew_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
             text="",
             cost=cost,
             series=f"{step_costs.MAX_SKEW} {info.key} {parsed.index}",
-            own=True,
+            subject_only=True,
         )
         texts = [
             (
@@ -190,10 +197,10 @@ def _narrower_count_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
                     text=f"{text} for the spread over {constraint.topology_key}",
                     cost=cost,
                     series=f"{kind} {info.key} {parsed.index}",
-                    own=True,
+                    subject_only=True,
                     lift=on_specs(inputs.subject.like(info), partial(_with_fields, parsed.index, fields)),
-                    counts=True,
-                    counts_for_subject=True,
+                    may_harm=True,
+                    may_harm_subject=True,
                 )
 
 

@@ -1,11 +1,13 @@
-"""The entry point of `suggest`: the cheapest change that would place a pod or group.
+"""The entry point of `suggest`: find the cheapest change that would place a pod or pod group.
 
-1. The best plan of the unchanged round: a change may not harm the pods that it places or keeps running.
-2. The menu of steps of the pod, or of the group.
-3. The core of `explain --why`: every helpful set of steps must affect it.
-4. A search for the cheapest sets of steps after which a best plan of the changed round places it.
+The method has four stages (docs/suggest.md):
 
-Of equivalent unscheduled pods, only one is examined. Source: docs/suggest.md.
+1. Solve the unchanged round. A change may not harm the pods that its best plan places or keeps running.
+2. Build the menu of steps for the pod or group.
+3. Find a blocking core, as `explain --why` does. Every set of steps that helps must affect it.
+4. Search for the cheapest sets of steps after which a best plan places the pod or group.
+
+Only one of several equivalent unscheduled pods is examined.
 """
 
 from __future__ import annotations
@@ -25,9 +27,14 @@ from ...assumptions import of_suggestions
 from ..why.placeable import within
 from ..why.subjects import find_subject, group_subject, pod_subject
 from .blocking import core_of, steps_affecting
+from .cluster_steps import cluster_steps
 from .extensions import Extensions
+from .group_steps import group_steps, priority_steps
 from .kubectl import kubectl_lines
-from .menu import menu_of
+from .move_steps import move_steps
+from .pod_steps import pod_steps
+from .quota_steps import quota_steps
+from .requests import request_steps
 from .search import StepSetSearch, SuggestResults
 from .step import Menu, MenuInputs
 from .trial import TrialRunner
@@ -52,7 +59,7 @@ _SCREENING_SHARE: Final = 0.5
 _CORE_SHARE: Final = 0.15
 _SMALL_NODES: Final = 30
 _MIN_ROUNDS: Final = 20
-"""A larger round is solved again for each trial only if a question has time for this many rounds."""
+"""Above `_SMALL_NODES` nodes, trials solve the whole round only if there is time to do so this often."""
 
 
 def suggest(
@@ -74,7 +81,7 @@ def suggest(
         Pending pods or groups, as `planners.diagnosis.why` finds them; None for all that the best plan leaves
         unscheduled, with equivalent ones merged.
     search : SolveOptions
-        `time_limit` is for everything. No step starts after it, and the subjects that remain stay open.
+        Its `time_limit` covers the whole command. Subjects that are not decided by then are reported as open.
     apply_changes : function
         Applies changes to a snapshot (`instances.what_if.apply.apply_changes`).
     waited : float
@@ -94,7 +101,7 @@ def suggest(
     before = solve_round(snapshot, first_options, progress, watch=watch)
     subjects = list(subjects_of(before, names))
     placed = before.plan.placed()
-    answers = [_unexamined(subject, alike, placed) for subject, alike in subjects]
+    answers = [_unexamined(subject, equivalent_pods, placed) for subject, equivalent_pods in subjects]
     largest_first = sorted(range(len(answers)), key=lambda k: -len(answers[k].pods) - len(answers[k].alike))
     interrupted = before.plan.stats.interrupted
 
@@ -130,14 +137,14 @@ def suggest(
     )
 
 
-def _unexamined(subject: Subject, alike: tuple[str, ...], placed: Mapping[str, str]) -> Suggestions:
+def _unexamined(subject: Subject, equivalent_pods: tuple[str, ...], placed: Mapping[str, str]) -> Suggestions:
     """Return the answer without a search: placed if the best plan places the subject, otherwise open."""
     is_placed = any(key in placed for key in subject.keys)
     return Suggestions(
         subject=subject.name,
         priority=max(info.priority for info in subject.infos),
         pods=tuple(info.key for info in subject.infos),
-        alike=alike,
+        alike=equivalent_pods,
         answer="placed" if is_placed else "open",
         complete=is_placed,
         suggestions=(),
@@ -157,17 +164,17 @@ def subjects_of(
             yield find_subject(cluster, name), ()
         return
     placed = before.plan.placed()
-    alike: dict[object, list[str]] = {}
+    equivalent_pods: dict[object, list[str]] = {}
     for unscheduled in before.plan.unschedulable:
         i = cluster.pod_index[unscheduled.pod]
         group = group_of(cluster, i)
         is_whole_group = group is not None and placed.keys().isdisjoint(
             cluster.pods[j].key for j in group.members
         )
-        alike.setdefault(
+        equivalent_pods.setdefault(
             ("group", group.key) if is_whole_group and group else cluster.pods[i].cls, []
         ).append(unscheduled.pod)
-    for group_or_class, pods in alike.items():
+    for group_or_class, pods in equivalent_pods.items():
         group = group_of(cluster, cluster.pod_index[pods[0]])
         if isinstance(group_or_class, tuple) and group is not None:
             yield group_subject(cluster, group), ()
@@ -179,7 +186,7 @@ def question_of(
     snapshot: Snapshot,
     before: SolvedRound,
     subject: Subject,
-    alike: tuple[str, ...],
+    equivalent_pods: tuple[str, ...],
     options: SuggestOptions,
     search: SolveOptions,
     apply_changes: ApplyChanges,
@@ -188,7 +195,7 @@ def question_of(
     *,
     cutoff: Deadline = NEVER,
 ) -> SuggestQuestion:
-    """Set up a question.
+    """Prepare the search for one subject, given the solved unchanged round `before`.
 
     Parameters
     ----------
@@ -223,7 +230,9 @@ def question_of(
     extensions = (
         Extensions(trials, before, subject.keys) if is_slow and cluster.n_nodes > _SMALL_NODES else None
     )
-    return SuggestQuestion(plan, inputs, alike, menu, trials, search, options.alternatives, extensions)
+    return SuggestQuestion(
+        plan, inputs, equivalent_pods, menu, trials, search, options.alternatives, extensions
+    )
 
 
 def _group_names(groups: Sequence[Mapping[str, Any]]) -> tuple[str, ...]:
@@ -235,7 +244,7 @@ def _group_names(groups: Sequence[Mapping[str, Any]]) -> tuple[str, ...]:
 
 @dataclass(frozen=True, eq=False)
 class SuggestQuestion:
-    """A question about one pod or one group.
+    """The search for suggestions for one pod or pod group, with its inputs and results.
 
     Attributes
     ----------
@@ -249,14 +258,14 @@ class SuggestQuestion:
     options : SolveOptions
     alternatives : int
     extensions : Extensions or None
-        Quicker trials, which come first.
+        Quicker trials for large rounds, which are tried before `trials`.
     results : SuggestResults
         The results so far.
     """
 
     before: Plan
     inputs: MenuInputs
-    alike: tuple[str, ...]
+    equivalent_pods: tuple[str, ...]
     menu: Menu
     trials: TrialRunner
     options: SolveOptions
@@ -276,7 +285,7 @@ class SuggestQuestion:
 
     @property
     def is_placed(self) -> bool:
-        """Whether the best plan places it without any change."""
+        """Whether the best plan places the subject without any change."""
         return not self.subject.keys.isdisjoint(self.before.placed())
 
     def run(self, watch: ProgressListener) -> bool:
@@ -321,7 +330,7 @@ class SuggestQuestion:
             subject=self.subject.name,
             priority=max(info.priority for info in self.subject.infos),
             pods=tuple(info.key for info in self.subject.infos),
-            alike=self.alike,
+            alike=self.equivalent_pods,
             answer=answer,
             complete=needs_no_change or self.results.complete,
             suggestions=suggestions,
@@ -348,9 +357,24 @@ class SuggestQuestion:
                 for step in trial.steps
             ),
             placed={key: node for key, node in sorted(placed.items()) if key in self.subject.keys},
-            also_placed=tuple(key for key in self.alike if key in placed),
+            also_placed=tuple(key for key in self.equivalent_pods if key in placed),
             left_out=tuple(sorted(self.before.placed().keys() - placed.keys())),
             evicted=tuple(sorted(evicted - {item.pod for item in self.before.evictions})),
             changes=changes.document(),
             kubectl=kubectl_lines(self.snapshot, changes),
         )
+
+
+def menu_of(inputs: MenuInputs) -> Menu:
+    """Return all steps, grouped by series."""
+    return Menu(
+        (
+            *pod_steps(inputs),
+            *request_steps(inputs),
+            *group_steps(inputs),
+            *priority_steps(inputs),
+            *cluster_steps(inputs),
+            *quota_steps(inputs),
+            *move_steps(inputs),
+        )
+    )

@@ -1,4 +1,4 @@
-"""Steps that raise the quotas of job queues."""
+"""Build the steps of `suggest` that raise the quotas of job queues."""
 
 from __future__ import annotations
 
@@ -23,7 +23,11 @@ if TYPE_CHECKING:
 
 
 def quota_steps(inputs: MenuInputs) -> Iterator[Step]:
-    """Yield a series for each flavor: enough for the subject, then for all pending pods that share it."""
+    """Yield a series of up to two steps for each flavor that the subject could use.
+
+    The first raises the quotas enough for the subject, and the second enough for all pending pods that
+    compete for them.
+    """
     cluster, cost = inputs.subject.cluster, inputs.costs.of(step_costs.QUOTA)
     quotas = State.initial(cluster).quotas if inputs.snapshot.quotas else None
     if cost is None or quotas is None:

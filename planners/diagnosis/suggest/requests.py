@@ -1,7 +1,7 @@
-"""Steps that lower requests, and the largest request that still fits.
+"""Build the steps of `suggest` that lower a resource request, and estimate the largest request that fits.
 
-A step is in the menu at the smallest allowed request. If it helps, the amount is raised, starting from an
-estimate based on each node's current free capacity. The estimate does not affect the result.
+The menu has each step at the smallest allowed request. If that step helps, the search raises the amount again
+as far as it can. The estimate is only its starting point, and does not affect the result.
 """
 
 from __future__ import annotations
@@ -36,7 +36,10 @@ _UNITS: Final = {
     "memory": (1, Fraction(2**20)),
     "ephemeral-storage": (1, Fraction(2**20)),
 }
-"""Resources whose requests may be lowered: index units per manifest unit, and the grid of amounts."""
+"""The resources whose requests may be lowered.
+
+Each has the number of `Cluster` units in one manifest unit, and the granularity of suggested amounts.
+"""
 
 
 def request_steps(inputs: MenuInputs) -> Iterator[Step]:
@@ -63,7 +66,7 @@ def _lowering_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
                 text="",
                 cost=cost,
                 series=f"{step_costs.REQUEST} {info.key} {resource}",
-                own=True,
+                subject_only=True,
                 request=request,
             )
             yield with_amount(inputs, template, request.min_units)
@@ -80,7 +83,7 @@ def _amounts(inputs: MenuInputs, info: PodInfo, resource: str) -> tuple[Fraction
 
 
 def with_amount(inputs: MenuInputs, step: Step, amount: int) -> Step:
-    """Return a step that lowers a request to an amount, in the units of its grid."""
+    """Return a copy of a step that lowers the request to `amount` times `step.request.unit`."""
     assert step.request is not None
     resource = step.request.resource
     info = inputs.subject.cluster.pods[step.request.pod]
@@ -99,26 +102,26 @@ def _describe(resource: str, before: Fraction, after: Fraction) -> str:
 
 
 def _lowered(resource: str, share: Fraction, fixed: frozenset[str], spec: PodSpec) -> dict[str, Any]:
-    """Lower the request of each container to the same share of it, in whole units."""
-    finest = Fraction(1, 1000) if resource == "cpu" else Fraction(1)
+    """Return the spec fields with each request scaled by `share`, except in the `fixed` containers."""
+    granularity = Fraction(1, 1000) if resource == "cpu" else Fraction(1)
 
-    def less(amounts: Mapping[str, Fraction]) -> dict[str, Fraction]:
+    def scaled(amounts: Mapping[str, Fraction]) -> dict[str, Fraction]:
         return {
-            name: Fraction(value * share // finest * finest) if name == resource else value
+            name: Fraction(value * share // granularity * granularity) if name == resource else value
             for name, value in amounts.items()
         }
 
     def lowered(amounts: ResourceRequirements) -> ResourceRequirements:
-        return amounts.model_copy(update={"requests": less(amounts.requests)})
+        return amounts.model_copy(update={"requests": scaled(amounts.requests)})
 
-    def cheaper(container: Container) -> Container:
+    def lowered_container(container: Container) -> Container:
         if container.name in fixed:
             return container
         return container.model_copy(update={"resources": lowered(container.resources)})
 
     return {
-        "containers": tuple(map(cheaper, spec.containers)),
-        "init_containers": tuple(map(cheaper, spec.init_containers)),
+        "containers": tuple(map(lowered_container, spec.containers)),
+        "init_containers": tuple(map(lowered_container, spec.init_containers)),
         "resources": None if spec.resources is None else lowered(spec.resources),
     }
 
@@ -127,7 +130,7 @@ def _lowered(resource: str, share: Fraction, fixed: frozenset[str], spec: PodSpe
 
 
 def estimate_largest_request(inputs: MenuInputs, request: RequestRange, snapshot: Snapshot) -> int:
-    """Return the largest request, in units of its grid, with which the pods fit in free capacity.
+    """Return the largest request, in multiples of `request.unit`, with which the pods fit in free capacity.
 
     Parameters
     ----------

@@ -1,8 +1,8 @@
-"""Enumerate the cheapest helpful sets of steps: a master problem proposes sets, and trials test them.
+"""Enumerate the cheapest sets of steps that help: a master problem proposes sets, and trials test them.
 
-The master problem holds the no-good cuts of all trials, and its cheapest remaining set is tried next. The
-first set that helps is the cheapest of all, since every cheaper one was ruled out by a proof. Each cut is
-strengthened first, by adding steps while the same proof still holds. Source: docs/suggest.md.
+The master problem holds a no-good cut for each failed trial, and its cheapest remaining set is tried next.
+The first set that helps is the cheapest of all, since every cheaper one was ruled out by a proof. Before a
+cut is added, it is strengthened by adding steps for as long as the same proof holds (docs/suggest.md).
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class SuggestResults:
     trials : list of StepTrial
         The helpful trials in the order of discovery, cheapest first.
     cheapest : list of bool
-        For each, whether all sets before it are ruled out by proof.
+        For each of `trials`, whether all sets proposed before it were ruled out by a proof.
     complete : bool
         Whether every set is ruled out, or no better than one that was found.
     n_tried : int
@@ -82,17 +82,20 @@ class StepSetSearch:
         self._trials = trials
         self._master = MasterProblem(menu, seed)
         self._on_progress = on_progress
-        self._exact = True
+        self._all_cuts_proven = True
         if (needed := steps_affecting(results.core, menu.steps)) is not None:
             self._master.require_one(needed)
 
     def run(self, alternatives: int) -> None:
-        """Find sets that help, each cheaper than all before in some kind of step, until there are enough."""
+        """Find up to `alternatives` sets that help.
+
+        Each must be cheaper than every earlier one in some kind of step.
+        """
         results = self._results
         while len(results.trials) < alternatives:
             steps = self._master.cheapest()
             if steps is None:
-                results.complete = self._exact
+                results.complete = self._all_cuts_proven
                 break
             if self._trials.seconds_left() <= 0:
                 break
@@ -101,17 +104,20 @@ class StepSetSearch:
             trial = self._trials.run(steps)
             if trial.outcome is TrialOutcome.HELPS:
                 results.trials.append(self._refined(trial))
-                results.cheapest.append(self._exact)
+                results.cheapest.append(self._all_cuts_proven)
                 if not steps:
                     results.complete = True
                     break
                 self._master.demand_better(steps)
             else:
-                self._exact &= trial.outcome is not TrialOutcome.OPEN
+                self._all_cuts_proven &= trial.outcome is not TrialOutcome.OPEN
                 self._master.rule_out(StepLevels.of(self._widened(trial)), trial.exact)
 
     def run_among(self, sets: Iterable[tuple[Step, ...]], alternatives: int) -> None:
-        """Try some sets in order, skipping those with all the kinds of a set that helps; prove nothing."""
+        """Try the given sets in order, without proving that any is the cheapest.
+
+        A set is skipped if it includes all the kinds of step of an earlier set that helps.
+        """
         results = self._results
         for steps in sets:
             kinds = {step.kind for step in steps}
@@ -128,16 +134,15 @@ class StepSetSearch:
     # -- strengthening cuts --
 
     def _widened(self, trial: StepTrial) -> tuple[Step, ...]:
-        """Return a largest set that the proof of a trial rules out as well, as far as time allows."""
+        """Extend the steps of a failed trial as far as its proof still holds, and time allows."""
         steps = {step.series: step for step in trial.steps}
         free = self._menu.series.keys() - trial.exact
-        extra_steps = [step for step in self._menu.all_of(free) if step not in trial.steps]
+        extra_steps = [step for step in self._menu.last_steps(free) if step not in trial.steps]
         kinds, used_series = {s.kind for s in trial.steps}, {s.series for s in trial.steps}
         chunks = [
             [step for step in extra_steps if step.kind not in kinds],
-            [
-                step for step in extra_steps if step.kind in kinds
-            ],  # first: the master would propose these next
+            # Tried first, because the master would propose these next.
+            [step for step in extra_steps if step.kind in kinds],
         ]
         while chunks and self._trials.seconds_left() > 0:
             chunk = chunks.pop()
@@ -168,6 +173,7 @@ class StepSetSearch:
         return steps
 
     def _proof_holds(self, trial: StepTrial, steps: tuple[Step, ...]) -> bool:
+        """Whether a larger set of steps fails in the same way as the trial."""
         if trial.outcome is TrialOutcome.INFEASIBLE:
             feasibility = self._trials.feasibility(steps)
             if feasibility is Feasibility.NEVER or feasibility is trial.feasibility is Feasibility.INFEASIBLE:
@@ -183,7 +189,7 @@ class StepSetSearch:
     # -- amounts --
 
     def _refined(self, trial: StepTrial) -> StepTrial:
-        """Return a trial whose requests and quotas change as little as they can, one after the other."""
+        """Reduce a successful trial's changes of requests and quotas, one at a time, while it still helps."""
         for step in trial.steps:
             if step.request is not None:
                 trial = self._with_largest_request(trial, step)

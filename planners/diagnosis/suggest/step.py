@@ -1,4 +1,4 @@
-"""A step: one item of the menu of changes, with the properties that need no search."""
+"""The data types of `suggest`: a step, the menu of all steps, and the inputs for building the menu."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True, eq=False)
 class Step:
-    """One change.
+    """One elementary change to the cluster, with its cost.
 
     Attributes
     ----------
@@ -34,26 +34,26 @@ class Step:
         A description of the change.
     cost : int
     series : str
-        The rule that is changed. At most one step of a series is taken, and each relaxes its rule further
-        than the previous ones.
+        Identifies the rule that is changed. A series has steps such as maxSkew + 1 and maxSkew + 2, each
+        relaxing the rule further than the one before. At most one step of a series is taken.
     level : int
         The position in the series, starting at 1.
-    own : bool
-        Whether only the subject's own rules change, so that plans without it are unaffected.
+    subject_only : bool
+        Whether only the subject's own rules change, so that plans without the subject are unaffected.
     lift : function or None
         Applies the step to a snapshot, if it changes fields of objects.
     change : Change or None
         The change itself, if it is not a change of fields.
-    counts : bool
-        Whether the step may also harm a pod, by changing the pods that a spread constraint, an affinity term
-        or a budget counts.
-    counts_for_subject : bool
-        Whether it may harm the subject, ignoring other pending pods.
+    may_harm : bool
+        Whether the step may also make a pod harder to place, by changing the pods that a spread constraint,
+        an affinity term or a PodDisruptionBudget counts.
+    may_harm_subject : bool
+        Whether it may make the subject itself harder to place, ignoring other pending pods.
     request : RequestRange or None
         The range of a lowered request, between its minimum and its current value.
     increases : tuple of Increase
         The quotas that are raised.
-    moves : str
+    moved_pod : str
         The key of a pod that is deleted, and whose replacement must be placed. The steps of its series are
         alternatives.
     """
@@ -64,14 +64,14 @@ class Step:
     cost: int
     series: str
     level: int = 1
-    own: bool = False
+    subject_only: bool = False
     lift: Lift | None = None
     change: Change | None = None
-    counts: bool = False
-    counts_for_subject: bool = False
+    may_harm: bool = False
+    may_harm_subject: bool = False
     request: RequestRange | None = None
     increases: tuple[Increase, ...] = ()
-    moves: str = ""
+    moved_pod: str = ""
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)
@@ -84,7 +84,7 @@ class RequestRange:
         One of the pods with this request.
     resource : str
     unit : Fraction
-        The grid on which amounts are tried, in cores or bytes.
+        The granularity of the amounts that are tried, in cores or bytes.
     min_units, max_units : int
         In units: the smallest allowed amount, and the largest amount below the current one.
     """
@@ -98,13 +98,13 @@ class RequestRange:
 
 @dataclass(frozen=True, eq=False)
 class StepLevels:
-    """A set of steps by series: how far each rule is relaxed, 0 if it is unchanged."""
+    """The level that a set of steps has in each series, which is how far it relaxes that rule."""
 
     levels: Mapping[str, int]
 
     @classmethod
     def of(cls, steps: Iterable[Step]) -> StepLevels:
-        """Return the profile of a set of steps."""
+        """Return the levels of a set of steps."""
         return cls({step.series: step.level for step in steps})
 
     def goes_further(self, other: StepLevels, exact: Collection[str]) -> bool:
@@ -126,14 +126,14 @@ class Menu:
 
     steps: tuple[Step, ...]
 
-    def all_of(self, series: Collection[str] | None = None) -> tuple[Step, ...]:
-        """Return the last step of each series, or of some."""
+    def last_steps(self, series: Collection[str] | None = None) -> tuple[Step, ...]:
+        """Return the last step of each series, or only of the given series."""
         last = {step.series: step for step in self.steps}
         return tuple(step for name, step in last.items() if series is None or name in series)
 
     @property
     def series(self) -> dict[str, Step]:
-        """One step of each series; all steps of a series affect the same things."""
+        """Maps each series to one of its steps, which all have the same flags."""
         return {step.series: step for step in self.steps}
 
 
@@ -147,7 +147,8 @@ class MenuInputs:
     subject : Subject
     costs : StepCosts
     node_groups : tuple of str
-        Names of the groups of which nodes can be added; none for copies of nodes of the input.
+        The names of the node groups from which nodes can be added. If empty, copies of existing nodes are
+        added.
     movable : frozenset of str
         Keys of the running pods that may be evicted.
     """
@@ -169,6 +170,6 @@ class MenuInputs:
         return f"Pod {listed(pods)}"
 
     def levels(self, template: Step, cost: int, texts: Sequence[tuple[str, Lift]]) -> Iterator[Step]:
-        """Yield the steps of a series, with the cost increasing by a constant amount."""
+        """Yield a copy of `template` for each (text, lift) pair; level k costs k times `cost`."""
         for level, (text, lift) in enumerate(texts, start=1):
             yield replace(template, cost=cost * level, level=level, text=text, lift=lift)

@@ -19,12 +19,12 @@ class SuggestOptions:
     Attributes
     ----------
     alternatives : int
-        How many suggestions are wanted at most.
+        The maximum number of suggestions for each pod or group.
     others_may_wait : bool
         Whether a change may displace pods that the previous best plan places or keeps running.
     costs : StepCosts
     node_groups : tuple of mapping
-        Node groups of which nodes can be added; none for copies of nodes of the input.
+        The node groups from which nodes can be added. If empty, copies of existing nodes are added.
     """
 
     alternatives: int = 3

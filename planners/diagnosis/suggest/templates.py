@@ -1,4 +1,7 @@
-"""Carry a change of an admitted pod over to the spec from which the pod was created."""
+"""Translate a change of a pod into a change of the workload template from which the pod was created.
+
+The two differ, because admission adds containers, tolerations and selector terms to the pod.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +43,7 @@ def owner_of(snapshot: Snapshot, pod: Pod) -> Owner | None:
 
 
 def injected_containers(snapshot: Snapshot, pod: Pod) -> frozenset[str]:
-    """Return the names of the containers that admission added, which no patch of the template reaches."""
+    """Return the names of the containers that admission added, and that the template therefore lacks."""
     owner = owner_of(snapshot, pod)
     if owner is None or not owner.spec.containers:
         return frozenset()
@@ -49,7 +52,10 @@ def injected_containers(snapshot: Snapshot, pod: Pod) -> frozenset[str]:
 
 
 def as_submitted(value: Any) -> Any:
-    """Remove the selector terms that the API server derives from label keys: it rejects them in new pods."""
+    """Remove the selector terms that the API server derives from `matchLabelKeys` and `mismatchLabelKeys`.
+
+    The server rejects a new pod that already has them.
+    """
     if isinstance(value, list):
         return [as_submitted(item) for item in value]
     if not isinstance(value, dict):
@@ -63,7 +69,10 @@ def as_submitted(value: Any) -> Any:
 
 
 def rebased(patch: Mapping[str, Any], pod: Mapping[str, Any], template: Mapping[str, Any]) -> dict[str, Any]:
-    """Turn a merge patch of a pod into one of its template: lists gain and lose the same items."""
+    """Convert a merge patch of a pod into a merge patch of its template.
+
+    Each list of the template gains and loses the same items as the pod's list.
+    """
     result = {}
     for key, value in patch.items():
         if isinstance(value, dict):

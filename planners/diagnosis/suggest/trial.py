@@ -1,14 +1,16 @@
-"""The trial of one set of steps: the changed round, and whether its best plan places the pods.
+"""Try one set of steps: apply it, and check whether a best plan of the changed round places the subject.
 
-A set of steps *helps* if a best plan of the changed round places the subject, and harms no pod that the
-previous best plan placed or kept running (unless others may wait). Three findings rule a set out, and may
-rule out other sets too (`StepTrial.exact`):
+A set of steps *helps* if such a plan also harms no *protected* pod. The protected pods are those that the
+best plan of the unchanged round places or keeps running, unless `others_may_wait` is set. A set can fail in
+three ways, and the first two also rule out other sets (`StepTrial.exact`):
 
-- No plan places the subject without harming those pods. Then none does with fewer steps, because extra steps
-  never invalidate a plan, except for steps that change the pods that a rule counts (`Step.counts`).
-- No best plan places the subject. Then none does with fewer of its *own* steps: a plan without the subject
-  is valid in both rounds, and one that places it with fewer steps is also valid with all of them.
-- The best plans that place it harm other pods. This implies nothing about other sets.
+- INFEASIBLE: no plan places the subject without harming a protected pod. The same then holds with fewer
+  steps, because a step never invalidates a plan, unless it has `Step.may_harm`.
+- NOT_BEST: no best plan places the subject. The same then holds with fewer `subject_only` steps. A plan
+  without the subject is valid in both rounds, and a plan that places it with fewer steps stays valid with all
+  of them.
+- AT_OTHERS_COST: the best plans that place the subject harm a protected pod. This implies nothing about other
+  sets.
 """
 
 from __future__ import annotations
@@ -55,9 +57,10 @@ class TrialOutcome(Enum):
 
 
 class Feasibility(Enum):
-    """Whether any plan places the pods in question.
+    """Whether any plan places the subject.
 
-    `NEVER` holds regardless of the other pending pods; `INFEASIBLE` holds for them as they are.
+    `NEVER` means that none does, whichever other pods are pending. `INFEASIBLE` means that none does with the
+    pending pods of this round. `OPEN` means that time ran out.
     """
 
     FEASIBLE = "feasible"
@@ -78,7 +81,7 @@ class StepTrial:
         The series in which another set must have the same step to be ruled out with this one.
     changed : ChangeSet
     placed, evicted
-        The nodes of placed pods, and the victims, in a replayed plan that shows that it helps.
+        If the set helps: the node of each placed pod, and the victims, in a replayed plan that shows it.
     proven : bool
         Whether the plan is proven to be a best one.
     feasibility : Feasibility
@@ -102,9 +105,9 @@ class TrialRunner:
     ----------
     snapshot : Snapshot
     cluster : Cluster
-        Its index.
+        The index of the snapshot.
     keys : frozenset of str
-        The pods in question.
+        The subject's pods.
     protected : frozenset of str
         The pods that a change must not harm.
     menu : Menu
@@ -143,9 +146,9 @@ class TrialRunner:
         self.cutoff = cutoff
         self.rounds = 0
         series = menu.series.values()
-        self._counting = frozenset(step.series for step in series if step.counts)
-        self._counting_for_subject = frozenset(step.series for step in series if step.counts_for_subject)
-        self._not_own = frozenset(step.series for step in series if not step.own)
+        self._harmful_series = frozenset(step.series for step in series if step.may_harm)
+        self._series_harmful_to_subject = frozenset(step.series for step in series if step.may_harm_subject)
+        self._series_affecting_others = frozenset(step.series for step in series if not step.subject_only)
         self._all_series = frozenset(step.series for step in series)
         running = {pod.key for pod in snapshot.pods if pod.spec.node_name}
         self._menu = frozenset(menu.steps)
@@ -161,23 +164,25 @@ class TrialRunner:
         return change_set_of(self._snapshot, steps, name, self._node_groups)
 
     def feasibility(self, steps: Sequence[Step]) -> Feasibility:
-        """Ask whether any plan of the changed round places the subject and evicts no protected pod.
+        """Return whether any plan of the changed round places the subject and evicts no protected pod.
 
-        This does not check whether the API server accepts the changes. Results for other sets are reused: if
-        the pods fit under one set, they fit under each set that goes further and has the same steps with
-        `counts`.
+        This does not check whether the API server accepts the changes. Earlier results are reused: if the
+        subject fits after one set, it also fits after any set that relaxes at least as much and has the same
+        `may_harm` steps.
         """
-        profile = StepLevels.of(steps)
+        levels = StepLevels.of(steps)
         on_menu = self._menu.issuperset(steps)
-        if on_menu and any(profile.goes_further(candidate, self._counting) for candidate in self._feasible):
+        if on_menu and any(
+            levels.goes_further(candidate, self._harmful_series) for candidate in self._feasible
+        ):
             return Feasibility.FEASIBLE
         if self.cutoff.expired:
             return Feasibility.OPEN
         feasibility = self._feasibility_in(
-            self.after(steps), self._protected_running - {step.moves for step in steps}
+            self.after(steps), self._protected_running - {step.moved_pod for step in steps}
         )
         if on_menu and feasibility is Feasibility.FEASIBLE:
-            self._feasible.append(profile)
+            self._feasible.append(levels)
         return feasibility
 
     def after(self, steps: Sequence[Step]) -> Snapshot:
@@ -199,7 +204,7 @@ class TrialRunner:
 
     def _run(self, steps: tuple[Step, ...], changes: ChangeSet) -> StepTrial:
         changed = self.changed_round(changes)
-        moved = {step.moves for step in steps if step.moves}
+        moved = {step.moved_pod for step in steps if step.moved_pod}
         protected, running = tuple(sorted(self.protected | moved)), self._protected_running - moved
 
         def trial(outcome: TrialOutcome, exact: frozenset[str], plan: Plan | None = None) -> StepTrial:
@@ -212,12 +217,16 @@ class TrialRunner:
             return trial(TrialOutcome.INVALID, self._all_series)
         feasibility = self._feasibility_in(changed, running)
         if feasibility in (Feasibility.INFEASIBLE, Feasibility.NEVER):
-            exact = self._counting if feasibility is Feasibility.INFEASIBLE else self._counting_for_subject
+            exact = (
+                self._harmful_series
+                if feasibility is Feasibility.INFEASIBLE
+                else self._series_harmful_to_subject
+            )
             return replace(trial(TrialOutcome.INFEASIBLE, exact), feasibility=feasibility)
         if feasibility is Feasibility.OPEN:
             return trial(TrialOutcome.OPEN, self._all_series)
         best = self._solve(changed)
-        if self._is_good(best, protected, running):
+        if self._helps(best, protected, running):
             return trial(TrialOutcome.HELPS, self._all_series, best)
         forced = self._solve(replace(changed, asked=self._subject_keys, kept=protected))
         forced_tiers = [tier for tier in forced.tiers if tier.name in (KEPT, ASKED)]
@@ -227,18 +236,18 @@ class TrialRunner:
             is_proven = missed_tier.proven
             return trial(
                 TrialOutcome.INFEASIBLE if is_proven else TrialOutcome.OPEN,
-                self._counting if is_proven else self._all_series,
+                self._harmful_series if is_proven else self._all_series,
             )
-        compared = _is_also_best(best, forced)
-        if compared is None:
+        is_also_best = _is_also_best(best, forced)
+        if is_also_best is None:
             return trial(TrialOutcome.OPEN, self._all_series)
-        if compared:
+        if is_also_best:
             return trial(TrialOutcome.HELPS, self._all_series, forced)
         if protected:
-            free = _is_also_best(best, self._solve(replace(changed, asked=self._subject_keys)))
-            if free is not False:
+            best_if_unprotected = _is_also_best(best, self._solve(replace(changed, asked=self._subject_keys)))
+            if best_if_unprotected is not False:
                 return trial(TrialOutcome.AT_OTHERS_COST, self._all_series)
-        return trial(TrialOutcome.NOT_BEST, self._not_own)
+        return trial(TrialOutcome.NOT_BEST, self._series_affecting_others)
 
     def changed_round(self, changes: ChangeSet) -> Snapshot | None:
         """Return the changed round; None if the API server refuses the changes."""
@@ -249,7 +258,7 @@ class TrialRunner:
         snapshot, _ = settled(self._snapshot, changed)
         return snapshot
 
-    def _limited(self) -> SolveOptions:
+    def _options_for_remaining_time(self) -> SolveOptions:
         return replace(self._options, time_limit=max(self.seconds_left(), _MIN_SECONDS))
 
     def _feasibility_in(self, changed: Snapshot, running: frozenset[str]) -> Feasibility:
@@ -257,7 +266,7 @@ class TrialRunner:
             return Feasibility.OPEN
         self.rounds += 1
         snapshot = replace(changed, asked=self._subject_keys, kept=tuple(sorted(running)))
-        answer = placeable(snapshot, self._limited(), self._cluster)
+        answer = placeable(snapshot, self._options_for_remaining_time(), self._cluster)
         match answer.verdict:
             case Verdict.YES:
                 return Feasibility.FEASIBLE
@@ -270,12 +279,12 @@ class TrialRunner:
         if self.cutoff.expired:
             raise OutOfTime
         self.rounds += 1
-        plan = solve_round(changed, self._limited()).plan
+        plan = solve_round(changed, self._options_for_remaining_time()).plan
         if plan.stats.interrupted:
             raise KeyboardInterrupt
         return plan
 
-    def _is_good(self, plan: Plan, protected: Sequence[str], running: frozenset[str]) -> bool:
+    def _helps(self, plan: Plan, protected: Sequence[str], running: frozenset[str]) -> bool:
         """Whether a plan places the subject and harms no protected pod."""
         placed = plan.placed()
         evicted = {item.pod for item in plan.evictions}

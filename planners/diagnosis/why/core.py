@@ -1,15 +1,19 @@
-"""A minimal core of reasons: rules that together keep a pod pending, none of which is redundant.
+"""Find a minimal core: a set of rules that together keep a pod pending, none of which is redundant.
 
-A set of reasons is a core if no admissible plan places the pod while they apply and all other reasons are
-lifted. It is minimal if lifting any one of them makes the pod placeable. Reasons are dropped one at a time
-while the rest remains a core. Lifting a rule may also make a pod *less* placeable (a node that a selector
-excluded now counts in a spread constraint), so each remaining reason is checked again at the end, against the
-final core. Its witness is the plan of the round in which it alone is lifted, if there is one, or else that of
-the round in which all reasons outside the core are also lifted.
+Each rule is a `Reason`, and to *lift* it is to remove it from the round. A set of reasons is a core if no
+admissible plan places the pod while they apply and all other reasons are lifted. It is minimal if lifting any
+one of them makes the pod placeable. The search drops reasons one at a time, as long as the rest remains a
+core.
+
+Lifting a rule can also make a pod harder to place: a node that a selector excluded may now count in a spread
+constraint. Each remaining reason is therefore checked again against the final core. Its *witness* is a plan
+that places the pod with only that reason lifted or, failing that, with the reasons outside the core lifted
+too.
 """
 
 from __future__ import annotations
 
+from collections import deque
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -28,9 +32,9 @@ if TYPE_CHECKING:
 
 
 class Witness(NamedTuple):
-    """The answer for a round without one reason of a core, and whether all other reasons apply in it.
+    """The result of trying to place the pod with one reason of a core lifted.
 
-    Otherwise only those of the core do.
+    If `alone` is true, all other reasons still applied. Otherwise only the other reasons of the core did.
     """
 
     answer: Placeability
@@ -50,7 +54,7 @@ class Core:
     reasons : tuple of Reason
         The core; empty if no plan places the pod although every listed reason is lifted.
     witnesses : tuple of Witness
-        For each reason, the plan without it.
+        For each reason, the plan that places the pod once that reason is lifted.
     proven : bool
         Whether it is proven that the core keeps the pod pending, and that each removal places it.
     n_rounds : int
@@ -70,7 +74,7 @@ def find_core(
     start: Collection[Reason] | None = None,
     like: Cluster | None = None,
 ) -> Core:
-    """Find a minimal core for the pods that `Snapshot.asked` names, which no plan places.
+    """Find a minimal core for the pods in `Snapshot.asked`, given that no plan places them.
 
     Parameters
     ----------
@@ -79,13 +83,13 @@ def find_core(
     start : collection of Reason, optional
         A proven core to minimise.
     like : Cluster, optional
-        The index of the round.
+        The index of the round, whose cached data is reused.
     """
     return CoreSearch(snapshot, reasons, options, like).first(start)
 
 
 class CoreSearch:
-    """Cached placeability queries for one round with some of its reasons lifted.
+    """Minimises cores of one round, and caches whether the pods can be placed under each set of reasons.
 
     The parameters are those of `find_core`. A query that would start after `cutoff` raises `OutOfTime`.
     """
@@ -113,15 +117,15 @@ class CoreSearch:
         return not self._deadline.expired
 
     def first(self, start: Collection[Reason] | None) -> Core:
-        """Find the core that is shown first; `start` is a proven core to minimise."""
+        """Find one minimal core, starting from the proven core `start` or else from all reasons."""
         if start is None:
             return self.run(list(self.reasons))
-        return self.run([reason for reason in self.reasons if reason in start], known=True)
+        return self.run([reason for reason in self.reasons if reason in start], is_proven_core=True)
 
-    def run(self, active: list[Reason], *, known: bool = False) -> Core:
-        """Make a core minimal; `known` means that it is already proven to be a core."""
-        first = tuple(active)
-        if not known:
+    def run(self, active: list[Reason], *, is_proven_core: bool = False) -> Core:
+        """Minimise the core `active`. `is_proven_core` means that it need not be checked again."""
+        initial = tuple(active)
+        if not is_proven_core:
             active = self._halve(active)
         witnesses: dict[int, Witness] = {}
         settled = False
@@ -136,12 +140,12 @@ class CoreSearch:
                 else:
                     witnesses[id(reason)] = witness
         answers = tuple(witnesses[id(reason)] for reason in active)
-        is_core = (known and first == tuple(active)) or self.query(active).verdict is Verdict.NO
+        is_core = (is_proven_core and initial == tuple(active)) or self.query(active).verdict is Verdict.NO
         proven = is_core and all(witness.answer.verdict is Verdict.YES for witness in answers)
         return Core(tuple(active), answers, proven, len(self._answers))
 
     def _witness(self, reason: Reason, remaining: Sequence[Reason]) -> Witness | None:
-        """Return the answer without a reason; None if the reason is redundant, as the rest is a core."""
+        """Return the witness of a reason, or None if the `remaining` reasons are a core without it."""
         alone = self.query([item for item in self.reasons if item is not reason])
         if alone.verdict is Verdict.YES and self.monotone:
             return Witness(alone, alone=True)
@@ -151,7 +155,10 @@ class CoreSearch:
         return Witness(alone, alone=True) if alone.verdict is Verdict.YES else Witness(answer, alone=False)
 
     def _halve(self, active: list[Reason]) -> list[Reason]:
-        """Drop many reasons at once if a core remains, since few rules of a round affect one pod."""
+        """Drop reasons in blocks of decreasing size, as long as a core remains.
+
+        This saves queries, because few of a round's rules affect any one pod.
+        """
         size = len(active) // 2
         while size > 1:
             for first in range(0, len(active), size):
@@ -174,3 +181,50 @@ class CoreSearch:
             options = within(self._options, self._deadline)
             self._answers[active_ids] = placeable(lifted(self._snapshot, inactive), options, self._like)
         return self._answers[active_ids]
+
+
+# -- further cores --
+
+
+class OtherCores(NamedTuple):
+    """The cores other than the first, and whether the list is complete."""
+
+    cores: tuple[Core, ...]
+    complete: bool
+
+
+def other_cores(search: CoreSearch, first: Core, max_cores: int) -> OtherCores:
+    """Find up to `max_cores` further minimal cores.
+
+    Every new core omits at least one rule of each known core. So one rule of each known core is lifted, and
+    if the remaining rules still keep the pod pending, they contain a new core. All choices are tried,
+    smallest first (R. Reiter, A theory of diagnosis from first principles, Artificial Intelligence 32, 1987).
+
+    The list is reported as complete only if every query finished in time, and lifting a rule never makes a
+    pod less placeable.
+    """
+    cores = [first]
+    queue: deque[frozenset[int]] = deque([frozenset()])
+    seen, complete = {frozenset[int]()}, search.monotone and bool(first.reasons)
+    while queue and len(cores) <= max_cores:
+        lifted_ids = queue.popleft()
+        core = next((item for item in cores if lifted_ids.isdisjoint(map(id, item.reasons))), None)
+        if core is None:
+            if not search.in_time:
+                return OtherCores(tuple(cores[1:]), complete=False)
+            remaining = [reason for reason in search.reasons if id(reason) not in lifted_ids]
+            verdict = search.query(remaining).verdict
+            complete &= verdict is not Verdict.OPEN
+            if verdict is not Verdict.NO:
+                continue
+            core = search.run(remaining)
+            complete &= core.proven
+            if not core.proven:
+                continue
+            cores.append(core)
+        for reason in core.reasons:
+            extended = lifted_ids | {id(reason)}
+            if extended not in seen:
+                seen.add(extended)
+                queue.append(extended)
+    return OtherCores(tuple(cores[1:]), complete=complete and not queue)

@@ -1,8 +1,8 @@
-"""Counting proofs: why no plan places a pod, node by node, in sums that anyone can add up.
+"""Prove by simple counting, node by node, that no plan places a pod.
 
-For each node one reason of the core is enough: a property of the node that excludes the pod, or an amount
-that cannot be free there in any plan. The most that can ever be free is the node's allocatable less the
-running pods that no preemptor of the round may evict. This module uses no solver or encoder.
+For each node, the proof names one reason of the core: either a property of the node that excludes the pod, or
+a resource of which too little can ever be free. The most that can be free is the node's allocatable amount
+minus the usage of its *fixed* pods, which no pending pod may evict. This module uses no solver or encoder.
 """
 
 from __future__ import annotations
@@ -31,10 +31,10 @@ if TYPE_CHECKING:
     from .reasons import Reason, Subject
 
 EVERYWHERE = ("schedulingGate", "schedulerName")
-"""Kinds of reasons that keep a pod from every node."""
+"""Kinds of reasons that exclude every node."""
 
 EVICTION_KINDS = ("preemptionPolicy", "guard", "budget", "terminating")
-"""Kinds of reasons that decide which running pods stay."""
+"""Kinds of reasons that determine which running pods can be evicted."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -48,7 +48,7 @@ class FixedPods:
     used : int[R, N]
         Their resource usage.
     count : int64[N]
-        How many they are.
+        Their number on each node.
     """
 
     pods: tuple[int, ...]
@@ -61,7 +61,7 @@ def fixed_pods_of(subject: Subject, active: Collection[Reason]) -> FixedPods:
     cluster = subject.cluster
     kinds = {reason.kind for reason in active}
     subject_pods = set(subject.pods)
-    # A pod in question may preempt unless its policy is among the reasons; other pods keep their policy.
+    # The subject may preempt unless its policy is an active reason. Other pods keep their policy.
     priorities = [
         info.priority
         for i in {*cluster.pending, *subject_pods}
@@ -75,15 +75,15 @@ def fixed_pods_of(subject: Subject, active: Collection[Reason]) -> FixedPods:
     for v in cluster.bound:
         info = cluster.pods[v]
         if info.terminating:
-            stays = "terminating" in kinds and (
+            is_fixed = "terminating" in kinds and (
                 max_priority is None or min_preemptor_priority(cluster, v) > max_priority
             )
         elif max_priority is None or info.priority >= max_priority:
-            stays = True
+            is_fixed = True
         else:
             guarded = info.guard is not None and info.guard in guards and max_priority < info.guard
-            stays = guarded and not exhausted.isdisjoint(charged_budgets(cluster, v))
-        if stays:
+            is_fixed = guarded and not exhausted.isdisjoint(charged_budgets(cluster, v))
+        if is_fixed:
             fixed_pods.append(v)
     used: Any = np.zeros((len(cluster.resources), cluster.n_nodes), dtype=cluster.dtype)
     count = np.zeros(cluster.n_nodes, dtype=np.int64)
@@ -94,25 +94,25 @@ def fixed_pods_of(subject: Subject, active: Collection[Reason]) -> FixedPods:
     return FixedPods(tuple(fixed_pods), used, count)
 
 
-def rejected(subject: Subject, reason: Reason, stays: FixedPods) -> Bools | None:
+def excluded_nodes(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
     """Return the nodes that a reason excludes for a pod in every plan, bool[N]; None if unknown."""
     exclusion = _EXCLUSIONS.get(reason.kind)
     if reason.kind in EVERYWHERE:
         return np.ones(subject.cluster.n_nodes, dtype=np.bool_)
-    return None if exclusion is None else exclusion(subject, reason, stays)
+    return None if exclusion is None else exclusion(subject, reason, fixed)
 
 
-def covering(subject: Subject, reasons: Sequence[Reason]) -> list[Reason] | None:
-    """Return a minimal set of reasons under which counting excludes every node for one pod, or None.
+def core_by_counting(subject: Subject, reasons: Sequence[Reason]) -> list[Reason] | None:
+    """Return a minimal set of reasons that excludes every node for a single pod, or None.
 
     Reasons are dropped in list order, as in the search for a core.
     """
     if len(subject.pods) != 1:
         return None
-    bearing = [reason for reason in reasons if reason.kind in EVICTION_KINDS]
-    for active in ([], bearing):
-        stays = fixed_pods_of(subject, active)
-        masks = [(r, mask) for r in reasons if (mask := rejected(subject, r, stays)) is not None]
+    eviction_reasons = [reason for reason in reasons if reason.kind in EVICTION_KINDS]
+    for active in ([], eviction_reasons):
+        fixed = fixed_pods_of(subject, active)
+        masks = [(r, mask) for r in reasons if (mask := excluded_nodes(subject, r, fixed)) is not None]
         if masks and np.logical_or.reduce([mask for _, mask in masks]).all():
             minimal = _minimal_cover(masks)
             return [reason for reason in reasons if reason in active or reason in minimal]
@@ -120,6 +120,7 @@ def covering(subject: Subject, reasons: Sequence[Reason]) -> list[Reason] | None
 
 
 def _minimal_cover(masks: list[tuple[Reason, Bools]]) -> list[Reason]:
+    """Drop, in order, each reason whose nodes are all excluded by the remaining reasons too."""
     hits = np.sum([mask for _, mask in masks], axis=0)
     minimal = []
     for reason, mask in masks:
@@ -131,46 +132,47 @@ def _minimal_cover(masks: list[tuple[Reason, Bools]]) -> list[Reason]:
 
 
 def counting_proof(subject: Subject, core: Sequence[Reason]) -> dict[str, Any] | None:
-    """Return the proof that a core keeps a single pod from every node, as a JSON value, or None.
+    """Return a JSON proof that a core excludes every node for a single pod, or None.
 
-    For each node: `node`, `reason` (its place in the core), for an amount `wanted`, `allocatable`, `held` and
-    `free` of the `resource`, and for a spread constraint `domain`, `counted` and `minimum`.
+    Each node has a row with `node` and `reason`, the reason's position in the core. For a resource, the row
+    adds `resource`, `wanted`, `allocatable`, `held` and `free`. For a spread constraint, it adds `domain`,
+    `counted` and `minimum`.
     """
     if len(subject.pods) != 1:
         return None
-    cluster, stays = subject.cluster, fixed_pods_of(subject, core)
+    cluster, fixed = subject.cluster, fixed_pods_of(subject, core)
     rows: list[dict[str, Any] | None] = [None] * cluster.n_nodes
     for position, reason in enumerate(core):
-        mask = rejected(subject, reason, stays)
+        mask = excluded_nodes(subject, reason, fixed)
         for n in [] if mask is None else np.flatnonzero(mask).tolist():
             if rows[n] is None:
                 rows[n] = {
                     "node": cluster.node_names[n],
                     "reason": position,
-                    **_row_figures(subject, reason, stays, n),
+                    **_row_figures(subject, reason, fixed, n),
                 }
     if any(row is None for row in rows):
         return None
     return {
         "kind": "counting",
-        "staying": [cluster.pods[v].key for v in stays.pods],
+        "staying": [cluster.pods[v].key for v in fixed.pods],
         "nodes": rows,
     }
 
 
-def _row_figures(subject: Subject, reason: Reason, stays: FixedPods, n: int) -> dict[str, Any]:
+def _row_figures(subject: Subject, reason: Reason, fixed: FixedPods, n: int) -> dict[str, Any]:
     if reason.kind == "topologySpread":
-        bounds = spread_bounds(subject, reason, stays.pods)
+        bounds = spread_bounds(subject, reason, fixed.pods)
         return {} if bounds is None else bounds.figures(n)
     cluster = subject.cluster
     if reason.kind == "slot":
-        offered, used = int(cluster.allowed_pods[n]), int(stays.count[n])
+        offered, used = int(cluster.allowed_pods[n]), int(fixed.count[n])
         return {"resource": "pods", "wanted": "1", **_amounts("pods", offered, used)}
     if reason.kind != "request":
         return {}
     resource = reason.facts["resource"]
     r = cluster.resource_index[resource]
-    offered, used = int(cluster.allocatable[r, n]), int(stays.used[r, n])
+    offered, used = int(cluster.allocatable[r, n]), int(fixed.used[r, n])
     return {
         "resource": resource,
         "wanted": reason.facts["wanted"],
@@ -186,7 +188,7 @@ def _amounts(resource: str, offered: int, used: int) -> dict[str, str]:
 # -- excluded nodes, by kind of reason --
 
 
-def _taint(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
+def _taint(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
     return _node_mask(subject.cluster, reason.facts["nodes"])
 
 
@@ -201,12 +203,12 @@ def _by_labels(cluster: Cluster, accepts: Callable[[Mapping[str, str], str], boo
     return np.array([not accepts(labels, name) for labels, name in nodes], dtype=np.bool_)
 
 
-def _selector(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
+def _selector(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
     required = requirement(reason.facts["key"], "In", (reason.facts["value"],))
     return _by_labels(subject.cluster, lambda labels, _: required.matches(labels))
 
 
-def _affinity(subject: Subject, reason: Reason, stays: FixedPods) -> Bools | None:
+def _affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
     affinity = subject.infos[0].pod.spec.affinity
     required = affinity.node_affinity.required if affinity and affinity.node_affinity else None
     if required is None:
@@ -222,23 +224,23 @@ def _affinity(subject: Subject, reason: Reason, stays: FixedPods) -> Bools | Non
     return _by_labels(subject.cluster, lambda labels, _: label_requirement.matches(labels))
 
 
-def _request(subject: Subject, reason: Reason, stays: FixedPods) -> Bools | None:
+def _request(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
     cluster, resource, i = subject.cluster, reason.facts["resource"], subject.pods[0]
     if resource in requested(cluster, i):
         return None  # devices may serve it
     r = cluster.resource_index[resource]
-    short = cluster.pods[i].request[r] > cluster.allocatable[r] - stays.used[r]
+    short = cluster.pods[i].request[r] > cluster.allocatable[r] - fixed.used[r]
     return np.asarray(short, dtype=np.bool_)
 
 
-def _slot(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
-    return np.asarray(subject.cluster.allowed_pods - stays.count < 1, dtype=np.bool_)
+def _slot(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
+    return np.asarray(subject.cluster.allowed_pods - fixed.count < 1, dtype=np.bool_)
 
 
-def _port(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
+def _port(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
     facts, cluster = reason.facts, subject.cluster
     required = HostPort(facts["hostIP"] or ANY_ADDRESS, facts["protocol"], facts["port"])
-    holders = [v for v in stays.pods if conflict([required], cluster.pods[v].ports)]
+    holders = [v for v in fixed.pods if conflict([required], cluster.pods[v].ports)]
     return _nodes_of(cluster, holders)
 
 
@@ -246,7 +248,7 @@ def _nodes_of(cluster: Cluster, pods: Iterable[int]) -> Bools:
     return _node_mask(cluster, {cluster.node_names[cluster.pods[v].initial_node] for v in pods})
 
 
-def _volume_reach(subject: Subject, reason: Reason, stays: FixedPods) -> Bools | None:
+def _volume_reach(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
     if not subject.cluster.profile(subject.pods[0]).filters(names.VOLUME_BINDING):
         return None
     claims = claims_of(subject.cluster)
@@ -254,13 +256,13 @@ def _volume_reach(subject: Subject, reason: Reason, stays: FixedPods) -> Bools |
     return None if number is None else ~claims.accessible_nodes(number)
 
 
-def _running_terms(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
+def _running_terms(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
     """Return the nodes of the domains in which a fixed pod has the anti-affinity term."""
     cluster = subject.cluster
     info = subject.infos[0]
     mask = np.zeros(cluster.n_nodes, dtype=np.bool_)
     keys = frozenset(reason.facts["pods"])
-    for v in stays.pods:
+    for v in fixed.pods:
         other = cluster.pods[v].pod
         if other.key not in keys or not other.spec.affinity or not other.spec.affinity.pod_anti_affinity:
             continue
@@ -275,16 +277,16 @@ def _running_terms(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
     return mask
 
 
-def _pod_affinity(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
+def _pod_affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
     return excluded_by_affinity(subject, reason)
 
 
-def _pod_anti_affinity(subject: Subject, reason: Reason, stays: FixedPods) -> Bools:
-    return excluded_by_anti_affinity(subject, reason, stays.pods)
+def _pod_anti_affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
+    return excluded_by_anti_affinity(subject, reason, fixed.pods)
 
 
-def _spread(subject: Subject, reason: Reason, stays: FixedPods) -> Bools | None:
-    bounds = spread_bounds(subject, reason, stays.pods)
+def _spread(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
+    bounds = spread_bounds(subject, reason, fixed.pods)
     return None if bounds is None else bounds.rejects
 
 

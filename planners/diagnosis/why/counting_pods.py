@@ -1,16 +1,15 @@
-"""Counting proofs with other pods: nodes that affinity, anti-affinity or topology spread exclude.
+"""Find the nodes that pod affinity, anti-affinity or topology spread exclude in every plan.
 
-Counts err in the pod's favour: other pending pods may go to any domain, evictable pods may be gone, and nodes
-may join a count from which a lifted rule excluded them.
+These are the counting proofs that involve other pods. All counts err in the pod's favour: other pending pods
+may go to any domain, evictable pods may be evicted, and removing another rule may add nodes to a count.
 
-Let c be a spread constraint, `low[d]` the pods that it counts and that stay on currently eligible nodes of
-domain d, `high[d]` all running ones of d on any node, and `w` the pending ones. In every plan, whichever
-other rules of the pod are lifted, the count of d is at least `low[d]` and the minimum at most `min high[d] +
-w` over the currently eligible domains. So d takes no pod if
+For a spread constraint, let `low[d]` be the matching pods that cannot be evicted from the eligible nodes of
+domain d, `high[d]` all matching pods that run in d, and `w` the matching pending pods. In every plan,
+whichever other rules of the pod are removed, the count of d is at least `low[d]`. The minimum count is at
+most `min(high) + w` over the eligible domains, or 0 if all nodes together have fewer than `minDomains`
+domains. So d cannot take the pod if
 
-    low[d] + (1 if the pod counts itself) - (min high + w) > maxSkew
-
-and below `minDomains`, of the domains of all nodes, the minimum is 0.
+`low[d] + (1 if the pod matches its own selector) - minimum > maxSkew`.
 """
 
 from __future__ import annotations
@@ -42,12 +41,12 @@ def excluded_by_affinity(subject: Subject, reason: Reason) -> Bools:
     return np.asarray((ids < 0) | ~np.isin(ids, list(occupied)))
 
 
-def excluded_by_anti_affinity(subject: Subject, reason: Reason, stays: tuple[int, ...]) -> Bools:
+def excluded_by_anti_affinity(subject: Subject, reason: Reason, fixed_pods: tuple[int, ...]) -> Bools:
     """Return the nodes of domains in which a fixed pod matches an anti-affinity term; bool[N]."""
     cluster = subject.cluster
     term = subject.infos[0].terms.required_anti_affinity[reason.facts["term"]]
     ids = cluster.domains(term.topology_key).ids
-    occupied = {int(ids[cluster.pods[v].initial_node]) for v in stays if _matches(term, cluster, v)}
+    occupied = {int(ids[cluster.pods[v].initial_node]) for v in fixed_pods if _matches(term, cluster, v)}
     return np.asarray((ids >= 0) & np.isin(ids, list(occupied)))
 
 
@@ -90,14 +89,14 @@ class SpreadBounds:
     rejects: Bools
 
     def figures(self, n: int) -> dict[str, Any]:
-        """Return the numbers behind one node that is ruled out, as JSON values."""
+        """Return the counts that show why node n is excluded, as JSON values."""
         d = int(self.ids[n])
         if d < 0:
             return {"domain": None}
         return {"domain": self.names[d], "counted": int(self.low[d]), "minimum": self.minimum}
 
 
-def spread_bounds(subject: Subject, reason: Reason, stays: tuple[int, ...]) -> SpreadBounds | None:
+def spread_bounds(subject: Subject, reason: Reason, fixed_pods: tuple[int, ...]) -> SpreadBounds | None:
     """Return the bounds of a pod's own constraint; None for default constraints or after a fallback."""
     number = reason.facts.get("constraint")
     cluster, i = subject.cluster, subject.pods[0]
@@ -120,7 +119,7 @@ def spread_bounds(subject: Subject, reason: Reason, stays: tuple[int, ...]) -> S
                 counts[d] += 1
         return counts
 
-    low = counted(stays, lambda v: bool(eligible[pods[v].initial_node]))
+    low = counted(fixed_pods, lambda v: bool(eligible[pods[v].initial_node]))
     eligible_domains = np.unique(domains.ids[eligible])
     if len(domains.values) < constraint.min_domains:
         minimum = 0
@@ -129,6 +128,6 @@ def spread_bounds(subject: Subject, reason: Reason, stays: tuple[int, ...]) -> S
     else:
         n_pending = sum(spread_matches(cluster, constraint, i, j) for j in _other_pending(subject))
         minimum = int(counted(cluster.bound, lambda v: True)[eligible_domains].min()) + n_pending
-    beyond = low + int(constraint.self_match) - minimum > constraint.max_skew
-    rejects = np.append(beyond, True)[domains.ids]  # the last entry is for nodes without a domain
+    exceeds_skew = low + int(constraint.self_match) - minimum > constraint.max_skew
+    rejects = np.append(exceeds_skew, True)[domains.ids]  # the last entry is for nodes without a domain
     return SpreadBounds(domains.ids, tuple(domains.values), low, minimum, rejects)

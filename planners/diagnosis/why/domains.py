@@ -1,8 +1,8 @@
-"""Domains in which a group could start: an upper bound on the members that fit, and the number needed.
+"""Prove by counting that a gang fits in no topology domain.
 
-Capacity is counted by resource, node by node, from the most that can ever be free, so it is never
-underestimated. A domain with enough capacity may still fail on constraints between pods; one without enough
-always fails.
+For each domain, an upper bound on the members that fit is compared with the number needed. The bound adds up,
+node by node, the most capacity that can ever be free. A domain that falls short always fails. One that does
+not may still fail because of constraints between pods.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import numpy as np
 
 from ....framework.dra.extended import requested
 from ....framework.index.shortfalls import amount
-from .counting import fixed_pods_of, rejected
+from .counting import excluded_nodes, fixed_pods_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
@@ -42,10 +42,10 @@ def domain_counts(subject: Subject, core: Sequence[Reason]) -> list[dict[str, An
     group = subject.group
     if group is None or group.min_count is None or not subject.whole:
         return []
-    stays = fixed_pods_of(subject, core)
+    fixed = fixed_pods_of(subject, core)
     rows = [
         {**row, "short": max(0, max(1, row["needed"] - row["running"]) - row["room"])}
-        for row in _rows(subject, group, core, stays)
+        for row in _rows(subject, group, core, fixed)
     ]
     return sorted(rows, key=lambda row: (row["key"], row["short"], row["domain"]))
 
@@ -63,7 +63,7 @@ def counting_proof_of_group(subject: Subject, core: Sequence[Reason]) -> dict[st
     return None
 
 
-def covering_of_group(subject: Subject, reasons: Sequence[Reason]) -> list[Reason] | None:
+def group_core_by_counting(subject: Subject, reasons: Sequence[Reason]) -> list[Reason] | None:
     """Return a minimal set of reasons under which counting excludes every domain for a gang, or None.
 
     Reasons are dropped in list order, as in the search for a core.
@@ -79,17 +79,18 @@ def covering_of_group(subject: Subject, reasons: Sequence[Reason]) -> list[Reaso
 
 
 def group_runs(subject: Subject) -> bool:
-    """Whether members of the group already run, so that counting for one new member is enough."""
+    """Whether some members of the subject's group are already running."""
     return subject.group is not None and bool(subject.group.running)
 
 
 def _rows(
-    subject: Subject, group: Group, core: Collection[Reason], stays: FixedPods
+    subject: Subject, group: Group, core: Collection[Reason], fixed: FixedPods
 ) -> Iterator[dict[str, Any]]:
     cluster = subject.cluster
-    capacity, tightest = _member_capacity(subject, core, stays)
+    capacity, tightest = _member_capacity(subject, core, fixed)
     running = np.array([cluster.pods[i].initial_node for i in group.running], dtype=np.int64)
-    n_members = len(subject.pods)  # gated members too: a gate is a rule of its own, not a lack of capacity
+    # This includes gated members, because a scheduling gate is a separate reason.
+    n_members = len(subject.pods)
     required_keys = {
         reason.facts["key"] for reason in core if reason.kind == "topology" and group.key in reason.object
     }
@@ -100,7 +101,7 @@ def _rows(
         for d, name in enumerate(names):
             inside = ids == d
             elsewhere = any(
-                not inside[cluster.pods[i].initial_node] for i in group.running if i in stays.pods
+                not inside[cluster.pods[i].initial_node] for i in group.running if i in fixed.pods
             )
             yield {
                 "key": key,
@@ -112,7 +113,7 @@ def _rows(
             }
 
 
-def _member_capacity(subject: Subject, core: Collection[Reason], stays: FixedPods) -> tuple[Ints, list[Ints]]:
+def _member_capacity(subject: Subject, core: Collection[Reason], fixed: FixedPods) -> tuple[Ints, list[Ints]]:
     """Return an upper bound on the members that fit on each node, int64[N], and one for each resource."""
     cluster = subject.cluster
     core_requests = {
@@ -123,23 +124,23 @@ def _member_capacity(subject: Subject, core: Collection[Reason], stays: FixedPod
     capacity = np.full(cluster.n_nodes, n_members, dtype=np.int64)
     by_resource: list[Ints] = []
     for r, name in enumerate(cluster.resources):
-        # A pod whose request is not in the core requests nothing here.
+        # A request that is not in the core is lifted, so it counts as zero.
         requests = [info.request[r] for info in subject.infos]
         min_request = min(
             number if (name, amount(name, number)) in core_requests else 0 for number in requests
         )
         fitting = np.full(cluster.n_nodes, n_members, dtype=np.int64)
         if name not in served and min_request > 0:
-            free = np.maximum(cluster.allocatable[r] - stays.used[r], 0)
+            free = np.maximum(cluster.allocatable[r] - fixed.used[r], 0)
             fitting = np.minimum(free // min_request, n_members).astype(np.int64)
         by_resource.append(fitting)
         capacity = np.minimum(capacity, fitting)
     if any(reason.kind == "slot" for reason in core):
-        capacity = np.minimum(capacity, np.maximum(cluster.allowed_pods - stays.count, 0))
+        capacity = np.minimum(capacity, np.maximum(cluster.allowed_pods - fixed.count, 0))
     for reason in core:
         # A node property excludes all members only if they are of one class.
         if reason.kind in NODE_PROPERTY_KINDS and len(subject.kinds) == 1:
-            mask = rejected(subject, reason, stays)
+            mask = excluded_nodes(subject, reason, fixed)
             if mask is not None:
                 capacity = np.where(mask, 0, capacity)
     return capacity, by_resource

@@ -1,4 +1,7 @@
-"""The evidence with which others can replay an answer: steps, and the devices that they allocate."""
+"""Serialise the plans that support an answer, so that `kubestow check` can replay them.
+
+The evidence of a plan is its steps and its device allocations.
+"""
 
 from __future__ import annotations
 
@@ -22,13 +25,13 @@ def evidence_of(plan: Plan) -> dict[str, Any]:
 
 
 def placement(answer: Placeability) -> dict[str, Any]:
-    """Return the placements of the pods in question, the victims and the evidence of an answer's plan."""
+    """Return the subject's nodes, the victims and the evidence of the plan in `answer`."""
     placed, evicted, evidence = _placement(answer)
     return {"placed": placed, "evicted": evicted, "evidence": evidence}
 
 
 def evidence_without(witness: Witness) -> dict[str, Any]:
-    """Return how the pods are placed without a reason: the steps of a replayed plan, if one is known."""
+    """Return the plan that places the subject once a reason is lifted, or empty fields without one."""
     answer, others = witness.answer, "standing" if witness.alone else "lifted"
     if not answer.places:
         return {"others": others, "placed": {}, "evicted": [], "steps": [], "allocations": []}

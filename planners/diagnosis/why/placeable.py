@@ -1,9 +1,9 @@
-"""Whether any admissible plan places a pod, or starts a group.
+"""Decide whether any admissible plan places a pod, or starts a pod group.
 
-Leaving other pods unscheduled is admissible, so the pod is first considered alone with the running pods. The
-framework's cycle often finds a place at once (`witness`); otherwise the round of the pod alone is searched.
-Other pending pods are added only if they could help (`helpers`); if none could, the answer without them is
-final.
+Leaving other pods unscheduled is admissible, so the pod is first considered as the only pending pod. A
+scheduling cycle often finds a node at once (`witness`); otherwise the solver searches that small round. If
+this fails too, the search is repeated with the pending pods that could enable the placement
+(`pod_dependencies`). If there are none, the first answer is final.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from ....solver.plans.objective import evaluate_outcome
 from ....solver.plans.outcome import Outcome
 from ....solver.plans.replay import follow, inadmissible
 from ....solver.search.tier_search import RoundSearch
-from .helpers import co_scheduled, counted_by, helpers
+from .pod_dependencies import co_scheduled, counted_by, enabling_pods
 from .witness import direct_plans, plans_after_another_pod
 
 if TYPE_CHECKING:
@@ -34,16 +34,16 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
 
 
-_FIRST_HELPERS = 64
-"""The number of pending pods tried as helpers before all of them are."""
-_FIRST_HELPERS_SHARE = 0.4
-"""The share of the time limit for the search with those helpers."""
+_FIRST_ENABLERS = 64
+"""How many enabling pods of each sort are tried before the search includes all of them."""
+_FIRST_ENABLERS_SHARE = 0.4
+"""The share of the remaining time for the search with those few pods."""
 MIN_SECONDS = 0.2
 """The minimum time limit of a step, even after the deadline: most steps finish at once."""
 
 
 class Verdict(Enum):
-    """The answer to the question whether a plan places the asked pods."""
+    """Whether a plan places the pods in `Snapshot.asked`; OPEN if that is undecided."""
 
     YES = "yes"
     NO = "no"
@@ -87,10 +87,10 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
     Parameters
     ----------
     snapshot : Snapshot
-        With `targets`; a pod that is in no queue of the round is not placed by any plan. Of `kept` only pods
-        that run count.
+        The round, with the pods in `asked`. No plan places a pod that is not in the scheduling queue. Of the
+        pods in `kept`, only running ones count.
     options : SolveOptions
-        `time_limit` is that of this question.
+        Its `time_limit` applies to this call.
     like : Cluster, optional
         The index of a round that differs little from this one.
     """
@@ -104,44 +104,47 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
     options = SolveOptions(
         time_limit=options.time_limit, workers=options.workers, seed=options.seed, tiers=tiers
     )
-    unit = co_scheduled(cluster, targets)
-    single = unit[0] if len(unit) == 1 else None
-    for plan in direct_plans(cluster, sorted(unit, key=lambda i: i not in targets)):
+    subject_pods = co_scheduled(cluster, targets)
+    single = subject_pods[0] if len(subject_pods) == 1 else None
+    for plan in direct_plans(cluster, sorted(subject_pods, key=lambda i: i not in targets)):
         answer = _replayed(cluster, plan, alone=True)
         if answer.verdict is Verdict.YES:
             return answer
-    subround = cluster.with_queue(unit)
+    subround = cluster.with_queue(subject_pods)
     search = RoundSearch(build_problem(subround), options, None, start)
     search.run([])
     if search.interrupted:
         raise KeyboardInterrupt
     if search.valuation.by_name()[ASKED]:
         return _replayed(subround, search.best, alone=True)
-    others = helpers(cluster, targets)
+    others = enabling_pods(cluster, targets)
     if search.bounds[ASKED] == 0 and not others:
         return Placeability(Verdict.NO, cluster, Outcome(), alone=True)
-    dependencies = frozenset(counted_by(cluster, unit, others))
+    dependencies = frozenset(counted_by(cluster, subject_pods, others))
     for plan in plans_after_another_pod(cluster, single, others, dependencies) if single is not None else ():
         answer = _replayed(cluster, plan, alone=False)
         if answer.verdict is Verdict.YES:
             return answer
-    return _with_others(cluster, unit, others, options, start)
+    return _with_others(cluster, subject_pods, others, options, start)
 
 
 def _with_others(
-    cluster: Cluster, unit: Sequence[int], others: Sequence[int], options: SolveOptions, start: float
+    cluster: Cluster, subject_pods: Sequence[int], others: Sequence[int], options: SolveOptions, start: float
 ) -> Placeability:
-    """Search the round of some pods and their helpers. With many helpers, try the likely ones first."""
-    likely_helpers = _likely_helpers(cluster, unit, others)
-    if likely_helpers:
-        subround = cluster.with_queue([*unit, *likely_helpers])
-        seconds = _FIRST_HELPERS_SHARE * (options.time_limit - monotonic() + start)
+    """Search the round of the subject and its enabling pods.
+
+    If they are many, try a few likely ones first.
+    """
+    likely_enablers = _likely_enablers(cluster, subject_pods, others)
+    if likely_enablers:
+        subround = cluster.with_queue([*subject_pods, *likely_enablers])
+        seconds = _FIRST_ENABLERS_SHARE * (options.time_limit - monotonic() + start)
         limited = replace(options, time_limit=max(seconds, 0.1))
         search = RoundSearch(build_problem(subround), limited, None, monotonic())
         search.run([])
         if search.valuation.by_name()[ASKED]:
             return _replayed(subround, search.best, alone=False)
-    subround = cluster.with_queue([*unit, *others])
+    subround = cluster.with_queue([*subject_pods, *others])
     result = search_round(subround, Outcome(), options, None, start)
     if result.interrupted:
         raise KeyboardInterrupt
@@ -151,19 +154,19 @@ def _with_others(
     return Placeability(verdict, cluster, Outcome(), alone=False)
 
 
-def _likely_helpers(cluster: Cluster, unit: Sequence[int], others: Sequence[int]) -> list[int]:
+def _likely_enablers(cluster: Cluster, subject_pods: Sequence[int], others: Sequence[int]) -> list[int]:
     """Return the few other pods that are most likely to help.
 
     These are the pods that the subject's affinity terms or spread constraints count, and the preemptors with
     the highest priority and the smallest CPU request.
     """
-    if len(others) <= 2 * _FIRST_HELPERS:
+    if len(others) <= 2 * _FIRST_ENABLERS:
         return []
     pods = cluster.pods
-    dependencies = counted_by(cluster, unit, others)
+    dependencies = counted_by(cluster, subject_pods, others)
     preemptors = [j for j in others if pods[j].preempts and group_of(cluster, j) is None]
     preemptors.sort(key=lambda j: (-pods[j].priority, pods[j].request[0], pods[j].cls))
-    return [*dict.fromkeys((*dependencies[:_FIRST_HELPERS], *preemptors[:_FIRST_HELPERS]))]
+    return [*dict.fromkeys((*dependencies[:_FIRST_ENABLERS], *preemptors[:_FIRST_ENABLERS]))]
 
 
 def _replayed(cluster: Cluster, outcome: Outcome, *, alone: bool) -> Placeability:

@@ -1,7 +1,8 @@
-"""The cost to other pods of placing a pod: the best plan compared with the best one that places it.
+"""Compute what it costs other pods to place a given pod.
 
-The cost is the first tier in which the two differ. It is proven if both plans are proven up to that tier. If
-time ran out earlier, the second plan's bound may still show that there is a cost.
+The best plan of the round is compared with the best plan that places the pod, and the cost is the first tier
+in which they differ. It is proven if both plans are proven down to that tier. If time ran out earlier, the
+second plan's bound may still show that there is some cost.
 """
 
 from __future__ import annotations
@@ -116,7 +117,9 @@ def difference(tiers: Sequence[tuple[Tier, Tier]], k: int) -> dict[str, Any]:
     before, after = tiers[k]
     higher_tiers_proven = all(one.proven and other.proven for one, other in tiers[:k])
     limit = after.bound if higher_tiers_proven else None
-    short = limit is not None and (limit < before.value if before.sense == "max" else limit > before.value)
+    is_certain = limit is not None and (
+        limit < before.value if before.sense == "max" else limit > before.value
+    )
     return {
         "name": before.name,
         "sense": before.sense,
@@ -125,5 +128,5 @@ def difference(tiers: Sequence[tuple[Tier, Tier]], k: int) -> dict[str, Any]:
         "with": after.value,
         "withBound": limit,
         "proven": higher_tiers_proven and before.proven and after.proven,
-        "certain": short,
+        "certain": is_certain,
     }

@@ -1,8 +1,8 @@
-"""The entry point of `explain --why`: why a pod or a group is pending.
+"""The entry point of `explain --why`: prove why a pod or pod group is pending.
 
-1. Counting: node properties and totals that no plan can change. This is quick for a round of any size.
-2. Can any plan place it? If not, a minimal core of reasons.
-3. If one can, report that, then compute the cost to other pods in the remaining time (`price`).
+1. Try to exclude every node by counting, which is quick in a round of any size.
+2. Otherwise, decide whether any plan places the pod. If none does, find a minimal core of blocking rules.
+3. If one does, report that at once, and use the remaining time to compute the cost to other pods (`price`).
 """
 
 from __future__ import annotations
@@ -15,13 +15,12 @@ from ....framework.rules.supported import require_supported
 from ....solver.deadline import Deadline
 from ....solver.options import SolveOptions
 from ....solver.plans.document import limits_of
-from .core import CoreSearch, find_core
-from .cores import other_cores
-from .counting import counting_proof, covering
-from .domains import counting_proof_of_group, covering_of_group, domain_counts
+from .core import CoreSearch, find_core, other_cores
+from .counting import core_by_counting, counting_proof
+from .domains import counting_proof_of_group, domain_counts, group_core_by_counting
 from .evidence import evidence_without, placement
-from .helpers import co_scheduled
 from .placeable import Verdict, placeable, within
+from .pod_dependencies import co_scheduled
 from .price import price
 from .reasons import reasons_of
 from .spread_counts import counts_of
@@ -88,7 +87,7 @@ def why(
         **_limits(cluster),
     }
     reasons = reasons_of(subject)
-    counting_core = covering(subject, reasons) or covering_of_group(subject, reasons)
+    counting_core = core_by_counting(subject, reasons) or group_core_by_counting(subject, reasons)
     if counting_core is None:
         answer = placeable(query, within(options, deadline), cluster)
         if answer.verdict is Verdict.YES:
@@ -141,9 +140,9 @@ def _core(subject: Subject, core: Core) -> dict[str, Any]:
 def _without_other_pending(
     query: Snapshot, subject: Subject, options: SolveOptions, deadline: Deadline
 ) -> dict[str, Any]:
-    """Answer with only the running pods present, if the effect of other pending pods is undecided.
+    """Answer as if no other pod were pending, when the answer for the whole round is undecided.
 
-    If the pods can be placed there, they can in the whole round too, and the core is empty.
+    If the subject can be placed in that smaller round, it can in the whole round too, and the core is empty.
     """
     unit = frozenset(subject.cluster.pods[i].key for i in co_scheduled(subject.cluster, subject.pods))
     pods = tuple(pod for pod in query.pods if pod.spec.node_name or pod.key in unit | subject.keys)
@@ -151,5 +150,5 @@ def _without_other_pending(
     cluster = build_cluster(alone, like=subject.cluster)
     single = find_subject(cluster, subject.name.partition(" ")[2])
     reasons = reasons_of(single)
-    core = find_core(alone, reasons, within(options, deadline), covering(single, reasons), cluster)
+    core = find_core(alone, reasons, within(options, deadline), core_by_counting(single, reasons), cluster)
     return {**_impossible(single, core), "answer": "open", "beside": "what runs" if core.proven else None}

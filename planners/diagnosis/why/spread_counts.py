@@ -1,4 +1,4 @@
-"""The counts of a topology spread constraint in the input: pods by domain, and the minimum's location."""
+"""Count the pods of a topology spread constraint by domain in the input, to show them with a core."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ if TYPE_CHECKING:
 
 
 def counts_of(subject: Subject, reason: Reason) -> dict[str, Any]:
-    """Return `counts` for a spread constraint of the pod's own; nothing for other rules."""
+    """Return the `counts` field for one of the pod's own spread constraints; empty for other reasons."""
     if reason.kind != "topologySpread" or "constraint" not in reason.facts:
         return {}
     return {"counts": spread_counts(subject, reason.facts["constraint"])}
 
 
 def spread_counts(subject: Subject, number: int) -> dict[str, Any]:
-    """Return the counts of a pod's constraint, by its place in the pod's list, as JSON values.
+    """Return the counts of the pod's spread constraint at index `number`, as JSON values.
 
     Returns
     -------

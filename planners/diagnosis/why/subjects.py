@@ -1,4 +1,4 @@
-"""The pod or the group that a question is about, found by its name."""
+"""Look up the pending pod or pod group that a user names."""
 
 from __future__ import annotations
 

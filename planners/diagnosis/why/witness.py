@@ -1,8 +1,8 @@
-"""A plan that places a pod or group, found without search: directly, by evictions, or after another pod.
+"""Construct a plan that places a pod or pod group by quick heuristics, without the solver.
 
-The framework's own cycle finds a pod's node and victims. If that fails, another pending pod may be placed
-first: one that the pod needs nearby, or one that may evict pods that it may not. Every plan found here is
-replayed before it is used, and finding none proves nothing.
+A scheduling cycle finds the pod's node and victims. If that fails, another pending pod may be placed first:
+one that the pod's affinity or spread needs, or one that may preempt pods that it may not. Every plan found
+here is replayed before it is used, and finding none proves nothing.
 """
 
 from __future__ import annotations
@@ -35,44 +35,48 @@ if TYPE_CHECKING:
 
 _CLASSES: Final = 12
 _NODES: Final = 12
-"""The numbers of helper classes, and of nodes for each, that are tried."""
+"""How many classes of other pods are tried, and how many nodes for each."""
 _DOMAINS: Final = 16
 """The number of domains that are tried for a group."""
 
 
-def direct_plans(cluster: Cluster, unit: Sequence[int], after: State | None = None) -> Iterator[Outcome]:
+def direct_plans(
+    cluster: Cluster, subject_pods: Sequence[int], after: State | None = None
+) -> Iterator[Outcome]:
     """Yield plans that place the pods one after another, with evictions if needed.
 
     Parameters
     ----------
-    unit : sequence of int
+    subject_pods : sequence of int
         One pod, or the pending members of one group, with the pods in question first.
     after : State, optional
         The end of another plan, which is continued without evictions.
     """
     initial = State.initial(cluster) if after is None else after
     builder = _WitnessBuilder(cluster, initial)
-    unit_groups = {group_of(cluster, i) for i in unit}
-    group = unit_groups.pop()
-    if unit_groups or (group is not None and group.parent):
+    pod_groups = {group_of(cluster, i) for i in subject_pods}
+    group = pod_groups.pop()
+    if pod_groups or (group is not None and group.parent):
         return
-    everywhere = [np.ones(cluster.n_nodes, dtype=np.bool_)]
+    all_nodes = [np.ones(cluster.n_nodes, dtype=np.bool_)]
     for evicting in (False, True) if after is None else (False,):
         free = cluster.allocatable - initial.requested
         if evicting:
-            builder.add_freed(free, max(unit, key=lambda i: cluster.pods[i].priority))
-        keyed = group is not None and bool(group.topology_keys)
-        for inside in _domains(cluster, unit, group, free) if group is not None and keyed else everywhere:
-            yield from builder.in_turn(unit, inside, evicting=evicting)
+            builder.add_evictable_usage(free, max(subject_pods, key=lambda i: cluster.pods[i].priority))
+        has_topology = group is not None and bool(group.topology_keys)
+        for inside in (
+            _domains(cluster, subject_pods, group, free) if group is not None and has_topology else all_nodes
+        ):
+            yield from builder.place_in_order(subject_pods, inside, evicting=evicting)
 
 
-def _domains(cluster: Cluster, unit: Sequence[int], group: Group, free: Any) -> Iterator[Bools]:
+def _domains(cluster: Cluster, subject_pods: Sequence[int], group: Group, free: Any) -> Iterator[Bools]:
     """Yield the common domains of a group's keys with enough free capacity for it; bool[N]."""
     ids = np.stack([cluster.domains(key).ids for key in group.topology_keys])
     free = np.maximum(free, 0)
-    masks = [framework_for(cluster, i).static_mask(i) for i in unit]
-    capacity = np.where(np.logical_or.reduce(masks), len(unit), 0).astype(np.int64)
-    for r, request in enumerate(np.array([cluster.pods[i].request for i in unit]).min(axis=0)):
+    masks = [framework_for(cluster, i).static_mask(i) for i in subject_pods]
+    capacity = np.where(np.logical_or.reduce(masks), len(subject_pods), 0).astype(np.int64)
+    for r, request in enumerate(np.array([cluster.pods[i].request for i in subject_pods]).min(axis=0)):
         if request > 0:
             capacity = np.minimum(capacity, (free[r] // request).astype(np.int64))
     domains, of_node = np.unique(ids, axis=1, return_inverse=True)
@@ -96,21 +100,21 @@ def plans_after_another_pod(
         The subset that the pod's own rules count; these are tried first.
     """
     initial = State.initial(cluster)
-    kinds: dict[int, int] = {}
+    pod_by_class: dict[int, int] = {}
     for other in others:
         if group_of(cluster, other) is None:
-            kinds.setdefault(cluster.pods[other].cls, other)
+            pod_by_class.setdefault(cluster.pods[other].cls, other)
     candidates = sorted(
-        kinds.values(), key=lambda j: (j not in dependencies, sum(cluster.pods[j].request), j)
+        pod_by_class.values(), key=lambda j: (j not in dependencies, sum(cluster.pods[j].request), j)
     )
     builder = _WitnessBuilder(cluster, initial)
     for other in candidates[:_CLASSES]:
         for node in framework_for(cluster, other).bindable(initial, other)[:_NODES].tolist():
-            yield from builder.then_anywhere(other, node, pod)
+            yield from builder.place_pair(other, node, pod)
     for other in sorted(candidates, key=lambda j: -cluster.pods[j].priority)[:_CLASSES]:
         if cluster.pods[other].preempts:
-            for node in builder.fitting_after(other, pod)[:_NODES]:
-                yield from builder.on_one_node(other, pod, node)
+            for node in builder.nodes_for_pair(other, pod)[:_NODES]:
+                yield from builder.place_pair_by_preemption(other, pod, node)
 
 
 class _WitnessBuilder:
@@ -142,13 +146,15 @@ class _WitnessBuilder:
             moves.append(Bind(pod, node))
         return derive_nominations(cluster, self._initial, moves, chosen)
 
-    def in_turn(self, unit: Sequence[int], inside: Bools, *, evicting: bool) -> Iterator[Outcome]:
+    def place_in_order(
+        self, subject_pods: Sequence[int], inside: Bools, *, evicting: bool
+    ) -> Iterator[Outcome]:
         """Yield the plan that places each pod in turn on a feasible node, if there is such a plan."""
         cluster, state = self._cluster, self._initial.copy()
         pdb_tracker, evicted, bindings = PdbTracker(cluster), list[int](), list[tuple[int, int]]()
         bound = set[int]()
         failed = set[tuple[int, int]]()
-        for i in unit:
+        for i in subject_pods:
             attempt = (cluster.pods[i].cls, state.version)
             if attempt in failed:
                 continue  # an equivalent pod found no node, and nothing has changed
@@ -189,12 +195,12 @@ class _WitnessBuilder:
                 return n, candidate.victims
         return -1, ()
 
-    def add_freed(self, free: Any, first: int) -> None:
+    def add_evictable_usage(self, free: Any, first: int) -> None:
         """Add the usage of a pod's possible victims to each node's free capacity, int[R, N]."""
         for v in self._possible_victims(first):
             free[:, self._cluster.pods[v].initial_node] += self._cluster.usage[v]
 
-    def then_anywhere(self, first: int, node: int, pod: int) -> Iterator[Outcome]:
+    def place_pair(self, first: int, node: int, pod: int) -> Iterator[Outcome]:
         """Yield the plan that binds one pod to a given node and another to any node that then fits."""
         framework, state = framework_for(self._cluster, first), self._initial.copy()
         state.place(first, node, framework.reserve(state, first, node))
@@ -202,11 +208,11 @@ class _WitnessBuilder:
         if len(nodes) and (plan := self.with_steps([], [(first, node), (pod, int(nodes[0]))])):
             yield plan
 
-    def fitting_after(self, first: int, pod: int) -> list[int]:
+    def nodes_for_pair(self, first: int, pod: int) -> list[int]:
         """Return the nodes that fit both once the first pod's possible victims are gone; emptiest first."""
         cluster, pods = self._cluster, self._cluster.pods
         free = cluster.allocatable - self._initial.requested
-        self.add_freed(free, first)
+        self.add_evictable_usage(free, first)
         pairs = zip(pods[first].request, pods[pod].request, strict=True)
         request: Ints = np.array([one + other for one, other in pairs], dtype=cluster.dtype)
         masks = [framework_for(cluster, i).static_mask(i) for i in (first, pod)]
@@ -228,8 +234,8 @@ class _WitnessBuilder:
             and ((guard := pods[v].guard) is None or guard <= priority or pods[v].terminating)
         ]
 
-    def on_one_node(self, first: int, pod: int, node: int) -> Iterator[Outcome]:
-        """Yield the plan that places both on a node where the first preempts, with the fewest victims."""
+    def place_pair_by_preemption(self, first: int, pod: int, node: int) -> Iterator[Outcome]:
+        """Yield a plan that places both pods on one node, with a minimal set of victims of the first."""
         pods = self._cluster.pods
         evicted = [v for v in self._possible_victims(first) if pods[v].initial_node == node]
         steps = [(first, node), (pod, node)]

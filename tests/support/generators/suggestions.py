@@ -76,7 +76,7 @@ def helps(question, steps):
     except KubestowError:
         return False  # the API server refuses it
     after, _ = settled(question.snapshot, changed)
-    protected = tuple(sorted(trials.protected | {step.moves for step in steps if step.moves}))
+    protected = tuple(sorted(trials.protected | {step.moved_pod for step in steps if step.moved_pod}))
     return best_plan_helps(
         build_cluster(replace(after, asked=tuple(sorted(question.subject.keys)), kept=protected))
     )

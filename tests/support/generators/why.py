@@ -6,7 +6,7 @@ from dataclasses import replace
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.groups import groups
 from kubestow.planners.diagnosis.why.core import find_core
-from kubestow.planners.diagnosis.why.counting import counting_proof, covering
+from kubestow.planners.diagnosis.why.counting import core_by_counting, counting_proof
 from kubestow.planners.diagnosis.why.domains import counting_proof_of_group, domain_counts
 from kubestow.planners.diagnosis.why.placeable import Verdict, placeable
 from kubestow.planners.diagnosis.why.reasons import lifted, reasons_of
@@ -63,7 +63,7 @@ def faults(snapshot, name=None):
     cluster = build_cluster(snapshot)
     subject = find_subject(cluster, name or snapshot.asked[0])
     reasons = reasons_of(subject)
-    counted = covering(subject, reasons)
+    counted = core_by_counting(subject, reasons)
     if counted is not None and is_placeable:
         errors.append(f"counting rules out what a plan does: {[reason.text for reason in counted]}")
     rows = domain_counts(subject, reasons)

@@ -1,7 +1,8 @@
-"""The reasons that may keep a pod pending, and the round with any of them lifted.
+"""List the rules (reasons) that may keep a pod pending, and remove any of them from a round.
 
-There is one file for each kind of rule. A core is minimised in the order of the list: earlier reasons are
-dropped first, so that of two explanations the more informative one, a sum of requests, remains.
+There is one module for each kind of rule. The order of `_MODULES` matters: the search for a core drops
+earlier reasons first, so that of two explanations the more informative one remains, such as a resource
+shortage.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ def reasons_of(subject: Subject) -> list[Reason]:
 
 
 def _merged(one: Reason, other: Reason) -> Reason:
-    """Merge a rule that several pods share with the same text, so that it is lifted for all of them."""
+    """Merge the same rule of two pods into one reason, which lifts it for both."""
     return replace(one, lift=lambda snapshot: other.lift(one.lift(snapshot)))
 
 

@@ -1,4 +1,4 @@
-"""A reason: one rule that applies to a pod, as written in the input, with a function that lifts it."""
+"""The types shared by all kinds of reasons: `Reason`, `Subject`, and functions that remove (lift) a rule."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ if TYPE_CHECKING:
     from .....models.snapshot import Snapshot
 
 Lift = Callable[["Snapshot"], "Snapshot"]
-"""Returns the round in which one rule is absent for the pods in question; changes nothing in place."""
+"""A function that returns a copy of a snapshot in which one rule no longer applies to the subject."""
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)
 class Reason:
-    """One rule.
+    """One rule of the input that applies to the subject, and may keep it pending.
 
     Attributes
     ----------
@@ -42,7 +42,8 @@ class Reason:
     permanent : bool
         Whether it excludes every node, including new ones, whatever other pods do.
     translated : Reason or None
-        The rule of the pod or group that this rule of another system was translated to.
+        For a rule of another system, such as Kueue, the rule of the pod or group into which it was
+        translated.
     """
 
     kind: str
@@ -108,7 +109,7 @@ class Subject:
 
     @cached_property
     def infos(self) -> tuple[PodInfo, ...]:
-        """The pods."""
+        """The `PodInfo` of each pod."""
         return tuple(self.cluster.pods[i] for i in self.pods)
 
     @cached_property
@@ -117,14 +118,14 @@ class Subject:
         return frozenset(info.key for info in self.infos)
 
     def like(self, info: PodInfo) -> frozenset[str]:
-        """Return the keys of the pods of one class."""
+        """Return the keys of the subject's pods that are in the same class as `info`."""
         pod_class = self._class_of(info)
         members = (other for other in self.infos if other.cls == info.cls)
         return frozenset(other.key for other in members if self._class_of(other) == pod_class)
 
     @property
     def kinds(self) -> tuple[PodInfo, ...]:
-        """One pod of each class: pods of one class are under the same rules."""
+        """One representative of each class of the subject's pods. Pods of a class have the same rules."""
         return tuple({self._class_of(info): info for info in reversed(self.infos)}.values())[::-1]
 
     def _class_of(self, info: PodInfo) -> Hashable:
@@ -132,7 +133,7 @@ class Subject:
 
 
 def on_pods(keys: frozenset[str], change: Callable[[Pod], Pod]) -> Lift:
-    """Return the lift that changes some pods."""
+    """Return a lift that applies `change` to the pods with the given keys."""
 
     def lift(snapshot: Snapshot) -> Snapshot:
         return replace(snapshot, pods=tuple(change(pod) if pod.key in keys else pod for pod in snapshot.pods))
@@ -141,7 +142,7 @@ def on_pods(keys: frozenset[str], change: Callable[[Pod], Pod]) -> Lift:
 
 
 def on_specs(keys: frozenset[str], change: Callable[[PodSpec], Mapping[str, Any]]) -> Lift:
-    """Return the lift that changes fields of some pods' specs: `change` returns the new values."""
+    """Return a lift that updates these pods' specs with the fields that `change` returns."""
 
     def apply(pod: Pod) -> Pod:
         return pod.model_copy(update={"spec": pod.spec.model_copy(update=change(pod.spec))})

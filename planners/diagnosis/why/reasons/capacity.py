@@ -1,4 +1,4 @@
-"""Rules about a node's capacity: host ports, requests, pod slots."""
+"""List the reasons that concern a node's capacity: host ports, resource requests and pod slots."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def _ports(subject: Subject, info: PodInfo) -> Iterator[Reason]:
 
 
 def _without_port(port: tuple[int, str, str], spec: PodSpec) -> dict[str, Any]:
-    def freed(container: Container) -> Container:
+    def without_rule(container: Container) -> Container:
         ports = tuple(
             item.model_copy(update={"host_port": 0})
             if (item.host_port, item.protocol, item.host_ip or ANY_ADDRESS) == port
@@ -60,7 +60,7 @@ def _without_port(port: tuple[int, str, str], spec: PodSpec) -> dict[str, Any]:
         )
         return container.model_copy(update={"ports": ports})
 
-    return _each_container(spec, freed)
+    return _each_container(spec, without_rule)
 
 
 def _each_container(spec: PodSpec, change: Callable[[Container], Container]) -> dict[str, Any]:
@@ -95,11 +95,11 @@ def _without_request(resource: str, spec: PodSpec) -> dict[str, Any]:
     def free(amounts: ResourceRequirements) -> ResourceRequirements:
         return amounts.model_copy(update={"requests": _without_resource(amounts.requests, resource)})
 
-    def freed(container: Container) -> Container:
+    def without_rule(container: Container) -> Container:
         return container.model_copy(update={"resources": free(container.resources)})
 
     return {
-        **_each_container(spec, freed),
+        **_each_container(spec, without_rule),
         "overhead": _without_resource(spec.overhead, resource),
         "resources": None if spec.resources is None else free(spec.resources),
     }
@@ -113,13 +113,13 @@ def _slots(subject: Subject) -> Reason:
     """Return the rule for the nodes' pod limits; lifting it raises them."""
     extra_slots = Fraction(len(subject.pods))
 
-    def roomier(node: Node) -> Node:
-        offered = dict(node.status.allocatable)
-        offered["pods"] = offered.get("pods", Fraction(0)) + extra_slots
-        return node.model_copy(update={"status": node.status.model_copy(update={"allocatable": offered})})
+    def with_extra_slots(node: Node) -> Node:
+        allocatable = dict(node.status.allocatable)
+        allocatable["pods"] = allocatable.get("pods", Fraction(0)) + extra_slots
+        return node.model_copy(update={"status": node.status.model_copy(update={"allocatable": allocatable})})
 
     def lift(snapshot: Snapshot) -> Snapshot:
-        return replace(snapshot, nodes=tuple(map(roomier, snapshot.nodes)))
+        return replace(snapshot, nodes=tuple(map(with_extra_slots, snapshot.nodes)))
 
     return Reason(
         kind="slot",

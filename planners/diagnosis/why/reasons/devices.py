@@ -1,4 +1,7 @@
-"""Rules of a pod's ResourceClaims: requests, selectors, constraints, taints and reachability."""
+"""List the reasons that come from a pod's ResourceClaims.
+
+These are device requests, selectors, constraints and taints, and the nodes of an existing allocation.
+"""
 
 from __future__ import annotations
 
@@ -42,22 +45,22 @@ def reasons(subject: Subject) -> Iterator[Reason]:
         try:
             used_claims.update((claim.key, claims[claim.key]) for claim in pod_claims.of(info.pod))
         except ClaimProblem as problem:
-            yield from _missing(subject, info, str(problem))
+            yield from _unusable_claim_reasons(subject, info, str(problem))
     tainted = _has_taints(cluster.snapshot)
     for claim in used_claims.values():
         if claim.status.allocation is None:
-            yield from _unallocated(claim, tainted=tainted)
+            yield from _unallocated_claim_reasons(claim, tainted=tainted)
         elif claim.status.allocation.node_selector is not None:
             yield Reason(
                 kind="claimReach",
                 object=f"ResourceClaim {claim.key}",
                 field="status.allocation.nodeSelector",
                 text=f"claim {claim.key} is allocated devices on specific nodes",
-                lift=partial(_on_claim, claim.key, _everywhere),
+                lift=partial(_on_claim, claim.key, _without_node_selector),
             )
 
 
-def _missing(subject: Subject, info: PodInfo, problem: str) -> Iterator[Reason]:
+def _unusable_claim_reasons(subject: Subject, info: PodInfo, problem: str) -> Iterator[Reason]:
     entries = info.pod.spec.resource_claims
     yield Reason(
         kind="claim",
@@ -77,7 +80,7 @@ def _has_taints(snapshot: Snapshot) -> bool:
     return bool(snapshot.device_taint_rules) or any(device.taints for device in devices)
 
 
-def _unallocated(claim: ResourceClaim, *, tainted: bool) -> Iterator[Reason]:
+def _unallocated_claim_reasons(claim: ResourceClaim, *, tainted: bool) -> Iterator[Reason]:
     """Yield the rules of a claim whose devices are still to be chosen."""
     owner = f"ResourceClaim {claim.key}"
     for request in claim.spec.devices.requests:
@@ -87,7 +90,7 @@ def _unallocated(claim: ResourceClaim, *, tainted: bool) -> Iterator[Reason]:
             object=owner,
             field=path,
             text=f"claim {claim.key} requests {_describe(request)}",
-            lift=partial(_without_requested, claim.key, request.name),
+            lift=partial(_without_claim_request, claim.key, request.name),
             facts={"claim": claim.key, "request": request.name},
         )
         expressions = [
@@ -111,7 +114,7 @@ def _unallocated(claim: ResourceClaim, *, tainted: bool) -> Iterator[Reason]:
                 object=owner,
                 field=f"{path}.tolerations",
                 text=f"claim {claim.key}, request {request.name} does not tolerate some device taints",
-                lift=partial(_on_devices, claim.key, partial(_tolerant, request.name)),
+                lift=partial(_on_devices, claim.key, partial(_tolerating_all_taints, request.name)),
                 facts={"claim": claim.key, "request": request.name},
             )
     for constraint in claim.spec.devices.constraints:
@@ -144,18 +147,21 @@ def _describe(request: DeviceRequest) -> str:
 
 
 def _on_claim(key: str, change: Callable[[ResourceClaim], ResourceClaim], snapshot: Snapshot) -> Snapshot:
+    """Return the snapshot with `change` applied to one ResourceClaim."""
     claims = tuple(change(item) if item.key == key else item for item in snapshot.resource_claims)
     return replace(snapshot, resource_claims=claims)
 
 
-def _everywhere(claim: ResourceClaim) -> ResourceClaim:
+def _without_node_selector(claim: ResourceClaim) -> ResourceClaim:
     allocation = claim.status.allocation
     assert allocation is not None
-    freed = allocation.model_copy(update={"node_selector": None})
-    return claim.model_copy(update={"status": claim.status.model_copy(update={"allocation": freed})})
+    relaxed = allocation.model_copy(update={"node_selector": None})
+    return claim.model_copy(update={"status": claim.status.model_copy(update={"allocation": relaxed})})
 
 
 def _on_devices(key: str, change: Callable[[DeviceClaim], dict[str, Any]], snapshot: Snapshot) -> Snapshot:
+    """Return the snapshot with the fields that `change` returns set in one claim's `spec.devices`."""
+
     def apply(claim: ResourceClaim) -> ResourceClaim:
         devices = claim.spec.devices.model_copy(update=change(claim.spec.devices))
         return claim.model_copy(update={"spec": claim.spec.model_copy(update={"devices": devices})})
@@ -163,7 +169,7 @@ def _on_devices(key: str, change: Callable[[DeviceClaim], dict[str, Any]], snaps
     return _on_claim(key, apply, snapshot)
 
 
-def _without_requested(key: str, name: str, snapshot: Snapshot) -> Snapshot:
+def _without_claim_request(key: str, name: str, snapshot: Snapshot) -> Snapshot:
     """Remove a request; removing the last one detaches the claim, since a claim needs a request."""
     changed = _on_devices(key, partial(_without_request, name), snapshot)
     claim = next(item for item in changed.resource_claims if item.key == key)
@@ -174,7 +180,7 @@ def _without_requested(key: str, name: str, snapshot: Snapshot) -> Snapshot:
         for item in changed.pod_groups
     }
 
-    def freed(pod: Pod) -> Pod:
+    def relaxed(pod: Pod) -> Pod:
         if pod.namespace != claim.namespace or not pod.spec.resource_claims or pod.spec.node_name:
             return pod
         group = pod.spec.scheduling_group
@@ -188,7 +194,7 @@ def _without_requested(key: str, name: str, snapshot: Snapshot) -> Snapshot:
         )
         return pod.model_copy(update={"spec": pod.spec.model_copy(update={"resource_claims": remaining})})
 
-    return replace(changed, pods=tuple(map(freed, changed.pods)))
+    return replace(changed, pods=tuple(map(relaxed, changed.pods)))
 
 
 def _refers_to(status: PodResourceClaimStatus, claim: ResourceClaim) -> bool:
@@ -198,7 +204,7 @@ def _refers_to(status: PodResourceClaimStatus, claim: ResourceClaim) -> bool:
 def _without_request(name: str, devices: DeviceClaim) -> dict[str, Any]:
     constraints = []
     for item in devices.constraints:
-        # An empty list would be all requests.
+        # A constraint with an empty list applies to all requests, so drop it instead of emptying it.
         other_requests = tuple(each for each in item.requests if each.partition("/")[0] != name)
         if other_requests or not item.requests:
             constraints.append(item.model_copy(update={"requests": other_requests}))
@@ -229,7 +235,7 @@ def _changed_alternatives(
 
 
 def _without_selector(name: str, expression: str, devices: DeviceClaim) -> dict[str, Any]:
-    def freed(alternative: Any) -> dict[str, Any]:
+    def relaxed(alternative: Any) -> dict[str, Any]:
         return {
             "selectors": tuple(
                 item
@@ -238,10 +244,10 @@ def _without_selector(name: str, expression: str, devices: DeviceClaim) -> dict[
             )
         }
 
-    return _changed_alternatives(name, freed, devices)
+    return _changed_alternatives(name, relaxed, devices)
 
 
-def _tolerant(name: str, devices: DeviceClaim) -> dict[str, Any]:
+def _tolerating_all_taints(name: str, devices: DeviceClaim) -> dict[str, Any]:
     everything = DeviceToleration(operator="Exists")
     return _changed_alternatives(
         name, lambda alternative: {"tolerations": (*alternative.tolerations, everything)}, devices

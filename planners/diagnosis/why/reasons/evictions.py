@@ -1,4 +1,8 @@
-"""Rules about possible victims: preemptionPolicy, guards, budgets, terminating pods, limits."""
+"""List the reasons that prevent a pod from preempting others.
+
+These are preemptionPolicy, PodDisruptionBudgets, terminating pods, the limits on evictions, and *guards*. A
+pod's guard is the priority that a preemptor needs to evict it in violation of a PodDisruptionBudget.
+"""
 
 from __future__ import annotations
 

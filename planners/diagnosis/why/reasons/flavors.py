@@ -1,4 +1,8 @@
-"""Attribute the rules that Kueue's ResourceFlavors add to pods and groups to those flavors."""
+"""Report the rules that come from Kueue's ResourceFlavors as rules of those flavors.
+
+Reading the input translates a flavor into selectors and topology constraints on pods and groups. Users never
+wrote those, so a reason should name the flavor.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def attributed(subject: Subject, reasons: Iterable[Reason]) -> list[Reason]:
-    """Return the reasons, with those that come from the flavors of the pods' queue renamed."""
+    """Return the reasons, with each one that comes from a flavor rewritten to name that flavor."""
     queueings = (info.pod.spec.queueing for info in subject.kinds)
     labels = {
         charge.node_labels for item in queueings if item for choice in item.charges for charge in choice

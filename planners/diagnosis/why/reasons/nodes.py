@@ -1,4 +1,4 @@
-"""Rules between a pod and a node's properties: taints, cordons, selectors, node affinity."""
+"""List the reasons that concern a node's properties: taints, cordons, node selectors and node affinity."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Rules between pods: topology spread, affinity, and anti-affinity, including that of running pods."""
+"""List the reasons that involve other pods: topology spread, pod affinity and anti-affinity.
+
+This includes the anti-affinity of running pods toward the subject.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Rules that keep a pod out of the queue or tie it to its group: gates, profile, group, tree of groups."""
+"""List the reasons that keep a pod out of the scheduling queue, or that come from its pod group.
+
+These are scheduling gates, an unknown schedulerName, and the rules of PodGroups and CompositePodGroups.
+"""
 
 from __future__ import annotations
 
@@ -114,7 +117,7 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
 
 
 def _lacks_groups(subject: Subject, group: Group) -> bool:
-    """Whether a group waits for the quorum of its tree, which has rules of its own."""
+    """Whether a group only waits for enough sibling groups, which `_parents` reports as its own reason."""
     tree = hierarchy(subject.cluster)
     path = [] if tree is None or not group.parent else tree.path(group.key)
     return tree is not None and bool(path) and tree.complete(path) and (group.waits or "").endswith(QUORUM)

@@ -1,4 +1,4 @@
-"""The rules of job queues: quotas and preemption policies."""
+"""List the reasons that come from job queues: quotas, lending limits and preemption policies."""
 
 from __future__ import annotations
 
@@ -22,7 +22,11 @@ if TYPE_CHECKING:
 
 
 def reasons(subject: Subject) -> Iterator[Reason]:
-    """Yield the preemption policy, if it protects a lower-priority pod, and each limit above the pods."""
+    """Yield the reasons of the subject's queues.
+
+    These are the preemption policy, if it protects a pod of lower priority, and each limit on the path from
+    the subject's quotas to the root of the quota tree.
+    """
     cluster = subject.cluster
     has_queues = any(info.pod.spec.queueing for info in cluster.pods)
     for info in subject.kinds if has_queues else ():
@@ -41,9 +45,9 @@ def reasons(subject: Subject) -> Iterator[Reason]:
     usage = quotas.usage
     charged = (i for i in (info.index for info in subject.kinds) if is_charged(cluster, i))
     leaves = (name for i in charged for _, amounts in charges_by_nodes(cluster, i) for name, _ in amounts)
-    above = dict.fromkeys(step for leaf in leaves for step in usage.path(leaf))
-    yield from _lending_limits(usage, above.keys())
-    for name in above:
+    ancestors = dict.fromkeys(quota_name for leaf in leaves for quota_name in usage.path(leaf))
+    yield from _lending_limits(usage, ancestors.keys())
+    for name in ancestors:
         quota, used = usage.quotas[name], usage.usage[name]
         if quota.limit is not None:
             limit = f"{quota.text(quota.limit)} {quota.resource}" + (quota.flavor and f" ({quota.flavor})")
@@ -57,11 +61,15 @@ def reasons(subject: Subject) -> Iterator[Reason]:
             )
 
 
-def _lending_limits(usage: QuotaUsage, above: Collection[str]) -> Iterator[Reason]:
-    """Yield the limits that keep idle quota of other queues from these quotas."""
+def _lending_limits(usage: QuotaUsage, ancestors: Collection[str]) -> Iterator[Reason]:
+    """Yield the lending limits that keep other queues' idle quota from the quotas in `ancestors`."""
     for name, quota in usage.quotas.items():
         idle = quota.retained - usage.usage[name]
-        if idle > 0 and name not in above and any(step in above for step in usage.path(name)):
+        if (
+            idle > 0
+            and name not in ancestors
+            and any(quota_name in ancestors for quota_name in usage.path(name))
+        ):
             lent = quota.nominal - quota.retained
             resource = quota.resource + (quota.flavor and f" ({quota.flavor})")
             yield Reason(
@@ -75,6 +83,7 @@ def _lending_limits(usage: QuotaUsage, above: Collection[str]) -> Iterator[Reaso
 
 
 def _lending_all(name: str, snapshot: Snapshot) -> Snapshot:
+    """Return the snapshot with a quota's lending limit removed, and its ancestors raised accordingly."""
     quotas = {quota.name: quota for quota in snapshot.quotas}
     amount, quotas[name] = quotas[name].retained, replace(quotas[name], retained=0)
     while amount and (name := quotas[name].parent):
@@ -89,8 +98,9 @@ def _lending_all(name: str, snapshot: Snapshot) -> Snapshot:
 
 
 def _preempting(classes: tuple[str, ...], spec: PodSpec) -> dict[str, object]:
-    rights = {"preempts": classes, "evicts_below": ALL_PRIORITIES}
-    return {"queueing": (spec.queueing or UNQUEUED).model_copy(update=rights)}
+    """Return the spec fields that let a pod preempt victims of the given classes."""
+    policy = {"preempts": classes, "evicts_below": ALL_PRIORITIES}
+    return {"queueing": (spec.queueing or UNQUEUED).model_copy(update=policy)}
 
 
 def _unlimited(name: str, snapshot: Snapshot) -> Snapshot:

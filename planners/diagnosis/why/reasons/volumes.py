@@ -1,4 +1,7 @@
-"""Rules of a pod's volumes: node affinity, unbound claims, exclusive access and attachment limits."""
+"""List the reasons that come from a pod's volumes.
+
+These are node affinity, missing or unbound claims, exclusive access and attachment limits.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +52,7 @@ def reasons(subject: Subject) -> Iterator[Reason]:
 
 
 def _inline(info: PodInfo, volume: Volume) -> Iterator[Reason]:
-    """Yield the rule that some disks serve one pod, or one node, at a time."""
+    """Yield a reason for an inline disk, which can serve only one pod or node at a time."""
     for source in ("gce_persistent_disk", "aws_elastic_block_store", "iscsi", "rbd", "azure_disk"):
         if getattr(volume, source, None) is not None:
             yield _volume(info, volume, "volume", f"volume {volume.name} is an inline disk")
@@ -110,7 +113,7 @@ def _of_claim(
 
 
 def _without_node_affinity(name: str, snapshot: Snapshot) -> Snapshot:
-    def freed(volume: PersistentVolume) -> PersistentVolume:
+    def relaxed(volume: PersistentVolume) -> PersistentVolume:
         if volume.name != name:
             return volume
         labels = {key: value for key, value in volume.metadata.labels.items() if key not in LABELS}
@@ -121,17 +124,17 @@ def _without_node_affinity(name: str, snapshot: Snapshot) -> Snapshot:
             }
         )
 
-    return replace(snapshot, persistent_volumes=tuple(map(freed, snapshot.persistent_volumes)))
+    return replace(snapshot, persistent_volumes=tuple(map(relaxed, snapshot.persistent_volumes)))
 
 
 def _without_exclusive_use(key: str, snapshot: Snapshot) -> Snapshot:
-    def freed(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
+    def relaxed(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
         if claim.key != key:
             return claim
         modes = tuple("ReadWriteOnce" if mode == RWOP else mode for mode in claim.spec.access_modes)
         return claim.model_copy(update={"spec": claim.spec.model_copy(update={"access_modes": modes})})
 
-    return replace(snapshot, persistent_volume_claims=tuple(map(freed, snapshot.persistent_volume_claims)))
+    return replace(snapshot, persistent_volume_claims=tuple(map(relaxed, snapshot.persistent_volume_claims)))
 
 
 def _limits(snapshot: Snapshot) -> Iterator[Reason]:
@@ -153,11 +156,11 @@ def _limits(snapshot: Snapshot) -> Iterator[Reason]:
 
 
 def _unlimited(name: str, snapshot: Snapshot) -> Snapshot:
-    def freed(item: CSINode) -> CSINode:
+    def relaxed(item: CSINode) -> CSINode:
         drivers = tuple(
             driver.model_copy(update={"allocatable": None}) if driver.name == name else driver
             for driver in item.spec.drivers
         )
         return item.model_copy(update={"spec": item.spec.model_copy(update={"drivers": drivers})})
 
-    return replace(snapshot, csi_nodes=tuple(map(freed, snapshot.csi_nodes)))
+    return replace(snapshot, csi_nodes=tuple(map(relaxed, snapshot.csi_nodes)))

@@ -7,7 +7,7 @@ from support.builders.core import cluster, group, node, pod
 from support.builders.storage import claim as volume_claim
 
 from kubestow.framework.build import build_cluster
-from kubestow.planners.diagnosis.why.helpers import helpers
+from kubestow.planners.diagnosis.why.pod_dependencies import enabling_pods
 from kubestow.planners.diagnosis.why.witness import direct_plans, plans_after_another_pod
 from kubestow.solver.plans.replay import follow, inadmissible
 
@@ -66,7 +66,7 @@ HELD = pod("v").req(cpu="2").on("n").priority(20)
 )
 def test_helpers_are_pods_that_can_affect_placement(objects, expected):
     indexed = build_cluster(cluster(*objects))
-    helper_pods = helpers(indexed, [indexed.pod_index["default/p"]])
+    helper_pods = enabling_pods(indexed, [indexed.pod_index["default/p"]])
     assert {indexed.pods[i].pod.name for i in helper_pods} == expected
 
 

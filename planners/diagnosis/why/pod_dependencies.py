@@ -1,13 +1,13 @@
-"""The other pending pods that could help to place a pod.
+"""Find the other pending pods that a plan may have to place in order to place a given pod.
 
-A plan that places the pod remains valid without the pods that none of its pods needs: leaving pods
-unscheduled is admissible, and only affects filters that look for them. One pod needs another if the other
+To decide whether a pod can be placed, most other pending pods can be left out of the round: leaving a pod
+unscheduled is always admissible. The exceptions are the pods that it depends on. Pod A depends on pod B if
 
-- is counted by a term of its affinity or by the minimum of its spread constraint;
-- shares a ResourceClaim or PersistentVolumeClaim with it;
-- may evict a blocking pod that the pod may not evict itself.
+- B matches a required affinity term of A, or can raise the minimum of a spread constraint of A;
+- B may share a ResourceClaim or a PersistentVolumeClaim with A; or
+- B may preempt a running pod that blocks A, and that A may not preempt itself.
 
-The set of helpers is closed: it includes every pod that a helper needs, and whole groups.
+The *enabling pods* of A are the transitive closure of this relation, with whole pod groups.
 """
 
 from __future__ import annotations
@@ -26,7 +26,10 @@ if TYPE_CHECKING:
 
 
 def co_scheduled(cluster: Cluster, targets: Iterable[int]) -> list[int]:
-    """Return the asked pods and all that start with them: their groups, and the trees of these."""
+    """Return the pending `targets` and all pods that must be scheduled together with them.
+
+    These are the members of their pod groups, and of the trees of groups that contain those.
+    """
     targets = frozenset(targets)
     groups = {group.index: group for i in targets if (group := group_of(cluster, i)) is not None}
     if any(group.parent for group in groups.values()):
@@ -36,29 +39,29 @@ def co_scheduled(cluster: Cluster, targets: Iterable[int]) -> list[int]:
     return [i for i in cluster.pending if i in targets or i in members]
 
 
-def helpers(cluster: Cluster, targets: Iterable[int]) -> list[int]:
-    """Return the other pending pods that the pods in question may need, in queue order."""
-    needs = _PodDependencies(cluster)
-    unit = frozenset(co_scheduled(cluster, targets))
-    needed, frontier = set(unit), set(unit)
+def enabling_pods(cluster: Cluster, targets: Iterable[int]) -> list[int]:
+    """Return the enabling pods of `targets` in queue order, without the targets and their groups."""
+    graph = _PodDependencies(cluster)
+    target_pods = frozenset(co_scheduled(cluster, targets))
+    needed, frontier = set(target_pods), set(target_pods)
     while frontier and len(needed) < len(cluster.pending):
         dependencies: set[int] = set()
-        for i in {needs.class_of[j]: j for j in frontier}.values():
-            dependencies |= needs.of(i)
+        for i in {graph.class_of[j]: j for j in frontier}.values():
+            dependencies |= graph.of(i)
         frontier = set(co_scheduled(cluster, dependencies)) - needed
         needed |= frontier
-    return [i for i in cluster.pending if i in needed and i not in unit]
+    return [i for i in cluster.pending if i in needed and i not in target_pods]
 
 
 def counted_by(cluster: Cluster, pods: Iterable[int], others: Iterable[int]) -> list[int]:
-    """Return the other pods that some pods depend on, by affinity or for their spread minimum."""
-    needs = _PodDependencies(cluster)
-    needed = {j for i in {needs.class_of[i]: i for i in pods}.values() for j in needs.counted_by(i)}
+    """Return those of `others` that an affinity term or a spread constraint of one of `pods` selects."""
+    graph = _PodDependencies(cluster)
+    needed = {j for i in {graph.class_of[i]: i for i in pods}.values() for j in graph.counted_by(i)}
     return [j for j in others if j in needed]
 
 
 class _PodDependencies:
-    """The other pending pods that a pod may need, cached by class."""
+    """Computes the pending pods on which a pod directly depends, once for each class of pods."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -71,14 +74,14 @@ class _PodDependencies:
             self._labels.setdefault(self._pods[i].label_cls, []).append(i)
 
     def of(self, i: int) -> frozenset[int]:
-        """Return the pending pods that pod i's class may need."""
+        """Return the pending pods on which pod i may depend."""
         cls = self.class_of[i]
         if cls not in self._by_class:
             self._by_class[cls] = frozenset((*self.counted_by(i), *self._sharing(i), *self._evicting(i)))
         return self._by_class[cls]
 
     def counted_by(self, i: int) -> list[int]:
-        """Return the pods that a pod's affinity or the minimum of its spread constraints counts."""
+        """Return the pending pods that pod i's required affinity or hard spread constraints select."""
         constraints, terms = hard_constraints(self._cluster, i), self._pods[i].terms.required_affinity
         if not constraints and not terms:
             return []
@@ -94,7 +97,7 @@ class _PodDependencies:
         return [j for members in self._labels.values() if predicate(members[0]) for j in members]
 
     def _sharing(self, i: int) -> list[int]:
-        """Return the pods that may share a claim with a pod: those of its namespace that have any."""
+        """Return the pods that may share a claim with pod i: all pods with claims in its namespace."""
         if not _has_claims(self._cluster, i):
             return []
         namespace = self._pods[i].namespace
@@ -105,7 +108,11 @@ class _PodDependencies:
         ]
 
     def _evicting(self, i: int) -> list[int]:
-        """Return the pods that may evict blocking pods that the given pod may not evict itself."""
+        """Return the pending pods that may preempt a blocking pod that pod i cannot preempt itself.
+
+        Pod i may lack the priority to preempt that pod or to override its guard
+        (`allowDisruptionByPriorityGreaterThanOrEqual`), or that pod may block it from another node.
+        """
         pods = self._pods
         priority = pods[i].priority if pods[i].preempts else None
         max_priority = max((pods[j].priority for j in self._preemptors), default=None)
@@ -114,10 +121,10 @@ class _PodDependencies:
         running = [v for v in self._cluster.bound if v not in self._cluster.kept]
         min_priority = min(
             (
-                needed
+                required_priority
                 for v in running
-                if (needed := min_preemptor_priority(self._cluster, v)) <= max_priority
-                and (priority is None or needed > priority or self._blocks_other_nodes(i, v))
+                if (required_priority := min_preemptor_priority(self._cluster, v)) <= max_priority
+                and (priority is None or required_priority > priority or self._blocks_other_nodes(i, v))
             ),
             default=None,
         )
