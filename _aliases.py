@@ -359,6 +359,10 @@ MOVED: Final[dict[str, str]] = {
     "planners.diagnosis.suggest.menu": "planners.diagnosis.suggest.question",
     "planners.diagnosis.why.cores": "planners.diagnosis.why.core",
     "planners.diagnosis.why.helpers": "planners.diagnosis.why.pod_dependencies",
+    "planners.check.prices": "planners.check.answers",
+    "planners.check.wording": "planners.check.answers",
+    "planners.check.comparisons": "planners.check.documents",
+    "planners.disruption.moves.budget_remedies": "planners.disruption.moves.obstacles",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

@@ -1,7 +1,7 @@
-"""Devices: the status of resource claims, written before the pod that needs them is bound.
+"""Build the requests that allocate, reserve and deallocate ResourceClaims while a plan is applied.
 
-Source: kube-scheduler plugins/dynamicresources (bindClaim, PostFilter); pkg/controller/resourceclaim, which
-frees unused claims.
+Sources: kube-scheduler plugins/dynamicresources (bindClaim, PostFilter), and pkg/controller/resourceclaim,
+which deallocates unused claims.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import zlib
 from typing import TYPE_CHECKING, Any
 
 from ...models.kubernetes.meta import generated_name
-from .forms import awaited, patched, status_patched, status_tested
+from .forms import patch_request, status_json_patch, status_patch, wait_request
 from .places import Place
 from .request import Request
 
@@ -24,15 +24,15 @@ _EXTENDED = "resource.kubernetes.io/extended-resource-claim"
 
 
 class Claims:
-    """Follows the resource claims of a plan through its steps."""
+    """Tracks the allocations and consumers of a plan's ResourceClaims, and yields each step's requests."""
 
     def __init__(self, objects: PlanObjects) -> None:
         self._claims = {claim.claim: claim for claim in objects.claims}
         self._consumers = {claim.claim: list(claim.consumers) for claim in objects.claims}
         self._allocated = {claim.claim for claim in objects.claims if claim.allocated}
 
-    def left(self, number: int, pod: TouchedPod) -> Iterator[Request]:
-        """Wait until the claims that a pod was the last to use have no devices."""
+    def after_departure(self, step_number: int, pod: TouchedPod) -> Iterator[Request]:
+        """Yield a wait for the deallocation of each claim whose last consumer was this departed pod."""
         for key, consumers in self._consumers.items():
             if not any(consumer.get("uid") == pod.uid for consumer in consumers):
                 continue
@@ -40,10 +40,12 @@ class Claims:
             if not consumers and key in self._allocated:
                 self._allocated.discard(key)
                 description = f"wait until resource claim {key} is deallocated"
-                yield awaited(number, description, self._place(key), "deallocated", self._claims[key].uid)
+                yield wait_request(
+                    step_number, description, self._place(key), "deallocated", self._claims[key].uid
+                )
 
-    def deallocated(self, number: int, key: str) -> Iterator[Request]:
-        """Deallocate an idle claim, if its reservations are still those that the round saw."""
+    def deallocate(self, step_number: int, key: str) -> Iterator[Request]:
+        """Yield the request that deallocates an idle claim, if its reservations are still as planned."""
         place, consumers = self._place(key), self._consumers[key]
         removed = ["allocation", *(["reservedFor"] if consumers else [])]
         body: list[dict[str, Any]] = [
@@ -54,14 +56,14 @@ class Claims:
         self._consumers[key] = []
         self._allocated.discard(key)
         description = f"deallocate resource claim {key}"
-        yield status_tested(number, "deallocate", description, place, body)
+        yield status_json_patch(step_number, "deallocate", description, place, body)
 
-    def bound(self, number: int, pod: TouchedPod) -> Iterator[Request]:
-        """Allocate and reserve the claims of a pod that is about to be bound."""
+    def before_binding(self, step_number: int, pod: TouchedPod) -> Iterator[Request]:
+        """Yield the requests that allocate and reserve the claims of a pod that is about to be bound."""
         for reservation in pod.reservations:
             claim = self._claims[reservation.claim]
             if claim.spec is not None:
-                yield from self._create_extended_claim(number, claim, reservation, pod)
+                yield from self._create_extended_claim(step_number, claim, reservation, pod)
                 continue
             allocates = claim.allocation is not None and claim.claim not in self._allocated
             reserves = reservation.consumer not in self._consumers[claim.claim]
@@ -72,13 +74,13 @@ class Claims:
                 self._allocated.add(claim.claim)
                 description = f"add a finalizer to resource claim {claim.claim}"
                 body = {"metadata": {"uid": claim.uid, "finalizers": [_FINALIZER]}}
-                yield patched(number, "protect", description, place, body)
-            yield self._status(number, place, claim, reservation, allocates)
+                yield patch_request(step_number, "protect", description, place, body)
+            yield self._status(step_number, place, claim, reservation, allocates)
             self._consumers[claim.claim].append(reservation.consumer)
 
     def _status(
         self,
-        number: int,
+        step_number: int,
         place: Place,
         claim: TouchedClaim,
         reservation: Reservation,
@@ -88,10 +90,10 @@ class Claims:
         status["reservedFor"] = [reservation.consumer]
         action, description = ("allocate", "allocate devices to") if allocates else ("reserve", "reserve")
         about = f"{description} resource claim {place.namespace}/{place.name}"
-        return status_patched(number, action, about, place, claim.uid, status)
+        return status_patch(step_number, action, about, place, claim.uid, status)
 
     def _create_extended_claim(
-        self, number: int, claim: TouchedClaim, reservation: Reservation, pod: TouchedPod
+        self, step_number: int, claim: TouchedClaim, reservation: Reservation, pod: TouchedPod
     ) -> Iterator[Request]:
         """Create the claim for a pod's extended resources, and record it in the pod (KEP-5004)."""
         owner = Place.of("pods", pod.pod)
@@ -114,7 +116,7 @@ class Claims:
         }
         document = {"apiVersion": claim.api_version, "kind": "ResourceClaim", "metadata": metadata}
         yield Request(
-            step=number,
+            step=step_number,
             action="create",
             about=f"create resource claim {owner.namespace}/{name} for extended resources of pod {pod.pod}",
             verb="create",
@@ -123,11 +125,11 @@ class Claims:
             body={**document, "spec": claim.spec},
             place=place,
         )
-        yield self._status(number, place, claim, reservation, allocates=True)
+        yield self._status(step_number, place, claim, reservation, allocates=True)
         claim_status = {"resourceClaimName": name, "requestMappings": list(claim.request_mappings)}
         status = {"extendedResourceClaimStatus": claim_status}
-        yield status_patched(
-            number, "tell", f"record that claim in the status of pod {pod.pod}", owner, pod.uid, status
+        yield status_patch(
+            step_number, "tell", f"record that claim in the status of pod {pod.pod}", owner, pod.uid, status
         )
 
     def _place(self, key: str) -> Place:

@@ -1,4 +1,7 @@
-"""Pending pods that a plan places but that only Kueue or Volcano can create or ungate."""
+"""Identify the *deferred* pods of a plan, which applying it has to leave pending.
+
+The plan places them, but only Kueue or Volcano can create them or remove their scheduling gates.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,10 @@ def deferral(pods: Collection[str]) -> str:
 
 
 def with_dependants_deferred(plan: Plan, snapshot: Snapshot) -> Plan:
-    """Also defer pods whose affinity or spread may rely on a deferred pod: a binding skips the filters."""
+    """Also defer the pods whose group, affinity or spread may rely on a deferred pod.
+
+    A direct binding skips the filters, so nothing else would stop those pods from being bound too early.
+    """
     if plan.objects is None or not (deferred := deferred_pods(plan)):
         return plan
     by_key = {pod.key: pod for pod in snapshot.pods}

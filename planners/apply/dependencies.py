@@ -1,6 +1,7 @@
-"""What a pod has to wait for before kube-scheduler can bind it to its target.
+"""Find what each recreated pod must wait for before kube-scheduler can bind it to its target node.
 
-The steps of an answer let a whole batch leave before its first binding. Most bindings need far less.
+In a move answer, all pods of a batch terminate before the first replacement is bound. Most bindings depend on
+only a few of those pods, so the script can run them earlier.
 """
 
 from __future__ import annotations
@@ -24,7 +25,10 @@ if TYPE_CHECKING:
 _SHARED_MODES = frozenset(("ReadWriteMany", "ReadOnlyMany"))
 
 _Link = tuple[list[tuple[int, int]], set[str] | None]
-"""Leaving pods with their nodes, and the topology keys in whose domains they block; None is everywhere."""
+"""Departing pods with their nodes, and the topology keys in whose domains they block a binding.
+
+Keys of None mean that they block it on every node.
+"""
 
 
 def counts_for(cluster: Cluster, i: int, j: int) -> bool:
@@ -36,7 +40,7 @@ def counts_for(cluster: Cluster, i: int, j: int) -> bool:
 
 
 def repelling_keys(cluster: Cluster, i: int, j: int) -> set[str]:
-    """Return the topology keys in whose domains pod j keeps the incoming pod i away."""
+    """Return the topology keys of the anti-affinity terms between the incoming pod i and pod j."""
     own_terms, others = (
         cluster.pods[i].terms.required_anti_affinity,
         cluster.pods[j].terms.required_anti_affinity,
@@ -91,7 +95,7 @@ def blocked_bindings(moving: Moving, changes: Iterable[object]) -> Iterator[Bloc
 
 
 class _Conflicts:
-    """The ways in which a terminating pod can keep another one from a node."""
+    """Finds the terminating pods of a batch that keep a new pod off its node."""
 
     def __init__(self, moving: Moving) -> None:
         self._cluster = cluster = moving.cluster

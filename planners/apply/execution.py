@@ -1,4 +1,8 @@
-"""Add the data needed to apply a move answer: the pods' identities, node states, and steering."""
+"""Add an `Execution` to the result of a drain, rebalance or consolidation.
+
+It has everything that `apply-plan` needs besides the steps: the pods' identities, the expected state of the
+nodes, and which pods must be steered to their planned nodes.
+"""
 
 from __future__ import annotations
 
@@ -132,7 +136,10 @@ def _requests(cluster: Cluster, i: int) -> dict[str, float]:
 def _cordons_suffice(
     moving: Moving, steps: Sequence[MoveStep], pods: Sequence[InvolvedPod], cordoned: Collection[str]
 ) -> bool:
-    """Whether cordons hold every placed pod back, and the moves pass their replay one at a time."""
+    """Whether the moves can be steered by cordons alone.
+
+    That requires that cordons keep every placed pod pending, and that the moves are valid one at a time.
+    """
     cluster, pod_lookup = moving.cluster, by_step_name(pods)
     deferred = {pod.pod for pod in pods if pod.needs_admission and not pod.node}
     steps = [step for step in steps if step.bind not in deferred]

@@ -1,4 +1,4 @@
-"""Common forms of requests: patches of an object or its status, and waits."""
+"""Constructors for common requests: patching an object or its status, and waiting for a condition."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ JSON_PATCH: Final = "application/json-patch+json"
 _STATUS: Final = "status"
 
 
-def patched(
+def patch_request(
     step: int,
     action: str,
     about: str,
@@ -46,7 +46,7 @@ def patched(
     )
 
 
-def status_patched(
+def status_patch(
     step: int,
     action: str,
     about: str,
@@ -56,17 +56,19 @@ def status_patched(
     *,
     if_refused: bool = False,
 ) -> Request:
-    """Return a patch of an object's status; `uid` is empty for an object that is only made by the plan."""
+    """Return a patch of an object's status. `uid` is empty for an object that the plan itself creates."""
     body = {"metadata": {"uid": uid}, _STATUS: status} if uid else {_STATUS: status}
-    return patched(step, action, about, place, body, subresource=_STATUS, if_refused=if_refused)
+    return patch_request(step, action, about, place, body, subresource=_STATUS, if_refused=if_refused)
 
 
-def status_tested(step: int, action: str, about: str, place: Place, body: list[dict[str, Any]]) -> Request:
-    """Return a JSON patch of an object's status."""
-    return patched(step, action, about, place, body, content_type=JSON_PATCH, subresource=_STATUS)
+def status_json_patch(
+    step: int, action: str, about: str, place: Place, body: list[dict[str, Any]]
+) -> Request:
+    """Return a JSON patch of an object's status, which may include `test` operations."""
+    return patch_request(step, action, about, place, body, content_type=JSON_PATCH, subresource=_STATUS)
 
 
-def awaited(step: int, about: str, place: Place, until: Until, uid: str) -> Request:
+def wait_request(step: int, about: str, place: Place, until: Until, uid: str) -> Request:
     """Return a wait for an object."""
     return Request(
         step=step,

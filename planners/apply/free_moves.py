@@ -1,4 +1,7 @@
-"""Find the workloads whose replacements need no steering, because the plan holds wherever they land."""
+"""Find the workloads whose recreated pods need no steering to particular nodes.
+
+For these, the rest of the plan remains feasible whichever nodes kube-scheduler chooses.
+"""
 
 from __future__ import annotations
 
@@ -31,11 +34,11 @@ def tolerates_cordons(cluster: Cluster, i: int) -> bool:
 def unsteered_workloads(
     moving: Moving, changes: Iterable[object], emptied: Collection[str], workloads: Mapping[int, str]
 ) -> dict[str, tuple[str, ...]]:
-    """Return these workloads, each with targets of the plan of which one always has capacity for its pods.
+    """Map each such workload to some target nodes, one of which always has capacity for its pods.
 
-    The test is sufficient, not necessary. It applies if all moves leave nodes that stay cordoned. A workload
-    qualifies if only capacity links it to other moved pods, they cannot fill all its nodes, and it cannot
-    take the capacity of a steered pod.
+    The test is sufficient, not necessary, and applies only if all moves leave nodes that stay cordoned. A
+    workload qualifies if it interacts with other moved pods only through capacity, those pods cannot fill all
+    its nodes, and it cannot take the capacity that a steered pod needs.
     """
     cluster = moving.cluster
     target = {change.pod: change.node for change in changes if isinstance(change, Bind)}
@@ -70,19 +73,19 @@ def unsteered_workloads(
         to_fill = np.where(np.isin(nodes, framework.bindable(state, i)), np.maximum(to_fill, 0), 0)
         if to_fill.sum() >= len(target):
             best = np.argsort(-to_fill, kind="stable")[: np.count_nonzero(to_fill)]
-            enough = np.searchsorted(np.cumsum(to_fill[best]), 2 * len(target)) + 1
-            usable[workload] = tuple(sorted(cluster.node_names[nodes[k]] for k in best[:enough]))
+            n_needed = np.searchsorted(np.cumsum(to_fill[best]), 2 * len(target)) + 1
+            usable[workload] = tuple(sorted(cluster.node_names[nodes[k]] for k in best[:n_needed]))
             reachable[workload] = framework.static_mask(i)[nodes]
     column = {node: k for k, node in enumerate(nodes)}
     while usable:
-        steered, worst = np.zeros_like(free), np.zeros_like(free)
+        steered_usage, worst_case_usage = np.zeros_like(free), np.zeros_like(free)
         for workload, members in pods.items():
             if workload in usable:
-                worst += np.outer(size[members[0]] * len(members), reachable[workload])
+                worst_case_usage += np.outer(size[members[0]] * len(members), reachable[workload])
             else:
                 for i in members:
-                    steered[:, column[target[i]]] += size[i]
-        contested = ((steered > 0) & (steered + worst > free)).any(axis=0)
+                    steered_usage[:, column[target[i]]] += size[i]
+        contested = ((steered_usage > 0) & (steered_usage + worst_case_usage > free)).any(axis=0)
         intruders = [workload for workload in usable if (reachable[workload] & contested).any()]
         if not intruders:
             break
@@ -92,7 +95,7 @@ def unsteered_workloads(
 
 
 def _is_independent(moving: Moving, i: int, constraining: Iterable[int]) -> bool:
-    """Whether capacity is all that a pod and the other moved pods can take from each other."""
+    """Whether pod i interacts with the other moved pods only by competing for capacity."""
     cluster = moving.cluster
     info = cluster.pods[i]
     spec = info.pod.spec

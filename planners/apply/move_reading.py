@@ -1,4 +1,4 @@
-"""Read a drain, rebalance or consolidation answer, and refuse one that cannot be applied."""
+"""Read the result of a drain, rebalance or consolidation, and reject one that cannot be applied."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""A move answer as a shell script for kubectl. It is a dry run unless APPLY=1."""
+"""Write the moves of a drain, rebalance or consolidation as a shell script for kubectl.
+
+The script is a dry run unless APPLY=1. It calls the functions in this package's `.sh` files.
+"""
 
 from __future__ import annotations
 
@@ -76,6 +79,7 @@ def _body(moves: Moves, translation: Translation) -> Iterator[str]:
 
 
 def _slots(moves: Moves) -> Iterator[str]:
+    """Yield the initial journal record of each involved pod; see `operations` for slots."""
     execution = moves.execution
     by_name = by_step_name(execution.pods)
     targets = {by_name[step.bind]: step.node for step in moves.steps if step.bind and step.node}
@@ -99,6 +103,7 @@ def _slots(moves: Moves) -> Iterator[str]:
 def _summary(
     moves: Moves, rolled: list[str], gated: list[str], translation: Translation
 ) -> dict[str, list[str]]:
+    """Return the sections of the script's header comment, by title."""
     execution = moves.execution
     by_name = by_step_name(execution.pods)
     routes = {pod: [pod.node or "pending"] for pod in execution.pods}

@@ -1,7 +1,10 @@
-"""Turn the steps of a move answer into operations, each a function of the script.
+"""Translate the steps of a drain, rebalance or consolidation into calls of the script's functions.
 
-Unlike the requests of a `solve` plan, they cannot name their objects: replacements do not exist yet. A pod
-and its successive replacements share a *slot*, the pod's index in `execution.pods`.
+These operations cannot refer to pods by name, because the replacements do not exist yet. Instead, a pod and
+its successive replacements share a *slot*, which is the pod's index in `execution.pods`.
+
+A replacement is *steered* to its planned node, either with a scheduling gate or by temporarily closing
+(*holding*) nodes to kube-scheduler.
 """
 
 from __future__ import annotations
@@ -54,7 +57,10 @@ class Operation(NamedTuple):
 
 
 def is_disposable(pod: InvolvedPod) -> bool:
-    """Whether a pod is pending and can be recreated with a gate for free. A Job would count a failure."""
+    """Whether a pod is pending, and can be deleted and recreated with a scheduling gate at no cost.
+
+    That excludes the pods of a Job, which would count the deletion as a failure.
+    """
     kind = pod.owner.partition("/")[0]
     return not pod.node and kind in ("ReplicaSet", "StatefulSet", "ReplicationController")
 
@@ -72,7 +78,7 @@ def operations_of(moves: Moves) -> list[Operation]:
 
 
 class Translation:
-    """The operations of moves.
+    """Translates moves into operations when it is constructed.
 
     Attributes
     ----------
@@ -93,9 +99,9 @@ class Translation:
         for item in execution.blocked or ():
             self._blockers[item.pod, item.node].update(item.by)
         self._draining = set(execution.emptied)
-        self._held: set[str] = set()  # closed, to keep pending pods away from freed capacity
+        self._held: set[str] = set()  # Nodes that are closed to keep pending pods off their freed capacity.
         self._in_transit: set[InvolvedPod] = set()
-        self._namespaces: set[str] = set()  # of the pods in the open batch
+        self._namespaces: set[str] = set()  # The namespaces of the pods in the current batch.
         self._batch = 0
         self.operations: list[Operation] = []
         self.steps: list[tuple[str, ...]] = []
@@ -256,7 +262,10 @@ class Translation:
         return {self._by_name[key] for key in keys if key in self._by_name} & evicted
 
     def _delayable(self, blockers: Mapping[InvolvedPod, set[InvolvedPod]]) -> set[InvolvedPod]:
-        """Return the pods that can keep running until their blockers are gone, which excludes cycles."""
+        """Return the pods that can keep running until their blockers are gone.
+
+        Pods that wait for each other in a cycle cannot.
+        """
         waiting = {
             pod: others - {pod}
             for pod, others in blockers.items()

@@ -1,4 +1,4 @@
-"""Reorder the steps of moves to suit the controllers and the steering method."""
+"""Reorder the steps of a move answer to suit StatefulSets and steering by cordons."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ def workload_of(pod: InvolvedPod) -> str:
 
 
 def in_creation_order(steps: Iterable[MoveStep], pods: Iterable[InvolvedPod]) -> Iterator[MoveStep]:
-    """Delay the binding of a StatefulSet's pod while a lower ordinal is missing: it does not exist yet."""
+    """Yield the steps, delaying a StatefulSet pod's binding until all lower ordinals are bound.
+
+    The controller does not recreate the pod before that.
+    """
     by_name = by_step_name(pods)
     missing: set[InvolvedPod] = set()
     delayed: dict[InvolvedPod, MoveStep] = {}
@@ -43,7 +46,11 @@ def in_creation_order(steps: Iterable[MoveStep], pods: Iterable[InvolvedPod]) ->
 
 
 def one_at_a_time(steps: Sequence[MoveStep], pods: Iterable[InvolvedPod]) -> Iterator[MoveStep]:
-    """Delay each eviction until the pod's binding or its node's return. The result needs a replay."""
+    """Yield the steps with each eviction delayed as far as possible.
+
+    An eviction comes just before its replacement's binding, or before its node is uncordoned. The new order
+    may be invalid, so the caller must replay it.
+    """
     by_name = by_step_name(pods)
     location = {pod: pod.node for pod in by_name.values()}
     delayed: dict[InvolvedPod, str] = {}

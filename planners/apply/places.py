@@ -8,7 +8,7 @@ from urllib.parse import quote
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """An object of the API.
+    """The address of an object in the Kubernetes API.
 
     Attributes
     ----------

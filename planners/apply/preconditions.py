@@ -54,6 +54,7 @@ def preconditions(
 
 
 def _label_keys(spec: PodSpec) -> Iterator[str]:
+    """Yield the node label keys on which a pod's hard constraints depend."""
     yield from spec.node_selector
     yield from (item.topology_key for item in spec.topology_spread_constraints if item.is_hard)
     if (affinity := spec.affinity) is None:

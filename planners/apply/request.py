@@ -1,4 +1,4 @@
-"""One API request, or one wait."""
+"""The `Request` model: one call to the API server, or one wait, in the application of a plan."""
 
 from collections.abc import Mapping
 from typing import Any, Literal
@@ -11,7 +11,7 @@ from .places import Place
 Verb = Literal["get", "create", "delete", "patch"]
 
 Until = Literal["gone", "deallocated", "bound"]
-"""No object has the uid; a ResourceClaim is unallocated; a PersistentVolumeClaim is bound."""
+"""What a wait awaits: no object has the uid, a ResourceClaim is deallocated, or a volume claim is bound."""
 
 TOO_MANY_REQUESTS = 429
 

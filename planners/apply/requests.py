@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Any
 
 from .claims import Claims
 from .deferred import deferred_pods
-from .forms import awaited, status_patched
+from .forms import status_patch, wait_request
 from .places import Place
 from .request import Request
-from .volumes import volumes_bound
+from .volumes import volume_binding_requests
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -81,12 +81,12 @@ class _RequestBuilder:
             yield from self._nominate(number, self._nominated_by.get(step.leave))
             yield from self._await_gone(number, self._pods[step.leave])
         elif step.deallocate is not None:
-            yield from self._claims.deallocated(number, step.deallocate)
+            yield from self._claims.deallocate(number, step.deallocate)
         elif step.bind is not None and step.node is not None and step.bind not in self._deferred:
             pod = self._pods[step.bind]
             yield from self._nominate(number, pod.pod)
-            yield from self._claims.bound(number, pod)
-            yield from volumes_bound(number, tuple(self._volumes[key] for key in pod.volume_claims))
+            yield from self._claims.before_binding(number, pod)
+            yield from volume_binding_requests(number, tuple(self._volumes[key] for key in pod.volume_claims))
             yield self._bind(number, pod, step.node)
 
     def _check(self, pod: TouchedPod, *, is_pending: bool) -> Request:
@@ -114,7 +114,7 @@ class _RequestBuilder:
             self._pods[key].uid,
             f"nominate pod {key} to node {node}",
         )
-        yield status_patched(number, "nominate", description, place, uid, {"nominatedNodeName": node})
+        yield status_patch(number, "nominate", description, place, uid, {"nominatedNodeName": node})
 
     def _evict(self, number: int, pod: TouchedPod) -> Iterator[Request]:
         """Call the eviction API; if it refuses as the plan predicts, delete the pod as preemption does.
@@ -154,7 +154,7 @@ class _RequestBuilder:
         }
         about = f"mark pod {pod.pod} as preempted"
         status = {"conditions": [condition]}
-        yield status_patched(number, "mark", about, place, pod.uid, status, if_refused=uses_eviction_api)
+        yield status_patch(number, "mark", about, place, pod.uid, status, if_refused=uses_eviction_api)
         yield Request(
             step=number,
             action="delete",
@@ -168,8 +168,10 @@ class _RequestBuilder:
         )
 
     def _await_gone(self, number: int, pod: TouchedPod) -> Iterator[Request]:
-        yield awaited(number, f"wait until pod {pod.pod} is gone", Place.of(_PODS, pod.pod), "gone", pod.uid)
-        yield from self._claims.left(number, pod)
+        yield wait_request(
+            number, f"wait until pod {pod.pod} is gone", Place.of(_PODS, pod.pod), "gone", pod.uid
+        )
+        yield from self._claims.after_departure(number, pod)
 
     def _bind(self, number: int, pod: TouchedPod, node: str) -> Request:
         place = Place.of(_PODS, pod.pod)

@@ -1,4 +1,4 @@
-"""A plan as a shell script for kubectl. It is a dry run unless APPLY=1.
+"""Write a plan's requests as a shell script for kubectl, which is a dry run unless APPLY=1.
 
 The script is POSIX sh. Every string of the plan is quoted with `shlex`, so no name can become a command.
 """
@@ -50,7 +50,7 @@ def script_of(name: str, requests: Sequence[Request]) -> str:
 
 
 def _guarded(name: str, requests: Sequence[Request]) -> Iterator[str]:
-    """Yield a script that checks the nodes first, and holds kube-scheduler back while it runs."""
+    """Yield the lines of a script that checks the nodes first, and holds kube-scheduler back meanwhile."""
     nodes = {node.node: node for request in requests if (node := request.precondition)}
     slots, steps = _slots_and_steps(requests)
     yield header(name, {**_summary(requests), "Target nodes": list(nodes)})

@@ -1,4 +1,7 @@
-"""Building blocks of the generated scripts. Every text from a plan is quoted, so none can be a command."""
+"""Building blocks of the generated shell scripts.
+
+Every string from a plan is quoted, so that none can run as a command.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Replay evictions with the greedy baseline placing the recreated pods, as it does without steering."""
+"""Predict what kube-scheduler does with recreated pods if nothing steers them to their planned nodes."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 
 def deviation(moving: Moving, steps: Sequence[MoveStep], cordoned: Collection[str], *, exact: bool) -> str:
-    """Return how the unsteered evictions first miss the plan, or an empty string.
+    """Describe the first difference from the plan if the pods are only evicted; empty if there is none.
 
     Parameters
     ----------

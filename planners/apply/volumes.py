@@ -1,4 +1,4 @@
-"""Volume requests: the updates before a pod with claims is bound, and the wait for its volumes.
+"""Build the requests that bind a pod's PersistentVolumeClaims before the pod itself is bound.
 
 Source: kube-scheduler plugins/volumebinding/binder.go (BindPodVolumes), component-helpers
 storage/volume/pv_helpers.go (GetBindVolumeToClaim).
@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .forms import JSON_PATCH, awaited, patched
+from .forms import JSON_PATCH, patch_request, wait_request
 from .places import Place
 
 if TYPE_CHECKING:
@@ -20,16 +20,18 @@ if TYPE_CHECKING:
 _SELECTED_NODE = "volume.kubernetes.io/selected-node"
 
 
-def volumes_bound(number: int, claims: tuple[TouchedVolumeClaim, ...]) -> Iterator[Request]:
-    """Give each claim its volume or the node for which one is made, then wait for all of them."""
+def volume_binding_requests(number: int, claims: tuple[TouchedVolumeClaim, ...]) -> Iterator[Request]:
+    """Yield requests that give each claim a volume, or a node to provision one for; then wait for all."""
     for claim in claims:
-        yield _reserved(number, claim) if claim.volume is not None else _selected(number, claim)
+        yield _reserve_volume(number, claim) if claim.volume is not None else _select_node(number, claim)
     for claim in claims:
         place = Place.of("persistentvolumeclaims", claim.claim)
-        yield awaited(number, f"wait until volume claim {claim.claim} is bound", place, "bound", claim.uid)
+        yield wait_request(
+            number, f"wait until volume claim {claim.claim} is bound", place, "bound", claim.uid
+        )
 
 
-def _reserved(number: int, claim: TouchedVolumeClaim) -> Request:
+def _reserve_volume(number: int, claim: TouchedVolumeClaim) -> Request:
     """Reserve a volume for a claim, unless another claim has taken it."""
     assert claim.volume is not None
     place, owner = (
@@ -55,11 +57,11 @@ def _reserved(number: int, claim: TouchedVolumeClaim) -> Request:
         {"op": "add", "path": "/spec/claimRef", "value": reference},
     ]
     description = f"reserve volume {claim.volume} for volume claim {claim.claim}"
-    return patched(number, "reserve", description, place, body, content_type=JSON_PATCH)
+    return patch_request(number, "reserve", description, place, body, content_type=JSON_PATCH)
 
 
-def _selected(number: int, claim: TouchedVolumeClaim) -> Request:
+def _select_node(number: int, claim: TouchedVolumeClaim) -> Request:
     place = Place.of("persistentvolumeclaims", claim.claim)
     description = f"provision a volume for volume claim {claim.claim} on node {claim.node}"
     body = {"metadata": {"uid": claim.uid, "annotations": {_SELECTED_NODE: claim.node}}}
-    return patched(number, "provision", description, place, body)
+    return patch_request(number, "provision", description, place, body)

@@ -1,4 +1,5 @@
-"""Checks of kubestow's results against the input alone, without any encoder.
+"""Verify saved results against their input, for `kubestow check`, without using any encoder.
 
-A solver is called in one place only (`booleans`), and only to check a solver's proof.
+Each check yields `Finding`s: claims of the document that hold, fail or were not checked. `documents` selects
+the check for a document. Only `booleans/` calls a solver, to confirm a proof that the main solver gave.
 """

@@ -1,23 +1,27 @@
-"""Checks of the answers of `explain --why`: every claim that carries its own evidence.
+"""Check an answer of `explain --why`, as far as it includes evidence for its claims.
 
-- Each rule of the core appears in the input, as it was written.
-- Without it the pod is placeable: the steps are replayed in the round in which it is lifted.
+An answer either gives a plan that places the pod, or a *core*: a minimal set of rules that keeps it pending.
+
+- A plan's steps are replayed, and its summary is recomputed from them.
+- Each rule of a core must appear in the input.
+- For each rule, the steps that place the pod without that rule are replayed.
 - The sums of a counting proof are recomputed (`recount`).
-- A solver's proof is repeated by exhaustive search if the round is small (`exhaustive`); otherwise the round
-  is solved again with a model that shares nothing with the first one (`booleans`).
-- If the pod is reported as placeable, with or without a cost, the steps are replayed.
+- A solver's proof is repeated by exhaustive search if the round is small (`exhaustive`), and otherwise with
+  an independent model (`booleans`).
 """
 
 from __future__ import annotations
 
 import json
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ...framework.build import build_cluster
+from ...framework.state.state import State
 from ...models.errors import KubestowError
 from ...models.plan import Plan, Stats, Step
 from ...solver.plans.device_allocations import allocation_documents, chosen_devices
+from ...solver.plans.nominations import derive_nominations
 from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.replay import ReplayFailure, follow, inadmissible, moves_of, outcome_of
 from ..diagnosis.why.domains import counting_proof_of_group, domain_counts
@@ -25,10 +29,8 @@ from ..diagnosis.why.reasons import lifted, reasons_of
 from ..diagnosis.why.spread_counts import counts_of
 from ..diagnosis.why.subjects import find_subject
 from .exhaustive import MAX_NODES, places_any
-from .prices import cost_mismatch, placement_error
 from .recount import counting_errors
 from .shapes import require_answer
-from .wording import current_wording
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -41,6 +43,23 @@ if TYPE_CHECKING:
 
 _UNCHECKED = ("status", "greedy", "greedyMessages", "roundsAsked", "beside", "allCores")
 _UNCHECKED_OF_TIER = ("bestBound", "withBound", "proven", "certain")
+
+_REWORDED: Final = {
+    "has devices that only some nodes reach": "is allocated devices on specific nodes",
+    "does not tolerate every taint of devices": "does not tolerate some device taints",
+    "evictions against a budget": "PodDisruptionBudget violations",
+    "that asks for nothing": "with no requirements",
+    "which no profile of the configuration has": "which matches no scheduler profile",
+    "of which no member is tried": "which is not ready for scheduling",
+    "a pod takes one of its node's slots": "the node's pod limit",
+    "is a disk that is named directly": "is an inline disk",
+    "is reached from some nodes only": "is restricted to specific nodes",
+    "nodes attach so many volumes of driver": "volume attachment limit of driver",
+    " and no more": "",
+    "it is being deleted and still holds what it had": "resources held by terminating pods",
+    "they are being deleted and still hold what they had": "resources held by terminating pods",
+}
+"""Maps phrases in the rule texts of version 0.1 to today's. A rule is identified by its text."""
 
 
 class Finding(NamedTuple):
@@ -71,7 +90,7 @@ def check_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Findin
 
 
 def _unchecked(document: Mapping[str, Any]) -> Iterator[Finding]:
-    """Name the fields that the check ignores, each once."""
+    """Yield one finding that names the fields that are not checked."""
     present = {name for name in _UNCHECKED if name in document}
     present |= {f"tier.{name}" for name in _UNCHECKED_OF_TIER if name in (document.get("tier") or ())}
     if present:
@@ -96,10 +115,11 @@ def _findings(snapshot: Snapshot, document: Mapping[str, Any]) -> Iterator[Findi
         yield Finding("time ran out before an answer was proven", None, "nothing is claimed")
         return
     findings = list(_cores(snapshot, query, subject, document))
-    # A group's classes decide which member a rule is named after, and how its domains are counted.
-    earlier = replace(subject, by_all_labels=True)
-    if _any_fails(findings) and len(earlier.kinds) > len(subject.kinds):
-        retried = list(_cores(snapshot, query, earlier, document))
+    # Version 0.2 split pods into classes by all their labels. The classes determine which member of a group a
+    # rule is named after, and how domains are counted, so retry with those classes.
+    legacy_subject = replace(subject, by_all_labels=True)
+    if _any_fails(findings) and len(legacy_subject.kinds) > len(subject.kinds):
+        retried = list(_cores(snapshot, query, legacy_subject, document))
         if not _any_fails(retried) or len(retried) > len(findings):  # an unknown rule ends a check early
             findings = retried
     yield from findings
@@ -144,11 +164,11 @@ def _core(
         alone = row["without"]["others"] == "standing"
         inactive = [item for item in by_identity.values() if item is reason or not (alone or item in core)]
         claim = f"placeable without this rule: {row['text']}"
-        open_ = document["answer"] == "open"
-        yield _replayed(claim, lifted(query, inactive), row["without"], open_=open_)
+        undecided = document["answer"] == "open"
+        yield _replayed(claim, lifted(query, inactive), row["without"], undecided=undecided)
     if document.get("domains") is not None and not document.get("beside"):
-        same = domain_counts(subject, core) == document["domains"]
-        yield Finding("the capacity of each domain", same, "recounted")
+        matches = domain_counts(subject, core) == document["domains"]
+        yield Finding("the capacity of each domain", matches, "recounted")
     if document["answer"] == "open":
         yield Finding("no plan places it while all of them apply", None, "the answer is undecided")
         return
@@ -157,9 +177,9 @@ def _core(
     # In version 0.2, no policy let a pod wait for a terminating pod of equal or higher priority.
     policies = [reason for reason in others if reason.kind == "preemptionPolicy"]
     if _any_fails(findings) and policies and any(reason.kind == "terminating" for reason in core):
-        round_ = lifted(query, (reason for reason in others if reason not in policies))
+        relaxed = lifted(query, (reason for reason in others if reason not in policies))
         extended = {**document, "core": [*document["core"], {"kind": "preemptionPolicy", "facts": {}}]}
-        retried = list(_impossible(snapshot, round_, subject, [*core, *policies], extended))
+        retried = list(_impossible(snapshot, relaxed, subject, [*core, *policies], extended))
         if not _any_fails(retried):
             findings = [each._replace(claim=f"{each.claim}, with its preemptionPolicy") for each in retried]
     yield from findings
@@ -196,13 +216,15 @@ def _placement(query: Snapshot, subject: Subject, document: Mapping[str, Any]) -
     yield Finding("that plan is the best one without it", None, "relies on the solver")
 
 
-def _replayed(claim: str, query: Snapshot, evidence: Mapping[str, Any], *, open_: bool = False) -> Finding:
-    """Replay steps, which must place one of the pods in question.
+def _replayed(
+    claim: str, query: Snapshot, evidence: Mapping[str, Any], *, undecided: bool = False
+) -> Finding:
+    """Replay the steps in `evidence`, which must place one of the pods in question.
 
-    An answer that was left open (`open_`) need not have any.
+    If the answer is undecided, missing steps leave the claim unchecked instead of failing it.
     """
     if not evidence["steps"]:
-        return Finding(claim, None if open_ else False, "no steps are given for it")
+        return Finding(claim, None if undecided else False, "no steps are given for it")
     cluster = build_cluster(query)
     try:
         message = _step_error(cluster, evidence)
@@ -229,7 +251,10 @@ def _outcome(cluster: Cluster, evidence: Mapping[str, Any]) -> Outcome:
 
 
 def _step_error(cluster: Cluster, evidence: Mapping[str, Any]) -> str:
-    """Return the fault in the steps, which must place one of the pods in question, if there are any."""
+    """Return the first error in the steps, or an empty string.
+
+    If the cluster has `asked` pods, the steps must place one of them.
+    """
     outcome = _outcome(cluster, evidence)
     if sorted(evidence["allocations"], key=lambda item: item["claim"]) != list(
         allocation_documents(outcome.allocations)
@@ -258,7 +283,7 @@ def _summary_error(cluster: Cluster, outcome: Outcome, evidence: Mapping[str, An
 
 def _impossible(
     snapshot: Snapshot,
-    round_: Snapshot,
+    relaxed: Snapshot,
     subject: Subject,
     core: list[Reason],
     document: Mapping[str, Any],
@@ -275,7 +300,7 @@ def _impossible(
         recounted = counting_proof_of_group(subject, core)
         same = recounted is not None and recounted["domains"] == proof["domains"]
         yield Finding(claim, same, f"{len(proof['domains'])} domains recounted")
-    cluster = build_cluster(round_)
+    cluster = build_cluster(relaxed)
     is_placeable = places_any(cluster)
     if is_placeable is not None:
         yield Finding(claim, not is_placeable, "exhaustive search over step orders")
@@ -284,7 +309,7 @@ def _impossible(
 
 
 def _solved_again(claim: str, cluster: Cluster, core: list[Reason]) -> Finding:
-    """Solve a round that is too large to be searched, by a model of its own."""
+    """Check the claim with the independent Boolean model, for a round too large for exhaustive search."""
     if cluster.n_nodes > MAX_NODES:
         return Finding(claim, None, f"more than {MAX_NODES} nodes: relies on the solver")
     from .booleans.resolve import UNMODELLED_KINDS, solved_again
@@ -302,3 +327,65 @@ def _solved_again(claim: str, cluster: Cluster, core: list[Reason]) -> Finding:
         else "also undecided in the second model"
     )
     return Finding(claim, None, f"{why}: relies on the solver")
+
+
+# -- comparing an answer's summary with its steps --
+
+
+def placement_error(cluster: Cluster, outcome: Outcome, document: Mapping[str, Any]) -> str:
+    """Compare an answer's `placed`, `victims` and `evicted` with its steps; return any mismatch."""
+    keys = [info.key for info in cluster.pods]
+    placed = {keys[i]: cluster.node_names[n] for i, n in outcome.placed.items() if i in cluster.asked}
+    if document["placed"] != placed:
+        return "placed does not match the bindings in the steps"
+    if "victims" in document:
+        initial = State.initial(cluster)
+        served = derive_nominations(cluster, initial, outcome.moves, outcome.allocations).nominations
+        victims = sorted(
+            {keys[v] for i, preempted in served.items() if i in cluster.asked for v in preempted}
+        )
+        if document["victims"] != victims:
+            return "victims does not match the evictions for the pods"
+        terminating = [key for key in victims if cluster.pods[cluster.pod_index[key]].terminating]
+        if document.get("terminating", terminating) != terminating:
+            return "terminating does not match the victims that are already being deleted"
+    elif document["answer"] == "placeable" and document["evicted"] != _evicted(cluster, outcome):
+        return "evicted does not match the evictions in the steps"
+    return ""
+
+
+def cost_mismatch(snapshot: Snapshot, best: Outcome, forced: Outcome, document: Mapping[str, Any]) -> str:
+    """Compare the affected pods and the first differing tier with both plans; return any mismatch."""
+    cluster = build_cluster(replace(snapshot, asked=()))
+    keys = [info.key for info in cluster.pods]
+    best_evicted, forced_evicted = _evicted(cluster, best), _evicted(cluster, forced)
+    expected: dict[str, Any] = {
+        "leftOut": sorted(keys[i] for i in best.placed.keys() - forced.placed.keys()),
+        "evicted": sorted(set(forced_evicted) - set(best_evicted)),
+        "spared": sorted(set(best_evicted) - set(forced_evicted)),
+    }
+    for name, pods in expected.items():
+        if document[name] != pods:
+            return f"{name} is {', '.join(pods) or 'nothing'} by the steps of both plans"
+    pairs = zip(evaluate_outcome(cluster, best).tiers, evaluate_outcome(cluster, forced).tiers, strict=True)
+    first = next(((one, other) for one, other in pairs if one.value != other.value), None)
+    tier = document["tier"]
+    if first is None or tier is None:
+        return "" if first is None and tier is None else "the plans do not differ in that tier first"
+    reported = (tier["name"], tier["sense"], tier["best"], tier["with"])
+    counted = (first[0].name, first[0].sense, first[0].value, first[1].value)
+    return "" if reported == counted else f"the first tier that differs is {counted[0]}: {counted[2:]}"
+
+
+def _evicted(cluster: Cluster, outcome: Outcome) -> list[str]:
+    return sorted(cluster.pods[v].key for v in outcome.victims if not cluster.pods[v].terminating)
+
+
+# -- answers of version 0.1 --
+
+
+def current_wording(text: str) -> str:
+    """Return a stored rule text as `explain --why` writes it now."""
+    for old, new in _REWORDED.items():
+        text = text.replace(old, new)
+    return text

@@ -1,8 +1,8 @@
 """Enumerate the device allocations of a pod's claims on a node, for the exhaustive search.
 
-Devices are read from the objects as served. An allocation counts if `framework.dra.checker` finds no fault in
-it, whichever one the allocator would choose. This covers only unshared claims for exact numbers of whole
-devices, when no claim can be freed.
+Every allocation that `framework.dra.checker` accepts counts, not only the one that kube-scheduler's allocator
+would choose. Only simple cases are supported: unshared claims for exact numbers of whole devices, in a round
+where no existing allocation can be released.
 """
 
 from __future__ import annotations

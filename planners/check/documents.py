@@ -9,16 +9,17 @@ from pydantic import ValidationError
 
 from ...models.errors import KubestowError
 from ...models.eviction_limits import EvictionLimits
+from ...models.lifecycle.pod_removal import without_pods
 from ...models.plan import Comparison, Limits, Plan
 from .answers import Finding, check_answer
-from .comparisons import check_comparison
 from .move_answers import move_answer
 from .moves import check_moves
 from .plans import check_plan
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
+    from ...models.plan import WithoutEvictions
     from ...models.snapshot import Snapshot
 
 
@@ -37,7 +38,7 @@ _UNSUPPORTED: Final = {
 
 
 def instance_of(document: Mapping[str, Any]) -> str | None:
-    """Return the input that a document names, itself or in the plan that it compares; None without one."""
+    """Return the name of the input that a document or its optimal plan refers to, or None."""
     plan = document.get("optimal")
     inside = plan.get("instance") if isinstance(plan, dict) else None
     name = document.get("instance") or inside
@@ -53,7 +54,7 @@ def check_document(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Find
         If the document is of another command, or invalid.
     """
     if "answer" in document:
-        return check_answer(_limited_answer(snapshot, document), document)
+        return check_answer(_with_answer_limits(snapshot, document), document)
     for command, fields in _UNSUPPORTED.items():
         if fields <= document.keys():
             raise KubestowError(
@@ -64,17 +65,17 @@ def check_document(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Find
             return check_moves(snapshot, answer)
         if "optimal" in document:
             comparison = Comparison.model_validate(document)
-            return check_comparison(_limited(snapshot, comparison.optimal), comparison)
+            return check_comparison(_with_plan_settings(snapshot, comparison.optimal), comparison)
         plan = Plan.model_validate(document)
-        return check_plan(_limited(snapshot, plan), plan)
+        return check_plan(_with_plan_settings(snapshot, plan), plan)
     except ValidationError as error:
         first_error = error.errors()[0]
         field = ".".join(map(str, first_error["loc"]))
         raise KubestowError(f"not valid output of {_SUPPORTED}: {field}: {first_error['msg']}") from None
 
 
-def _limited_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> Snapshot:
-    """Return the round that an answer is about."""
+def _with_answer_limits(snapshot: Snapshot, document: Mapping[str, Any]) -> Snapshot:
+    """Return the snapshot with the eviction limits that an answer of `explain --why` records."""
     if "limits" not in document:
         return snapshot
     try:
@@ -86,6 +87,70 @@ def _limited_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> Snapshot
         ) from None
 
 
-def _limited(snapshot: Snapshot, plan: Plan) -> Snapshot:
-    """Return the round of a plan, including its eviction limits, which are not part of the input."""
+def _with_plan_settings(snapshot: Snapshot, plan: Plan) -> Snapshot:
+    """Return the snapshot with the eviction limits and the weights that a plan records."""
     return replace(snapshot, limits=EvictionLimits.of(plan), weight_by=plan.weight_by)
+
+
+# -- comparisons --
+
+
+def check_comparison(snapshot: Snapshot, comparison: Comparison) -> list[Finding]:
+    """Check a document of `compare`: its plans, its tables of tiers and pods, and its first difference."""
+    if comparison.hindsight is not None:
+        snapshot = without_pods(snapshot, (), frozenset(comparison.hindsight.rescheduled))
+    findings = [
+        *check_plan(snapshot, comparison.optimal),
+        *check_plan(snapshot, comparison.greedy),
+        *_tables(comparison),
+    ]
+    if comparison.without_evictions is not None:
+        findings += _without_evictions(snapshot, comparison, comparison.without_evictions)
+    if comparison.given is not None:
+        findings += check_plan(snapshot, comparison.given)
+    if comparison.hindsight is not None:
+        findings.append(Finding("hindsight: its lists of pods and counts of nodes", None, "not examined"))
+    return findings
+
+
+def _tables(comparison: Comparison) -> Iterator[Finding]:
+    schedulers = (comparison.optimal.scheduler, comparison.greedy.scheduler)
+    yield _same("the plans are from optimal and greedy", schedulers, ("optimal", "greedy"))
+    greedy = {tier.name: tier.value for tier in comparison.greedy.tiers}
+    tiers = [
+        (t.name, t.sense, t.value, t.bound, t.proven, greedy.get(t.name)) for t in comparison.optimal.tiers
+    ]
+    stated = [(t.name, t.sense, t.optimal, t.bound, t.proven, t.greedy) for t in comparison.tiers]
+    yield _same("the tier table matches the plans", stated, tiers)
+    first = next((name for name, _, in_optimal, _, _, in_greedy in tiers if in_optimal != in_greedy), None)
+    yield _same(
+        "firstDifference is the first tier in which the plans differ", comparison.first_difference, first
+    )
+    in_optimal, in_greedy = comparison.optimal.placed(), comparison.greedy.placed()
+    differing = {
+        (pod, in_greedy.get(pod), in_optimal.get(pod)) for pod in in_optimal.keys() | in_greedy.keys()
+    }
+    pods = sorted(
+        (pod, greedy_node, optimal_node)
+        for pod, greedy_node, optimal_node in differing
+        if optimal_node != greedy_node
+    )
+    listed = sorted((item.pod, item.greedy, item.optimal) for item in comparison.pods)
+    yield _same("the pod table lists the pods that the plans place differently", listed, pods)
+
+
+def _same(claim: str, stated: object, actual: object) -> Finding:
+    return Finding(claim, stated == actual, "compared with the plans")
+
+
+def _without_evictions(
+    snapshot: Snapshot, comparison: Comparison, without: WithoutEvictions
+) -> Iterator[Finding]:
+    if comparison.optimal.evictions:
+        snapshot = replace(snapshot, limits=replace(snapshot.limits, evictions=0))
+    yield from check_plan(snapshot, without.plan)
+    yield Finding("the plan without evictions evicts no pod", not without.plan.evictions, "its evictions")
+    placed = without.plan.placed()
+    reliant = [(item.pod, item.node, placed.get(item.pod)) for item in comparison.optimal.nominations]
+    stated = [(item.pod, item.optimal, item.without_evictions) for item in without.pods]
+    yield _same("the pods that rely on evictions match the plans", stated, reliant)

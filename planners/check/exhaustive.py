@@ -1,8 +1,8 @@
-"""Whether any admissible plan places a pod, by exhaustive search over sequences of steps.
+"""Decide whether any admissible plan places a pod, by exhaustive search over sequences of steps.
 
-It relies on the filters and the rules of a plan (`solver.plans.replay`), and shares nothing with the models.
-Pods of one class are interchangeable, so a state consists of each class's count on each node and the status
-of each evictable running pod.
+The search uses only the filters and the replay's rules (`solver.plans.replay`), and shares nothing with the
+solver's models. Pods of one class are interchangeable, so a state consists of the count of each class on each
+node, and the status of each evictable pod.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 MAX_NODES = 30
 MAX_STATES = 20_000
 MAX_TRIALS = 10_000
-"""Rounds beyond these are not searched; a trial is one pod on one node, or one choice of devices for it."""
+"""The search gives up beyond these limits. A trial tests one pod on one node, or one device allocation."""
 
 
 def places_any(cluster: Cluster) -> bool | None:
@@ -80,7 +80,7 @@ class _ExhaustiveSearch:
             self.classes.setdefault((i in self.targets, pods[i].cls), []).append(i)
 
     def visit(self, state: State, moves: tuple[Move, ...], allocations: _Allocations) -> bool:
-        """Visit a state and all its successors."""
+        """Search depth first from a state; return whether a plan that places a target is found."""
         key = (
             self._state_key(moves),
             tuple(sorted((claim, _ids(allocation)) for claim, allocation in allocations.items())),
@@ -143,6 +143,7 @@ class _ExhaustiveSearch:
         return placements, tuple(sorted(evictions, key=repr))
 
     def _is_answer(self, moves: tuple[Move, ...], allocations: _Allocations) -> bool:
+        """Whether the steps so far place a target and form an admissible plan."""
         placed, evicted = bound_nodes(moves), pods_leaving(moves)
         if self.targets.isdisjoint(placed) or any(True for _ in inadmissible(self.cluster, moves)):
             return False

@@ -1,4 +1,7 @@
-"""Recognise a stored move answer, and rebuild the cluster that its steps refer to."""
+"""Recognise a stored *move answer*, and rebuild the cluster that its steps refer to.
+
+A move answer is the result of `drain`, `rebalance` or `provision --consolidate`.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +40,7 @@ def move_answer(document: Mapping[str, Any]) -> Drain | Rebalance | Consolidatio
 
 
 def emptied_nodes(answer: Drain | Rebalance | Consolidation) -> tuple[str, ...]:
-    """Return the nodes that an answer takes out of service for good."""
+    """Return the nodes that an answer empties and does not use again."""
     if isinstance(answer, Drain):
         return answer.nodes if answer.verdict == "possible" and not answer.rolling else ()
     if isinstance(answer, Consolidation):
@@ -60,7 +63,10 @@ def with_purchases(snapshot: Snapshot, answer: Consolidation) -> Snapshot:
 
 
 def moving_of(snapshot: Snapshot, steps: Sequence[MoveStep], *, drain: bool = False) -> Moving:
-    """Index a cluster with a replacement for each evicted pod; returning nodes are uncordoned."""
+    """Index a cluster with a replacement for each pod that the steps evict.
+
+    Nodes that the steps uncordon are indexed as uncordoned, because the replay tracks cordons itself.
+    """
     evicted, returning = {step.leave for step in steps}, {step.uncordon for step in steps}
     cordoned = [node.name for node in snapshot.nodes if node.name in returning and node.spec.unschedulable]
     if cordoned:

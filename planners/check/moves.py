@@ -1,7 +1,7 @@
-"""Checks of documents about moves: a drain's and a rebalancing's steps, replayed.
+"""Check the result of a drain, rebalance or consolidation by replaying its steps.
 
-The documents do not record the options that decide which pods may move. So any pod that some option could
-make movable may move here, unless the document says that it stays.
+These documents do not record the options that decided which pods may move. The check therefore lets a pod
+move if any option would allow it, unless the document lists it as staying.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -
 
 
 def _replaced_pods(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -> str:
-    """Describe how the answer's pods have been replaced since, or return an empty string."""
+    """Return a message if the answer's pods have since been deleted or recreated, or an empty string."""
     uids = {pod.key: pod.metadata.uid for pod in snapshot.pods}
     pods = answer.execution.pods if answer.execution else ()
     moved = {pod.pod for pod in pods if pod.replacement}

@@ -1,4 +1,4 @@
-"""Checks of a plan: its replay, and its bounds."""
+"""Check a plan: replay its steps, and verify its bounds by certificates or by counting."""
 
 from __future__ import annotations
 
@@ -50,10 +50,10 @@ def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
 
 
 def _admissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
-    """Check a plan that reports itself as inadmissible; other plans are checked by their replay.
+    """Check a plan that reports itself as inadmissible; the replay covers all other plans.
 
-    Among optimal plans, this is allowed only for greedy's own outcome, if it beats every admissible plan
-    found: a plan is never worse than greedy's.
+    The solver may return an inadmissible plan only if that is greedy's own outcome and beats every admissible
+    plan found, because its result is never worse than greedy's.
     """
     if plan.stats.admissible:
         return
@@ -115,7 +115,7 @@ def _bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:
 def _certified(
     claim: str, tier: Tier, certificate: Certificate, above: Sequence[Tier], verifier: Verifier | NodeVerifier
 ) -> Finding:
-    """Verify a certificate. One of an earlier version may prove the bound for fewer plans only."""
+    """Verify a certificate. For an earlier version, the claim may gain a condition."""
     try:
         if isinstance(verifier, NodeVerifier):
             verifier.verify(tier, certificate, above)
@@ -138,7 +138,7 @@ def _greedy_where_better(cluster: Cluster, plan: Plan, prefer: str) -> dict[str,
 
 
 def _is_proven_by_counting(cluster: Cluster, plan: Plan, tier: Tier) -> bool:
-    """Whether counting proves a bound: all pods that have any feasible node, or no cost."""
+    """Whether a bound is trivial: a cost of zero, or at least all pods that have a feasible node."""
     assert tier.bound is not None
     if tier.sense == "min":
         return tier.bound <= 0
@@ -150,7 +150,7 @@ def _is_proven_by_counting(cluster: Cluster, plan: Plan, tier: Tier) -> bool:
 
 
 def _at_most_placeable(cluster: Cluster, plan: Plan, priority: int, bound: int) -> bool:
-    """Whether counting leaves a node to at most `bound` pending pods of a priority.
+    """Whether counting proofs show that at most `bound` pending pods of a priority can be placed.
 
     A counting proof reads the whole cluster, so it is tried only while it can change the answer, and not for
     a class that the plan places or for which a scheduling cycle finds a node.

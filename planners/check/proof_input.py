@@ -1,4 +1,7 @@
-"""A counting proof together with its objects, as the recount reads them."""
+"""The input objects that a counting proof refers to, with the queries that `recount` needs.
+
+These are computed directly from the snapshot, without the index or filters that produced the proof.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class ProofInput:
-    """A counting proof together with its objects.
+    """A snapshot, the core and the counting proof to check against it.
 
     Attributes
     ----------
@@ -27,7 +30,7 @@ class ProofInput:
     gates : FeatureGates
         The feature gates of the release.
     staying, unknown
-        The pods that are said to stay, and the names among them that the input does not have.
+        The pods that the proof says can never be evicted, and the keys of those that the input lacks.
     """
 
     def __init__(
@@ -56,7 +59,7 @@ class ProofInput:
         return max(priorities, default=None)
 
     def other_pending(self) -> Iterator[Pod]:
-        """Yield the other pods without a node that are not done and not being deleted."""
+        """Yield the other pods that have no node, and are neither finished nor terminating."""
         for pod in self.snapshot.pods:
             if pod.key != self.pod.key and not (pod.spec.node_name or pod.is_terminal or pod.is_terminating):
                 yield pod
@@ -75,25 +78,35 @@ class ProofInput:
         namespaces = {item.name: item.metadata.labels for item in self.snapshot.namespaces}
         name_label = {"kubernetes.io/metadata.name": other.namespace}
         return _selects(
-            owner, term, other, {**name_label, **namespaces.get(other.namespace, {})}, empty=False
+            owner, term, other, {**name_label, **namespaces.get(other.namespace, {})}, try_empty_labels=False
         )
 
     def term_matches(self, term: PodAffinityTerm, other: Pod) -> bool:
-        """Whether a term of the pod itself selects another; upstream first tests empty labels."""
+        """Whether one of the pod's own terms selects another pod.
+
+        As in kube-scheduler, a namespace selector that matches empty labels matches every namespace.
+        """
         namespaces = {item.name: item.metadata.labels for item in self.snapshot.namespaces}
-        return _selects(self.pod, term, other, namespaces.get(other.namespace), empty=True)
+        return _selects(self.pod, term, other, namespaces.get(other.namespace), try_empty_labels=True)
 
 
 def _selects(
-    owner: Pod, term: PodAffinityTerm, other: Pod, labels: Mapping[str, str] | None, *, empty: bool
+    owner: Pod, term: PodAffinityTerm, other: Pod, labels: Mapping[str, str] | None, *, try_empty_labels: bool
 ) -> bool:
-    selects = term.namespace_selector
-    listed = term.namespaces or (() if selects is not None else (owner.namespace,))
-    inside = other.namespace in listed or (
-        selects is not None
-        and ((empty and selects.matches({})) or (labels is not None and selects.matches(labels)))
+    namespace_selector = term.namespace_selector
+    listed = term.namespaces or (() if namespace_selector is not None else (owner.namespace,))
+    in_namespaces = other.namespace in listed or (
+        namespace_selector is not None
+        and (
+            (try_empty_labels and namespace_selector.matches({}))
+            or (labels is not None and namespace_selector.matches(labels))
+        )
     )
-    return inside and term.label_selector is not None and term.label_selector.matches(other.metadata.labels)
+    return (
+        in_namespaces
+        and term.label_selector is not None
+        and term.label_selector.matches(other.metadata.labels)
+    )
 
 
 def tolerates(toleration: Toleration, taint: Taint) -> bool:

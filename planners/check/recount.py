@@ -1,7 +1,10 @@
-"""Recompute a counting proof from the objects of the input alone.
+"""Check a counting proof of `explain --why` by recomputing it from the input objects.
 
-This reimplements the few rules that the sums depend on. It uses only the parsed objects and the pods'
-requests, not the index, the filters or the code that produced the proof.
+Such a proof gives, for each node, one reason that excludes the pod in every plan. Each `_of_…` function
+checks one kind of reason for one node, and returns an error message, or an empty string if the reason holds.
+
+The few scheduling rules involved are reimplemented here on purpose. Nothing is shared with the index, the
+filters or the code that produced the proof.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Recompute the part of a counting proof that concerns other pods, from the objects of the input."""
+"""Check the rows of a counting proof that involve other pods: affinity, anti-affinity and spread.
+
+As in `recount`, each `of_…` function returns an error message, or an empty string if the reason does exclude
+the pod from the node.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +30,7 @@ def _term(proof_input: ProofInput, kind: str, reason: Mapping[str, Any]) -> PodA
 def of_pod_affinity(
     proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]
 ) -> str:
-    """Find a pod that matches an affinity term: one in the node's domain, or one that may be placed."""
+    """Check that no pod matching the affinity term runs in the node's domain or is pending."""
     term = _term(proof_input, "pod_affinity", reason)
     domain = node.metadata.labels.get(term.topology_key)
     if domain is None:
@@ -43,7 +47,7 @@ def of_pod_affinity(
 def of_pod_anti_affinity(
     proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]
 ) -> str:
-    """Look for a pod that stays in the node's domain and that a term of the anti-affinity avoids."""
+    """Check that a pod that cannot be evicted from the node's domain matches the anti-affinity term."""
     term = _term(proof_input, "pod_anti_affinity", reason)
     domain = node.metadata.labels.get(term.topology_key)
     for pod in proof_input.staying if domain is not None else ():
@@ -53,7 +57,7 @@ def of_pod_anti_affinity(
 
 
 def of_spread(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
-    """Count the pods of a domain that stay, and bound the minimum from above."""
+    """Check that the pods that stay in the node's domain exceed maxSkew even at the highest minimum."""
     constraint = proof_input.pod.spec.topology_spread_constraints[reason["facts"]["constraint"]]
     key = constraint.topology_key
     domain = node.metadata.labels.get(key)
@@ -75,13 +79,14 @@ def of_spread(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], ro
         return "no node is eligible for the constraint"
     if (row.get("counted"), row.get("minimum")) != (low, minimum):
         return f"{low} pods stay in its domain, and the minimum is at most {minimum}"
-    self_match = _selects(proof_input, constraint, proof_input.pod, empty=True)
+    self_match = _selects(proof_input, constraint, proof_input.pod, if_empty=True)
     return "" if low + self_match - minimum > constraint.max_skew else "the skew would not be too large"
 
 
 def _minimum(
     proof_input: ProofInput, constraint: TopologySpreadConstraint, eligible_domains: frozenset[str]
 ) -> int | None:
+    """Return an upper bound on the minimum count over the domains; None if no domain is eligible."""
     key, gates = constraint.topology_key, proof_input.gates
     domains = {
         item.metadata.labels[key] for item in proof_input.snapshot.nodes if key in item.metadata.labels
@@ -100,11 +105,13 @@ def _minimum(
 
 def _counts(proof_input: ProofInput, constraint: TopologySpreadConstraint, pod: Pod) -> bool:
     same = pod.namespace == proof_input.pod.namespace
-    return same and not pod.is_terminating and _selects(proof_input, constraint, pod, empty=False)
+    return same and not pod.is_terminating and _selects(proof_input, constraint, pod, if_empty=False)
 
 
-def _selects(proof_input: ProofInput, constraint: TopologySpreadConstraint, pod: Pod, *, empty: bool) -> bool:
-    """Whether a constraint selects a pod; an empty selector selects only the pod itself."""
+def _selects(
+    proof_input: ProofInput, constraint: TopologySpreadConstraint, pod: Pod, *, if_empty: bool
+) -> bool:
+    """Whether a constraint selects a pod; `if_empty` is the result for an empty selector."""
     selector, own_labels = constraint.label_selector, proof_input.pod.metadata.labels
     if selector is None:
         return False
@@ -113,13 +120,13 @@ def _selects(proof_input: ProofInput, constraint: TopologySpreadConstraint, pod:
     )
     key_requirements = [requirement(key, "In", (own_labels[key],)) for key in keys if key in own_labels]
     if selector.compiled.is_empty and not key_requirements:
-        return empty
+        return if_empty
     labels = pod.metadata.labels
     return selector.matches(labels) and all(item.matches(labels) for item in key_requirements)
 
 
 def _is_eligible(proof_input: ProofInput, constraint: TopologySpreadConstraint, node: Node) -> bool:
-    """Whether a node takes part in the count, as the pod is written."""
+    """Whether a node counts for the constraint, given the pod's unmodified spec."""
     spec, labels = proof_input.pod.spec, node.metadata.labels
     hard = [item for item in spec.topology_spread_constraints if item.is_hard]
     if any(item.topology_key not in labels for item in hard):

@@ -1,4 +1,4 @@
-"""The shape of an answer of `explain --why`, as far as its check relies on it."""
+"""Validate the structure of an answer of `explain --why`, as far as its check relies on it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class _Evidence(PlanModel):
 
 
 class _Without(_Evidence):
-    """The pod's outcome without a rule."""
+    """The plan that places the pod once a rule is removed."""
 
     others: Literal["standing", "lifted"]
     placed: dict[str, str]

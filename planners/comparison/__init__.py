@@ -1,1 +1,1 @@
-"""Comparisons of schedulers, releases and cluster changes."""
+"""Compare the optimum with kube-scheduler and other schedulers, across releases, changes and time."""

@@ -1,7 +1,7 @@
-"""The victims that must terminate before each pod of a plan can be bound.
+"""Determine which victims must terminate before each pod of a plan can be bound.
 
-A round is instantaneous, but in a simulation pods take time to terminate. A pod that the round placed and
-then evicted never held capacity, so its victims are attributed to its final preemptor.
+A round is instantaneous, but in a simulation pods take time to terminate. If greedy places a pod and evicts
+it again in the same round, that pod never runs, so its victims are attributed to its own preemptor.
 """
 
 from __future__ import annotations
@@ -28,9 +28,9 @@ class AwaitedVictims:
     Attributes
     ----------
     served : mapping
-        Pod -> the victims attributed to it, whether or not it needs their capacity.
+        For each pod, the victims that it preempts, whether or not it needs their capacity.
     needed : mapping
-        Pod -> the victims that must be gone before it is bound, if any.
+        For each pod that has to wait, the victims that must be gone before it is bound.
     """
 
     served: Mapping[str, tuple[str, ...]]

@@ -1,4 +1,4 @@
-"""Compare two plans of one round, and find regressions against an earlier comparison."""
+"""Compare the optimal and greedy plans of a round, and find regressions against an earlier comparison."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def compare(
         Whether to include the best plan without evictions. If the optimum evicts a pod, that plan is searched
         in the same way, with its own time limit.
     without_violations : bool
-        Whether an optimum that violates a PDB includes the outcome of a plan that does not.
+        Whether to add the best outcome without PDB violations, if the optimum has any.
     given : Placements or Plan, optional
         A third scheduler's result. The search starts from it if it beats greedy.
     diagnose : callable, optional
@@ -52,10 +52,10 @@ def compare(
     """
     options = options or SolveOptions()
     scored = None if given is None else score_given(snapshot, given, options)
-    known = scored.outcome if scored and scored.outcome.admissible else None
+    start_outcome = scored.outcome if scored and scored.outcome.admissible else None
     follow_up = time_to_spare_victims if without_violations else None
     best, baseline = solve_both_rounds(
-        snapshot, options, progress, watch=watch, waited=waited, known=known, follow_up=follow_up
+        snapshot, options, progress, watch=watch, waited=waited, known=start_outcome, follow_up=follow_up
     )
     greedy = baseline.plan
     if diagnose and greedy.unschedulable and not best.plan.stats.interrupted:
@@ -75,7 +75,7 @@ def compare(
 
 
 def reliant(optimal: Plan, plan: Plan) -> WithoutEvictions:
-    """Compare the best plan without evictions with the optimum."""
+    """Pair each pod that preempts in the optimum with its node in `plan`, which has no evictions."""
     placed = plan.placed()
     pods = tuple(
         ReliantPod(pod=n.pod, optimal=n.node, without_evictions=placed.get(n.pod))
@@ -85,7 +85,7 @@ def reliant(optimal: Plan, plan: Plan) -> WithoutEvictions:
 
 
 def compared(optimal: Plan, greedy: Plan) -> Comparison:
-    """Compare two plans of the same instance."""
+    """Build the comparison of two plans of the same round."""
     tiers = tuple(
         ComparedTier(
             name=o.name, sense=o.sense, optimal=o.value, bound=o.bound, proven=o.proven, greedy=g.value
@@ -117,7 +117,10 @@ def regressions(earlier: Comparison, now: Comparison) -> list[str]:
 
 
 def _first_worse(before: Sequence[Tier], after: Sequence[Tier]) -> str | None:
-    """Compare vectors as `first_changed` does. If a priority is gone, placing fewer pods is worse too."""
+    """Describe the first tier that got worse, or return None.
+
+    If the tier of a priority no longer exists, a drop in the total of placed pods also counts as worse.
+    """
     names = {tier.name for tier in after}
     removed_tiers = [
         t.model_copy(update={"value": 0}) for t in before if t.name not in names and _is_placement(t)

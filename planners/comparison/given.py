@@ -1,4 +1,4 @@
-"""Turn an external scheduler's placements into a replayed plan, or name the rule that they break."""
+"""Turn an external scheduler's placements into a replayed plan, or report the rule that they break."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 
 def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOptions) -> SolvedRound:
-    """Order, replay and value placements. A plan keeps its own steps.
+    """Order, replay and evaluate the given placements. A `Plan` keeps its own order of steps.
 
     Raises
     ------

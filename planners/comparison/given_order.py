@@ -1,4 +1,4 @@
-"""Find steps that realise given placements."""
+"""Find an order of evictions and bindings that produces an external scheduler's placements."""
 
 from __future__ import annotations
 
@@ -21,12 +21,14 @@ if TYPE_CHECKING:
 
 
 class GivenOrder:
-    """Evicts the victims, then binds pods in the given order and retries rejected ones until none passes.
+    """A greedy order: evict the victims, then bind the pods in the given order.
+
+    Rejected pods are retried until no more can be bound.
 
     Attributes
     ----------
     stuck : dict
-        Node by pod for the placements that are not bound yet.
+        The node of each pod that could not be bound yet.
     """
 
     def __init__(
@@ -57,8 +59,11 @@ class GivenOrder:
                 self._try(pod)
         return victims
 
-    def _victims(self, pod: int, earlier: set[int], running: bool) -> set[int]:
-        """Remove all candidates, then reprieve them in kube-scheduler's order: PDB violations first."""
+    def _victims(self, pod: int, earlier_victims: set[int], running: bool) -> set[int]:
+        """Return the victims that kube-scheduler would choose for a pod on its given node.
+
+        All candidates are removed, and then reprieved one by one, starting with those that violate a PDB.
+        """
         cluster, pods, node = self._cluster, self._cluster.pods, self.stuck[pod]
         never_evict = never_evict_mask(cluster)
         candidates = [
@@ -70,7 +75,7 @@ class GivenOrder:
         candidates.sort(key=lambda v: (-pods[v].priority, pods[v].start))
         disruptions_left: dict[int, int] = {}
         violating = set()
-        for v in (*earlier, *candidates):
+        for v in (*earlier_victims, *candidates):
             for budget in budgets_of(cluster, v):
                 disruptions_left[budget.index] = disruptions_left.get(
                     budget.index, budget.allowed

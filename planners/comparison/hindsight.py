@@ -1,4 +1,4 @@
-"""Schedule the running pods again, and compare today's placement with the best one."""
+"""Schedule the running pods again from scratch, and compare their actual placement with the best one."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def hindsight(
         remaining_options = replace(options, time_limit=max(deadline.remaining, 0.01))
         packed = rebalance(
             _free_to_move(snapshot, today.nodes),
-            MoveRequest(goal="free-nodes", options=_ANY),
+            MoveRequest(goal="free-nodes", options=_PERMISSIVE_MOVES),
             remaining_options,
             progress,
             watch=watch,
@@ -84,11 +84,14 @@ def hindsight(
     return comparison.model_copy(update={"hindsight": result, "notes": (*comparison.notes, *notes)})
 
 
-_ANY = MoveOptions(delete_emptydir_data=True, ignore_host_path=True)
+_PERMISSIVE_MOVES = MoveOptions(delete_emptydir_data=True, ignore_host_path=True)
 
 
 def _reopened(snapshot: Snapshot, selected: Collection[str]) -> tuple[Snapshot, Placements]:
-    """Make pods pending, except those that could not return to their node, such as on a cordoned one."""
+    """Make the selected pods pending; return that snapshot and the pods' current placements.
+
+    A pod stays running if it could not be bound to its own node again, for example because that is cordoned.
+    """
     keys, retried = set(selected), False
     while keys:
         reopened = without_pods(snapshot, (), keys)
@@ -103,7 +106,7 @@ def _reopened(snapshot: Snapshot, selected: Collection[str]) -> tuple[Snapshot, 
         }
         if not stuck:
             return reopened, replace(today, source="today's placement", evicted=frozenset())
-        # Fixing one replica can block the next, so fix whole workloads from the second attempt on.
+        # Keeping one replica in place can block the next, so from the second attempt on keep whole workloads.
         workload = {i: (pods[i].namespace, frozenset(pods[i].labels.items())) for i in {*placed, *stuck}}
         blocked = {workload[i] for i in stuck if retried}
         keys -= {pods[i].key for i in placed if i in stuck or workload[i] in blocked}

@@ -1,4 +1,4 @@
-"""Play the rollouts that a scenario starts or resumes, with kube-scheduler placing each new pod.
+"""Simulate the rollouts that a what-if scenario starts or resumes; kube-scheduler places the new pods.
 
 A bound pod is ready at once, and a deleted one is gone at once. Rollouts are played one after another.
 
@@ -57,18 +57,22 @@ def with_rollouts(changed: ChangedCluster) -> tuple[ChangedCluster, tuple[Rollou
         for item in rolling_workloads(snapshot)
         if (item.kind, item.key) in changed.rollouts
     ]
-    player = _RolloutSimulator(snapshot, revisions)
-    rollouts = tuple(map(player.play, player.revisions))
+    simulator = _RolloutSimulator(snapshot, revisions)
+    rollouts = tuple(map(simulator.play, simulator.revisions))
     before = {pod.key: pod for pod in snapshot.pods}
-    recreated_keys = {key for item in player.revisions for key in item.recreated(player.created)}
-    removed = [key for key in player.deleted if key not in recreated_keys]
+    recreated_keys = {key for item in simulator.revisions for key in item.recreated(simulator.created)}
+    removed = [key for key in simulator.deleted if key not in recreated_keys]
     created = [
-        key for item in player.revisions if not item.keeps_names for key in item.new if key in player.created
+        key
+        for item in simulator.revisions
+        if not item.keeps_names
+        for key in item.new
+        if key in simulator.created
     ]
-    factory = PodFactory(player.snapshot)
+    factory = PodFactory(simulator.snapshot)
     for key in created:
-        factory.quotas.charge(player.objects[key])
-        factory.store(player.objects[key])
+        factory.quotas.charge(simulator.objects[key])
+        factory.store(simulator.objects[key])
     after = with_recounted_budgets(snapshot, without_pods(factory.result(), {*removed}, recreated_keys))
     recreated = {key: node for key in sorted(recreated_keys) if (node := before[key].spec.node_name)}
     short_lived = set(changed.new_pods).intersection(removed)
@@ -80,14 +84,18 @@ def with_rollouts(changed: ChangedCluster) -> tuple[ChangedCluster, tuple[Rollou
         recreated={
             k: v
             for k, v in {**changed.recreated, **recreated}.items()
-            if k not in player.deleted or k in recreated_keys
+            if k not in simulator.deleted or k in recreated_keys
         },
     ), rollouts
 
 
 @dataclass
 class _Revision:
-    """A workload's old and up-to-date pods, the keys of those that it may create, and what each replaces."""
+    """The state of one workload's rollout.
+
+    `old` and `current` are its outdated and up-to-date pods. `new` has the keys of the pods that the rollout
+    may create, and `replaces` maps such a key to the old pod that it replaces.
+    """
 
     item: RollingWorkload
     old: list[Pod]
@@ -118,7 +126,9 @@ def _replica_set(owners: Owners, item: Deployment, current: Iterable[Pod]) -> Re
 
 
 class _RolloutSimulator:
-    """A cluster that holds every pod that the rollouts may create, and admits them one by one.
+    """Simulates rollouts on a cluster that is indexed once, with every pod that they may create.
+
+    Those pods enter the scheduling queue one by one, as their controller would create them.
 
     Attributes
     ----------
@@ -224,9 +234,12 @@ class _RolloutSimulator:
         while recreates and old:
             self._delete(old.popleft())
         target_new, progress = 0, None
-        while progress != (progress := (len(old), target_new, len(self.created))):
+        while progress != (len(old), target_new, len(self.created)):
+            progress = (len(old), target_new, len(self.created))
             target_new = max(target_new, min(desired, desired + surge - len(old)) - len(revision.current))
-            all(self._create(key) for key in revision.new[:target_new])
+            for key in revision.new[:target_new]:
+                if not self._create(key):
+                    break
             self._schedule()
             # Pods that are not ready go first, but count against maxUnavailable like the others.
             ready = sum(map(self._is_ready, revision.current)) + sum(

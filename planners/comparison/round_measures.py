@@ -1,4 +1,4 @@
-"""The cost of a round to a cluster, as metrics to monitor over time (docs/exporter.md)."""
+"""Summarise a round as numbers, which the exporter publishes as metrics (docs/exporter.md)."""
 
 from __future__ import annotations
 
@@ -32,14 +32,14 @@ class SchedulerMeasures(NamedTuple):
 
 
 class RoundMeasures(NamedTuple):
-    """A round in numbers.
+    """The metrics of one round.
 
     Attributes
     ----------
     pending : int
         The number of pods in the active queue.
     schedulers : mapping
-        `optimal` and `greedy`.
+        The results of `optimal` and `greedy`.
     gaps : mapping
         For each tier, the distance between its value and its bound; 0 if it is proven.
     proven : bool

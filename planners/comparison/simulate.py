@@ -1,10 +1,10 @@
-"""Optimal rounds one after another, in place of kube-scheduler's loop in a simulation.
+"""A scheduler for simulations that solves optimal rounds, in place of kube-scheduler's loop.
 
-At fixed intervals a round takes every pod that the queue would pop (activeQ, and backoffQ as an idle
-scheduler would), and the solver plans them together. The plan's pods are bound, its victims are evicted, and
-the pods that need the victims' capacity are nominated. The rest return to wait for events, as after any
-attempt. A previously nominated pod is bound first if its node accepts it, and is otherwise planned like any
-other.
+At fixed intervals, a round takes every pod that the queue would pop: those in activeQ, and those in backoffQ
+as an idle scheduler would. The solver plans them together. The plan's pods are bound, its victims are
+evicted, and the pods that need the victims' capacity are nominated. The other pods return to the queue, as
+after any failed attempt. A previously nominated pod is bound first if its node accepts it, and is otherwise
+planned like any other.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ class OptimalScheduler:
         self._last: SolvedRound | None = None
 
     def wake(self) -> None:
-        """Schedule a round at the next time of the grid, if any pod is to be tried."""
+        """Schedule a round at the next multiple of the interval, if the queue has pods to try."""
         lengths = self._world.queue.lengths()
         if self._round_scheduled or not (lengths["active"] or lengths["backoff"]):
             return
@@ -66,7 +66,7 @@ class OptimalScheduler:
         # Pods in backoff are not available yet.
         idle = now == self._last_empty_round and not lengths["active"]
         if idle or (now == self._last_round_time and self._rounds_at_this_time >= _MAX_ROUNDS):
-            now += 1  # not at this time again
+            now += 1  # Avoid repeating rounds at the same instant.
         self._world.agenda.at(-(-now // interval) * interval, self._round, LATE)
 
     def _round(self) -> None:
@@ -142,7 +142,7 @@ class OptimalScheduler:
                 spec = pod.spec.model_copy(update={"node_name": pod.status.nominated_node_name})
                 pods.append(pod.model_copy(update={"spec": spec}))
             elif pod.spec.scheduling_gates and self._groups.name(pod) is not None:
-                pods.append(pod)  # it counts as a member, wherever it waits
+                pods.append(pod)  # A gated pod still counts as a member of its group.
         snapshot = replace(base, pods=tuple(pods))
         options = SolveOptions(time_limit=world.delays.budget, workers=1, seed=world.scenario.seed)
         solved = solve_round(snapshot, options, after=self._last)
@@ -248,4 +248,4 @@ _ROUNDS_PER_COLLECTION: Final = 16
 """Rounds between garbage collections. Cluster indexes have reference cycles, so nothing else frees them."""
 
 _REJECTORS = ("NodeResourcesFit", "NodePorts", "InterPodAffinity", "PodTopologySpread")
-"""Plugins that may reject a nominated pod until its victims are gone: their events wake it then."""
+"""The plugins that may reject a nominated pod until its victims are gone; their events requeue it."""

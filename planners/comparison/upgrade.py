@@ -1,4 +1,4 @@
-"""The effect of a kube-scheduler upgrade on a cluster: greedy under the rules of two releases."""
+"""Show how a kube-scheduler upgrade changes a round, by running greedy as each of the two releases."""
 
 from __future__ import annotations
 

@@ -122,7 +122,10 @@ def _solved(
 
 
 def _with_fallbacks(snapshot: Snapshot, changed: ChangedCluster, *plans: Plan) -> Snapshot | None:
-    """Mark the new pods that stayed pending as tried; None if no fallback criterion holds as a result."""
+    """Mark the new pods that stayed pending as having failed an attempt.
+
+    Return None unless that activates the `fallbackCriteria` of some spread constraint.
+    """
     failed = {item.pod for plan in plans for item in plan.unschedulable} & {
         *changed.new_pods,
         *changed.recreated,
@@ -139,10 +142,10 @@ def _with_fallbacks(snapshot: Snapshot, changed: ChangedCluster, *plans: Plan) -
 def _outage_notes(
     snapshot: Snapshot,
     changed: ChangedCluster,
-    places: Mapping[str, str | None],
+    final_nodes: Mapping[str, str | None],
     options: SolveOptions | None,
 ) -> Iterator[str]:
-    """Say if kube-scheduler runs other pods when a lost zone's nodes are not deleted."""
+    """Yield a note if kube-scheduler would run other pods were a lost zone's nodes not deleted."""
     changes = tuple(
         Outage(c.value, c.key) if isinstance(c, ZoneDown) else c for c in changed.change_set.changes
     )
@@ -159,7 +162,7 @@ def _outage_notes(
         plan = solve_greedy_round(retried).plan
     deleted, outage = (
         {pod for pod, node in each.items() if node}
-        for each in (places, _final_nodes(cluster, plan, other.unreachable))
+        for each in (final_nodes, _final_nodes(cluster, plan, other.unreachable))
     )
     if deleted != outage:
         yield (
@@ -288,11 +291,11 @@ def _change(before: str | None, after: str | None) -> Fate | None:
 def _final_nodes(snapshot: Snapshot, plan: Plan, unreachable: Collection[str] = ()) -> dict[str, str | None]:
     """Return each pod's final node; None if it has none."""
     placed, evicted = plan.placed(), {item.pod for item in plan.evictions}
-    places = {
+    final_nodes = {
         pod.key: None if pod.key in evicted else pod.spec.node_name or placed.get(pod.key)
         for pod in snapshot.pods
         if not pod.is_terminal
     }
 
     down = set(unreachable)
-    return {pod: None if node in down else node for pod, node in places.items()}
+    return {pod: None if node in down else node for pod, node in final_nodes.items()}

@@ -1,4 +1,4 @@
-"""What a plan gains by violating PodDisruptionBudgets."""
+"""Show what a plan gains by violating PodDisruptionBudgets, by finding an alternative that violates none."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ _MIN_SHARE: Final = 0.25
 
 
 def with_alternative(solved: SolvedRound, options: SolveOptions, watch: ProgressListener) -> Plan:
-    """Return the plan with the outcome of the best plan found without violations, if it has any.
+    """Add a summary of the best alternative without violations to a plan that has violations.
 
-    That is the plan itself without the steps that need a violation, unless the limit leaves time to search.
-    Ctrl-C abandons this step, and marks the plan as interrupted.
+    If enough time is left, the round is solved again. Otherwise the alternative is the plan itself, without
+    the steps that depend on a violation. Ctrl-C abandons this step, and marks the plan as interrupted.
     """
     plan = solved.plan
     if plan.stats.interrupted or not any(eviction.violates for eviction in plan.evictions):
@@ -46,7 +46,7 @@ def _alternative(
     """Return the best outcome found without violations, or None if its search is interrupted."""
     plan, cluster = solved.plan, solved.cluster
     seconds = options.time_limit - plan.stats.wall_seconds
-    # After an unproven search, the remaining time is only the reserve for sparing victims.
+    # An unproven search has used up its time, except the reserve for `spare_violating_victims`.
     if plan.status != "OPTIMAL" or (not options.work_limit and seconds < _MIN_SHARE * options.time_limit):
         spared, value = spare_violating_victims(solved)
         evictions = sum(not cluster.pods[victim].terminating for victim in spared.victims)

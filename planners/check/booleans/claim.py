@@ -1,4 +1,4 @@
-"""The rows of one claim: which devices may serve which of its requests, and its constraints."""
+"""Model one ResourceClaim for the independent check: the devices of each request, and the constraints."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _MAX_RESULTS = 32
 
 @dataclass(eq=False)
 class RequestChoice:
-    """A way to serve a request: the request itself, or one of its alternatives.
+    """One way to satisfy a device request: the request itself, or one of its `firstAvailable` entries.
 
     Attributes
     ----------
@@ -44,28 +44,28 @@ class RequestChoice:
 
     @property
     def admin(self) -> bool:
-        """Whether it ignores the claims of others."""
+        """Whether it has admin access, and so ignores other claims' allocations."""
         return bool(getattr(self.request, "admin_access", False))
 
     @property
     def all_devices(self) -> bool:
-        """Whether it wants every device that matches."""
+        """Whether it requests every matching device."""
         return self.request.allocation_mode == "All"
 
 
 class ClaimVariables:
-    """The Booleans of a claim.
+    """The variables and constraints that allocate devices to one claim.
 
     Attributes
     ----------
     key : str
     spec : DeviceClaim
     on_node : dict
-        Node -> whether the claim gets devices for a pod there.
+        For each node, whether the claim is allocated for a pod on that node.
     choices : dict
         The choices for its requests, by their names in an allocation.
     uses : dict
-        (name of a choice, device) -> how many times the device serves it.
+        For each choice name and device, the number of times that the device is allocated to that choice.
     """
 
     def __init__(
@@ -84,21 +84,21 @@ class ClaimVariables:
         for n, on_node in self.on_node.items():
             booleans.model.add(on_node <= booleans.placed(pods, [n]))
         booleans.model.add_at_most_one(self.on_node.values())
-        self._reached = {n: devices.reached(booleans.cluster.nodes[n]) for n in candidates}
-        self._served = {
-            id_: served
-            for devices_on_node in self._reached.values()
-            for id_, served in devices_on_node.items()
+        self._accessible = {n: devices.reached(booleans.cluster.nodes[n]) for n in candidates}
+        self._published = {
+            id_: published
+            for devices_on_node in self._accessible.values()
+            for id_, published in devices_on_node.items()
         }
         self.choices = dict(self._choices())
         self.uses: dict[tuple[str, Id], cp_model.IntVar] = {}
         self._choices_by_device: dict[Id, list[str]] = {}
         for name, choice in self.choices.items():
-            self._serve(name, choice)
-        self._requests()
+            self._add_device_variables(name, choice)
+        self._add_request_rows()
         booleans.model.add(sum(self.uses.values()) <= _MAX_RESULTS)
         for constraint in spec.constraints:
-            self._constrain(constraint)
+            self._add_constraint_rows(constraint)
 
     def choices_for(self, id_: Id) -> Sequence[str]:
         """Return the choices that a device may serve."""
@@ -117,42 +117,42 @@ class ClaimVariables:
                 max_uses = other.count if repeated else 1
                 yield f"{request.name}/{other.name}", RequestChoice(request.name, other, max_uses)
 
-    def _serve(self, name: str, choice: RequestChoice) -> None:
+    def _add_device_variables(self, name: str, choice: RequestChoice) -> None:
         """Add a variable for each device that can serve a choice, given a node that can access it."""
         booleans = self._booleans
-        for id_, served in self._served.items():
-            if not self._may_serve(choice, served):
+        for id_, published in self._published.items():
+            if not self._may_serve(choice, published):
                 continue
             if len(self.uses) >= MAX_CHOICES:
                 raise TooLarge
-            shared = self._devices.shared(served.device)
+            shared = self._devices.shared(published.device)
             max_uses = choice.max_uses if shared else 1
             times = booleans.model.new_int_var(0, max_uses, f"{'/'.join(id_)} for {self.key} {name}")
             self.uses[name, id_] = times
             self._choices_by_device.setdefault(id_, []).append(name)
-            reaching = [on_node for n, on_node in self.on_node.items() if id_ in self._reached[n]]
-            booleans.model.add(times <= max_uses * sum(reaching))
+            nodes_with_access = [on_node for n, on_node in self.on_node.items() if id_ in self._accessible[n]]
+            booleans.model.add(times <= max_uses * sum(nodes_with_access))
 
-    def _may_serve(self, choice: RequestChoice, served: PublishedDevice) -> bool:
+    def _may_serve(self, choice: RequestChoice, published: PublishedDevice) -> bool:
         devices, device_request = self._devices, choice.request
         if not (
-            devices.matches(device_request, served)
-            and devices.tolerated(device_request, served)
-            and can_give(device_request, served)
+            devices.matches(device_request, published)
+            and devices.tolerated(device_request, published)
+            and can_give(device_request, published)
         ):
             return False
-        if served.device.consumes_counters and not devices.partitions:
+        if published.device.consumes_counters and not devices.partitions:
             return False
-        if devices.shared(served.device):
+        if devices.shared(published.device):
             spec = device_request.capacity.requests if device_request.capacity is not None else {}
-            amounts = consumption(served.device, served.driver, spec)
+            amounts = consumption(published.device, published.driver, spec)
             if amounts is None:
                 return False
-            choice.amounts[served.id] = amounts
+            choice.amounts[published.id] = amounts
         return True
 
-    def _requests(self) -> None:
-        """Serve each request once: by itself or by one alternative, with as many devices as it wants."""
+    def _add_request_rows(self) -> None:
+        """Satisfy each request of an allocated claim by one choice, with its number of devices."""
         model = self._booleans.model
         allocated = sum(self.on_node.values())
         chosen = {name: model.new_bool_var(f"{self.key} {name}") for name in self.choices}
@@ -171,20 +171,22 @@ class ClaimVariables:
                 model.add(sum(devices) == choice.request.count * chosen[name])
 
     def _require_all(self, name: str, choice: RequestChoice, chosen: cp_model.IntVar) -> None:
-        """Take every device of the node that matches, if its pools are complete."""
+        """Require an `All` request to take every matching device of a node with complete pools."""
         booleans, devices = self._booleans, self._devices
         for n, on_node in self.on_node.items():
             required: list[Linear] = []
             if not all(pool.complete for pool in devices.pools(booleans.cluster.nodes[n])):
                 required.append(0)
-            for id_, served in self._reached[n].items():
-                is_selected = devices.matches(choice.request, served) and can_give(choice.request, served)
-                if is_selected and not devices.shared(served.device):
+            for id_, published in self._accessible[n].items():
+                is_selected = devices.matches(choice.request, published) and can_give(
+                    choice.request, published
+                )
+                if is_selected and not devices.shared(published.device):
                     required.append(self.uses.get((name, id_), 0))
             for uses in required:
                 booleans.model.add(chosen + on_node <= 1 + uses)
 
-    def _constrain(self, constraint: api.DeviceConstraint) -> None:
+    def _add_constraint_rows(self, constraint: api.DeviceConstraint) -> None:
         """Add the rows of a matchAttribute or distinctAttribute constraint."""
         model = self._booleans.model
         uses_by_value: dict[Any, list[cp_model.IntVar]] = {}
@@ -193,7 +195,7 @@ class ClaimVariables:
             choice = self.choices[name]
             if constraint.requests and not {name, choice.parent} & {*constraint.requests}:
                 continue
-            values = self._values(constraint, self._served[id_])
+            values = self._values(constraint, self._published[id_])
             candidates.append((times, values, choice.max_uses))
             for value in values:
                 uses_by_value.setdefault(value, []).append(times)
@@ -209,11 +211,11 @@ class ClaimVariables:
         for same_value in uses_by_value.values():
             model.add(sum(same_value) <= 1)
 
-    def _values(self, constraint: api.DeviceConstraint, served: PublishedDevice) -> set[Any]:
+    def _values(self, constraint: api.DeviceConstraint, published: PublishedDevice) -> set[Any]:
         """Return the values of a device that a constraint compares; none if it lacks the attribute."""
         name = constraint.match_attribute or constraint.distinct_attribute or ""
         domain, _, short = name.partition("/")
-        value = served.device.attributes.get(name)
-        if value is None and served.driver == domain:
-            value = served.device.attributes.get(short)
+        value = published.device.attributes.get(name)
+        if value is None and published.driver == domain:
+            value = published.device.attributes.get(short)
         return set() if value is None else self._devices.compared(value)

@@ -1,8 +1,9 @@
-"""Device rows: each claim's devices, the node of its pod, and the shared capacity limits.
+"""Add device allocation to the independent Boolean model.
 
-Devices are read as served (`framework.dra.checker_view`), and the rows state the rules of the allocation
-checker (`framework.dra.checker`); the allocator is not used. An allocation in the input holds its devices
-until the claim is released.
+The constraints link each claim's devices to the node of its pod, and limit the use of each device, capacity
+and counter. They follow the allocation checker (`framework.dra.checker`) and its view of the devices
+(`framework.dra.checker_view`), not the allocator. An allocation in the input keeps its devices until the
+claim is released.
 """
 
 from __future__ import annotations
@@ -39,11 +40,11 @@ def add_devices(booleans: BooleanModel) -> list[ClaimVariables]:
     index, claims = device_index(booleans.cluster), booleans.start.claims
     if index is None or claims is None:
         return []
-    return _Devices(booleans, index, claims).add()
+    return _DeviceRows(booleans, index, claims).add()
 
 
-class _Devices:
-    """The rows of a round."""
+class _DeviceRows:
+    """Builds the device constraints of one round."""
 
     def __init__(self, booleans: BooleanModel, index: DeviceIndex, claims: ClaimState) -> None:
         snapshot = booleans.cluster.snapshot
@@ -57,10 +58,10 @@ class _Devices:
 
     def add(self) -> list[ClaimVariables]:
         claims = [*self._claims_of_pods(), *self._extended()]
-        for id_, served in self._served.items():
+        for id_, published in self._served.items():
             users = [(claim, name) for claim in claims for name in claim.choices_for(id_)]
-            if self._devices.shared(served.device):
-                self._shares(served, users)
+            if self._devices.shared(published.device):
+                self._shares(published, users)
             else:
                 self._exclusive(id_, users)
         if self._devices.partitions:
@@ -70,11 +71,11 @@ class _Devices:
     # -- claims --
 
     def _freed_of(self, key: str) -> Linear:
-        """Return whether the allocation that a claim has in the input is released."""
+        """Return an expression that is 1 if a claim's existing allocation is released."""
         booleans, consumers = self._booleans, self._claims.reserved.get(key, frozenset())
-        waiting = frozenset(booleans.cluster.pending)
+        pending = frozenset(booleans.cluster.pending)
         victims = [v for v in consumers if isinstance(v, int) and v in booleans.evicted]
-        if any(c not in waiting and c not in booleans.evicted for c in consumers):
+        if any(c not in pending and c not in booleans.evicted for c in consumers):
             return 0
         if not victims and not self._claims.idle(key):
             return 0
@@ -98,11 +99,11 @@ class _Devices:
             freed = self._freed.get(key, 1)
             claim = ClaimVariables(booleans, self._devices, key, index.claims[key].spec.devices, pods)
             booleans.model.add(sum(claim.on_node.values()) <= (0 if self._is_refused(key) else freed))
-            reached = self._reached_as_allocated(key)
+            accessible_nodes = self._reached_as_allocated(key)
             for i in pods:
                 for n in booleans.nodes_of(i):
-                    kept = 1 - freed if n in reached else 0
-                    booleans.model.add(booleans.placement[i, n] <= sum(claim.on_node.values()) + kept)
+                    retained = 1 - freed if n in accessible_nodes else 0
+                    booleans.model.add(booleans.placement[i, n] <= sum(claim.on_node.values()) + retained)
             if len(pods) > 1:
                 self._reached_by_all(claim, pods)
             yield claim
@@ -130,27 +131,30 @@ class _Devices:
         booleans = self._booleans
         nodes = {n for i in pods for n in booleans.nodes_of(i)}
         for (_, id_), times in claim.uses.items():
-            reaching = self._access.serving(self._served[id_])
+            nodes_with_access = self._access.serving(self._served[id_])
             for n in nodes:
-                if booleans.cluster.node_names[n] not in reaching:
+                if booleans.cluster.node_names[n] not in nodes_with_access:
                     for i in pods:
                         if (i, n) in booleans.placement:
                             booleans.model.add(times == 0).only_enforce_if(booleans.placement[i, n])
 
     def _extended(self) -> Iterator[ClaimVariables]:
-        """Yield the claims that are generated for extended resources, one for each set that devices serve."""
+        """Yield the claims that the scheduler generates for extended resources.
+
+        A pod gets one candidate claim for each set of its resources that devices serve on some nodes.
+        """
         booleans, cluster = self._booleans, self._booleans.cluster
         for i in cluster.pending:
             info = cluster.pods[i]
             if not requested(cluster, i) or not self._index.needs_devices(i):
                 continue
             if extended_claim(info.pod, self._index.claims) is not None:
-                continue  # an earlier attempt's leftovers add no row
-            served: dict[tuple[tuple[str, str], ...], list[int]] = {}
+                continue  # A claim left over from an earlier attempt is not modelled.
+            nodes_by_resources: dict[tuple[tuple[str, str], ...], list[int]] = {}
             for n in booleans.nodes_of(i):
                 resources = tuple(sorted(served_resources(cluster, i, n).items()))
-                served.setdefault(resources, []).append(n)
-            for resources, nodes in served.items():
+                nodes_by_resources.setdefault(resources, []).append(n)
+            for resources, nodes in nodes_by_resources.items():
                 if resources:
                     key, spec = f"{info.key}-extended-resources", claim_for(info.pod, dict(resources))
                     claim = ClaimVariables(booleans, self._devices, key, spec, [i], nodes)
@@ -169,7 +173,7 @@ class _Devices:
                     yield key, result
 
     def _exclusive(self, id_: Id, users: list[tuple[ClaimVariables, str]]) -> None:
-        """Give a device to one claim at most."""
+        """Allocate an exclusive device to at most one claim."""
         model = self._booleans.model
         for claim in {id(claim): claim for claim, _ in users}.values():
             model.add(sum(claim.uses[name, id_] for name in claim.choices_for(id_)) <= 1)
@@ -179,9 +183,9 @@ class _Devices:
             for key, _ in self._holders(id_, shares=False):
                 model.add(sum(uses) <= self._freed[key])
 
-    def _shares(self, served: PublishedDevice, users: list[tuple[ClaimVariables, str]]) -> None:
+    def _shares(self, published: PublishedDevice, users: list[tuple[ClaimVariables, str]]) -> None:
         """Limit the shares of a device to its capacities."""
-        booleans, id_ = self._booleans, served.id
+        booleans, id_ = self._booleans, published.id
         uses = [
             (claim.uses[name, id_], claim.choices[name])
             for claim, name in users
@@ -191,13 +195,13 @@ class _Devices:
             for times, choice in uses:
                 booleans.model.add(times <= choice.max_uses * self._freed[key])
         existing_shares = list(self._holders(id_, shares=True))
-        for name, capacity in capacities(served.device, served.driver).items():
+        for name, capacity in capacities(published.device, published.driver).items():
             consumed = [(dict(result.consumed).get(name), key) for key, result in existing_shares]
-            kept = [(amount, 1 - self._freed[key]) for amount, key in consumed if amount]
-            terms: list[tuple[Fraction | int, Linear]] = [*kept]
+            retained = [(amount, 1 - self._freed[key]) for amount, key in consumed if amount]
+            terms: list[tuple[Fraction | int, Linear]] = [*retained]
             terms += [(choice.amounts[id_][name], times) for times, choice in uses]
-            if len(terms) > len(kept):
-                booleans.at_most(terms, max(capacity.value, sum(amount for amount, _ in kept)))
+            if len(terms) > len(retained):
+                booleans.at_most(terms, max(capacity.value, sum(amount for amount, _ in retained)))
 
     def _counters(self, claims: list[ClaimVariables]) -> None:
         """Limit the consumption of shared counters, counting each used device once.
@@ -208,13 +212,13 @@ class _Devices:
         totals, consumers = _counters_of(self._devices.slices)
         ids = {id_ for devices in consumers.values() for _, id_ in devices}
         used = {id_: model.new_bool_var(f"{'/'.join(id_)} is used") for id_ in ids}
-        kept: dict[Id, cp_model.IntVar] = {}
+        retained: dict[Id, cp_model.IntVar] = {}
         for id_ in ids:
             for key, _ in (*self._holders(id_, shares=False), *self._holders(id_, shares=True)):
-                if id_ not in kept:
-                    kept[id_] = model.new_bool_var(f"{'/'.join(id_)} is kept")
-                model.add(kept[id_] >= 1 - self._freed[key])
-                model.add(kept[id_] <= used[id_])
+                if id_ not in retained:
+                    retained[id_] = model.new_bool_var(f"{'/'.join(id_)} is kept")
+                model.add(retained[id_] >= 1 - self._freed[key])
+                model.add(retained[id_] <= used[id_])
             for claim in claims:
                 for name in claim.choices_for(id_):
                     choice = claim.choices[name]
@@ -223,7 +227,7 @@ class _Devices:
         admin_claims = [claim for claim in claims if any(choice.admin for choice in claim.choices.values())]
         for counter, devices in consumers.items():
             limit = totals.get(counter, Fraction(0))
-            before = [(amount, kept[id_]) for amount, id_ in devices if id_ in kept]
+            before = [(amount, retained[id_]) for amount, id_ in devices if id_ in retained]
             limit = max(limit, sum((amount for amount, _ in before), Fraction(0)))
             booleans.at_most([(amount, used[id_]) for amount, id_ in devices], limit)
             for claim in admin_claims:

@@ -1,6 +1,6 @@
-"""The Booleans of a round, and the check's only solver call.
+"""The shared variables of the independent Boolean model, and the only solver call of `check`.
 
-Rows are added through `BooleanModel`, which holds the shared placement and eviction variables.
+`pods` and `devices` add their constraints to a `BooleanModel`.
 """
 
 from __future__ import annotations
@@ -31,11 +31,12 @@ MAX_CHOICES = 100_000
 
 _MAX_ROW_WEIGHT = 2**30
 
-_EFFORT = 60.0
-"""The solver's deterministic seconds."""
+_MAX_DETERMINISTIC_TIME = 60.0
+"""The limit on CP-SAT's deterministic time."""
 
-# These filters have no rows, because placed or remaining pods may help another pod pass them.
-_HELPED = frozenset({names.DYNAMIC_RESOURCES, names.POD_TOPOLOGY_SPREAD})
+# These filters are not modelled: the presence of other pods may help a pod pass them, so failing them in an
+# emptied cluster proves nothing.
+_NON_MONOTONE_FILTERS = frozenset({names.DYNAMIC_RESOURCES, names.POD_TOPOLOGY_SPREAD})
 _DISKS = tuple(InTreeSources.model_fields)
 _VOLUME_FILTERS = frozenset({names.VOLUME_BINDING, names.VOLUME_RESTRICTIONS, names.NODE_VOLUME_LIMITS})
 
@@ -45,20 +46,20 @@ class TooLarge(Exception):
 
 
 class BooleanModel:
-    """The model, with the variables that its families share.
+    """The CP-SAT model with its placement and eviction variables.
 
     Attributes
     ----------
     cluster : Cluster
     model : CpModel
     victims : list of int
-        The running pods that may leave.
+        The running pods that may be evicted.
     placement : dict
-        (pod, node) -> whether the pod is bound there; pairs that a filter rejects are omitted.
+        For each (pod, node), whether the pod is bound there. Pairs that a filter always rejects are omitted.
     evicted : dict
-        Victim -> whether it leaves.
+        For each victim, whether it is evicted.
     start, emptied : State
-        The unchanged round, and the round without the victims and the claims that may be released.
+        The initial state, and the state after evicting all victims and releasing all idle claims.
     """
 
     def __init__(self, cluster: Cluster) -> None:
@@ -96,12 +97,12 @@ class BooleanModel:
         self.model.add(row <= int(limit * scale) // divisor)
 
     def solve(self, *, counts: Sequence[Linear]) -> cp_model.CpSolver | Literal[False] | None:
-        """Find a solution that minimises a count: False if there is none, None if undecided."""
+        """Minimise the sum of `counts`; return the solver, False if infeasible, or None if undecided."""
         from ....solver.backends.cpsat import cp_solver
 
         self.model.minimize(sum(counts))
         solver = cp_solver()
-        solver.parameters.max_deterministic_time = _EFFORT
+        solver.parameters.max_deterministic_time = _MAX_DETERMINISTIC_TIME
         status = solver.solve(self.model)
         if status in (cp_model.OPTIMAL, cp_model.FEASIBLE):
             return solver
@@ -125,27 +126,27 @@ class BooleanModel:
         return state
 
     def _nodes(self, i: int) -> list[int]:
-        """Return the nodes on which a pod passes the filters that other pods cannot help with."""
-        helped = self._helped(i)
+        """Return the nodes on which pod i passes the monotone filters once all victims are evicted."""
+        skipped = self._non_monotone_filters(i)
         cycle = framework_for(self.cluster, i).pre_filter(self.emptied, i)
         all_nodes = list(range(self.cluster.n_nodes))
         if cycle.rejected is not None:
-            return all_nodes if cycle.rejected.plugin in helped else []
+            return all_nodes if cycle.rejected.plugin in skipped else []
         passing = [n for n in all_nodes if cycle.outside is None or not cycle.outside[n]]
         for plugin, data in cycle.entries:
-            if plugin.name not in helped:
+            if plugin.name not in skipped:
                 passing = [n for n in passing if not plugin.permits(plugin.fork(data, self.emptied, i, n))]
         return passing
 
-    def _helped(self, i: int) -> frozenset[str]:
-        """Return the filters that may let a pod pass because of a pod that is not gone."""
+    def _non_monotone_filters(self, i: int) -> frozenset[str]:
+        """Return the filters that pod i might pass only because another pod is present."""
         info = self.cluster.pods[i]
-        helped = _HELPED
+        skipped = _NON_MONOTONE_FILTERS
         if info.terms.required_affinity:
-            helped |= {names.INTER_POD_AFFINITY}
+            skipped |= {names.INTER_POD_AFFINITY}
         if _shares_volumes(self.cluster, i):
-            helped |= _VOLUME_FILTERS
-        return helped
+            skipped |= _VOLUME_FILTERS
+        return skipped
 
 
 def _victims(cluster: Cluster) -> list[int]:
@@ -158,7 +159,7 @@ def _victims(cluster: Cluster) -> list[int]:
 
 
 def _shares_volumes(cluster: Cluster, i: int) -> bool:
-    """Whether another pod may have a volume of a pod: they share a claim, or the pod has an inline disk."""
+    """Whether pod i may share a volume with another pod, through a claim or an inline disk."""
     claims = _volume_claims(cluster, i)
     disks = (getattr(volume, source) for volume in cluster.pods[i].pod.spec.volumes for source in _DISKS)
     others = (j for j in range(len(cluster.pods)) if j != i)

@@ -1,6 +1,6 @@
-"""Pod rows: node capacity, victims and their preemptors, budgets and guards, groups.
+"""Add capacity, quotas, preemption, PodDisruptionBudgets and pod groups to the independent Boolean model.
 
-Each follows from the rules of a plan, applied to its final state. Composite groups have no rows of their own.
+Each constraint states a rule of valid plans for the final placement. CompositePodGroups are not modelled.
 """
 
 from __future__ import annotations
@@ -21,21 +21,21 @@ if TYPE_CHECKING:
 
 def add_pods(booleans: BooleanModel) -> None:
     """Add the rows."""
-    if all(_fits(booleans.cluster, i) for i in booleans.cluster.pending):
+    if all(_checks_resources(booleans.cluster, i) for i in booleans.cluster.pending):
         _capacity_rows(booleans)
     _quota_rows(booleans)
-    _victims(booleans)
-    _budgets(booleans)
+    _preemption_rows(booleans)
+    _budget_rows(booleans)
     for group in groups(booleans.cluster):
-        _group(booleans, group)
+        _group_rows(booleans, group)
 
 
-def _fits(cluster: Cluster, i: int) -> bool:
+def _checks_resources(cluster: Cluster, i: int) -> bool:
     return cluster.profile(i).calls(names.NODE_RESOURCES_FIT, "pre_filter", "filter")
 
 
 def _capacity_rows(booleans: BooleanModel) -> None:
-    """Limit the requests of a node's new pods to the capacity that the other pods finally leave.
+    """Limit the requests of each node's new pods to its free capacity after evictions.
 
     An overcommitted node has no free capacity. Only resources that every scheduler checks, and that no device
     serves, have rows.
@@ -63,7 +63,7 @@ def _capacity_rows(booleans: BooleanModel) -> None:
 
 
 def _quota_rows(booleans: BooleanModel) -> None:
-    """Limit the charges to a quota to what is available, and what victims release anywhere in its tree."""
+    """Limit each quota's new charges to its available amount, plus what victims release in its tree."""
     cluster, start, emptied = booleans.cluster, booleans.start.quotas, booleans.emptied.quotas
     if start is None or emptied is None:
         return
@@ -82,8 +82,11 @@ def _quota_rows(booleans: BooleanModel) -> None:
             booleans.at_most(terms, without_victims)
 
 
-def _victims(booleans: BooleanModel) -> None:
-    """Allow an eviction only if a pod that may preempt it is placed; units are evicted together."""
+def _preemption_rows(booleans: BooleanModel) -> None:
+    """Allow an eviction only if a pod that may preempt the victim is placed.
+
+    A group that can only be evicted as a whole is evicted completely or not at all.
+    """
     cluster, limits = booleans.cluster, booleans.cluster.snapshot.limits
     for v, is_evicted in booleans.evicted.items():
         preemptors = [i for i in cluster.pending if serves(cluster, i, v)]
@@ -91,7 +94,7 @@ def _victims(booleans: BooleanModel) -> None:
     for unit in units(cluster):
         first, *others = unit.unit
         for v in others:
-            booleans.model.add(_leaves(booleans, v) == _leaves(booleans, first))
+            booleans.model.add(_is_evicted(booleans, v) == _is_evicted(booleans, first))
     if limits.evictions is not None:
         evicted = [
             is_evicted for v, is_evicted in booleans.evicted.items() if not cluster.pods[v].terminating
@@ -99,12 +102,15 @@ def _victims(booleans: BooleanModel) -> None:
         booleans.model.add(sum(evicted) <= limits.evictions)
 
 
-def _leaves(booleans: BooleanModel, v: int) -> Linear:
+def _is_evicted(booleans: BooleanModel, v: int) -> Linear:
     return booleans.evicted.get(v, 0)
 
 
-def _budgets(booleans: BooleanModel) -> None:
-    """Limit victims by their budgets, except for violating victims, which a guard forbids."""
+def _budget_rows(booleans: BooleanModel) -> None:
+    """Limit evictions to each PodDisruptionBudget, except for those that count as violations.
+
+    A victim with a guard may be a violation only if its preemptor has at least that priority.
+    """
     cluster, violating = booleans.cluster, {}
     covering = {
         budget: [
@@ -127,16 +133,16 @@ def _budgets(booleans: BooleanModel) -> None:
         booleans.model.add(sum(violating.values()) <= cluster.snapshot.limits.violations)
 
 
-def _group(booleans: BooleanModel, group: Group) -> None:
-    """Require a group that gains a member to reach its quorum within one domain of each key."""
+def _group_rows(booleans: BooleanModel, group: Group) -> None:
+    """Require a group with a newly placed member to reach its quorum in one domain of each topology key."""
     cluster, model = booleans.cluster, booleans.model
     is_placed = {i: booleans.placed([i]) for i in group.pending}
-    stays = {v: 1 - _leaves(booleans, v) for v in group.running}
+    stays = {v: 1 - _is_evicted(booleans, v) for v in group.running}
     if group.waits is not None:
         model.add(sum(is_placed.values()) == 0)
         return
-    for gains in is_placed.values():
-        model.add(group.quorum * gains <= sum(is_placed.values()) + sum(stays.values()))
+    for member_placed in is_placed.values():
+        model.add(group.quorum * member_placed <= sum(is_placed.values()) + sum(stays.values()))
     for key in group.topology_keys:
         ids = cluster.domains(key).ids
         chosen = {
@@ -149,5 +155,5 @@ def _group(booleans: BooleanModel, group: Group) -> None:
                 model.add(booleans.placement[i, n] <= (0 if ids[n] == OFF_KEY else chosen[int(ids[n])]))
         for v, stay in stays.items():
             domain_id = int(ids[cluster.pods[v].initial_node])
-            for gains in is_placed.values():
-                model.add(gains + stay <= 1 + (0 if domain_id == OFF_KEY else chosen[domain_id]))
+            for member_placed in is_placed.values():
+                model.add(member_placed + stay <= 1 + (0 if domain_id == OFF_KEY else chosen[domain_id]))

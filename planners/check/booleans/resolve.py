@@ -1,7 +1,7 @@
-"""Decide again whether any plan places a pod, with a model of plain Booleans.
+"""Decide with the independent Boolean model whether any plan places a pod.
 
-The model is a relaxation, so if it is infeasible no plan exists. A solution is ordered and replayed; a
-resulting plan refutes the claim that there is none.
+The model is a relaxation, so if it is infeasible, no plan exists. If it has a solution, that solution is
+ordered into steps and replayed; a valid plan refutes the claim that there is none.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 UNMODELLED_KINDS = frozenset(
     {"topologySpread", "podAffinity", "podAntiAffinity", "volumeClaim", "minGroupCount"}
 )
-"""Kinds of rules that have no rows, or not all of them."""
+"""The kinds of rules that the model omits, completely or in part."""
 
 
 def solved_again(cluster: Cluster) -> bool | None:
@@ -108,7 +108,7 @@ def _orders(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[Move, ...]]:
 
 
 def _is_plan(cluster: Cluster, outcome: Outcome, moves: tuple[Move, ...]) -> bool:
-    """Whether steps are a plan: the framework replays them, and no rule of a plan is broken."""
+    """Whether the steps pass the replay and form an admissible plan."""
     if follow(cluster, moves, outcome.allocations).error or any(True for _ in inadmissible(cluster, moves)):
         return False
     return evaluate_outcome(cluster, replace(outcome, moves=moves)).within_limits

@@ -1,4 +1,4 @@
-"""The assumptions behind a verdict on moves."""
+"""Describe the assumptions behind the verdict of a drain, rebalance or consolidation, for its report."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def of_moves(
 
 
 def _blocking_predecessors(snapshot: Snapshot, moving: Moving) -> set[str]:
-    """Return the unready pods because of which other pods of their StatefulSet stay."""
+    """Return the unready StatefulSet pods that prevent other pods of their set from moving."""
     blocked = [
         moving.cluster.pods[i].key
         for i, why in moving.movable.reasons.items()

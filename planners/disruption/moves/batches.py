@@ -1,7 +1,7 @@
-"""Moves in batches: as many pods leave as the budgets allow, and all are bound before the next leave.
+"""Move pods in batches, each as large as the PodDisruptionBudgets allow.
 
-A batch is kept only if every replacement in it passes on some node; otherwise it is undone, and those that
-passed are tried without the others.
+All replacements of a batch are bound before the next batch is evicted. A batch is kept only if every
+replacement finds a node. Otherwise it is undone, and tried again with only the pods that found one.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class Batches:
-    """Moves that are applied to a state as they are decided.
+    """Decides moves batch by batch, and applies them to a state.
 
     Attributes
     ----------
@@ -38,7 +38,7 @@ class Batches:
         self.changes: list[Change] = []
         self._moving = moving
         self._choose = choose
-        # Removing pods does not undo the other bindings made with them.
+        # Removing a pod does not undo its volume or device bindings, so undo those by restoring a copy.
         self._undone_by_copy = state.volumes is not None or state.claims is not None
         self._start = state.copy() if self._undone_by_copy else None
         self._sources: list[int] = []
@@ -49,8 +49,8 @@ class Batches:
         Parameters
         ----------
         stop_if_stuck : bool
-            Whether to stop at a pod that cannot move although its budget allows it. Then not all pods can
-            move, unless others must first make way for it in a particular order.
+            Whether to stop at a pod that finds no node although its budget allows the eviction. In that case,
+            moving all pods is impossible or needs a particular order.
         """
         waiting = list(pods)
         while waiting:
@@ -110,7 +110,10 @@ class Batches:
         return next((unit for unit in units if unit and len(self._try_batch(unit)) == len(unit)), [])
 
     def _try_batch(self, batch: Sequence[int]) -> dict[int, int]:
-        """Evict a batch and bind its replacements, keeping it only if all pass; return those that do."""
+        """Evict a batch and bind its replacements, undoing everything unless all are bound.
+
+        Return the target node of each pod whose replacement found one.
+        """
         moving, state = self._moving, self.state
         before = state.copy() if self._undone_by_copy else None
         sources = {pod: int(state.node_of[pod]) for pod in batch}

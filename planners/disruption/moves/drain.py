@@ -1,11 +1,11 @@
-"""`kubestow drain`: an order in which nodes become empty and no budget breaks, or a proof that none exists.
+"""Plan a drain: find an order of steps that empties nodes within all PDBs, or prove that none exists.
 
-1. Obstacles that no order can change: unmovable pods, exhausted budgets, total capacity.
-2. An order: greedy, by the round's best plan, or from the drain in name order.
-3. If none was found: whether all pods can be placed, then all orders if there are few.
-4. If a workload with several replicas has none ready at some step: an order that avoids this.
+1. Look for obstacles that no order avoids: unmovable pods, exhausted budgets and insufficient capacity.
+2. Look for an order: greedily, from the solver's best placement, or by draining in name order.
+3. If none is found, check whether all pods can be placed at all, and search all orders of a small drain.
+4. If a workload with several replicas has none ready at some step, look for an order that avoids this.
 
-Every reported order has been replayed. Source: docs/model.md, "Moves"; docs/drain.md.
+Every reported order has been replayed. See docs/model.md, "Moves", and docs/drain.md.
 """
 
 from __future__ import annotations
@@ -43,8 +43,8 @@ if TYPE_CHECKING:
 
 __all__ = ["DrainOptions", "drain"]
 
-# Seconds of a search for which no time is left.
-_INSTANT: Final = 1e-6
+# The time limit, in seconds, of a search that starts after the deadline.
+_MIN_SECONDS: Final = 1e-6
 
 # The maximum number of movable pods for an exhaustive search over orders.
 _MAX_EXHAUSTIVE_PODS: Final = 12
@@ -85,22 +85,26 @@ def drain(
     start = monotonic()
     search = search or SolveOptions()
     task = task_of(snapshot, nodes, wanted, watch)
-    decision = _DrainSearch(snapshot, task, search, progress, watch, start)
+    drain_search = _DrainSearch(snapshot, task, search, progress, watch, start)
     baseline = in_name_order.InNameOrder(task)
     watch("draining in name order")
     baseline_run = baseline.run()
-    interrupted = not _until_interrupted(decision, baseline_run)
-    original, task = task, decision.task
-    if decision.changes is not None:
-        order = decision.changes
+    interrupted = not _until_interrupted(drain_search, baseline_run)
+    original, task = task, drain_search.task
+    if drain_search.changes is not None:
+        order = drain_search.changes
         _, check_interrupted = run_to_the_end(lambda: check_drained(task, order, watch))
         interrupted |= check_interrupted
-    changes = decision.changes or ()
+    changes = drain_search.changes or ()
     stages = stages_of(task, changes)
     once_open = None
-    if not interrupted and decision.obstacles and all(each.kind == "budget" for each in decision.obstacles):
-        closed = frozenset(each.budget for each in decision.obstacles)
-        seconds_left = max(search.time_limit - (monotonic() - start), _INSTANT)
+    if (
+        not interrupted
+        and drain_search.obstacles
+        and all(each.kind == "budget" for each in drain_search.obstacles)
+    ):
+        closed = frozenset(each.budget for each in drain_search.obstacles)
+        seconds_left = max(search.time_limit - (monotonic() - start), _MIN_SECONDS)
         remaining_search = replace(search, time_limit=seconds_left)
         opened = drain(
             _with_one_disruption(snapshot, closed), nodes, wanted, remaining_search, progress, watch=watch
@@ -113,35 +117,35 @@ def drain(
         instance=snapshot.name,
         nodes=tuple(map(task.name, task.nodes)),
         rolling=wanted.rolling,
-        verdict=decision.verdict,
+        verdict=drain_search.verdict,
         moves=len(moves),
         waits=sum(move.waits for move in moves),
         stages=stages,
         steps=steps_of(task.moving.cluster, changes),
         staying=staying,
-        obstacles=decision.obstacles,
+        obstacles=drain_search.obstacles,
         once_open=once_open,
-        uncordoned=tuple(map(task.name, sorted(task.cordoned))) if decision.changes is not None else (),
+        uncordoned=tuple(map(task.name, sorted(task.cordoned))) if drain_search.changes is not None else (),
         in_name_order=_document(
             original, baseline, baseline_run, [each for each in _staying(original) if each.blocks]
         ),
-        assumptions=tuple(of_drain(snapshot, task, possible=decision.changes is not None)),
+        assumptions=tuple(of_drain(snapshot, task, possible=drain_search.changes is not None)),
         stats=DrainStats(
             wall_seconds=round(waited + monotonic() - start, 3),
-            verified=decision.changes is not None,
+            verified=drain_search.changes is not None,
             interrupted=interrupted,
         ),
     )
 
 
-def _until_interrupted(decision: _DrainSearch, baseline_run: in_name_order.NameOrderResult) -> bool:
-    """Decide; on Ctrl-C, take the drain in name order if it is valid, and return False."""
+def _until_interrupted(drain_search: _DrainSearch, baseline_run: in_name_order.NameOrderResult) -> bool:
+    """Run the search; on Ctrl-C, fall back to the baseline's order if it is valid, and return False."""
     try:
-        decision.decide(baseline_run)
+        drain_search.decide(baseline_run)
     except BaseException as error:
         if not is_interrupt(error):
             raise
-        decision.accept_baseline(baseline_run)
+        drain_search.accept_baseline(baseline_run)
         return False
     return True
 
@@ -221,7 +225,7 @@ class _DrainSearch:
         return (*task.first_steps, *changes)
 
     def _move_whole_gangs(self) -> None:
-        """Try again with the members on other nodes moving too: of one gang, then of all."""
+        """Retry with the gang members on other nodes moving too: first one gang at a time, then all."""
         task = self.task
         gangs = [frozenset(task.moving.cluster.pods[i].key for i in pods) for pods in task.gangs_elsewhere()]
         if not gangs or any(each.shortage or each.kind == "budget" for each in self.obstacles):

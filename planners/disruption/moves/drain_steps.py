@@ -78,9 +78,9 @@ def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
 
 
 def stages_of(task: DrainTask, changes: Iterable[Change]) -> tuple[Stage, ...]:
-    """Return the stages of nodes that are drained together, and the batches of each stage.
+    """Group the steps into stages of nodes that are drained together, each with its batches of moves.
 
-    A batch is a longest run of marks and leaves before the next bind. A stage of a rolling drain ends when no
+    A batch consists of all evictions between two runs of bindings. A stage of a rolling drain ends when no
     node is being drained; any other drain is one stage.
     """
     builder = _StageBuilder(task)

@@ -1,8 +1,11 @@
-"""Emptying nodes, all at once or a few at a time: greedy placing first, then the round's best plan.
+"""Search greedily for steps that empty the nodes of a drain, all at once or a few at a time.
 
-An attempt is undone unless it moves every pod. If no node of a rolling drain can be emptied this way, pods
-wait until their node is back, as far as their budgets allow. A rolling drain takes the least loaded nodes
-first; a replacement prefers nodes that no longer need draining.
+Replacements are placed greedily first, and by the solver if that fails. An attempt is undone unless it moves
+every pod.
+
+A rolling drain starts with the least loaded nodes, and prefers to place replacements on nodes that no longer
+need draining. If no node can be emptied that way, evicted pods stay pending until their node is uncordoned
+again, as far as their PodDisruptionBudgets allow.
 """
 
 from __future__ import annotations
@@ -62,7 +65,7 @@ class NodeEmptier:
     ----------
     task : DrainTask
     placing : callable
-        The round's best plan, used if greedy placement fails.
+        Computes target nodes with the solver; used if greedy placement fails.
     deadline : Deadline
         The time after which `placing` is no longer called.
     watch : ProgressListener
@@ -87,11 +90,11 @@ class NodeEmptier:
         # How often each node has failed on its own; nodes with fewer failures come first.
         self._failures: Counter[int] = Counter()
         n = moving.cluster.n_nodes
-        self._open = np.ones(n, dtype=np.bool_)
-        self._open[list(task.cordoned)] = False
-        self._settled = np.ones(n, dtype=np.bool_)
-        self._settled[list(task.nodes)] = False
-        self._choices = [relocating(choice, self._settled) for choice in (by_scores, by_best_fit)]
+        self._uncordoned = np.ones(n, dtype=np.bool_)
+        self._uncordoned[list(task.cordoned)] = False
+        self._needs_no_drain = np.ones(n, dtype=np.bool_)
+        self._needs_no_drain[list(task.nodes)] = False
+        self._choices = [relocating(choice, self._needs_no_drain) for choice in (by_scores, by_best_fit)]
 
     def run(self) -> EmptyingResult:
         """Empty the nodes."""
@@ -109,7 +112,7 @@ class NodeEmptier:
                 break
             group, steps = stage
             changes += steps
-            self._open[list(group)] = self._settled[list(group)] = True
+            self._uncordoned[list(group)] = self._needs_no_drain[list(group)] = True
             emptied = frozenset(group)
             todo = [n for n in todo if n not in emptied]
         return EmptyingResult(tuple(changes), tuple(todo))
@@ -172,7 +175,7 @@ class NodeEmptier:
     def _may_have_capacity(self, nodes: tuple[int, ...]) -> bool:
         """Whether total capacity allows all pods of some nodes to be placed elsewhere."""
         pods = [i for n in nodes for i in self._pods_on(n)]
-        open_ = self._open.copy()
+        open_ = self._uncordoned.copy()
         open_[list(nodes)] = False
         shortage = slot_shortage(self._moving, self._state, pods, len(pods), open_)
         return shortage is None and capacity_shortage(self._moving, self._state, pods, open_) is None
@@ -186,16 +189,16 @@ class NodeEmptier:
             Whether to also try the second choice, and to retry pods that found no place.
         """
         pods = self._pods_to_move(nodes)
-        was_open = self._open[list(nodes)].copy()
-        self._open[list(nodes)] = False
+        was_open = self._uncordoned[list(nodes)].copy()
+        self._uncordoned[list(nodes)] = False
         for choose in self._choices if thoroughly else self._choices[:1]:
-            batches = Batches(self._moving, self._state, choose, self._open)
+            batches = Batches(self._moving, self._state, choose, self._uncordoned)
             order = largest_first(self._moving.cluster, pods)
             if not batches.run(order, stop_if_stuck=True) if thoroughly else batches.run_at_once(order):
                 self._state = batches.state
                 return (*self._cordons(nodes), *batches.changes)
             self._state = batches.undo()
-        self._open[list(nodes)] = was_open
+        self._uncordoned[list(nodes)] = was_open
         return None
 
     def _by_plan(self, nodes: tuple[int, ...]) -> tuple[Change, ...] | None:
@@ -203,7 +206,7 @@ class NodeEmptier:
         pods = self._pods_to_move(nodes)
         if self._deadline.expired:
             return None
-        closed = {*nodes, *np.flatnonzero(~self._open).tolist()}
+        closed = {*nodes, *np.flatnonzero(~self._uncordoned).tolist()}
         targets = self._placing(self._state, pods, closed)
         if len(targets) < len(pods):
             return None
@@ -211,20 +214,21 @@ class NodeEmptier:
         if ordered.changes is None:
             return None
         self._state = ordered.state
-        self._open[list(nodes)] = False
+        self._uncordoned[list(nodes)] = False
         return (*self._cordons(nodes), *ordered.changes)
 
     def _with_waiting_pods(self, node: int) -> tuple[Change, ...] | None:
-        """Empty a node, letting the pods that greedy placement cannot move wait until it is uncordoned.
+        """Empty a node, leaving pods that fit nowhere else pending until it is uncordoned.
 
-        None if their budgets forbid it, one of them migrates, or one has no place even then.
+        Return None if their budgets forbid that, one of them must migrate live, or one does not fit even
+        then.
         """
         pods = self._pods_to_move((node,))
         before = self._state.copy()
-        was_open = bool(self._open[node])
-        self._open[node] = False
-        scores, tight = self._choices
-        batches = Batches(self._moving, self._state, tight, self._open)
+        was_open = bool(self._uncordoned[node])
+        self._uncordoned[node] = False
+        highest_score, best_fit = self._choices
+        batches = Batches(self._moving, self._state, best_fit, self._uncordoned)
         rules = self._moving.rules
         order = largest_first(self._moving.cluster, pods)
         unplaced = batches.run(sorted(order, key=lambda i: i not in rules.migrating))
@@ -233,12 +237,12 @@ class NodeEmptier:
         if rules.migrating.isdisjoint(unplaced) and rules.allowances.batch(state, unplaced) == unplaced:
             for pod in unplaced:
                 steps += leave(state, pod)
-            self._open[node] = True
+            self._uncordoned[node] = True
             steps.append(Uncordon(node))
             pending = dict.fromkeys(map(self._moving.replaced_by, unplaced), -1)
-            binds = place_replacements(rules, state, pending, scores, self._open)
+            binds = place_replacements(rules, state, pending, highest_score, self._uncordoned)
             if len(binds) == len(unplaced):
                 self._state = state
                 return (*steps, *binds)
-        self._state, self._open[node] = before, was_open
+        self._state, self._uncordoned[node] = before, was_open
         return None

@@ -1,4 +1,4 @@
-"""The search space of a small drain: every order of its steps, and every target node."""
+"""Search a small drain exhaustively: every order of its steps, and every target node."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ EFFORT: Final = 3_000
 
 
 class _Position(NamedTuple):
-    """A point in a drain.
+    """A node of the search tree: the state of a partly completed drain.
 
     Attributes
     ----------
     todo, cordoned : frozenset of int
         Nodes still to drain, and nodes being drained.
     pending : dict
-        Unbound replacement to the evicted pod and its former node.
+        Maps each replacement that is not yet bound to the evicted pod and its former node.
     """
 
     state: State
@@ -39,7 +39,7 @@ class _Position(NamedTuple):
 
 
 class EveryOrder:
-    """The exhaustive search of a drain."""
+    """The search space of a drain, in the form that `depth_first` expects."""
 
     def __init__(self, task: DrainTask, effort: int = EFFORT) -> None:
         self._task, self._effort, self._cordoned = task, effort, task.cordoned

@@ -3,7 +3,7 @@
 All nodes are cordoned first, unless the drain is rolling. The pods of each node, or of each batch of nodes,
 are evicted in name order as soon as their budgets allow. After each attempt the scheduler tries the pending
 pods, by priority, on the best-scoring node, without preemption. A node that cannot be emptied stops the
-drain; an empty one comes back whether or not its pods run again.
+drain; in a rolling drain, an empty one is uncordoned whether or not its pods run again.
 
 Source: kubectl drain.
 """
@@ -38,13 +38,13 @@ class NameOrderResult:
     changes : list
         The steps as they happened; they form a valid plan if `finished`.
     emptied : list of int
-        Nodes that are empty of movable pods, or came back.
+        The nodes that were emptied of movable pods, including those that were uncordoned again.
     moves : int
         The number of bindings of replacements.
     stranded : dict
-        Pod that left and whose replacement waits -> the node it left.
+        Maps each evicted pod whose replacement is still pending to the node that it left.
     refused : dict
-        Pod that could not be evicted -> its node, and the budget that refuses it.
+        Maps each pod that could not be evicted to its node and the budget that prevents the eviction.
     """
 
     changes: list[Change] = field(default_factory=list)

@@ -1,4 +1,4 @@
-"""An indexed cluster in which running pods may be moved, each paired with its replacement."""
+"""Index a cluster for planning moves: each movable pod is paired with a pending replacement."""
 
 from __future__ import annotations
 
@@ -28,16 +28,16 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, eq=False)
 class Moving:
-    """The movable pods and their replacements.
+    """A cluster with its movable pods, their replacements, and the rules for moving them.
 
     Attributes
     ----------
     cluster : Cluster
-        With the replacements among its pending pods, after all pods of the input.
+        The index, in which the replacements are pending pods, numbered after all pods of the input.
     movable : Movable
         The running pods that may move, by their index in `cluster`.
     replacement, original : mapping
-        Running pod to the pod that replaces it, and back.
+        Map each running pod to its replacement, and each replacement to its running pod.
     """
 
     cluster: Cluster
@@ -48,7 +48,7 @@ class Moving:
 
     @classmethod
     def of(cls, rules: MoveRules, movable_pods: Movable | None = None) -> Moving:
-        """Wrap the rules; `movable_pods` adds why other pods stay."""
+        """Build a `Moving` from the rules; `movable_pods` adds the reasons why other pods cannot move."""
         original = {new: old for old, new in rules.replacement.items()}
         return cls(
             rules.cluster,
@@ -65,7 +65,7 @@ class Moving:
         return mask
 
     def replaced_by(self, i: int) -> int:
-        """Return the pod that replaces a pod: v' for v, and v' for v' itself, which may move on."""
+        """Return the replacement of pod i. A replacement that moves again keeps its own index."""
         return i if i in self.original else self.replacement[i]
 
 
@@ -80,7 +80,7 @@ def moving(
     Parameters
     ----------
     among : callable
-        Whether a movable pod, given with the name of its node, may have to move.
+        Given the key of a movable pod and the name of its node, returns whether the pod may have to move.
     """
     return moving_in(build_cluster(snapshot, watch), options, among, watch)
 

@@ -1,7 +1,8 @@
-"""Obstacles to every order of moves: unmovable pods, exhausted budgets, and total capacity.
+"""Find obstacles that no order of moves avoids: unmovable pods, exhausted PDBs and insufficient capacity.
 
-A budget stays closed unless replacing unhealthy pods can open it. Capacity is counted with all pods on other
-nodes in place, so its total is a proof for the nodes that must be emptied first.
+A budget that allows no disruption stays that way, unless replacing unhealthy pods can change it. Capacity is
+counted with all pods on other nodes in place, so a shortage is a proof only for the nodes that are emptied
+first.
 """
 
 from __future__ import annotations
@@ -16,11 +17,12 @@ from ....framework.cycle.runtime import framework_for
 from ....framework.dra.extended import mapped_resources
 from ....framework.plugins.node_resources_fit import resource_demand
 from ....framework.rules.eviction_budgets import never_evictable
+from ....models.kubernetes.budgets import Scales, fill_status
+from ....models.kubernetes.policy import PodDisruptionBudgetStatus
 from ....models.kubernetes.workload_kinds import KindTable
 from ....models.lifecycle.operator_budgets import managing_kind, operator_row
 from ....models.lifecycle.owners import Owners
 from ....models.results.drain import Obstacle, Remedy, Shortage
-from .budget_remedies import remedies
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -28,6 +30,8 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools, Ints
     from ....framework.index.cluster import Cluster
     from ....framework.state.state import State
+    from ....models.kubernetes.policy import PodDisruptionBudget
+    from ....models.snapshot import Snapshot
     from .moving import Moving
 
 _POD_SLOTS: Final = "pods"
@@ -81,9 +85,9 @@ def _is_replacement(moving: Moving, key: str) -> bool:
 
 
 def slot_shortage(
-    moving: Moving, state: State, pods: Sequence[int], number: int, open_: Bools
+    moving: Moving, state: State, pods: Sequence[int], number: int, uncordoned: Bools
 ) -> Shortage | None:
-    """Whether fewer of some pods fit than required, counting each kind of pod on its own.
+    """Return a shortage if fewer than `number` of the pods fit, counting each class on its own; else None.
 
     Parameters
     ----------
@@ -91,14 +95,14 @@ def slot_shortage(
         Running pods.
     number : int
         How many of them must be placed.
-    open_ : bool[N]
+    uncordoned : bool[N]
         The nodes that take replacements.
     """
     cluster = moving.cluster
     total = 0
     feasible = np.zeros(cluster.n_nodes, dtype=np.bool_)
     for new, members in _by_class(moving, pods):
-        mask = _feasible_nodes(cluster, new, open_)
+        mask = _feasible_nodes(cluster, new, uncordoned)
         feasible |= mask
         total += min(len(members), _count_fitting(cluster, state, new, mask))
     return (
@@ -107,7 +111,7 @@ def slot_shortage(
 
 
 def capacity_shortage(
-    moving: Moving, state: State, pods: Sequence[int], open_: Bools
+    moving: Moving, state: State, pods: Sequence[int], uncordoned: Bools
 ) -> tuple[list[int], Shortage] | None:
     """Find pods whose replacements together request more than their feasible nodes have free.
 
@@ -121,7 +125,7 @@ def capacity_shortage(
     cluster = moving.cluster
     groups: dict[bytes, tuple[Bools, list[int]]] = {}
     for new, members in _by_class(moving, pods):
-        mask = _feasible_nodes(cluster, new, open_)
+        mask = _feasible_nodes(cluster, new, uncordoned)
         groups.setdefault(mask.tobytes(), (mask, []))[1].extend(members)
     for mask, _ in sorted(groups.values(), key=lambda item: int(item[0].sum())):
         inside = [i for other, members in groups.values() if not (other & ~mask).any() for i in members]
@@ -140,14 +144,14 @@ def _by_class(moving: Moving, pods: Sequence[int]) -> Iterator[tuple[int, list[i
         yield moving.replaced_by(members[0]), members
 
 
-def _feasible_nodes(cluster: Cluster, new: int, open_: Bools) -> Bools:
+def _feasible_nodes(cluster: Cluster, new: int, uncordoned: Bools) -> Bools:
     """Return the nodes that pass a pod's static filters; bool[N].
 
     Claims that departing pods release may be allocated elsewhere, so they rule out no node.
     """
     if cluster.pods[new].pod.spec.resource_claims:
-        return open_
-    return framework_for(cluster, new).static_mask(new) & open_
+        return uncordoned
+    return framework_for(cluster, new).static_mask(new) & uncordoned
 
 
 def _demand(cluster: Cluster, i: int) -> tuple[int, ...] | None:
@@ -189,3 +193,65 @@ def _total_shortage(cluster: Cluster, state: State, new: Sequence[int], mask: Bo
 def _shortage(cluster: Cluster, resource: str, requested: int, free: int, nodes: Ints) -> Shortage:
     on_nodes = tuple(cluster.node_names[n] for n in nodes)
     return Shortage(resource=resource, asked=int(requested), free=free, nodes=on_nodes)
+
+
+# -- remedies for exhausted budgets --
+
+
+def remedies(snapshot: Snapshot, budget: PodDisruptionBudget) -> tuple[Remedy, ...]:
+    """Return single changes after which a budget allows one disruption, if any exist.
+
+    Each is the smallest sufficient change of one field, verified with the disruption controller's arithmetic
+    (`models.kubernetes.budgets`).
+    """
+    scales = Scales(
+        deployments=snapshot.deployments,
+        replica_sets=snapshot.replica_sets,
+        stateful_sets=snapshot.stateful_sets,
+        replication_controllers=snapshot.replication_controllers,
+    )
+    pods = [pod for pod in snapshot.pods if pod.namespace == budget.namespace]
+
+    def status_with(**spec: object) -> PodDisruptionBudgetStatus:
+        changed = budget.model_copy(
+            update={
+                "spec": budget.spec.model_copy(update=spec),
+                "status": PodDisruptionBudgetStatus(disrupted_pods=budget.status.disrupted_pods),
+            }
+        )
+        return fill_status([changed], pods, scales, snapshot.now)[0].status
+
+    effective = []
+    for remedy in _candidate_remedies(budget, status_with()):
+        changed = (
+            status_with(max_unavailable=remedy.value, min_available=None)
+            if remedy.field == "maxUnavailable"
+            else status_with(min_available=remedy.value, max_unavailable=None)
+            if remedy.field == "minAvailable"
+            else None
+        )
+        if changed is None or changed.disruptions_allowed:
+            effective.append(remedy)
+    return tuple(effective)
+
+
+def _candidate_remedies(budget: PodDisruptionBudget, status: PodDisruptionBudgetStatus) -> Iterator[Remedy]:
+    healthy, expected, desired = status.current_healthy, status.expected_pods, status.desired_healthy
+    shortfall = desired + 1 - healthy
+    if shortfall <= 0:
+        return  # the pods allow a disruption, so the status is stale
+    if shortfall <= expected - healthy:
+        description = f"{_pod_count_text(shortfall)} healthy again"
+        yield Remedy(field="healthy", value=shortfall, words=description)
+    if budget.spec.max_unavailable is not None:
+        value = expected - healthy + 1
+        yield Remedy(field="maxUnavailable", value=value, words=f"maxUnavailable {value}")
+    elif budget.spec.min_available is not None and healthy:
+        yield Remedy(field="minAvailable", value=healthy - 1, words=f"minAvailable {healthy - 1}")
+        if isinstance(budget.spec.min_available, int) and healthy == expected and shortfall > 0:
+            value = expected + shortfall
+            yield Remedy(field="replicas", value=value, words=f"{value} replicas")
+
+
+def _pod_count_text(number: int) -> str:
+    return "1 pod" if number == 1 else f"{number} pods"

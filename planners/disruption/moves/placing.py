@@ -1,4 +1,4 @@
-"""Choosing the node of a replacement pod: by kube-scheduler's scores, or by best fit."""
+"""Choose the node of a replacement pod, by kube-scheduler's scores or by best fit."""
 
 from __future__ import annotations
 
@@ -39,7 +39,10 @@ def by_best_fit(state: State, pod: int, nodes: Ints) -> int:
 
 
 def relocating(choice: NodeChoice, preferred: Bools) -> Choose:
-    """Apply a choice to the preferred nodes first; that mask may change later."""
+    """Return a function that applies `choice` to the feasible `preferred` nodes, if there are any.
+
+    Otherwise it chooses among all feasible nodes. The mask is read at each call, so the caller may update it.
+    """
 
     def preferring(state: State, pod: int, nodes: Ints) -> int:
         return choice(state, pod, nodes[preferred[nodes]] if preferred[nodes].any() else nodes)

@@ -1,8 +1,8 @@
-"""Proofs that no order of a drain exists, cheapest first.
+"""Prove that no order of steps completes a drain: by counting, with the solver, or by exhaustive search.
 
-In a rolling drain some node is the first to come back. Until then, all pods stay in place except those on it
-and on the nodes cordoned with it, and leaving a cordoned node frees no usable capacity. So no order exists
-if, for every node, more of its pods fit nowhere else than may be unavailable.
+In a rolling drain, some node is the first to be uncordoned again. Until then, only pods on cordoned nodes
+move, and leaving a cordoned node frees no usable capacity. So no order exists if every node has more pods
+that fit nowhere else than their PodDisruptionBudgets allow to be unavailable.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 
 class PlacementNeed(NamedTuple):
-    """A minimum number of pods that must fit elsewhere, since their budget limits disruptions."""
+    """A requirement that at least `number` of `pods` fit on other nodes, possibly because of a `budget`."""
 
     pods: list[int]
     number: int
@@ -45,26 +45,26 @@ class PlacementNeed(NamedTuple):
 def certain_obstacles(task: DrainTask) -> tuple[Obstacle, ...]:
     """Return the obstacles that counting alone proves: unmovable pods, budgets, total capacity."""
     moving = task.moving
-    found: list[Obstacle] = []
+    obstacles: list[Obstacle] = []
     if not task.options.leave_unmovable:
-        found += unmovable(moving, task.nodes)
-    found += closed_budgets(moving, task.pods)
+        obstacles += unmovable(moving, task.nodes)
+    obstacles += closed_budgets(moving, task.pods)
 
-    def sums(state: State, nodes: tuple[int, ...], need: PlacementNeed) -> Obstacle | None:
-        open_ = np.ones(moving.cluster.n_nodes, dtype=np.bool_)
-        open_[[*nodes, *task.cordoned]] = False
-        shortage = slot_shortage(moving, state, need.pods, need.number, open_)
+    def prove_by_counting(state: State, nodes: tuple[int, ...], need: PlacementNeed) -> Obstacle | None:
+        uncordoned = np.ones(moving.cluster.n_nodes, dtype=np.bool_)
+        uncordoned[[*nodes, *task.cordoned]] = False
+        shortage = slot_shortage(moving, state, need.pods, need.number, uncordoned)
         if shortage is not None:
             return _capacity_obstacle(task, nodes, need).model_copy(update={"shortage": shortage})
         if need.number < len(need.pods):
             return None
-        overflow = capacity_shortage(moving, state, need.pods, open_)
+        overflow = capacity_shortage(moving, state, need.pods, uncordoned)
         if overflow is None:
             return None
         subset = PlacementNeed(overflow[0], len(overflow[0]), need.budget)
         return _capacity_obstacle(task, nodes, subset).model_copy(update={"shortage": overflow[1]})
 
-    return (*found, *(() if task.restarts_groups else _for_every_first_node(task, sums)))
+    return (*obstacles, *(() if task.restarts_groups else _for_every_first_node(task, prove_by_counting)))
 
 
 def searched_obstacles(task: DrainTask, max_placeable: MaxPlaceable) -> tuple[Obstacle, ...]:
@@ -101,10 +101,11 @@ def search_all_orders(task: DrainTask) -> tuple[tuple[Change, ...] | None, tuple
 
 
 def _terminating_pods_may_help(task: DrainTask) -> bool:
-    """Whether a pod that terminates may be needed until it has gone: these orders begin without it.
+    """Whether a valid order might need a pod that is terminating in the input to still be present.
 
-    It uses capacity, repels other pods and no longer counts for spread, so any pod that passes with it also
-    passes without it, unless it has affinity to it. Groups and devices are not examined.
+    The exhaustive search starts after those pods have left. Such a pod uses capacity, repels other pods and
+    no longer counts for spread, so its absence can only hurt a pod with affinity to it. If it has a group or
+    devices, it is assumed to matter.
     """
     cluster = task.moving.cluster
     terms = [

@@ -1,6 +1,7 @@
-"""Replay of moves: every step of an order goes through the framework's rules before it is printed.
+"""Verify a sequence of moves step by step against the filters, the PDBs and the other rules for moves.
 
-The replay is independent of the encoders, the solver and the search. Source: docs/model.md, "Moves".
+Every order is replayed here before it is reported. The replay is independent of the encoders, the solver and
+the search. The rules are defined in docs/model.md, "Moves".
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ def replay(
     closed : iterable of str
         Nodes that take no moved pods from the start.
     admit : bool
-        Whether pods that wait in the input may be bound as well.
+        Whether pods that are pending in the input may be bound as well.
 
     Raises
     ------
@@ -115,7 +116,7 @@ def follow(
     closed : collection of int
         Nodes that take no moved pods from the start.
     admit : bool
-        Whether pods that wait in the input may be bound as well.
+        Whether pods that are pending in the input may be bound as well.
     """
     waiting = {i for i in moving.cluster.pending if i not in moving.original} if admit else set()
     run = _ReplayState(moving, State.initial(moving.cluster), set(closed), waiting)

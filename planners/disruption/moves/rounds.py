@@ -1,8 +1,8 @@
-"""The placement of all departing pods as one round: other pods stay, and nothing is evicted.
+"""Use the solver to place the replacements of all departing pods in one round, without preemption.
 
-The solver's best plan shows whether all replacements have a place in the end. Only an order of moves can show
-how temporarily present pods affect the filters, so a proof that no placement exists ignores the rules that
-such pods may help to satisfy.
+The best plan shows whether all replacements fit in the final state. During the moves, however, pods that are
+present only temporarily may help to satisfy rules such as affinity. A proof that the replacements do not fit
+therefore ignores those rules.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ def find_targets(
     Returns
     -------
     dict
-        Running pod to the node of its replacement, in the plan's order, for as many as have one.
+        Maps each running pod whose replacement is placed to that node, in the plan's order of bindings.
     """
     cluster = moving.cluster
     # Only the placement of all replacements matters, so the lower tiers are irrelevant.
@@ -170,11 +170,11 @@ def _without_pod_slots(node: Node) -> Node:
 
 
 def _without_transient_rules(pod: Pod, bound_claims: Collection[str]) -> Pod:
-    """Return a pod with only the rules that additional pods can never help to satisfy."""
+    """Return a copy of a pod without the rules that the presence of other pods could help to satisfy."""
     spec, affinity = pod.spec, pod.spec.affinity
     if affinity is not None:
         affinity = affinity.model_copy(update={"pod_affinity": None})
-    settled = tuple(
+    bound_volumes = tuple(
         volume
         for volume in spec.volumes
         if volume.ephemeral is None
@@ -192,7 +192,7 @@ def _without_transient_rules(pod: Pod, bound_claims: Collection[str]) -> Pod:
                     "scheduling_group": None,
                     "workload_ref": None,
                     "resource_claims": (),
-                    "volumes": settled,
+                    "volumes": bound_volumes,
                     "priority": _LEVEL,
                 }
             )

@@ -1,8 +1,7 @@
-"""An order of moves with given targets: batches within the budgets, each bound before the next.
+"""Find a valid order for moves whose target nodes are given.
 
-Batches are tried first: as many pods leave as the budgets allow, limited to those whose replacements then
-pass every filter. If that gets stuck, a depth-first search over all orders from the start finds one, proves
-that there is none, or stops at its limit. Source: docs/model.md, "Moves".
+Greedy batches are tried first (`batches`). If they get stuck, a depth-first search over all orders finds one,
+proves that there is none, or reaches its limit. The rules are defined in docs/model.md, "Moves".
 """
 
 from __future__ import annotations
@@ -42,7 +41,7 @@ class MoveOrder:
     state : State
         The final state; the initial state if there is no order.
     proven : bool
-        Whether, without an order, it is proven that these targets have none.
+        If no order was found, whether it is proven that none exists for these targets.
     """
 
     changes: tuple[Change, ...] | None
@@ -65,8 +64,8 @@ def sequence(
     state : State
         The initial state, which is not changed.
     targets : mapping
-        Running pod (v, or v' that moves on) to the node of its replacement, in the order in which they are
-        preferably moved.
+        Maps each pod to move to the node of its replacement, in the preferred order. The pod may itself be a
+        replacement that moves again.
     effort : int
         The maximum number of states that the depth-first search visits.
     closed : collection of int

@@ -1,4 +1,4 @@
-"""Convert moves to the steps of a document."""
+"""Convert moves, which use indices, into the named steps of a result document."""
 
 from __future__ import annotations
 

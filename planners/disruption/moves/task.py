@@ -1,4 +1,4 @@
-"""A drain in indices: its nodes, its pods, and the nodes that are already cordoned."""
+"""Define a drain: its options, and its nodes and pods as indices into the cluster."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ class DrainTask:
 
     @property
     def first_steps(self) -> tuple[Leave, ...]:
-        """The initial steps, in which the pods that terminate in the input leave."""
+        """The initial steps, which remove the pods that are already terminating in the input."""
         cluster = self.moving.cluster
         return tuple(Leave(i) for i in cluster.bound if cluster.pods[i].terminating)
 
@@ -130,7 +130,7 @@ def task_of(
         cordoned_names = frozenset(
             node.name for node in snapshot.nodes if node.name in names and _is_cordoned(node)
         )
-    # The move rules track the cordons of a rolling drain, which come and go.
+    # In a rolling drain, cordons change from step to step, so the move rules track them instead.
     changed = (
         cordoned(node, on=not options.rolling) if node.name in names else node for node in snapshot.nodes
     )

@@ -5,7 +5,7 @@ from support.builders.core import cluster, node, pod
 
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
 from kubestow.models.lifecycle.budget_status import with_recounted_budgets
-from kubestow.planners.disruption.moves.budget_remedies import remedies
+from kubestow.planners.disruption.moves.obstacles import remedies
 
 WEB = pod("web").label(app="web").owned().on("a")
 
