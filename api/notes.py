@@ -59,7 +59,7 @@ def conditions_in(document: DocumentModel, snapshot: Snapshot) -> tuple[VerdictC
     """Return the conditions on the pods that an answer moves, binds, leaves pending or is about."""
     keys: set[str] = set()
     for part in _parts(document):
-        if type(part).__name__ not in ("Staying", "Unmovable"):
+        if type(part).__name__ not in ("UnmovedPod", "Unmovable"):
             fields = vars(part)
             named = (fields.get("pod"), fields.get("pods"), fields.get("waiting"))
             keys.update(key for value in named for key in (value if isinstance(value, tuple) else (value,)))

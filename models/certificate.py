@@ -1,21 +1,28 @@
-"""The certificate of a tier's bound, as a plan document has it (docs/certificates.md)."""
+"""The certificate of a tier's bound, as stored in a plan document (docs/certificates.md).
+
+A certificate lists multipliers for the rows (constraints) of a linear relaxation. `check` rebuilds the rows
+from the input, and verifies that their weighted sum gives the bound.
+"""
 
 from typing import Final
 
 from .plan_model import PlanModel
 
 RELAXATION: Final = 2
-"""The latest version of the rows by node pool. A change to a row or its name needs a new number."""
+"""The latest version of the relaxation that aggregates nodes into pools.
+
+Any change to a row or its name needs a new number.
+"""
 
 NODE_RELAXATION: Final = 3
-"""The version of the rows that couple the knapsacks of single nodes."""
+"""The version of the relaxation that has one knapsack for each node."""
 
 VERIFIABLE_RELAXATIONS: Final = (1, RELAXATION, NODE_RELAXATION)
 """The versions that `check` can rebuild. In version 1, every victim needs a preemptor of higher priority."""
 
 
 class Case(PlanModel):
-    """Conditions such as `placed[a/b]<=2`, and a rational for each row used."""
+    """One branch of a proof: its assumptions, such as `placed[a/b]<=2`, and a rational multiplier per row."""
 
     given: tuple[str, ...] = ()
     multipliers: dict[str, str]

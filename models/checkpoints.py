@@ -1,7 +1,7 @@
-"""Points at which a long computation can be stopped, without a deadline among its arguments.
+"""Let a long computation be interrupted without passing it a deadline.
 
-Loops call `checkpoint`. Inside a `checking` block, that periodically calls a function which may raise to
-abort them. Elsewhere, and in other threads, it does nothing.
+Loops call `checkpoint`. Inside a `checking` block, every few checkpoints call that block's function, which
+may raise to abort the computation. Elsewhere, and in other threads, a checkpoint does nothing.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -27,7 +27,7 @@ _active: ContextVar[_Checks | None] = ContextVar("checks", default=None)
 
 @contextmanager
 def checking(check: Callable[[], object], *, with_outer: bool = False) -> Iterator[None]:
-    """Call `check` at the block's checkpoints; an enclosing block's checks apply only `with_outer`."""
+    """Call `check` at this block's checkpoints, and also the enclosing block's checks if `with_outer`."""
     outer = _active.get()
     token = _active.set(_Checks((check, *outer.functions) if with_outer and outer else (check,)))
     try:

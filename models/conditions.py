@@ -1,4 +1,7 @@
-"""Rules, schedulers and controllers that are not modelled, and could change the verdict on a pod."""
+"""List the unmodelled rules, schedulers and controllers that could change whether a pod is placed.
+
+They become the `conditions` of a result, which mark its answer as conditional.
+"""
 
 from __future__ import annotations
 
@@ -18,13 +21,16 @@ if TYPE_CHECKING:
     from .snapshot import Snapshot
 
 SCHEDULING_KINDS: Final = ("ElasticQuota", "NodeResourceTopology", "Queue", "Reservation")
-"""Kinds that are not read, although a scheduler follows them."""
+"""Kinds that affect some scheduler, but that kubestow does not read."""
 
 
 def conditions_of(
     snapshot: Snapshot, verdicts: Iterable[tuple[Pod, bool | None]]
 ) -> tuple[VerdictCondition, ...]:
-    """Return the conditions on some verdicts: whether each pod is placed, or None if there are several."""
+    """Return the unmodelled causes that could overturn some verdicts, each with its pods.
+
+    A verdict is a pod and whether it is placed, or None if the result has both outcomes for it.
+    """
     profiles = (snapshot.configuration or KubeSchedulerConfiguration()).profiles
     general = [
         Caveat(f"not modelled: {kind} objects") for kind in SCHEDULING_KINDS if kind in snapshot.ignored
@@ -61,7 +67,7 @@ GATED_MEMBER: Final = "not modelled: from 1.37, one gated member keeps its whole
 
 
 def peers_of_gated_members(snapshot: Snapshot) -> set[str]:
-    """Return the ungated pending pods whose group, or tree of one Workload, has a gated member."""
+    """Return the ungated pending pods whose group, or tree of groups, has a gated member."""
     if snapshot.kube_version < KubeVersion.V1_37 or not snapshot.pod_groups:
         return set()
     units = {
@@ -82,7 +88,7 @@ def peers_of_gated_members(snapshot: Snapshot) -> set[str]:
 
 
 def group_settings(profile: KubeSchedulerProfile) -> Iterator[str]:
-    """Describe a profile's settings for pod groups that have no effect here."""
+    """Describe a profile's pod group settings that kubestow ignores."""
     plugins = profile.plugins
     if plugins.placement_generate.disables("TopologyPlacementGenerator"):
         yield "disabling placementGenerate"

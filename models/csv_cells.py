@@ -6,7 +6,7 @@ _FORMULA = re.compile(r"'*(?:[\t\r\n]|\s*[=+@-])")
 
 
 def cell(value: object) -> object:
-    """Return a value as it is written. Text that would start a formula gets a leading apostrophe."""
+    """Convert a value for writing to CSV. Text that would start a formula gets a leading apostrophe."""
     if value is None:
         return ""
     if isinstance(value, bool):
@@ -15,5 +15,5 @@ def cell(value: object) -> object:
 
 
 def text_of(written: str) -> str:
-    """Return the text that `cell` was given."""
+    """Return the original text of a cell, without the apostrophe that `cell` added."""
     return written.removeprefix("'") if _FORMULA.match(written) else written

@@ -1,4 +1,4 @@
-"""Everything that kubestow raises on purpose.
+"""The exceptions that kubestow raises deliberately.
 
 ::
 
@@ -15,8 +15,8 @@ import re
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-# Text quoted from an input may be as long as the input.
-_HALF = 1000
+# The characters kept from each end of a long message, which may quote any amount of input.
+_KEPT_PER_END = 1000
 # A word longer than any namespace and name together is shortened to its two ends.
 _LONG_WORD = re.compile(r"(\S{60})\S{261,}(\S{20})")
 
@@ -28,8 +28,8 @@ class KubestowError(Exception):
 
     def __init__(self, message: str) -> None:
         line = _LONG_WORD.sub(r"\1…\2", " ".join(message.split()))
-        if len(line) > 2 * _HALF:
-            line = f"{line[:_HALF]} … {line[-_HALF:]}"
+        if len(line) > 2 * _KEPT_PER_END:
+            line = f"{line[:_KEPT_PER_END]} … {line[-_KEPT_PER_END:]}"
         super().__init__(line)
 
 

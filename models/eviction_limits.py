@@ -85,12 +85,12 @@ class EvictionLimits:
 
     @classmethod
     def of(cls, plan: Plan) -> EvictionLimits:
-        """Return the limits that a plan was made within.
+        """Return the limits under which a plan was made.
 
         Raises
         ------
         KubestowError
-            If it names pods in a way that cannot be read.
+            If one of its pod selectors is invalid.
         """
         if plan.limits is None:
             return cls()
@@ -113,7 +113,7 @@ class EvictionLimits:
         Raises
         ------
         ValueError
-            If it names pods in a way that cannot be read.
+            If one of its pod selectors is invalid.
         """
         never = tuple(map(PodSelector.parse, limits.never_evict))
         return cls(limits.max_evictions, limits.max_violations, never)

@@ -22,9 +22,10 @@ def collection_paused() -> Iterator[None]:
 
 @contextmanager
 def bulk_allocation() -> Iterator[None]:
-    """Switch cyclic garbage collection off: it would walk millions of fresh objects, none of them garbage.
+    """Disable cyclic garbage collection while creating many long-lived objects.
 
-    Afterwards they are in the oldest generation, which only a full collection traverses.
+    It would traverse millions of new objects and find no garbage. Afterwards they are in the oldest
+    generation, which only a full collection traverses.
     """
     was_enabled = gc.isenabled()
     with collection_paused():

@@ -1,7 +1,7 @@
 """Options and steps for moving running pods (docs/model.md, "Moves").
 
-A move has three steps: the pod is marked for eviction, it leaves, and its replacement is bound to another
-node. `framework.rules.movable` decides which pods may move.
+A move has three steps: the pod's eviction is requested (`mark`), it terminates (`leave`), and its replacement
+is bound to another node. `framework.rules.movable` decides which pods may move.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The state of a node on which a plan relies."""
+"""The state of a node that a plan assumes, which is checked again before the plan is applied."""
 
 from __future__ import annotations
 

@@ -50,7 +50,7 @@ class OutputFile:
                 # Use the given name: the target of /dev/fd/N may have none.
                 self._file = named.open("wb")
             else:
-                # Not the process id: in containers, a killed writer and the next one have the same.
+                # A random suffix, since in containers a killed writer and the next have the same process id.
                 draft = self._target.with_name(f".{self._target.name[:50]}.{os.urandom(6).hex()}{_DRAFT}")
                 self._file = draft.open("xb")
                 self._draft = draft

@@ -1,4 +1,4 @@
-"""The root causes of unscheduled pods, as parts of documents."""
+"""The parts of result documents that explain why pods stay pending."""
 
 from __future__ import annotations
 
@@ -33,8 +33,9 @@ class PendingCause(PlanModel):
 class PendingSummary(DocumentModel):
     """`kubestow explain` without a pod: why kube-scheduler leaves pods pending.
 
-    It places `scheduled` of the `pending` pods with `evictions` victims; each other pod has one of `causes`.
-    `complete` is false if a better order, which the search did not find, might place more.
+    kube-scheduler places `scheduled` of the `pending` pods, with `evictions` victims. Each remaining pod is
+    listed under one of the `causes`. `complete` is false if a better order, which the search did not find,
+    might place more.
     """
 
     instance: str

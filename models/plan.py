@@ -38,7 +38,11 @@ class Tier(PlanModel):
 
 
 class Step(PlanModel):
-    """One step of the plan: exactly one of bind (with node), mark, leave, deallocate."""
+    """One step of the plan; exactly one of `bind`, `mark`, `leave` and `deallocate` is set.
+
+    `bind` binds a pod to `node`, `mark` requests a victim's eviction, `leave` waits until it is gone, and
+    `deallocate` releases a ResourceClaim's devices.
+    """
 
     bind: str | None = None
     node: str | None = None
@@ -120,7 +124,7 @@ class Unschedulable(PlanModel):
 
 
 class MethodStats(PlanModel):
-    """What one search method did: its seconds and turns, and how often it improved the plan or a bound.
+    """One search method's time and turns, and how often it improved the plan or a bound.
 
     Seconds are summed over threads and independent components. Under a work limit they are work units.
     """
@@ -250,8 +254,8 @@ class Plan(DocumentModel):
 def in_request_order(steps: Iterable[Step], violating: Container[str | None]) -> list[Step]:
     """Return the steps in the order in which they are sent to an API server.
 
-    Among consecutive marks, those within their budgets come first: the eviction API grants requests in order,
-    and no filter runs between consecutive marks.
+    Among consecutive eviction requests (`mark` steps), those within their PDBs come first. The Eviction API
+    grants requests in order, and no filter runs between them.
     """
     ordered: list[Step] = []
     for are_marks, run in groupby(steps, key=lambda step: step.mark is not None):
@@ -328,7 +332,11 @@ class Comparison(DocumentModel):
 
 
 PodChange = Literal["starts", "waits", "moves", "evicted", "spared"]
-"""The effect of an upgrade on a pod; the last two are for running pods that only one release evicts."""
+"""The effect of an upgrade on a pod.
+
+`starts`: it is now placed. `waits`: it is now pending. `moves`: it gets another node. `evicted` and `spared`:
+only the new release, or only the old one, evicts it.
+"""
 
 
 class ChangedTier(PlanModel):

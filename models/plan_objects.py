@@ -13,8 +13,8 @@ from pydantic import SerializerFunctionWrapHandler, model_serializer
 from .plan_model import PlanModel
 
 
-class _Touched(PlanModel):
-    """An object that a plan touches; empty fields are omitted from the document."""
+class _AffectedObject(PlanModel):
+    """An object that a plan affects; empty fields are omitted from the document."""
 
     @model_serializer(mode="wrap")
     def _without_nothing(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
@@ -31,7 +31,7 @@ class Reservation(PlanModel):
     consumer: dict[str, Any]
 
 
-class TouchedPod(_Touched):
+class TouchedPod(_AffectedObject):
     """A pod that a step binds or evicts.
 
     Attributes
@@ -58,7 +58,7 @@ class TouchedPod(_Touched):
     needs_admission: bool = False
 
 
-class TouchedClaim(_Touched):
+class TouchedClaim(_AffectedObject):
     """A ResourceClaim whose status the plan changes, or whose consumer it evicts.
 
     Attributes
@@ -87,7 +87,7 @@ class TouchedClaim(_Touched):
     request_mappings: tuple[dict[str, Any], ...] = ()
 
 
-class TouchedVolumeClaim(_Touched):
+class TouchedVolumeClaim(_AffectedObject):
     """A PersistentVolumeClaim that is bound to an existing `volume`, or provisioned for a `node`.
 
     Exactly one of the two is set. `reserved` is true if the volume already references the claim.
@@ -101,7 +101,7 @@ class TouchedVolumeClaim(_Touched):
     node: str | None = None
 
 
-class PlanObjects(_Touched):
+class PlanObjects(_AffectedObject):
     """The objects that a plan's steps affect, each once, in step order."""
 
     pods: tuple[TouchedPod, ...] = ()

@@ -1,8 +1,10 @@
 """Quotas of job queues: a forest of limits with borrowing and lending (docs/quotas.md).
 
+A quota covers its `retained` amount itself, and only its usage above that counts for its parent:
+
     usage[q] = q.used + the charges of pods + Σ children k max(0, usage[k] − k.retained)
 
-Amounts are in milli-CPU, bytes and whole units, unless a quota has a `scale`.
+Amounts are in milli-CPU, bytes and integer counts, unless a quota has a `scale`.
 """
 
 from __future__ import annotations
@@ -25,7 +27,7 @@ class Quota:
     Attributes
     ----------
     owner, field : str
-        The kind and name of its object, and the field that raises the limit.
+        The kind and name of the object that defines it, and the field to edit to raise the limit.
     parent : str
         The name of the quota that it borrows from.
     limit : int or None
@@ -37,7 +39,7 @@ class Quota:
     used : int
         The usage that is reserved for admitted jobs, whether or not their pods run.
     scale : int
-        The amounts in one unit of the resource.
+        The factor by which amounts are multiplied, so that fractions of the resource are integers.
     """
 
     owner: str
@@ -53,7 +55,7 @@ class Quota:
 
     @property
     def name(self) -> str:
-        """A unique name, for messages too."""
+        """A unique name, which messages also use."""
         return quota_name(self.owner, self.resource, self.flavor)
 
     def text(self, amount: int) -> str:
@@ -96,10 +98,10 @@ class QuotaUsage:
                 change = max(lent + change, 0) - max(lent, 0)
 
     def headrooms(self, name: str) -> Iterator[tuple[str, int]]:
-        """Yield each limited quota on a path, with the most that it lets be charged at the start.
+        """Yield each limited quota from `name` up to the root, with the most that it allows `name` to take.
 
-        That is its free amount plus the unused amounts retained below it. The free amount may be negative: as
-        in Kueue, an exceeded quota takes from what its descendants retain.
+        That is its free amount plus the unused retained amounts of the quotas below it on the path. The free
+        amount may be negative: as in Kueue, an exceeded quota reduces what its descendants retain.
         """
         unused = 0
         for step in self.path(name):

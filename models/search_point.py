@@ -1,4 +1,4 @@
-"""A tier's incumbent and bound at one time during the search (docs/output.md)."""
+"""A tier's best value so far (the incumbent) and its bound, at one time in the search (docs/output.md)."""
 
 from __future__ import annotations
 

@@ -1,14 +1,17 @@
-"""Names of the objective's tiers, in order of importance."""
+"""The names of the objective's tiers, their direction (max or min) and their order of importance.
+
+The objective is lexicographic: each tier outweighs all later ones (docs/model.md).
+"""
 
 from __future__ import annotations
 
 import re
 from typing import Literal
 
-#: Whether a pod of `Snapshot.asked` is placed; precedes all other tiers.
+#: Whether a pod of `Snapshot.asked` is placed; precedes the ordinary tiers.
 ASKED = "asked"
 
-#: How many pending pods of `Snapshot.kept` are placed; precedes even that tier.
+#: How many pending pods of `Snapshot.kept` are placed; precedes `ASKED`.
 KEPT = "kept"
 
 FALLBACK = "fallback"
@@ -30,27 +33,27 @@ PREFERENCES = ("none", SCORES, "pack", "spread")
 
 
 def weight(priority: int) -> str:
-    """Weight of the placed pods of this priority (max); only with `Snapshot.weight_by`."""
+    """Name the tier that maximises the weight of placed pods of a priority (`Snapshot.weight_by`)."""
     return f"weight[priority={priority}]"
 
 
 def scheduled(priority: int) -> str:
-    """Pods of this priority placed (max)."""
+    """Name the tier that maximises the placed pods of a priority."""
     return f"scheduled[priority={priority}]"
 
 
 def violations(priority: int) -> str:
-    """Violating victims that belong to this priority (min)."""
+    """Name the tier that minimises the PDB violations charged to preemptors of a priority."""
     return f"violations[priority={priority}]"
 
 
 def evicted(priority: int, victim: int) -> str:
-    """Evictions of pods of priority `victim` that belong to `priority` (min)."""
+    """Name the tier that minimises the victims of priority `victim` charged to preemptors of `priority`."""
     return f"evicted[priority={priority},victim={victim}]"
 
 
 OF_LEVEL = re.compile(r"(weight|scheduled|violations|evicted)\[priority=(-?\d+)(?:,victim=(-?\d+))?\]")
-"""The name of a tier about pods of one priority: its kind, the priority, and the victims' for evictions."""
+"""Matches the names above. Its groups are the kind, the priority and, for evictions, the victims'."""
 
 _MAXIMISED = (KEPT, ASKED, SCORES, FREE_NODES)
 _MINIMISED = (
@@ -68,7 +71,7 @@ _MINIMISED = (
 
 
 def sense_of(name: str) -> Literal["max", "min"] | None:
-    """Return whether more or less of a tier is better; None for one that is not known."""
+    """Return whether a tier is maximised or minimised; None if the name is unknown."""
     match = OF_LEVEL.fullmatch(name)
     if name in _MAXIMISED or (match is not None and match[1] in ("weight", "scheduled")):
         return "max"

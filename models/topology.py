@@ -1,6 +1,6 @@
-"""Pods and allocated devices after a round, grouped by rack, zone or another domain.
+"""The topology view of a plan: nodes, pods and devices after a round, grouped by rack, zone or the like.
 
-`kubestow solve --show topology -o json` adds `model_dump(by_alias=True)` to the plan.
+`kubestow solve --show topology -o json` adds it to the plan document.
 """
 
 from __future__ import annotations
@@ -13,18 +13,19 @@ PodState = Literal["placed", "running", "evicted"]
 DeviceState = Literal["free", "taken", "spent"]
 
 
-class SeatedPod(PlanModel):
-    """A pod on a node, which this round may have `evicted` or `placed`."""
+class TopologyPod(PlanModel):
+    """A pod on a node: newly `placed`, still `running`, or `evicted` in this round."""
 
     pod: str
     state: PodState
     pod_group: str | None = None
 
 
-class SeatedDevice(PlanModel):
-    """A device, and the pod groups and ungrouped pods whose claims hold it.
+class TopologyDevice(PlanModel):
+    """A device, and the pod groups or ungrouped pods whose claims hold it.
 
-    `spent`: it is unallocated, but its counters are exhausted. `placed`: this round allocated it.
+    Its state is `free`, `taken` (allocated), or `spent` (unallocated, but its shared counters are exhausted).
+    `placed` is true if this round allocated it.
     """
 
     device: str
@@ -41,33 +42,34 @@ class Amount(PlanModel):
     allocatable: int
 
 
-class SeatingNode(PlanModel):
+class TopologyNode(PlanModel):
     """A node with its pods and node-local devices."""
 
     node: str
     amounts: tuple[Amount, ...]
-    pods: tuple[SeatedPod, ...]
-    devices: tuple[SeatedDevice, ...]
+    pods: tuple[TopologyPod, ...]
+    devices: tuple[TopologyDevice, ...]
 
 
-class SeatingDomain(PlanModel):
-    """The nodes with one value of the key; None means unlabelled nodes, or all if there is no key.
+class TopologyDomain(PlanModel):
+    """A topology domain: the nodes that have one value of the label key.
 
-    `within` has the values that all these nodes share for the pod groups' other keys. `devices` are
-    accessible from several of its nodes and from no other domain.
+    `domain` is None for the nodes without the label, or for all nodes if there is no key. `within` has the
+    values that all its nodes share for the pod groups' other topology keys. `devices` are those that several
+    of its nodes can access, but no node of another domain.
     """
 
     domain: str | None
     within: dict[str, str]
-    nodes: tuple[SeatingNode, ...]
-    devices: tuple[SeatedDevice, ...]
+    nodes: tuple[TopologyNode, ...]
+    devices: tuple[TopologyDevice, ...]
 
 
-class SeatedGroup(PlanModel):
+class TopologyGroup(PlanModel):
     """A pod group after the round.
 
-    `placed` of its `waiting` members are newly scheduled; `standing` adds the surviving running members.
-    `domains` lists the topology domains that contain members.
+    `waiting` members were pending, and `placed` of them are newly scheduled. `standing` counts all members
+    that are on nodes after the round, and `domains` lists their topology domains.
     """
 
     pod_group: str
@@ -85,6 +87,6 @@ class Topology(PlanModel):
     """
 
     key: str | None
-    domains: tuple[SeatingDomain, ...]
-    devices: tuple[SeatedDevice, ...]
-    groups: tuple[SeatedGroup, ...]
+    domains: tuple[TopologyDomain, ...]
+    devices: tuple[TopologyDevice, ...]
+    groups: tuple[TopologyGroup, ...]

@@ -13,7 +13,7 @@ from ..kubernetes.node import ZONE
 from ..snapshot import Snapshot
 
 LIKE: Final = "like:"
-"""The prefix of the name of an input node that new nodes copy."""
+"""In `like:NODE`, the prefix that makes new nodes copies of an existing node."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,7 +159,7 @@ class ChangeSet:
     title : str
         A human-readable description.
     node_groups : tuple of mapping
-        Kubernetes objects: a Node for each group, of its name, with that node's ResourceSlices and CSINode.
+        The template of each node group: a Node named after the group, with its ResourceSlices and CSINode.
     changes : tuple of Change
     """
 

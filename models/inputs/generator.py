@@ -18,7 +18,7 @@ class Parameter:
     Attributes
     ----------
     name : str
-        As it is written: `NAME=VALUE`.
+        The name in `NAME=VALUE` on the command line.
     default : int, float or str
         Also determines the parameter's type.
     description : str
@@ -47,7 +47,7 @@ class Parameter:
         return f"{self.minimum:,g} to {self.maximum:,g}"
 
     def parse(self, text: str) -> Value:
-        """Read a value as a command line spells it.
+        """Parse a value from the command line.
 
         Raises
         ------
@@ -87,13 +87,13 @@ class Parameter:
 
 @dataclass(frozen=True, kw_only=True)
 class GeneratorFamily:
-    """A family of rounds.
+    """A generator of random rounds, with its parameters.
 
     Attributes
     ----------
     name, title : str
         Its name and description.
-    parameters : tuple of Knob
+    parameters : tuple of Parameter
         Its parameters, other than the seed.
     make : callable
         Maps the seed and a keyword argument for each parameter to Kubernetes objects as JSON values.

@@ -1,4 +1,4 @@
-"""The decisions of an external scheduler, by name."""
+"""The placements that an external scheduler chose, with pods and nodes given by name."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ class Placements:
     source : str
         The file or scheduler, for messages.
     nodes : mapping
-        Node by key of pending pod, in the order in which bindings are tried first.
+        The node of each placed pod, by `namespace/name`. The replay tries this binding order first.
     evicted : frozenset of str or None
         Keys of running pods that are gone; None if the source does not say.
     observed : bool

@@ -36,7 +36,8 @@ class Offer:
     stock : int or None
         The number available; None if unknown.
     copies : tuple of str
-        Existing nodes of this kind, if new ones are copies of the first. `objects` then only describes it.
+        If the offer was derived from existing nodes, their names. New nodes are then copies of the first one,
+        and `objects` is only descriptive.
     """
 
     name: str
@@ -80,7 +81,7 @@ class Catalogue:
     pools: tuple[NodePool, ...] = ()
     """NodePools from the same files, not yet combined with the offers."""
     notes: tuple[str, ...] = ()
-    """What was assumed or ignored in reading them."""
+    """Notes on what was assumed or ignored while reading the files."""
 
     @cached_property
     def _by_group(self) -> dict[str, tuple[int, ...]]:
@@ -98,7 +99,7 @@ class Catalogue:
         return sum(n * offer.price for n, offer in zip(counts, self.offers, strict=True))
 
     def allows(self, counts: tuple[int, ...]) -> bool:
-        """Whether a purchase keeps to stock and limits."""
+        """Whether a purchase is within the stock and all limits."""
         if any(
             offer.stock is not None and n > offer.stock for n, offer in zip(counts, self.offers, strict=True)
         ):

@@ -1,4 +1,4 @@
-"""Inputs of `hints` and `queue`: one change with a pending pod, or a whole script.
+"""The inputs of `kubestow hints` (one change and a pending pod) and `kubestow queue` (a script).
 
 Objects are neither defaulted nor validated, because hints must also handle malformed selectors.
 """
@@ -17,7 +17,7 @@ Operation = Literal["event", "pop", "fail", "bound", "activate", "wait", "tick",
 
 @dataclass(frozen=True, slots=True)
 class HintCase:
-    """A test of whether a change requeues a pod.
+    """A case for `kubestow hints`, which tests whether a change requeues a pod.
 
     Attributes
     ----------
@@ -59,9 +59,9 @@ class Step:
     raw : mapping
         The entry as written.
     old, new : KubeObject or None
-        Of an `event`.
+        For an `event`, the object before and after it.
     pod : str
-        `namespace/name`, of `fail`, `bound` and `activate`.
+        For `fail`, `bound` and `activate`, the pod as `namespace/name`.
     plugins, pending : tuple of str
         The plugins that ended the attempt, for `fail`.
     """
@@ -112,6 +112,6 @@ class Timeline:
     raw: Mapping[str, Any]
 
     def pods(self) -> tuple[Pod, ...]:
-        """Return every pod that the script knows, as its objects and events have it, in their order."""
+        """Return every version of a pod in the script's objects and events, in order."""
         changes = (item for step in self.steps for item in (step.old, step.new))
         return tuple(item for item in (*self.objects, *changes) if isinstance(item, Pod))

@@ -97,12 +97,12 @@ class Arrivals:
     Attributes
     ----------
     rate : float
-        Pods a second, on average (a Poisson process).
+        The mean number of pods per second (a Poisson process).
     duration : int
-        For how long (nanoseconds).
-    kinds : tuple of Kind
+        How long pods keep arriving (nanoseconds).
+    kinds : tuple of ArrivalType
     seed : int
-        Added to the scenario's.
+        An offset to the scenario's seed.
     """
 
     rate: float
@@ -134,9 +134,9 @@ class NodeGroup:
     min_size, max_size : int
         The minimum and maximum size.
     price : float
-        Of one node for an hour.
+        The price of one node per hour.
     provisioning : int
-        From the order to the node's arrival (nanoseconds).
+        The time from ordering a node until it arrives (nanoseconds).
     sold_out : bool
         Whether it is initially sold out.
     stockout_delay : int
@@ -161,7 +161,7 @@ class Autoscaler:
     ----------
     groups : tuple of NodeGroup
     scan : int
-        From one RunOnce to the next.
+        The interval between two runs of the autoscaler's loop (RunOnce).
     expander : str
         How one group is chosen among several that help.
     backoff, longest_backoff : int
@@ -169,7 +169,7 @@ class Autoscaler:
     unneeded : int
         How long a node stays empty before it is removed; 0 keeps it.
     seed : int
-        Of the expander `random`, added to the scenario's.
+        The seed of the expander `random`, as an offset to the scenario's.
     """
 
     groups: tuple[NodeGroup, ...]
@@ -190,21 +190,21 @@ class Delays:
     cycle : int
         A scheduling cycle with its binding.
     api : int
-        From the decision to preempt to the calls that remove the victims.
+        The time from the decision to preempt until the API calls that remove the victims.
     start : int
-        From binding to a pod that is ready.
+        The time from binding until the pod is ready.
     stop : int
         The longest that a pod takes to terminate; its grace period may be shorter.
     retry : int
-        Between two attempts of a drain to evict a pod.
+        The interval at which a drain retries an eviction.
     unreachable_toleration : int
         How long pods tolerate an unreachable node, unless they specify it.
     driver : int
         How long a driver takes to prepare a new claim (the proposal's DRA example); 0 means no driver.
     optimal : int
-        Between two optimal rounds.
+        The interval between two rounds of the optimal scheduler.
     budget : float
-        Seconds of real time for an optimal round.
+        The time limit of each optimal round, in seconds of wall time.
     """
 
     cycle: int = SECOND // 1000
@@ -226,7 +226,7 @@ class Scenario:
     ----------
     name, title, story, source : str
     snapshot : Snapshot
-        The cluster at the start; its time is time 0, its configuration and gates are the scheduler's.
+        The cluster at time 0. It also holds the scheduler's configuration and feature gates.
     duration : int
     seed : int
     events : tuple of TimedEvent

@@ -1,4 +1,7 @@
-"""Costs and limits of the steps that `kubestow suggest` considers (docs/suggest.md)."""
+"""Costs and limits of the steps that `kubestow suggest` considers (docs/suggest.md).
+
+A step is one change that may let a pod be scheduled, such as adding a toleration or a node.
+"""
 
 from __future__ import annotations
 
@@ -55,10 +58,10 @@ DEFAULT_COSTS: Final[Mapping[str, int]] = MappingProxyType(
         ADD_NODE: 8,
     }
 )
-"""The cost of a step of each kind: of `maxSkew`, `budget` and `minCount` for each unit."""
+"""The cost of each kind of step. For `maxSkew`, `budget` and `minCount`, it is per unit of change."""
 
 NEVER: Final = "never"
-"""The cost of a kind of which no step is taken."""
+"""In a costs file, the value that excludes a kind of step."""
 
 HIGHEST_PRIORITY: Final = 1_000_000_000
 """The highest priority that users may give (kubernetes pkg/apis/scheduling: HighestUserDefinablePriority)."""
@@ -75,9 +78,9 @@ class StepCosts:
     max_skew : int
         The maximum increase of `maxSkew`.
     budget : int
-        How many more disruptions a budget allows at most.
+        The maximum number of disruptions to add to a PodDisruptionBudget.
     priority : int
-        The highest priority that is given.
+        The highest priority to suggest.
     request : Fraction
         The smallest fraction to which a request is reduced.
     """
@@ -89,5 +92,5 @@ class StepCosts:
     request: Fraction = Fraction(1, 2)
 
     def of(self, kind: str) -> int | None:
-        """Return the cost of a kind of step; None if that kind is not in the menu."""
+        """Return the cost of a kind of step; None if that kind is excluded."""
         return self.costs.get(kind)

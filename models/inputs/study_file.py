@@ -133,7 +133,7 @@ _ORIGINS_BY_FIELD: Final = {
     "at": ("trace",),
     "every": ("trace",),
 }
-"""The fields of a source that go with some origins only."""
+"""The fields of a `Source` that are valid only with certain origins."""
 
 
 class Source(StudyPart):
@@ -151,7 +151,7 @@ class Source(StudyPart):
     trace : str or None
         A trace of SimKube.
     seeds : tuple of int
-        An instance for each: of a generator, or of the openb trace, shuffled.
+        Each seed gives one instance: a generated one, or a shuffle of the openb trace.
     arguments : mapping
         `with` in a file: the generator's other arguments, or the options of openb. A list is swept.
     cluster : str, mapping or None
@@ -216,11 +216,11 @@ class Variant(StudyPart):
     configuration : str or None
         A file with a KubeSchedulerConfiguration in place of the instance's own.
     changes : tuple of str
-        Files of changes as `kubestow what-if --scenario` takes them, made one after the other.
+        Files in the format of `kubestow what-if --scenario`, applied in order.
     time_limit : float or None
         Seconds for a run; the study's own by default.
     prefer : str
-        The last tier.
+        As `--prefer`.
     weight_by : str
         As `--weight-by`.
     max_evictions, max_violations : int or None
@@ -273,7 +273,7 @@ class StudyFile(StudyPart):
     time_limit : float
         Seconds per run, unless the variant overrides it.
     work_limit : float or None
-        Deterministic work units for each run, in place of any time limit.
+        Deterministic work units for each run, instead of any time limit.
     threads : int
         Solver threads per run. They are part of a run's identity, unlike the number of parallel runs.
     seeds : tuple of int

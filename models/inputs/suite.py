@@ -28,11 +28,11 @@ class SuiteInstance:
     name : str
         Its name in the best-known values; unique within the suite.
     source : str
-        The path of a file or folder, as it can be opened.
+        The resolved path of a file or folder.
     kube_version : KubeVersion
         The kube-scheduler release to reproduce.
     gates_off, gates_on : tuple of str
-        Feature gates that are off, sorted.
+        The feature gates that are switched off and on, sorted.
     detect_release : bool
         Whether the release of the input replaces `kube_version`.
     """
@@ -61,7 +61,7 @@ class SuiteScheduler:
     command, python : str
         A command line, or `MODULE:FUNCTION`; exactly one is not empty.
     folder : str
-        Its working directory, as it can be opened.
+        The resolved path of its working directory.
     timeout : float
         Seconds for each round.
     """
@@ -91,7 +91,7 @@ class Suite:
     workers : int or None
         Rounds that are solved at a time, each with one thread; None for all cores.
     seed : int
-        Of the search.
+        The seed of the search.
     prefer : str
         The last tier of every round: none, scores, pack or spread.
     scheduler : SuiteScheduler or None
@@ -115,13 +115,13 @@ class SuiteRound:
     Attributes
     ----------
     name : str
-        That of the instance.
+        The name of its `SuiteInstance`.
     rules, input : str
-        As in `KnownInstance`; the latter is empty if it could not be read.
+        As in `KnownInstance`. `input` is empty if the round could not be read.
     snapshot : Snapshot or None
-        Its name is that of the round; None if it could not be read, for the reason `error`.
+        None if the round could not be read; `error` then says why.
     missing : bool
-        Whether the reason is that there is no file.
+        Whether the round's file does not exist.
     """
 
     name: str
@@ -139,7 +139,7 @@ class KnownTier:
     Attributes
     ----------
     value : int
-        Of the best vector as a whole: a tier alone may be better in a vector that is worse.
+        The tier's value in the best-known plan. A worse plan may have a better value in this tier.
     by : str
         The version of kubestow that first reached it.
     bound : int or None
@@ -181,7 +181,7 @@ def violates_bound(sense: Sense, value: int, bound: int) -> bool:
 
 
 def rules_of(suite: Suite, instance: SuiteInstance) -> str:
-    """Return the release whose rules apply to a round, in the form of `KnownInstance.rules`."""
+    """Describe the release, gates and preference of a round, for `KnownInstance.rules`."""
     parts = [f"kube-scheduler {instance.kube_version.value}"]
     parts += [f"{gate}=false" for gate in instance.gates_off]
     parts += [f"{gate}=true" for gate in instance.gates_on if SINCE[gate] > instance.kube_version]

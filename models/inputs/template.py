@@ -30,7 +30,7 @@ class Template:
     pod : Pod
         The pod, or the member of the gang.
     group : PodGroup or None
-        The gang; a copy of it has as many members as it has to have (`minCount`).
+        The gang. Each copy of it has `minCount` members.
     owner : KubeObject or None
         The pod's workload; a StatefulSet gives each copy its own volume claims.
     claim_templates, claims : tuple
@@ -60,7 +60,7 @@ class Template:
 
     @property
     def size(self) -> int:
-        """Pods of one copy."""
+        """The number of pods in one copy."""
         gang = None if self.group is None else self.group.spec.scheduling_policy.gang
         return (len(self.members) or 1) if gang is None or gang.min_count is None else gang.min_count
 
@@ -72,9 +72,9 @@ class Template:
     def add_copies(self, snapshot: Snapshot, copies: int) -> RoundWithCopies:
         """Return a round with copies added to a snapshot.
 
-        In the queue they follow pods of their own priority and precede those of a lower one. All priorities
-        and guards are doubled, and the copies get one less, so they form their own level with the same order
-        relative to all other pods.
+        The copies must rank just below existing pods of the same priority, and above all lower ones. To make
+        space for that, every priority p becomes 2p and the copies get 2p − 1. Guards (the priorities needed
+        to violate a PDB, KEP-4664) are scaled to match.
         """
         doubled = replace(
             snapshot,
@@ -160,7 +160,7 @@ def _doubled(item: _Ranked) -> _Ranked:
     if item.spec.priority is not None:
         change["priority"] = 2 * item.spec.priority
     guard = getattr(item.spec, "allow_disruption_by_priority_greater_than_or_equal", None)
-    if guard is not None:  # copies of the guard's priority reach it, too
+    if guard is not None:  # 2p − 1, so that copies of priority p still meet a guard of p
         change["allow_disruption_by_priority_greater_than_or_equal"] = 2 * guard - 1
     return item.model_copy(update={"spec": item.spec.model_copy(update=change)}) if change else item
 

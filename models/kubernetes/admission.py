@@ -1,6 +1,6 @@
 """The API server's Priority admission plugin, for a new pod or pod group.
 
-Sources: kubernetes plugin/pkg/admission/priority; KEP-4664 for the guard.
+Sources: kubernetes plugin/pkg/admission/priority; KEP-4664.
 """
 
 from collections.abc import Iterable
@@ -14,7 +14,7 @@ SYSTEM_CLASSES = (
     PriorityClass.model_validate({"metadata": {"name": "system-cluster-critical"}, "value": 2_000_000_000}),
     PriorityClass.model_validate({"metadata": {"name": "system-node-critical"}, "value": 2_000_001_000}),
 )
-"""The classes that every cluster has, whether a dump shows them or not."""
+"""The built-in classes, which every cluster has even if a dump omits them."""
 
 
 class PriorityClasses:
@@ -23,7 +23,7 @@ class PriorityClasses:
     Parameters
     ----------
     classes : iterable of PriorityClass
-        The classes of the input. Among several global defaults the one with the lowest value holds.
+        The classes of the input. Among several global defaults the one with the lowest value applies.
     """
 
     def __init__(self, classes: Iterable[PriorityClass]) -> None:
@@ -96,7 +96,7 @@ def admit(item: _AnyItem, classes: PriorityClasses, file: str = "") -> _AnyItem:
 
 
 def admit_pods(pods: Iterable[tuple[str, Pod]], classes: PriorityClasses) -> tuple[Pod, ...]:
-    """Admit pods, each given after its file; those that share a spec share the admitted one."""
+    """Admit (file, pod) pairs. Pods that share a spec object also share the admitted spec."""
     first: dict[int, tuple[Pod, Pod]] = {}
     admitted = []
     for file, pod in pods:

@@ -29,7 +29,7 @@ class NodeAffinity(KubeModel):
 
 
 class PodAffinityTerm(KubeModel):
-    """A set of pods and the kind of domain in which to meet or avoid them.
+    """A set of pods, and the topology key of the domains to share with them or to avoid.
 
     Namespaces: the listed ones and those that `namespace_selector` selects; the pod's own if neither is
     given.

@@ -115,7 +115,7 @@ class ParseCache(dict[object, dict[bytes, Any]]):
 
 
 def interned(trim: Callable[[Any], Any] = lambda value: value) -> WrapValidator:
-    """Return a validator that parses equal values of a field once and shares them, given a cache.
+    """Return a validator that parses equal values of a field only once, if the context is a `ParseCache`.
 
     Parameters
     ----------
@@ -134,7 +134,7 @@ def interned(trim: Callable[[Any], Any] = lambda value: value) -> WrapValidator:
         parsed = by_text.get(text)
         if parsed is None:
             parsed = handler(value)
-            if b"null" not in text:  # may also represent a non-JSON value
+            if b"null" not in text:  # orjson also writes NaN and infinity as null
                 by_text[text] = parsed
         return parsed
 

@@ -40,7 +40,7 @@ class RequestedToCapacityRatioParam(KubeModel):
 CPU_AND_MEMORY = (ResourceSpec(name="cpu", weight=1), ResourceSpec(name="memory", weight=1))
 
 ResourceSpecs = Annotated[tuple[ResourceSpec, ...], AfterValidator(lambda given: given or CPU_AND_MEMORY)]
-"""Resources of a score; an empty list is an absent one."""
+"""The resources to score; an empty list selects the default."""
 
 
 class ScoringStrategy(KubeModel):
@@ -52,7 +52,7 @@ class ScoringStrategy(KubeModel):
 
 
 class PluginArgs(KubeModel):
-    """Arguments of a plugin that has none we know."""
+    """The base class of plugin arguments, also used for plugins whose arguments are not read."""
 
 
 class NodeResourcesFitArgs(PluginArgs):

@@ -38,7 +38,10 @@ class TopologySpec(CustomPart):
     levels: tuple[TopologyLevel, ...] = Field(min_length=1, max_length=16)
 
     def down_to(self, level: str) -> tuple[str, ...]:
-        """Return the labels of a level and all above it, as rack names may repeat; empty if it is unknown."""
+        """Return the node labels of a level and of all levels above it; empty if the level is unknown.
+
+        A domain needs all of them, because a rack name may repeat in another block.
+        """
         for depth, item in enumerate(self.levels, 1):
             if level and level in (item.node_label, item.alias):
                 return tuple(above.node_label for above in self.levels[:depth])

@@ -1,4 +1,8 @@
-"""Objects of the kinds in `workload_kinds`, reduced to one common form."""
+"""Convert operators' workloads, such as JobSets and RayClusters, to one common form: `CustomWorkload`.
+
+The table in `workload_kinds` says where each kind keeps its pod templates and replica counts. A *pod set* is
+a number of identical pods, and a *unit* is one copy of all of a workload's pod sets.
+"""
 
 from collections.abc import Iterator, Mapping
 from math import prod
@@ -54,7 +58,7 @@ def is_reduced(raw: Mapping[str, Any]) -> bool:
 
 
 def reduced(raw: Mapping[str, Any], table: KindTable) -> dict[str, Any]:
-    """Return a raw object of a kind in the table in the form of `CustomWorkload`; raise PathError."""
+    """Convert a raw object of a kind in the table to the form of `CustomWorkload`; may raise PathError."""
     row = table.row(str(raw.get("kind")), str(raw.get("apiVersion")))
     if row is None or is_reduced(raw):
         return dict(raw)
@@ -80,19 +84,20 @@ def _pod_sets(raw: Mapping[str, Any], row: WorkloadKindSpec, table: KindTable) -
     if (row.group, row.kind) == SPARK:
         raw = with_pod_templates(raw)
     for paths in row.pod_sets:
-        yield from _located(raw, paths)
+        yield from _pod_sets_at(raw, paths)
     for _, key, entry in entries_at(raw, row.wraps) if row.wraps else ():
         inner = value_at(entry, "template")
         kind = str(value_at(inner, "kind"))
         if inner_row := table.row(kind, str(value_at(inner, "apiVersion"))):
             copies, sets = _count(inner, inner_row.units), _pod_sets(inner, inner_row, table)
         else:
-            copies, sets = 1, _located(inner, _WRAPPED[kind]) if kind in _WRAPPED else iter(())
+            copies, sets = 1, _pod_sets_at(inner, _WRAPPED[kind]) if kind in _WRAPPED else iter(())
         for item in sets:
             yield item | {"name": f"{key}-{item['name']}", "count": copies * item["count"]}
 
 
-def _located(raw: Mapping[str, Any], paths: PodSetPaths) -> Iterator[dict[str, Any]]:
+def _pod_sets_at(raw: Mapping[str, Any], paths: PodSetPaths) -> Iterator[dict[str, Any]]:
+    """Yield the pod sets that `paths` describes in a raw object."""
     for where, key, entry in entries_at(raw, paths.each) if paths.each else [("", "main", raw)]:
         template = value_at(entry, paths.template)
         if template is None:

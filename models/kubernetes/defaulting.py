@@ -27,11 +27,11 @@ def default_pod(pod: Pod) -> Pod:
     """
     spec = pod.spec
     change: dict[str, Any] = {}
-    containers = _each(spec.containers, _request_limits)
-    init_containers = _each(spec.init_containers, _request_limits)
+    containers = _map_containers(spec.containers, _default_requests)
+    init_containers = _map_containers(spec.init_containers, _default_requests)
     if spec.host_network:
-        containers = _each(containers, _take_host_ports)
-        init_containers = _each(init_containers, _take_host_ports)
+        containers = _map_containers(containers, _default_host_ports)
+        init_containers = _map_containers(init_containers, _default_host_ports)
     if containers is not spec.containers:
         change["containers"] = containers
     if init_containers is not spec.init_containers:
@@ -41,13 +41,13 @@ def default_pod(pod: Pod) -> Pod:
         change["affinity"] = affinity
     if change:
         spec = spec.model_copy(update=change)
-    resources = _pod_level(pod, spec)
+    resources = _default_pod_level_requests(pod, spec)
     if resources is not spec.resources:
         spec = spec.model_copy(update={"resources": resources})
     return pod if spec is pod.spec else pod.model_copy(update={"spec": spec})
 
 
-def _each(
+def _map_containers(
     containers: tuple[Container, ...], change: Callable[[Container], Container]
 ) -> tuple[Container, ...]:
     """Return the same tuple unless a container changes."""
@@ -56,7 +56,7 @@ def _each(
     return containers if same else changed
 
 
-def _request_limits(container: Container) -> Container:
+def _default_requests(container: Container) -> Container:
     limits, requests = container.resources.limits, container.resources.requests
     if not limits or limits.keys() <= requests.keys():
         return container
@@ -64,7 +64,7 @@ def _request_limits(container: Container) -> Container:
     return container.model_copy(update={"resources": resources})
 
 
-def _take_host_ports(container: Container) -> Container:
+def _default_host_ports(container: Container) -> Container:
     if all(port.host_port for port in container.ports):
         return container
     ports = tuple(
@@ -74,7 +74,7 @@ def _take_host_ports(container: Container) -> Container:
     return container.model_copy(update={"ports": ports})
 
 
-def _pod_level(pod: Pod, spec: PodSpec) -> ResourceRequirements | None:
+def _default_pod_level_requests(pod: Pod, spec: PodSpec) -> ResourceRequirements | None:
     resources = spec.resources
     if resources is None or not resources.limits:
         return resources

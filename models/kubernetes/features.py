@@ -100,7 +100,10 @@ class FeatureGates:
     unmodelled: frozenset[str] = frozenset()
     """The `UNMODELLED_GATES` that were set."""
     resize_by_sums: bool = field(default=False, compare=False)
-    """Whether a resizing pod holds the largest of its three totals, as from 1.37; set by `known_to`."""
+    """Whether a resizing pod counts as the largest of its desired, allocated and actual totals.
+
+    This is the rule from 1.37 on; `known_to` sets it.
+    """
     on: frozenset[str] = frozenset()
     """The gates of `OPT_IN_SINCE` that were set to true."""
 

@@ -74,7 +74,7 @@ class KaiCondition(Condition, CustomPart):
 
 
 class KaiGroupStatus(CustomPart):
-    """Why a gang waits."""
+    """The conditions that explain why a gang is pending."""
 
     scheduling_conditions: tuple[KaiCondition, ...] = ()
 
@@ -107,7 +107,7 @@ class KaiResource(CustomPart):
 
 
 class KaiResources(CustomPart):
-    """In GPUs, millicores and megabytes."""
+    """A queue's resources, in GPUs, millicores and megabytes."""
 
     gpu: KaiResource = shared(KaiResource())
     cpu: KaiResource = shared(KaiResource())

@@ -15,7 +15,7 @@ class AssignedDomain(CustomPart):
 
 
 class IndividualValues(CustomPart):
-    """Values that differ only in their roots."""
+    """Label values in compressed form: each is `prefix + root + suffix`."""
 
     prefix: str = ""
     suffix: str = ""
@@ -37,13 +37,13 @@ class PodCounts(CustomPart):
 
 
 class AssignedSlice(CustomPart):
-    """Some domains."""
+    """A list of domains in v1beta2's compressed form."""
 
     values_per_level: tuple[LevelValues, ...] = ()
     pod_counts: PodCounts = shared(PodCounts())
 
     def domains(self) -> Iterator[AssignedDomain]:
-        """Yield the domains."""
+        """Yield the domains in uncompressed form."""
         size = max(
             (len(item.individual.roots) for item in self.values_per_level if item.individual), default=1
         )

@@ -52,7 +52,7 @@ class ResourceGroup(CustomPart):
 
 
 class FairSharing(CustomPart):
-    """Only its presence is read."""
+    """Fair sharing settings; only their presence is read."""
 
 
 class CohortSpec(CustomPart):
@@ -131,7 +131,7 @@ class ClusterQueueSpec(CustomPart):
 
 
 class ClusterQueueStatus(CustomPart):
-    """Kueue reports a share if its configuration enables fair sharing."""
+    """A queue's status, which has `fair_sharing` only if Kueue's configuration enables it."""
 
     fair_sharing: FairSharing | None = None
 

@@ -148,7 +148,7 @@ class CompiledTerm:
 
 @dataclass(frozen=True, slots=True)
 class CompiledNodeSelector:
-    """A node selector ready to match: any term must hold; an empty one matches no node."""
+    """A node selector ready to match: at least one term must hold, so an empty one matches no node."""
 
     terms: tuple[CompiledTerm, ...] = ()
 
@@ -170,7 +170,7 @@ def _label_condition_parses(item: NodeSelectorRequirement) -> bool:
     if item.operator in ("Exists", "DoesNotExist"):
         return not item.values
     if not all(_LABEL_VALUE.fullmatch(value) for value in item.values):
-        return False  # nor is a negative number a label value
+        return False  # this also rejects negative numbers
     if item.operator in ("Gt", "Lt"):
         return len(item.values) == 1 and int64(item.values[0]) is not None
     return bool(item.values)

@@ -23,7 +23,7 @@ TolerationEffect = Literal["", "NoSchedule", "PreferNoSchedule", "NoExecute"]
 
 
 class ContainerPort(KubeModel):
-    """A port of a container; `host_port` 0 takes none of the node's."""
+    """A container's port; a `host_port` of 0 means that it uses no host port."""
 
     empty_is_absent: ClassVar = frozenset({"protocol"})
 
@@ -85,7 +85,7 @@ class Container(KubeModel):
 
 
 @cache
-def _read_of_containers() -> frozenset[str]:
+def _container_field_names() -> frozenset[str]:
     fields = Container.model_fields
     return frozenset(fields).union(field.alias or name for name, field in fields.items())
 
@@ -94,7 +94,7 @@ def _trim(containers: Any) -> Any:
     """Drop unread fields from raw containers, since mount names differ in every pod."""
     if not isinstance(containers, list):
         return containers
-    read = _read_of_containers()
+    read = _container_field_names()
     return [
         {
             name: mounts_with_options(value) if name == "volumeMounts" else value

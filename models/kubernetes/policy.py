@@ -23,7 +23,7 @@ IntOrText = Annotated[int | str, PlainValidator(_int_or_text)]
 
 
 class PodDisruptionBudgetSpec(KubeModel):
-    """How many of the selected pods must stay, or may go; a number or a percentage such as `50%`."""
+    """How many selected pods must be available, or may be unavailable; a number or a percentage."""
 
     min_available: IntOrText | None = None
     max_unavailable: IntOrText | None = None

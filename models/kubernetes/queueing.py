@@ -1,4 +1,8 @@
-"""What a queueing system's rules mean for one pod. The reader derives it; it is not an upstream field."""
+"""`Queueing`: the effect on one pod of a job queueing system, such as Kueue, Volcano or KAI.
+
+`instances.gangs` derives it from those systems' objects and stores it in the pod's `spec.queueing`, which is
+not an upstream field.
+"""
 
 from functools import cached_property
 from typing import Final, Literal, NamedTuple
@@ -10,7 +14,7 @@ NO_PRIORITY: Final = -(2**31)
 
 
 class Charge(NamedTuple):
-    """The amounts, by quota name, that a pod takes on a node with these labels."""
+    """The amounts, by quota name, that a pod uses if its node has these labels."""
 
     node_labels: tuple[tuple[str, str], ...]
     amounts: tuple[tuple[str, int], ...]
@@ -29,17 +33,20 @@ class Queueing(KubeModel):
     Attributes
     ----------
     charges : tuple of tuple of Charge
-        From each tuple, the pod pays the first charge that matches its node.
+        Each inner tuple lists alternatives. The first one that matches the pod's node applies.
     reserved : bool
-        Whether `Quota.used` includes it, so that neither placing nor evicting it changes any usage.
+        Whether `Quota.used` already includes the pod, so that placing or evicting it changes no usage.
     victim_class, preempts : str, tuple of str
-        A running pod with a victim class is evicted only for pods that list the class, on any node.
+        A running pod that has a `victim_class` can be evicted only by pods that list that class in
+        `preempts`. The preemptor may be placed on any node.
     evicts_below : int
-        It evicts other pods only if their priority is below this.
+        The pod preempts only pods whose priority is below this.
     pod_priority : int or None
         The pod's own priority, if the queue's replaced it.
-    held, status : str
-        Why the reader keeps the pod pending, and why it waits according to its queueing system.
+    held : str
+        If not empty, the reason why kubestow must keep the pod pending.
+    status : str
+        The reason that the queueing system itself reports for the pod being pending.
     """
 
     charges: tuple[tuple[Charge, ...], ...] = ()

@@ -114,7 +114,7 @@ def pod_level_requests(pod: Pod) -> Mapping[str, Fraction]:
     }
 
 
-def _spec(container: Container) -> Mapping[str, Fraction]:
+def _spec_requests(container: Container) -> Mapping[str, Fraction]:
     return container.resources.requests
 
 
@@ -124,14 +124,14 @@ def _with_defaults(
     return lambda container: {**defaults, **amounts_of(container)}
 
 
-def _running(pod: Pod) -> Callable[[Container], Mapping[str, Fraction]]:
+def _running_requests(pod: Pod) -> Callable[[Container], Mapping[str, Fraction]]:
     """Return an assigned pod's container requests: the maximum of desired, actual and allocated."""
     statuses: dict[str, ContainerStatus] = {}
     for status in (*pod.status.container_statuses, *pod.status.init_container_statuses):
         if status.resources is not None:
             statuses[status.name] = status
     if not statuses:
-        return _spec
+        return _spec_requests
     infeasible = _resize_infeasible(pod)
     plain_init = {item.name for item in pod.spec.init_containers if not item.is_sidecar}
 
@@ -182,13 +182,13 @@ def _requested(total: Amounts) -> dict[str, int]:
 
 def pod_requests(pod: Pod) -> dict[str, int]:
     """Return the requests of a pending pod, from its spec alone."""
-    return _requested(_total(pod, _spec, pod_level_requests(pod)))
+    return _requested(_total(pod, _spec_requests, pod_level_requests(pod)))
 
 
 def running_pod_requests(pod: Pod, *, pod_level_resize: bool = True) -> dict[str, int]:
     """Return the requests of an assigned pod, including in-place resize (KEP-1287)."""
     pod_level = _running_pod_level(pod) if pod_level_resize else pod_level_requests(pod)
-    return _requested(_total(pod, _running(pod), pod_level))
+    return _requested(_total(pod, _running_requests(pod), pod_level))
 
 
 def held_requests(pod: Pod, gates: FeatureGates) -> dict[str, int]:
@@ -211,7 +211,7 @@ def _largest_sum(pod: Pod, defaults: Mapping[str, Fraction], *, pod_level_resize
         return (
             container_status.allocated_resources
             if container_status and container_status.allocated_resources
-            else _spec(container)
+            else _spec_requests(container)
         )
 
     def actual(container: Container) -> Mapping[str, Fraction]:
@@ -224,7 +224,7 @@ def _largest_sum(pod: Pod, defaults: Mapping[str, Fraction], *, pod_level_resize
 
     totals = [
         aggregate_containers(pod, _with_defaults(amounts_of, defaults))
-        for amounts_of in (_spec, allocated, actual)
+        for amounts_of in (_spec_requests, allocated, actual)
     ]
     if pod_level_resize and status.allocated_resources and status.resources and status.resources.requests:
         totals[1:] = status.allocated_resources, status.resources.requests
@@ -242,7 +242,7 @@ def scoring_requests(pod: Pod) -> dict[str, int]:
     Each container without a request for cpu or memory counts for `DEFAULT_REQUESTS`. Upstream's scorer does
     not see pod-level requests; neither does this.
     """
-    return _requested(_total(pod, _with_defaults(_spec, DEFAULT_REQUESTS), {}))
+    return _requested(_total(pod, _with_defaults(_spec_requests, DEFAULT_REQUESTS), {}))
 
 
 def running_scoring_requests(pod: Pod, *, by_sums: bool = False) -> dict[str, int]:
@@ -251,7 +251,7 @@ def running_scoring_requests(pod: Pod, *, by_sums: bool = False) -> dict[str, in
     Pod-level requests count here. With them, a container gets a default only for a resource that neither
     the pod nor any of its containers requests.
     """
-    amounts_of = _running(pod)
+    amounts_of = _running_requests(pod)
     defaults = DEFAULT_REQUESTS
     if pod_level := _running_pod_level(pod):
         total = _total(pod, amounts_of, pod_level)

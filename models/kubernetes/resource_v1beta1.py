@@ -1,4 +1,6 @@
-"""Claims of v1beta1 and v1alpha3, whose requests had the fields of `exactly` directly, in the shape of v1.
+"""Convert ResourceClaims of v1beta1 and v1alpha3 to the shape of v1.
+
+In those versions a request is *flat*: it directly has the fields that v1 nests under `exactly`.
 
 Source: kubernetes pkg/apis/resource/v1beta1/conversion.go.
 """
@@ -16,7 +18,7 @@ def is_v1beta1(claim: Any) -> bool:
 
 
 def lower_flat_requests(spec: Any) -> Any:
-    """Return a claim's raw spec with the flat fields of its requests below `exactly`.
+    """Return a claim's raw spec with the flat fields of each request moved under `exactly`.
 
     v1beta1 lacks `exactly`, and all later versions lack the flat fields; the API server drops fields that a
     version does not define. Flat fields that are all zero, as it writes them next to alternatives, count as

@@ -19,7 +19,7 @@ DisruptionMode = Literal["single", "all"]
 
 
 class PriorityClass(KubeObject):
-    """A named priority (scheduling.k8s.io/v1), with KEP-4664's guard for budgets."""
+    """A named priority (scheduling.k8s.io/v1), with KEP-4664's threshold for violating PDBs."""
 
     namespaced: ClassVar[bool] = False
 
@@ -45,7 +45,7 @@ class GangPolicy(KubeModel):
 
 
 class SchedulingPolicy(KubeModel):
-    """Exactly one of the two."""
+    """A group's policy; exactly one of the fields is set."""
 
     basic: BasicPolicy | None = None
     gang: GangPolicy | None = None
@@ -85,12 +85,12 @@ class GroupSpec(KubeModel):
     """Not an upstream field: the system whose gang this group represents. Upstream's limits do not apply."""
 
     early_modes: ClassVar[Mapping[str, DisruptionMode]] = {"Pod": "single", "PodGroup": "all"}
-    """v1alpha2's words for modes."""
+    """The names of the disruption modes in v1alpha2."""
 
     @field_validator("disruption_mode", mode="before")
     @classmethod
     def _read_disruption_mode(cls, value: Any) -> Any:
-        """Accept v1beta1's union and v1alpha2's word."""
+        """Accept both v1beta1's union and v1alpha2's string."""
         if isinstance(value, dict):
             present = [name for name in ("single", "all") if value.get(name) is not None]
             return present[0] if len(present) == 1 else "/".join(present) or value

@@ -26,7 +26,7 @@ class SnapshotInfo(KubeObject):
 
     @classmethod
     def raw(cls, timestamp: datetime, notes: Sequence[str] = (), server_version: str = "") -> dict[str, Any]:
-        """Return one as it is written in a file."""
+        """Return a SnapshotInfo manifest."""
         time = timestamp.astimezone(UTC).isoformat().replace("+00:00", "Z")
         name = "taken-" + "".join(letter if letter.isalnum() else "-" for letter in time.lower())
         info: dict[str, Any] = {

@@ -59,7 +59,7 @@ class VolcanoCondition(Condition, CustomPart):
 
 
 class VolcanoGroupStatus(CustomPart):
-    """Why a gang waits."""
+    """The conditions that explain why a gang is pending."""
 
     conditions: tuple[VolcanoCondition, ...] = ()
 
@@ -220,7 +220,7 @@ class QueueGuarantee(CustomPart):
 
 
 class QueueAffinity(CustomPart):
-    """Only its presence is read."""
+    """A queue's node affinity; only its presence is read."""
 
 
 class VolcanoQueueSpec(CustomPart):
@@ -233,7 +233,7 @@ class VolcanoQueueSpec(CustomPart):
 
 
 class VolcanoQueueStatus(CustomPart):
-    """Only an open queue allocates."""
+    """A queue's state; only an open queue schedules pods."""
 
     state: str = ""
 

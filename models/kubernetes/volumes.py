@@ -50,13 +50,13 @@ class PersistentVolumeClaimVolumeSource(KubeModel):
 
 
 class EmptyDirVolumeSource(KubeModel):
-    """A directory of the node that goes with the pod."""
+    """A temporary directory that is deleted with the pod."""
 
     medium: str = ""
 
 
 class HostPathVolumeSource(KubeModel):
-    """A directory of the node that stays there."""
+    """A directory of the node, which outlives the pod."""
 
 
 class ImageVolumeSource(KubeModel):

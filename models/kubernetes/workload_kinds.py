@@ -1,6 +1,8 @@
 """The table of operators' kinds: where their pod sets are, and how their pods start and restart.
 
-A path is a dotted list of fields; `|` separates alternatives. Users add a row with a `WorkloadKind` object.
+A *pod set* is a number of identical pods, and a *unit* is one independent copy of all of a workload's pod
+sets. A path is a dotted list of fields; `|` separates alternatives. Users add a row with a `WorkloadKind`
+object.
 Sources: each project's API types, and their integrations in kueue pkg/controller/jobs.
 """
 
@@ -57,9 +59,10 @@ class WorkloadKindSpec(CustomPart):
         The pod labels that hold the object's name and the number of the unit.
     opens_own_budget : bool
         Whether the operator reacts to a drain by lifting its own PodDisruptionBudget.
-    switches_over, stops_with_node : bool
-        Whether it does so only once another ready pod has taken over; whether the pod serves only its node,
-        and is not replaced.
+    switches_over : bool
+        Whether it lifts the budget only once another ready pod has taken over.
+    stops_with_node : bool
+        Whether the pod serves only its own node, and so is not replaced.
     migrates : bool
         Whether a pod with such a budget keeps running until its replacement has taken over.
     """

@@ -1,4 +1,7 @@
-"""The pods of operators' workloads, by the unit in which they start and restart."""
+"""Group the pods of operators' workloads into units, which start and restart together.
+
+A unit is one copy of a workload's pods, such as one leader and its workers in a LeaderWorkerSet.
+"""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -11,7 +14,7 @@ from .workload_kinds import KindTable, WorkloadKindSpec
 
 @dataclass
 class WorkloadUnit:
-    """The pods of one copy of a workload's pod sets; `workload` is None if the input lacks the object."""
+    """The pods of one unit. `row` describes the workload's kind; `workload` is None if not in the input."""
 
     row: WorkloadKindSpec
     key: str
@@ -33,7 +36,7 @@ class WorkloadUnit:
 
 
 def workload_units(pods: Iterable[Pod], custom_resources: Iterable[CustomResource]) -> list[WorkloadUnit]:
-    """Group the pods that belong to a kind of the table."""
+    """Return the units of the pods whose workload's kind is in the table of `workload_kinds`."""
     objects = list(custom_resources)
     table = KindTable(objects)
     workloads = {(item.kind, item.key): item for item in objects if isinstance(item, CustomWorkload)}

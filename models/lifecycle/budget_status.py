@@ -20,9 +20,9 @@ def with_recounted_budgets(before: Snapshot, after: Snapshot) -> Snapshot:
     if _same_budget_inputs(before, after):
         return after
     old_budgets = {budget.key: budget for budget in before.pod_disruption_budgets}
-    old_statuses = {budget.key: budget.status for budget in _counted(before)}
+    old_statuses = {budget.key: budget.status for budget in _recomputed(before)}
     budgets = []
-    for budget, counted in zip(after.pod_disruption_budgets, _counted(after), strict=True):
+    for budget, counted in zip(after.pod_disruption_budgets, _recomputed(after), strict=True):
         old = old_budgets.get(budget.key)
         touched = old is None or (budget.status == old.status and counted.status != old_statuses[budget.key])
         budgets.append(counted if touched else budget)
@@ -35,7 +35,8 @@ def _same_budget_inputs(before: Snapshot, after: Snapshot) -> bool:
         all(getattr(before, name) is getattr(after, name) for name in _WORKLOADS)
         and len(before.pods) == len(after.pods)
         and all(
-            one is other or _counts_as(one, other) for one, other in zip(before.pods, after.pods, strict=True)
+            one is other or _counts_equally(one, other)
+            for one, other in zip(before.pods, after.pods, strict=True)
         )
         and [(item.key, item.spec) for item in before.pod_disruption_budgets]
         == [(item.key, item.spec) for item in after.pod_disruption_budgets]
@@ -45,8 +46,8 @@ def _same_budget_inputs(before: Snapshot, after: Snapshot) -> bool:
 _WORKLOADS: Final = ("deployments", "replica_sets", "stateful_sets", "replication_controllers")
 
 
-def _counts_as(one: Pod, other: Pod) -> bool:
-    """Whether a pod counts for budgets as another does; requests are irrelevant."""
+def _counts_equally(one: Pod, other: Pod) -> bool:
+    """Whether two versions of a pod count equally for PDBs; their requests are irrelevant."""
     return one is other or (
         one.metadata == other.metadata
         and one.status == other.status
@@ -54,7 +55,8 @@ def _counts_as(one: Pod, other: Pod) -> bool:
     )
 
 
-def _counted(snapshot: Snapshot) -> tuple[PodDisruptionBudget, ...]:
+def _recomputed(snapshot: Snapshot) -> tuple[PodDisruptionBudget, ...]:
+    """Return a snapshot's PDBs with their status computed from its pods."""
     without_status = [
         budget.model_copy(
             update={"status": PodDisruptionBudgetStatus(disrupted_pods=budget.status.disrupted_pods)}

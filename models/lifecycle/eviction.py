@@ -1,4 +1,4 @@
-"""The eviction API's decision, for the planners and the simulator.
+"""Decide, as the Eviction API does, whether PodDisruptionBudgets allow a pod's eviction.
 
 Source: kubernetes pkg/registry/core/pod/storage/eviction.go.
 """
@@ -18,7 +18,10 @@ def ignores_budgets(pod: Pod) -> bool:
 
 
 def needs_disruption(pod: Pod, budget: PodDisruptionBudget, now: datetime, gained: int = 0) -> bool:
-    """Whether evicting a pod uses up a disruption, once the budget has `gained` more healthy pods."""
+    """Whether evicting a pod consumes one of a PDB's allowed disruptions.
+
+    `gained` is the number of healthy pods that the PDB has gained since its status was computed.
+    """
     status = budget.status
     if ignores_budgets(pod) or pod.name in status.disrupted_pods:
         return False
@@ -29,7 +32,7 @@ def needs_disruption(pod: Pod, budget: PodDisruptionBudget, now: datetime, gaine
 
 
 def disruptions_allowed(budget: PodDisruptionBudget, gained: int = 0) -> int:
-    """Return a budget's allowance once it has `gained` more healthy pods than its status counts."""
+    """Return a PDB's allowed disruptions, if it has `gained` more healthy pods than its status counts."""
     status = budget.status
     if not (status.expected_pods or status.desired_healthy):  # without counts, a deficit is unknown
         gained = min(gained, 0)

@@ -1,4 +1,4 @@
-"""Recognise pods and workloads that ask for a gang other than by naming a native PodGroup."""
+"""Recognise pods and workloads that request gang scheduling without naming a native PodGroup."""
 
 from typing import Final
 

@@ -1,4 +1,8 @@
-"""Infer the additions of admission webhooks, by comparing an existing pod with its template."""
+"""Give a new pod the changes that admission webhooks would make, such as injected sidecars.
+
+Webhooks cannot be run here. Their changes are inferred by comparing a *sibling*, an existing pod of the same
+workload, with the template that it was created from.
+"""
 
 from __future__ import annotations
 
@@ -55,6 +59,7 @@ def with_injected(pod: Pod, sibling: Pod, base: PodSpec) -> Pod:
 def _containers(
     desired: tuple[Container, ...], observed: tuple[Container, ...], base: tuple[Container, ...], sibling: Pod
 ) -> tuple[Container, ...]:
+    """Return the new pod's containers, with the containers and resources that were added to the sibling."""
     new, running, original = ({item.name: item for item in items} for items in (desired, observed, base))
     if original.keys() - running.keys():  # the sibling is from another revision
         return desired
@@ -71,7 +76,11 @@ def _containers(
 def _amounts(
     current: dict[str, Fraction], actual: dict[str, Fraction], stated: dict[str, Fraction], sibling: Pod
 ) -> dict[str, Fraction]:
-    """Merge amounts. The template's usually wins, because the sibling may have been resized in place."""
+    """Merge the sibling's requests or limits (`actual`) into the new pod's (`current`).
+
+    `stated` are those of the sibling's template. A value in the template usually wins, because the sibling
+    may have been resized in place.
+    """
     autoscaled = VPA_UPDATES in sibling.metadata.annotations
     return current | {
         name: amount

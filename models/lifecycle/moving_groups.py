@@ -1,4 +1,4 @@
-"""Restate pod groups so that their members can be replaced in another domain."""
+"""Rewrite a snapshot's pod groups so that their members can be moved to another topology domain."""
 
 from __future__ import annotations
 
@@ -18,10 +18,11 @@ _MAX_CONSUMERS: Final = 256
 
 
 def with_movable_groups(snapshot: Snapshot) -> Snapshot:
-    """Drop disruptionMode, which the move rules enforce, and hand each group's claims to its members.
+    """Reset each group's disruptionMode, and reserve its ResourceClaims for its members instead.
 
-    The scheduler deallocates a group's claim once no member is on a node (KEP-5729). A claim that is
-    reserved for the members themselves behaves the same, and the state already tracks that.
+    The move rules enforce disruptionMode separately. The scheduler deallocates a group's claim once no member
+    is on a node (KEP-5729). A claim that is reserved for the members themselves behaves the same, and the
+    state already tracks that.
     """
     if not snapshot.pod_groups:
         return snapshot
@@ -52,17 +53,17 @@ def with_movable_groups(snapshot: Snapshot) -> Snapshot:
                         named if item == entry else item for item in pod.spec.resource_claims
                     ),
                 )
-        groups.append(_restated(group, resource_claims=tuple(group_entries)))
+        groups.append(_with_single_disruption(group, resource_claims=tuple(group_entries)))
     return replace(
         snapshot,
         pods=tuple(pods.values()),
         resource_claims=tuple(claims.values()),
         pod_groups=tuple(groups),
-        composite_pod_groups=tuple(map(_restated, snapshot.composite_pod_groups)),
+        composite_pod_groups=tuple(map(_with_single_disruption, snapshot.composite_pod_groups)),
     )
 
 
-def _restated(group: _Group, **fields: object) -> _Group:
+def _with_single_disruption(group: _Group, **fields: object) -> _Group:
     return group.model_copy(
         update={"spec": group.spec.model_copy(update={"disruption_mode": "single", **fields})}
     )

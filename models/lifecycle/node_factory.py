@@ -1,4 +1,4 @@
-"""Create nodes as they are once they have joined and are ready, and cordon them (docs/lifecycle.md).
+"""Create new nodes in the state that they have once ready, and cordon nodes (docs/lifecycle.md).
 
 Sources: kubernetes pkg/kubelet/kubelet_node_status.go; autoscaler cluster-autoscaler/utils/taints.
 """
@@ -68,7 +68,7 @@ class NodeFactory:
             else [node for node in workers if pool <= node.metadata.labels.items()] or workers
         )
         self.peers = tuple(node.name for node in peers)
-        self._per_node = [HOST]
+        self._per_node = [HOST]  # label keys whose value is the node's own name
         if copied or HOST in labels:
             self._per_node += (
                 key

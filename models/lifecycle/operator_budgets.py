@@ -1,4 +1,7 @@
-"""PodDisruptionBudgets that an operator manages, and opens itself during a drain.
+"""Model the PodDisruptionBudgets that an operator manages and *opens* (lifts) during a drain.
+
+The table in `kubernetes.workload_kinds` has a *row* for each known operator's kind. An operator that
+*switches over*, such as a database's, opens its budget only after another instance has taken over.
 
 Sources: the node maintenance guides of CloudNativePG, Longhorn and KubeVirt.
 """
@@ -28,7 +31,7 @@ _BUILT_IN_GROUPS: Final = frozenset(("", "v1", "apps", "batch"))
 
 
 def operator_row(table: KindTable, pod: Pod) -> WorkloadKindSpec | None:
-    """Return the row of a pod's controller, if that opens its own budget."""
+    """Return the table's row for a pod's controller, if that operator opens its own budget."""
     owner = pod.metadata.controller
     row = table.row(owner.kind, owner.api_version) if owner else None
     return row if row and row.opens_own_budget else None
@@ -41,7 +44,7 @@ def stops_with_node(table: KindTable, pod: Pod) -> bool:
 
 
 def migrating_pods(snapshot: Snapshot) -> frozenset[str]:
-    """Return the pods that migrate live: their kind can, and their operator protects them with a budget."""
+    """Return the pods that are live-migrated: those of a migrating kind that own a budget."""
     table = KindTable(snapshot.custom_resources)
     owners = {
         (owner.kind, f"{budget.namespace}/{owner.name}")
@@ -59,7 +62,7 @@ def managing_kind(
     pods: Sequence[Pod],
     all_pods: Sequence[Pod],
 ) -> str:
-    """Return the kind of an operator's object that may open a budget over some pods, if any.
+    """Return the kind of the operator's object that may open a budget on `pods`; empty if there is none.
 
     An operator that switches over cannot do so if `all_pods` has no second instance.
     """
@@ -81,7 +84,7 @@ def _ancestors(owners: Owners, pod: Pod) -> Iterator[OwnerReference]:
 
 
 def with_opened_budgets(snapshot: Snapshot, takes_over: Callable[[Pod], bool]) -> Snapshot:
-    """Return a cluster with the budgets that known operators leave once a drain begins.
+    """Return the snapshot with its budgets as known operators change them once a drain begins.
 
     An operator that switches over needs two healthy pods on different nodes, one of which `takes_over`.
     It then allows one disruption among all its pods.

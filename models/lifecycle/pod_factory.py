@@ -50,14 +50,14 @@ def from_template(
         "annotations": {**template.metadata.annotations, **(annotations or {})},
         "creation_timestamp": owner.metadata.creation_timestamp,
     }
-    # Defaults come before the uid: a pod with one counts as stored.
+    # Apply defaults before assigning the uid, because a pod with a uid counts as already defaulted.
     return renamed_pod(
         default_pod(Pod(metadata=meta.model_copy(update=update), spec=template.spec, status=_PENDING)), name
     )
 
 
 def after_failed_attempt(pod: Pod, since: datetime = datetime(1900, 1, 1, tzinfo=UTC)) -> Pod:
-    """Return a pod that is unschedulable, by default for long enough to meet `fallbackCriteria`."""
+    """Mark a pod as unschedulable, by default since long enough ago to meet its `fallbackCriteria`."""
     failed = Condition(
         type="PodScheduled",
         status="False",
@@ -106,7 +106,7 @@ class PodFactory:
         return newest
 
     def mutated(self, pod: Pod, sibling: Pod | None = None) -> Pod:
-        """Apply LimitRange defaults, the webhook additions seen on a sibling, and the RuntimeClass."""
+        """Apply LimitRange defaults, the RuntimeClass, and the webhook changes seen on a running sibling."""
         pod = with_default_resources(pod, self._ranges[pod.namespace])
         if sibling is None and (owner := self.owners.of(pod)):
             sibling = self._siblings.get((owner.kind, owner.key)) or self._siblings.get(owner_key(owner))

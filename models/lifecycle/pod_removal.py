@@ -88,7 +88,7 @@ def not_replaced(
 
 
 def fate_of(pod: Pod) -> Literal["again", "lost", "removed"]:
-    """Return the fate of a pod that leaves: recreated, lost, or gone without loss."""
+    """Return whether a removed pod is recreated (`again`), is `lost`, or needs no replacement (`removed`)."""
     owner = pod.metadata.controller
     # Only a StatefulSet waits until a pod is gone before it makes the next one.
     replaced = pod.is_terminating and (owner is None or owner.kind != "StatefulSet")
@@ -98,11 +98,11 @@ def fate_of(pod: Pod) -> Literal["again", "lost", "removed"]:
 
 
 _Owners = dict[tuple[str, str, str], bool]
-"""Whether each departing pod is recreated, by namespace, name and uid."""
+"""For each deleted pod, by namespace, name and uid: whether it is recreated."""
 
 
-def _owner(item: KubeObject, owners: _Owners) -> bool | None:
-    """Return whether the pod that owns an object is recreated; None if it does not leave."""
+def _is_owner_recreated(item: KubeObject, owners: _Owners) -> bool | None:
+    """Return whether the pod that owns an object is recreated; None if no deleted pod owns it."""
     owner = item.metadata.controller
     if owner is None or owner.kind != "Pod":
         return None
@@ -119,7 +119,7 @@ def _claims(snapshot: Snapshot, deleted: dict[str, Pod], owners: _Owners) -> tup
     }
     retained: list[ResourceClaim] = []
     for claim in snapshot.resource_claims:
-        recreated = _owner(claim, owners)
+        recreated = _is_owner_recreated(claim, owners)
         if claim.key in scheduler_created or recreated is False:
             continue
         reserved = tuple(
@@ -137,13 +137,13 @@ def _claims(snapshot: Snapshot, deleted: dict[str, Pod], owners: _Owners) -> tup
 
 
 class _Volumes:
-    """The claims of volumes after pods have left, and the volumes that go with ephemeral ones."""
+    """The PersistentVolumeClaims after the pods are deleted, and the volumes of their ephemeral claims."""
 
     def __init__(self, snapshot: Snapshot, owners: _Owners) -> None:
         self.released: set[str] = set()
         retained: list[PersistentVolumeClaim] = []
         for claim in snapshot.persistent_volume_claims:
-            recreated = _owner(claim, owners)
+            recreated = _is_owner_recreated(claim, owners)
             if recreated is not None and claim.spec.volume_name:
                 self.released.add(claim.spec.volume_name)
             if recreated is not False:

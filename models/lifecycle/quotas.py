@@ -27,10 +27,10 @@ _COMPUTE: Final = ("cpu", "memory")
 
 
 class QuotaLimit(NamedTuple):
-    """A quota's resource that cannot take all replacements, in whole units.
+    """A resource of a ResourceQuota that would be exceeded if all movable pods were replaced.
 
-    `growth` is the increase from each larger replacement. `free` includes the amounts that all smaller
-    replacements release.
+    `growth` has the additional usage of each pod whose replacement is larger, by pod index. `free` is the
+    amount available, including what smaller replacements release. Both are scaled to integers.
     """
 
     quota: str
@@ -88,7 +88,10 @@ class Quotas:
         return min(counts, default=(sys.maxsize, ""))
 
     def limits(self, replaced: Mapping[int, tuple[Pod, Pod]]) -> Iterator[QuotaLimit]:
-        """Yield the limits that numbered pairs of a pod and its replacement exceed together."""
+        """Yield the quota resources that all replacements together would exceed.
+
+        `replaced` maps a pod's index to the pod and its replacement.
+        """
         changes: dict[tuple[str, str, Fraction], dict[int, Fraction]] = defaultdict(dict)
         for i, pair in replaced.items():
             for sign, pod in zip((-1, 1), pair, strict=True):

@@ -1,4 +1,7 @@
-"""Tell a workload's up-to-date pods from those of earlier templates, without its status or revisions."""
+"""Distinguish a workload's up-to-date pods from those of earlier templates.
+
+This compares pods with the template, so it needs neither the workload's status nor ControllerRevisions.
+"""
 
 from __future__ import annotations
 
@@ -85,7 +88,7 @@ def _same_container(actual: Container, stated: Container, *, resized: bool) -> b
 
 
 def _pod_rules(item: Pod | PodTemplateSpec) -> set[tuple[object, ...]]:
-    """Return the rules about other pods, without their selectors."""
+    """Return a pod's spread constraints and required pod affinity terms, without their selectors."""
     rules: set[tuple[object, ...]] = {
         (rule.topology_key, rule.max_skew, rule.when_unsatisfiable)
         for rule in item.spec.topology_spread_constraints

@@ -1,7 +1,8 @@
-"""Schemas of the documents that commands write as plain dictionaries.
+"""Schemas of the documents that commands write as plain dictionaries, such as traces and explanations.
 
-A large trace has hundreds of millions of values, too many for models. `tests/models/results/test_schemas.py`
-validates the output against these schemas. A field whose default is None is omitted if unset.
+The models are not instantiated, because a large trace has hundreds of millions of values.
+`tests/models/results/test_schemas.py` validates the output against these schemas. A field whose default is
+None is omitted if unset.
 """
 
 from __future__ import annotations
@@ -170,7 +171,7 @@ class Explanation(DocumentModel):
 
 
 class HintVerdict(DocumentModel):
-    """`kubestow hints`: a line for each case."""
+    """`kubestow hints`: the result of one case, printed as one line."""
 
     id: str
     events: list[str]
@@ -262,7 +263,7 @@ class SimulationSummary(DocumentModel):
 
 
 class CheckedClaim(PlanModel):
-    """A claim that a document makes; `holds` is null if it was not checked."""
+    """A statement that a document makes; `holds` is null if it was not checked."""
 
     claim: str
     holds: bool | None
@@ -277,7 +278,10 @@ class PlanEvidence(PlanModel):
 
 
 class WithoutRule(PlanEvidence):
-    """The outcome without one rule, with the rules outside the core either kept or lifted."""
+    """A plan that places the pods once one rule of the core is removed.
+
+    `others` says whether the rules outside the core still apply (`standing`) or are removed too (`lifted`).
+    """
 
     others: Literal["standing", "lifted"]
     placed: dict[str, str]
@@ -285,7 +289,10 @@ class WithoutRule(PlanEvidence):
 
 
 class CoreRule(PlanModel):
-    """A blocking rule as written in the manifest; `counts` applies to spread constraints."""
+    """A rule of a core, which is a minimal set of rules that keep the pods pending.
+
+    `counts` applies to spread constraints.
+    """
 
     kind: str
     object: str

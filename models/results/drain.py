@@ -9,11 +9,14 @@ from ..plan_model import PlanModel
 from .execution import MoveAnswer
 
 Verdict = Literal["possible", "impossible", "undecided"]
-"""`possible` with steps that were replayed, `impossible` with a proof, `undecided` with neither."""
+"""`possible` if replayed steps exist, `impossible` if there is a proof, and otherwise `undecided`."""
 
 
-class Staying(PlanModel):
-    """An unmovable pod on a drained node; `blocks` is true if it prevents the drain."""
+class UnmovedPod(PlanModel):
+    """An unmovable pod on a drained node; `blocks` is true if it prevents the drain.
+
+    `reason` is a code, and `words` a message for the user.
+    """
 
     pod: str
     node: str
@@ -42,7 +45,7 @@ class Shortage(PlanModel):
 
 
 class Remedy(PlanModel):
-    """A change to a PodDisruptionBudget or its pods that makes it allow a disruption."""
+    """A change to a PodDisruptionBudget or its pods that allows a disruption; `words` describes it."""
 
     field: Literal["maxUnavailable", "minAvailable", "replicas", "healthy"]
     value: int
@@ -72,7 +75,7 @@ class Obstacle(PlanModel):
         Single changes that make the budget allow a disruption.
     operator : str
         For `budget`: the kind of an operator's object that may open it during the drain. Such an obstacle
-        is no proof.
+        does not prove that the drain is impossible.
     """
 
     kind: Literal["unmovable", "budget", "room", "order"]
@@ -93,7 +96,7 @@ class Stage(PlanModel):
     batches: tuple[Batch, ...]
 
 
-class Stranded(PlanModel):
+class StrandedPod(PlanModel):
     """A pod that was evicted and whose replacement fits nowhere, with kube-scheduler's message."""
 
     pod: str
@@ -101,7 +104,7 @@ class Stranded(PlanModel):
     message: str
 
 
-class Refused(PlanModel):
+class RefusedEviction(PlanModel):
     """A pod whose eviction a PodDisruptionBudget blocks permanently."""
 
     pod: str
@@ -109,7 +112,7 @@ class Refused(PlanModel):
     budget: str
 
 
-class InNameOrder(PlanModel):
+class DrainBaseline(PlanModel):
     """The baseline: drain nodes in name order, and let kube-scheduler place each replacement.
 
     Attributes
@@ -120,8 +123,8 @@ class InNameOrder(PlanModel):
         Nodes that end without movable pods, or were uncordoned again.
     moves : int
         Completed moves; a pod counts each time it moves.
-    stranded : tuple of Stranded
-    refused : tuple of Refused
+    stranded : tuple of StrandedPod
+    refused : tuple of RefusedEviction
     blocked : int
         Unmovable pods, which make the drain fail before it starts. The other fields ignore them.
     """
@@ -129,8 +132,8 @@ class InNameOrder(PlanModel):
     finished: bool
     emptied: tuple[str, ...]
     moves: int
-    stranded: tuple[Stranded, ...]
-    refused: tuple[Refused, ...]
+    stranded: tuple[StrandedPod, ...]
+    refused: tuple[RefusedEviction, ...]
     blocked: int
 
 
@@ -159,14 +162,14 @@ class Drain(MoveAnswer):
         Empty unless the drain is possible.
     steps : tuple of MoveStep
         The stages as individual, replayed steps.
-    staying : tuple of Staying
+    staying : tuple of UnmovedPod
     obstacles : tuple of Obstacle
         Empty unless the drain is impossible, or undecided because it depends on an operator.
     once_open : str or None
         If only budgets block the drain: the verdict if each allowed one disruption.
     uncordoned : tuple of str
         Nodes that are cordoned in the input and that a possible rolling drain leaves schedulable.
-    in_name_order : InNameOrder
+    in_name_order : DrainBaseline
         The baseline for comparison.
     """
 
@@ -178,10 +181,10 @@ class Drain(MoveAnswer):
     waits: int
     stages: tuple[Stage, ...]
     steps: tuple[MoveStep, ...]
-    staying: tuple[Staying, ...]
+    staying: tuple[UnmovedPod, ...]
     obstacles: tuple[Obstacle, ...]
     once_open: Verdict | None
     uncordoned: tuple[str, ...]
-    in_name_order: InNameOrder
+    in_name_order: DrainBaseline
     assumptions: tuple[str, ...] = ()
     stats: DrainStats

@@ -30,7 +30,7 @@ class InvolvedPod(PlanModel):
     restarts : bool
         Whether its controller deletes it as soon as another pod of its group is evicted.
     requests : dict
-        Those of the pod that is bound, in cores, bytes or pieces.
+        The requests of the pod that is bound, in cores, bytes or counts.
     """
 
     pod: str
@@ -50,7 +50,7 @@ class InvolvedPod(PlanModel):
         return hash(self.pod)
 
 
-class Blocked(PlanModel):
+class BlockedBinding(PlanModel):
     """A binding of `pod` to `node` that is possible only once the pods in `by` are gone."""
 
     pod: str
@@ -59,14 +59,16 @@ class Blocked(PlanModel):
 
 
 class Execution(PlanModel):
-    """How to apply the moves of an answer.
+    """The information that `apply-plan` needs to apply the moves of an answer.
+
+    *Steering* means making kube-scheduler put each replacement on its planned node (docs/apply.md).
 
     Attributes
     ----------
     needs_steering : bool
-        Whether the evictions miss the goal when the greedy baseline places the replacements.
-    reason : str
-        The outcome of that replay.
+        Whether the moves miss their goal if kube-scheduler places the replacements by itself.
+        reason : str
+            What happens without steering, according to a replay with the greedy baseline.
     command : str
         The command that prints the script; empty if there is a `refusal`.
     refusal : str
@@ -82,14 +84,15 @@ class Execution(PlanModel):
     stopped : tuple of InvolvedPod
         Pods that serve only their drained node. They are evicted last, once their operator allows it.
     unsteered : dict
-        Controllers (`namespace/Kind/name`) whose replacements may land on any node, each with nodes of which
-        one always has capacity for them.
+        Controllers (`namespace/Kind/name`) whose replacements need no steering. Each has a list of nodes, at
+        least one of which always has capacity for them.
     node_count : int
         The nodes of the cluster, including bought ones.
     related : dict
-        For a controller, those whose pods have to be bound in the planned order with its own.
-    blocked : tuple of Blocked or None
-        None in answers of earlier releases: every binding then waits for its whole batch.
+        For each controller, the controllers whose pods must be bound in the planned order with its pods.
+    blocked : tuple of BlockedBinding or None
+        The bindings that wait for evictions. None in answers of earlier releases: every binding then waits
+        for its whole batch.
     """
 
     needs_steering: bool
@@ -106,7 +109,7 @@ class Execution(PlanModel):
     unsteered: dict[str, tuple[str, ...]] = {}
     node_count: int = 0
     related: dict[str, tuple[str, ...]] = {}
-    blocked: tuple[Blocked, ...] | None = None
+    blocked: tuple[BlockedBinding, ...] | None = None
 
 
 class MoveAnswer(DocumentModel):

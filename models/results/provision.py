@@ -42,7 +42,7 @@ class PurchaseTier(PlanModel):
 
 
 class Heuristic(PlanModel):
-    """An autoscaler's scale-up with one expander, and the pods that kube-scheduler then places."""
+    """The baseline: an autoscaler's scale-up with one expander, and the pods that are then placed."""
 
     expander: Literal["least-waste", "price"]
     purchase: Purchase
@@ -71,7 +71,8 @@ class Provision(DocumentModel):
     are their DaemonSet pods, and `waiting` lists pods that stay pending.
 
     `greedyScheduled` counts the pods that kube-scheduler places after the purchase. If it does worse than
-    `plan`, then `needsSteering` is true, and `unsteered` is the cheapest purchase found on which it does not.
+    `plan`, then `needsSteering` is true: the pods must be directed to their planned nodes. `unsteered` is
+    then the cheapest purchase found that works without this.
     """
 
     instance: str

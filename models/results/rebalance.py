@@ -52,7 +52,10 @@ class Rebalancing(PlanModel):
 
 
 class FrontPoint(PlanModel):
-    """The best gain within a move limit; `moves` is the number actually used."""
+    """A point of the trade-off between moves and gain: the best result within `max_moves`.
+
+    `moves` is the number actually used.
+    """
 
     max_moves: int
     moves: int

@@ -8,11 +8,13 @@ from ..plan import Sense
 from ..plan_model import DocumentModel, PlanModel
 
 Verdict = Literal["contradiction", "worse", "incomplete", "unchecked", "better", "tighter", "equal"]
-"""How a scheduler's objective vector compares with the best known one.
+"""How a scheduler's objective vector compares with the best-known one.
 
-A contradiction is a value beyond a bound, one stored and the other new, or a greedy value beyond a bound on
-any plan. An incomplete result has different tiers from the stored one, and is no worse in the earlier tiers.
-`tighter` means equal, with a better bound. An unchecked scheduler has stored results, but was not run.
+- `contradiction`: a new value beats a stored bound, a stored value beats a new bound, or a greedy value beats
+  a bound that holds for all plans.
+- `incomplete`: the tiers differ from the stored ones, and the result is no worse in the earlier tiers.
+- `unchecked`: the scheduler has stored results, but was not run.
+- `tighter`: the values are equal, and a bound is better.
 """
 
 State = Literal["compared", "new", "changed", "missing", "failed", "dropped"]
@@ -60,7 +62,7 @@ class JudgedInstance(PlanModel):
 
     @property
     def holds(self) -> bool:
-        """Whether a check passes it."""
+        """Whether the instance passes `regress check`."""
         return self.state == "compared" and all(round_.verdict in HOLDS for round_ in self.rounds)
 
 
@@ -93,7 +95,7 @@ class Timing(PlanModel):
 
     @property
     def holds(self) -> bool:
-        """Whether a check passes it."""
+        """Whether the timings pass `regress check`."""
         return not self.slower and not any(item.error for item in self.instances)
 
 
@@ -108,5 +110,5 @@ class Regression(DocumentModel):
 
     @property
     def holds(self) -> bool:
-        """Whether a check passes it."""
+        """Whether the suite passes `regress check`."""
         return all(item.holds for item in self.instances) and (self.timing is None or self.timing.holds)

@@ -16,7 +16,10 @@ class _OfScheduler(PlanModel):
 
 
 class _PairedComparison(PlanModel):
-    """Wins, ties and losses of `first` against `second`. The fields of a later base class come first."""
+    """Wins, ties and losses of `first` against `second`.
+
+    Subclasses list it as their first base, because pydantic puts the fields of later bases first.
+    """
 
     first: str
     second: str
@@ -36,9 +39,9 @@ class Matchup(_PairedComparison, _OfFamily):
     family : str or None
         None for all instances of the variant.
     n : int
-        Instances that both have run. A failed or invalid run loses, unless the other is one too.
-    wins, ties, losses : int
-        Of the first scheduler.
+        The number of instances that both have run. A failed or invalid run loses, unless both runs are.
+        wins, ties, losses : int
+            From the first scheduler's point of view.
     incomparable : int
         Instances excluded because different releases of kubestow stored different tiers.
     p, adjusted_p : float or None
@@ -60,7 +63,8 @@ class GreedyShare(_OfFamily):
     n : int
         Instances that this scheduler and the optimal one have run.
     optimal, behind, unknown : int
-        Its plan is proven best; a better one is known, or it has none; neither.
+        The numbers of instances in which its plan is proven optimal, in which it is beaten or missing, and in
+        which neither is known.
     failed : int
         Failed or invalid runs, which are included in `behind`.
     inadmissible : int
@@ -70,7 +74,7 @@ class GreedyShare(_OfFamily):
     unproven : int
         Instances whose best plan is not proven, so that the gap to the optimum may differ.
     gap, gap_low, gap_high : float or None
-        The mean share of the best plan's placements that it lacks, and its confidence interval.
+        The mean fraction by which it places fewer pods than the best plan, and its confidence interval.
     seconds : float or None
         The median time of its valid runs.
     """
@@ -130,7 +134,7 @@ class Contest(_PairedComparison, _OfScheduler):
     n : int
         Instances that both have run and that have the same tiers in both.
     wins, ties, losses : int
-        Of the first variant.
+        From the first variant's point of view.
     incomparable : int
         Instances excluded because their tiers differ.
     p : float or None
@@ -216,17 +220,17 @@ class StudyReport(DocumentModel):
     Attributes
     ----------
     study : str
-        Its name.
-    versions : mapping
-        Of kubestow, its solver and Python.
+        The study's name.
+        versions : mapping
+            The versions of kubestow, its solver and Python.
     planned, done : int
         Numbers of runs; the statistics cover completed runs.
     beside : int
         Runs in the folder that are no longer part of the study, and are excluded.
     confidence : float
-        Of the intervals.
-    resamples, seed : int
-        Of the bootstrap.
+        The confidence level of the intervals.
+        resamples, seed : int
+            The settings of the bootstrap that computes them.
     """
 
     study: str

@@ -1,4 +1,4 @@
-"""A row of a study's folder: one tier of one run."""
+"""One row of a study's results: one tier of one run."""
 
 from __future__ import annotations
 

@@ -8,7 +8,11 @@ from ..plan import Limits
 from ..plan_model import DocumentModel, PlanModel
 
 SuggestAnswer = Literal["placed", "suggestions", "nothing", "open"]
-"""Already placed by a best plan; a suggestion exists; no step in the menu helps; or time ran out."""
+"""The outcome for one subject.
+
+`placed`: a best plan already places it. `suggestions`: some changes help. `nothing`: no candidate step helps.
+`open`: time ran out.
+"""
 
 
 class SuggestedStep(PlanModel):

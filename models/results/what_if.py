@@ -8,11 +8,15 @@ from ..plan import Plan, Sense
 from ..plan_model import DocumentModel, PlanModel
 
 Fate = Literal["starts", "waits", "moves", "evicted", "spared", "comes", "queues", "lost", "removed"]
-"""The effect of changes on a pod.
+"""The effect of the changes on a pod.
 
-It starts; it stays pending, or is recreated and cannot be placed; it is on another node; it runs and is
-evicted only after them, or only before; it is new and starts, or stays pending; it is lost with its node; or
-it goes without loss.
+- `starts`: it was pending, and is now placed.
+- `waits`: it is now pending, or is recreated and cannot be placed.
+- `moves`: it is on another node.
+- `evicted`, `spared`: it is evicted only after the changes, or only before them.
+- `comes`, `queues`: it is new, and is placed or stays pending.
+- `lost`: it is lost with its node.
+- `removed`: it is gone and needs no replacement.
 """
 
 
@@ -50,7 +54,7 @@ class Round(PlanModel):
     greedy: Plan
 
 
-class MadeAgain(PlanModel):
+class RecreatedPod(PlanModel):
     """A pod that its controller recreates after its node is lost."""
 
     pod: str
@@ -65,9 +69,10 @@ class Rollout(PlanModel):
     workload : str
         `Kind namespace/name`.
     desired, updated, ready : int
-        The pods to update; those that run the new template in the end; the ready pods of both templates.
+        The numbers of pods to update, of pods that end up on the new template, and of ready pods of either
+        template.
     reason : str
-        Why it hangs; empty if it completes.
+        Why the rollout gets stuck; empty if it completes.
     """
 
     workload: str
@@ -90,7 +95,7 @@ class WhatIfScenario(PlanModel):
     changes: dict[str, Any]
     new_nodes: tuple[str, ...]
     lost_nodes: tuple[str, ...]
-    made_again: tuple[MadeAgain, ...]
+    made_again: tuple[RecreatedPod, ...]
     lost: tuple[str, ...]
     removed: tuple[str, ...]
     new_pods: tuple[str, ...]

@@ -2,6 +2,8 @@
 
 These rules apply to all objects, and those of `creation` to new ones only. An object that the API server
 accepts is never rejected. The models check types and enums, and `reading` formats their errors.
+
+Each rule is a generator that yields a `FieldError` for every violation.
 """
 
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""KubeSchedulerConfiguration.
+"""Validate a KubeSchedulerConfiguration.
 
 Source: kube-scheduler 1.34.1 apis/config/validation.
 """

@@ -1,4 +1,4 @@
-"""Controllers of pods.
+"""Validate workload controllers: Deployments, ReplicaSets, StatefulSets, DaemonSets and Jobs.
 
 Source: kubernetes pkg/apis/apps/validation, pkg/apis/batch/validation, pkg/apis/core/validation.
 """

@@ -1,4 +1,4 @@
-"""The rules of custom resources. They apply to new objects only, so stored ones always load."""
+"""Validate custom resources. Only new objects are checked, so one with a uid always loads."""
 
 from ..kubernetes.custom_workloads import CustomWorkload
 from ..kubernetes.kueue import KueueWorkload

@@ -1,4 +1,7 @@
-"""Validation errors: the invalid field and its remedy."""
+"""`FieldError`, and the small checks from which the validation rules are built.
+
+Each check yields an error if a value is invalid, and nothing otherwise.
+"""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping

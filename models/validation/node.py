@@ -1,4 +1,4 @@
-"""Nodes.
+"""Validate Nodes.
 
 Source: kubernetes pkg/apis/core/validation (ValidateNode, validateNodeTaints).
 """

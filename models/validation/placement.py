@@ -1,4 +1,4 @@
-"""Placement rules of a pod: tolerations, topology spread, affinities.
+"""Validate a pod's placement rules: tolerations, topology spread constraints and affinities.
 
 Source: kubernetes pkg/apis/core/validation (ValidateTolerations, validateTopologySpreadConstraints,
 validateAffinity); KEP-3022 for minDomains, KEP-3990 for fallbackCriteria.

@@ -1,7 +1,7 @@
-"""Pods.
+"""Validate pods and pod templates.
 
-Not checked here, unlike in the API server: that a port of the node is named once in a pod, and that it equals
-the container's port in the node's network. The scheduler has an answer in both cases.
+Unlike the API server, this accepts duplicate host ports, and a `hostPort` that differs from the
+`containerPort` under `hostNetwork`. The scheduler's behaviour is defined in both cases.
 
 Source: kubernetes pkg/apis/core/validation (ValidatePodSpec and its callees).
 """
@@ -16,7 +16,10 @@ from .resources import amount_errors, container_resource_errors, pod_resource_er
 from .storage import claim_spec_errors
 
 HIGHEST_GUARD = 2_000_000_000
-"""KEP-4664: a guard may not block system-cluster-critical pods."""
+"""The maximum `allowDisruptionByPriorityGreaterThanOrEqual`, or *guard* (KEP-4664).
+
+A higher one would block system-cluster-critical pods.
+"""
 
 
 def pod_errors(pod: Pod) -> FieldErrors:

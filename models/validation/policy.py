@@ -1,4 +1,4 @@
-"""Pod disruption budgets.
+"""Validate PodDisruptionBudgets.
 
 Source: kubernetes pkg/apis/policy/validation.
 """

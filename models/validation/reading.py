@@ -32,7 +32,7 @@ _EXPECTED = {
 
 
 def describe(raw: Mapping[str, Any], namespaced: bool = True) -> str:
-    """Return kind and key of an object that is not read yet."""
+    """Return the kind and key of a raw object, for error messages."""
     kind = str(raw.get("kind", ""))
     meta = raw.get("metadata")
     if not isinstance(meta, Mapping):
@@ -107,7 +107,7 @@ def read(model: type[T], raw: Mapping[str, Any], file: str, kept: ParseCache | N
 
     Parameters
     ----------
-    kept : dict, optional
+    kept : ParseCache, optional
         Values parsed from other objects, which are reused for equal values in this one.
 
     Raises

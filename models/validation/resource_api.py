@@ -1,4 +1,4 @@
-"""Dynamic resource allocation: claims, slices, classes, taint rules.
+"""Validate ResourceClaims, ResourceSlices, DeviceClasses and DeviceTaintRules.
 
 Source: kubernetes pkg/apis/resource/validation; the limits are those of the newest release, so that no served
 object is refused.
@@ -117,7 +117,7 @@ def device_claim_errors(claim: DeviceClaim, path: str) -> FieldErrors:
 
 
 def claim_errors(claim: ResourceClaim) -> FieldErrors:
-    """Validate a claim and of its allocation."""
+    """Validate a claim and its allocation."""
     yield from device_claim_errors(claim.spec.devices, "spec.devices")
     status = claim.status
     yield from at_most_items(len(status.reserved_for), 256, "status.reservedFor")

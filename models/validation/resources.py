@@ -1,7 +1,7 @@
-"""Requests and limits of containers and pods, and amounts that nodes offer.
+"""Validate the requests and limits of containers and pods, and the resources of nodes.
 
-Not checked here, unlike in the API server: a limit beside each request of an extended resource. The scheduler
-does not need it, and inputs made for a study often leave the limits out.
+Unlike the API server, this accepts a request for an extended resource without a limit. The scheduler does not
+need one, and inputs made for a study often leave the limits out.
 
 Source: kubernetes pkg/apis/core/validation (ValidateResourceRequirements).
 """

@@ -1,4 +1,4 @@
-"""Priority classes, workloads and pod groups.
+"""Validate PriorityClasses, Workloads, PodGroups and CompositePodGroups.
 
 Relations between objects (a missing parent, a cycle of parents) are not checked here: see
 `framework.rules.hierarchy`.

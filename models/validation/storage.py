@@ -1,4 +1,4 @@
-"""Persistent volumes, claims, classes and CSI objects.
+"""Validate PersistentVolumes, PersistentVolumeClaims, StorageClasses and CSI objects.
 
 Source: kubernetes pkg/apis/core/validation and pkg/apis/storage/validation.
 """

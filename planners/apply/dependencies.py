@@ -14,7 +14,7 @@ from ...framework.rules.affinity import matches_existing, matches_incoming
 from ...framework.rules.spread import constraints_of, spread_matches
 from ...framework.state.moves import Bind, Leave
 from ...framework.state.state import State
-from ...models.results.execution import Blocked
+from ...models.results.execution import BlockedBinding
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -67,7 +67,7 @@ def related_workloads(cluster: Cluster, workloads: Mapping[int, str]) -> dict[st
     return {workload: tuple(sorted(others)) for workload, others in sorted(related.items())}
 
 
-def blocked_bindings(moving: Moving, changes: Iterable[object]) -> Iterator[Blocked]:
+def blocked_bindings(moving: Moving, changes: Iterable[object]) -> Iterator[BlockedBinding]:
     """Yield the bindings that need pods of their batch to be gone."""
     cluster, conflicts = moving.cluster, _Conflicts(moving)
     state = State.initial(cluster)
@@ -88,7 +88,7 @@ def blocked_bindings(moving: Moving, changes: Iterable[object]) -> Iterator[Bloc
             full = bool(exceeded.any() or pod_count[node] > cluster.allowed_pods[node])
             if blockers := conflicts.blockers(pod, node, full=full):
                 keys = tuple(cluster.pods[i].key for i in blockers)
-                yield Blocked(pod=cluster.pods[pod].key, node=cluster.node_names[node], by=keys)
+                yield BlockedBinding(pod=cluster.pods[pod].key, node=cluster.node_names[node], by=keys)
         for pod, node in leaving:
             requested[:, node] -= cluster.usage[pod]
             pod_count[node] -= 1

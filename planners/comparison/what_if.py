@@ -15,7 +15,7 @@ from ...models.lifecycle.budget_status import with_recounted_budgets
 from ...models.lifecycle.pod_factory import after_failed_attempt
 from ...models.progress import ignore_progress
 from ...models.results.what_if import (
-    MadeAgain,
+    RecreatedPod,
     Round,
     TierValue,
     WhatIf,
@@ -217,7 +217,7 @@ def _scenario(
         changes=changed.change_set.document(),
         new_nodes=changed.new_nodes,
         lost_nodes=changed.lost_nodes,
-        made_again=tuple(MadeAgain(pod=pod, node=node) for pod, node in changed.recreated.items()),
+        made_again=tuple(RecreatedPod(pod=pod, node=node) for pod, node in changed.recreated.items()),
         lost=changed.lost,
         removed=changed.removed,
         new_pods=changed.new_pods,

@@ -7,7 +7,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...framework.index.shortfalls import readable
-from ...models.results.drain import Drain, InNameOrder, Obstacle
+from ...models.results.drain import Drain, DrainBaseline, Obstacle
 from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
 from ..terminal.section import RowGroup
@@ -59,7 +59,7 @@ def _verdict(answer: Drain) -> str:
     return f"possible: {count(answer.moves, 'move')} {in_batches}{waits}; every PDB holds at every step"
 
 
-def _baseline_summary(baseline: InNameOrder, nodes: int) -> str:
+def _baseline_summary(baseline: DrainBaseline, nodes: int) -> str:
     if baseline.finished:
         return f"possible: {count(baseline.moves, 'move')}"
     parts = [f"{len(baseline.emptied)} of {count(nodes, 'node')} emptied"]
@@ -165,7 +165,7 @@ def _move_rows(answer: Drain) -> Iterator[tuple[str, ...]]:
                 yield str(stage_number), str(batch_number), move.pod, move.source, move.target
 
 
-def _baseline_failures(baseline: InNameOrder) -> list[RenderableType]:
+def _baseline_failures(baseline: DrainBaseline) -> list[RenderableType]:
     rows = [(pod.pod, pod.node, f"evicted; then {pod.message}") for pod in baseline.stranded]
     rows += [(pod.pod, pod.node, f"PDB {pod.budget} refuses its eviction") for pod in baseline.refused]
     columns = ("pod", "node", "blocked by")

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.state.state import State
     from ...models.plan import Plan
-    from ...models.topology import SeatedDevice, Topology
+    from ...models.topology import Topology, TopologyDevice
     from ...solver.plans.outcome import SolvedRound
 
 _MAX_DOMAINS: Final = 12
@@ -131,7 +131,7 @@ def _devices(topologies: Mapping[str, Topology]) -> list[dict[str, Any]]:
     return list(rows.values())
 
 
-def _located_devices(layout: Topology) -> Iterator[tuple[str, SeatedDevice]]:
+def _located_devices(layout: Topology) -> Iterator[tuple[str, TopologyDevice]]:
     for domain in layout.domains:
         for node in domain.nodes:
             yield from ((node.node, device) for device in node.devices)

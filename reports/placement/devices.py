@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...framework.dra.index import device_index
 from ...framework.rules.groups import group_of
-from ...models.topology import SeatedDevice
+from ...models.topology import TopologyDevice
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.state.state import State
 
-DeviceList = tuple[SeatedDevice, ...]
+DeviceList = tuple[TopologyDevice, ...]
 
 
 class DeviceLocations(NamedTuple):
@@ -61,9 +61,9 @@ def locate_devices(cluster: Cluster, state: State, node_domains: Sequence[str | 
                     devices[device.number] = device
                     nodes[device.number].append(n)
     allocated = {inventory.identify(id_) for id_ in holders}
-    node_local: dict[int, list[SeatedDevice]] = defaultdict(list)
-    domain_local: dict[str | None, list[SeatedDevice]] = defaultdict(list)
-    cross_domain: list[SeatedDevice] = []
+    node_local: dict[int, list[TopologyDevice]] = defaultdict(list)
+    domain_local: dict[str | None, list[TopologyDevice]] = defaultdict(list)
+    cross_domain: list[TopologyDevice] = []
     for number, device in sorted(devices.items()):
         entry = _describe_device(inventory, device, holders.get(device.id, {}), allocated)
         accessible_nodes = nodes[number]
@@ -91,13 +91,15 @@ def _holder(cluster: Cluster, consumer: Consumer) -> str:
 
 def _describe_device(
     inventory: Inventory, device: Device, holders: Mapping[str, bool], allocated: set[int]
-) -> SeatedDevice:
+) -> TopologyDevice:
     name = f"{device.id.pool}/{device.id.device}"
     if holders:
-        return SeatedDevice(
+        return TopologyDevice(
             device=name, state="taken", placed=any(holders.values()), holders=tuple(sorted(holders))
         )
-    return SeatedDevice(device=name, state="spent" if _is_exhausted(inventory, device, allocated) else "free")
+    return TopologyDevice(
+        device=name, state="spent" if _is_exhausted(inventory, device, allocated) else "free"
+    )
 
 
 def _is_exhausted(inventory: Inventory, device: Device, allocated: set[int]) -> bool:

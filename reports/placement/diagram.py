@@ -16,12 +16,12 @@ from rich.text import Text
 from ...models.plan import Plan
 from ...models.topology import (
     Amount,
-    SeatedDevice,
-    SeatedGroup,
-    SeatedPod,
-    SeatingDomain,
-    SeatingNode,
     Topology,
+    TopologyDevice,
+    TopologyDomain,
+    TopologyGroup,
+    TopologyNode,
+    TopologyPod,
 )
 from ..rounds.plan import headline, unscheduled_section
 from ..terminal.boxes import Boxes
@@ -76,7 +76,7 @@ def topology_report(plan: Plan, topology: Topology, view: View = EVERYTHING) -> 
 class _SymbolSet:
     """Draws pods and devices, and records the symbols used for the legend."""
 
-    def __init__(self, groups: Sequence[SeatedGroup]) -> None:
+    def __init__(self, groups: Sequence[TopologyGroup]) -> None:
         self.letters = {group.pod_group: _letter(k) for k, group in enumerate(groups)}
         self._colours = {group.pod_group: _COLOURS[k % len(_COLOURS)] for k, group in enumerate(groups)}
         self.used: dict[str, None] = {}
@@ -88,14 +88,14 @@ class _SymbolSet:
             f"bold {self._colours[key]}" if new else self._colours[key],
         )
 
-    def of_pod(self, pod: SeatedPod) -> Symbol:
+    def of_pod(self, pod: TopologyPod) -> Symbol:
         if pod.state == "evicted":
             return self._use(EVICTED, "red")
         if pod.pod_group in self.letters:
             return self._member(pod.pod_group, new=pod.state == "placed")
         return self._use(NEW, "bold") if pod.state == "placed" else self._use(RUNNING, "dim")
 
-    def of_device(self, device: SeatedDevice) -> Symbol:
+    def of_device(self, device: TopologyDevice) -> Symbol:
         if device.state != "taken":
             return self._use(FREE if device.state == "free" else EXHAUSTED, "dim")
         group = next((holder for holder in device.holders if holder in self.letters), None)
@@ -171,11 +171,11 @@ def _title(topology: Topology) -> str:
     return "All nodes" if topology.key is None else topology.key
 
 
-def _box(key: str | None, domain: SeatingDomain, contents: RenderableType) -> RenderableType:
+def _box(key: str | None, domain: TopologyDomain, contents: RenderableType) -> RenderableType:
     return Panel(contents, title=_heading(key, domain), title_align="left", box=box.ROUNDED, expand=False)
 
 
-def _lines(domain: SeatingDomain, symbol_set: _SymbolSet) -> RenderableType:
+def _lines(domain: TopologyDomain, symbol_set: _SymbolSet) -> RenderableType:
     """Draw a line for each node."""
     table = Table.grid(padding=(0, 2, 0, 0), pad_edge=False)
     devices = any(node.devices for node in domain.nodes)
@@ -190,7 +190,7 @@ def _lines(domain: SeatingDomain, symbol_set: _SymbolSet) -> RenderableType:
     return Group(*parts)
 
 
-def _paragraphs(domain: SeatingDomain, symbol_set: _SymbolSet) -> RenderableType:
+def _paragraphs(domain: TopologyDomain, symbol_set: _SymbolSet) -> RenderableType:
     """Draw each node's name, with its contents on the next line."""
     table = Table.grid()
     table.add_column(no_wrap=True)
@@ -204,17 +204,17 @@ def _paragraphs(domain: SeatingDomain, symbol_set: _SymbolSet) -> RenderableType
     return table
 
 
-def _pods(node: SeatingNode, symbol_set: _SymbolSet) -> Text:
+def _pods(node: TopologyNode, symbol_set: _SymbolSet) -> Text:
     return _draw_symbols([symbol_set.of_pod(pod) for pod in _drawing_order(node.pods)])
 
 
-def _devices(devices: Sequence[SeatedDevice], symbol_set: _SymbolSet) -> Text:
+def _devices(devices: Sequence[TopologyDevice], symbol_set: _SymbolSet) -> Text:
     if not devices:
         return Text("")
     return Text.assemble("[", _draw_symbols([symbol_set.of_device(device) for device in devices]), "]")
 
 
-def _heading(key: str | None, domain: SeatingDomain) -> Text:
+def _heading(key: str | None, domain: TopologyDomain) -> Text:
     name = domain.domain if domain.domain is not None else "all" if key is None else "without the label"
     within = ", ".join(domain.within.values())
     return Text(
@@ -222,7 +222,7 @@ def _heading(key: str | None, domain: SeatingDomain) -> Text:
     )
 
 
-def _drawing_order(pods: Sequence[SeatedPod]) -> list[SeatedPod]:
+def _drawing_order(pods: Sequence[TopologyPod]) -> list[TopologyPod]:
     """Draw group members first, then other pods, then victims."""
     return sorted(pods, key=lambda p: (p.state == "evicted", p.pod_group is None, p.pod_group or "", p.state))
 
@@ -249,7 +249,7 @@ def _rows(topology: Topology, symbol_set: _SymbolSet) -> list[RenderableType]:
     return section(_title(topology), columns, rows, (1,), "domains")
 
 
-def _total_amounts(domain: SeatingDomain) -> list[Amount]:
+def _total_amounts(domain: TopologyDomain) -> list[Amount]:
     totals: dict[str, tuple[int, int]] = {}
     for amount in (amount for node in domain.nodes for amount in node.amounts):
         requested, allocatable = totals.get(amount.resource, (0, 0))

@@ -12,12 +12,12 @@ from ...models.kubernetes.node import HOSTNAME, ZONE
 from ...models.topology import (
     Amount,
     PodState,
-    SeatedDevice,
-    SeatedGroup,
-    SeatedPod,
-    SeatingDomain,
-    SeatingNode,
     Topology,
+    TopologyDevice,
+    TopologyDomain,
+    TopologyGroup,
+    TopologyNode,
+    TopologyPod,
 )
 from .devices import locate_devices
 
@@ -111,7 +111,7 @@ class _TopologyBuilder:
             members.setdefault(domain, []).append(n)
         resources = self._resources()
         domains = [
-            SeatingDomain(
+            TopologyDomain(
                 domain=domain,
                 within=self._within(members[domain]),
                 nodes=tuple(
@@ -162,12 +162,12 @@ class _TopologyBuilder:
             )
         ]
 
-    def _node(self, n: int, resources: list[int], devices: tuple[SeatedDevice, ...]) -> SeatingNode:
+    def _node(self, n: int, resources: list[int], devices: tuple[TopologyDevice, ...]) -> TopologyNode:
         cluster, state = self._cluster, self._state
         pods_on_node = [
             self._pod(i, "placed" if i in self._new else "running") for i in sorted(state.pods_on(n))
         ]
-        return SeatingNode(
+        return TopologyNode(
             node=cluster.node_names[n],
             amounts=tuple(
                 Amount(
@@ -181,16 +181,16 @@ class _TopologyBuilder:
             devices=devices,
         )
 
-    def _pod(self, i: int, state: PodState) -> SeatedPod:
+    def _pod(self, i: int, state: PodState) -> TopologyPod:
         group = group_of(self._cluster, i)
-        return SeatedPod(
+        return TopologyPod(
             pod=self._cluster.pods[i].key, state=state, pod_group=None if group is None else group.key
         )
 
-    def _group(self, group: Group, node_domains: list[str | None]) -> SeatedGroup:
+    def _group(self, group: Group, node_domains: list[str | None]) -> TopologyGroup:
         member_nodes = [n for i in group.members if (n := int(self._state.node_of[i])) >= 0]
         domains = {node_domains[n] for n in member_nodes}
-        return SeatedGroup(
+        return TopologyGroup(
             pod_group=group.key,
             placed=sum(i in self._new for i in group.members),
             waiting=len(group.pending) + len(group.gated),

@@ -1,4 +1,4 @@
-"""New controllers of pods.
+"""Validate new workload controllers, such as Deployments and Jobs.
 
 Source: kubernetes pkg/apis/apps/validation, pkg/apis/batch/validation, pkg/apis/core/validation.
 """

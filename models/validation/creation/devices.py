@@ -1,8 +1,7 @@
-"""New slices of devices, and rules that taint devices.
+"""Validate new ResourceSlices and DeviceTaintRules.
 
-Not checked here, unlike in the API server: that a slice with shared counters has no devices (the pools of
-kube-scheduler 1.34 have both in one slice); that a request policy is of a shared device, and that its range
-ends within the capacity.
+Unlike the API server, this accepts a slice with both shared counters and devices (as kube-scheduler 1.34
+does), a request policy on an unshared device, and a policy range that ends beyond the capacity.
 
 Source: kubernetes pkg/apis/resource/validation (validateResourceSliceSpec and its callees).
 """

@@ -1,4 +1,4 @@
-"""Metadata, label selectors and node selectors of new objects.
+"""Validate the metadata, label selectors and node selectors of new objects.
 
 Sources: apimachinery pkg/api/validation (objectmeta.go), meta/v1/validation; kubernetes
 pkg/apis/core/validation.
@@ -72,7 +72,7 @@ def new_selector_errors(selector: LabelSelector | None, path: str) -> FieldError
 
 
 def new_node_term_errors(term: NodeSelectorTerm, path: str, *, values: bool) -> FieldErrors:
-    """Find labels and names in a term that no node can have; `values`: whether labels' values count."""
+    """Find invalid label keys and node names in a term, and invalid label values if `values` is set."""
     for index, item in enumerate(term.match_expressions):
         where = f"{path}.matchExpressions[{index}]"
         yield from format_errors(item.key, qualified_name, f"{where}.key")

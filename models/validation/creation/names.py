@@ -1,7 +1,7 @@
 """Formats of names, labels and other short strings.
 
-Each rule returns a string's error, if any. Results are cached, because many objects share few distinct label,
-image and node names.
+Each rule returns an error message, or the empty string if the text is valid. Results are cached, because many
+objects share few distinct label, image and node names.
 
 Sources: apimachinery pkg/util/validation, pkg/api/validate/content; RFC 1123.
 """
@@ -27,11 +27,11 @@ _MAX_IDENTIFIER = 32
 _MAX_PORT_NAME = 15
 _MAX_DIGITS = len(str(-(2**63)))
 _ADDRESS_PARTS = 4
-_SHOWN = 70
+_MAX_QUOTED = 70
 
 
-def _not(text: str) -> str:
-    return f", not {text!r}" if len(text) <= _SHOWN else f", not '{text[:_SHOWN]}…'"
+def _got_suffix(text: str) -> str:
+    return f", not {text!r}" if len(text) <= _MAX_QUOTED else f", not '{text[:_MAX_QUOTED]}…'"
 
 
 @lru_cache(maxsize=1 << 16)
@@ -41,7 +41,7 @@ def label_name(text: str) -> str:
         return ""
     return (
         f"must be a DNS label (at most {_MAX_LABEL} lower case letters, digits and hyphens, with a letter or "
-        f"digit at either end){_not(text)}"
+        f"digit at either end){_got_suffix(text)}"
     )
 
 
@@ -52,7 +52,7 @@ def subdomain(text: str) -> str:
         return ""
     return (
         f"must be a DNS subdomain (at most {_MAX_SUBDOMAIN} lower case letters, digits, hyphens and dots, "
-        f"with a letter or digit at either end){_not(text)}"
+        f"with a letter or digit at either end){_got_suffix(text)}"
     )
 
 
@@ -71,7 +71,7 @@ def driver_name(text: str) -> str:
     """Return why a string is not a driver name: a short subdomain, ignoring case."""
     if len(text) <= _MAX_LABEL and _SUBDOMAIN.fullmatch(text.lower()) and text.isascii():
         return ""
-    return f"must be a DNS subdomain of at most {_MAX_LABEL} characters{_not(text)}"
+    return f"must be a DNS subdomain of at most {_MAX_LABEL} characters{_got_suffix(text)}"
 
 
 @lru_cache(maxsize=1 << 16)
@@ -82,7 +82,7 @@ def qualified_name(text: str) -> str:
         return ""
     return (
         f"must be a name of at most {_MAX_LABEL} letters, digits, '-', '_' and '.', with a letter or digit "
-        f"at either end, optionally after a DNS subdomain and a slash{_not(text)}"
+        f"at either end, optionally after a DNS subdomain and a slash{_got_suffix(text)}"
     )
 
 
@@ -93,7 +93,7 @@ def label_value(text: str) -> str:
         return ""
     return (
         f"must be empty or at most {_MAX_LABEL} letters, digits, '-', '_' and '.', with a letter or digit at "
-        f"either end{_not(text)}"
+        f"either end{_got_suffix(text)}"
     )
 
 
@@ -110,13 +110,13 @@ def attribute_name(text: str) -> str:
         return ""
     return (
         f"must be at most {_MAX_IDENTIFIER} letters, digits and '_' with no leading digit, "
-        f"optionally after a domain and a slash{_not(text)}"
+        f"optionally after a domain and a slash{_got_suffix(text)}"
     )
 
 
 def full_attribute_name(text: str) -> str:
     """Return why a string is not an attribute name with its domain."""
-    return attribute_name(text) if "/" in text else f"must be <domain>/<name>{_not(text)}"
+    return attribute_name(text) if "/" in text else f"must be <domain>/<name>{_got_suffix(text)}"
 
 
 @lru_cache(maxsize=1 << 12)
@@ -124,7 +124,9 @@ def pool_name(text: str) -> str:
     """Return why a string is not a pool name: DNS subdomains joined by slashes."""
     if len(text) <= _MAX_SUBDOMAIN and not any(subdomain(part) for part in text.split("/")):
         return ""
-    return f"must be DNS subdomains joined by slashes, of at most {_MAX_SUBDOMAIN} characters{_not(text)}"
+    return (
+        f"must be DNS subdomains joined by slashes, of at most {_MAX_SUBDOMAIN} characters{_got_suffix(text)}"
+    )
 
 
 @lru_cache(maxsize=1 << 12)
@@ -134,7 +136,7 @@ def port_name(text: str) -> str:
         return ""
     return (
         f"must be at most {_MAX_PORT_NAME} lower case letters, digits and single hyphens, with at least one "
-        f"letter, and a letter or digit at either end{_not(text)}"
+        f"letter, and a letter or digit at either end{_got_suffix(text)}"
     )
 
 
@@ -142,7 +144,7 @@ def decimal_integer(text: str) -> str:
     """Return why a string is not a canonical 64-bit integer: no `+` sign, no leading zeros."""
     if _DECIMAL.fullmatch(text) and len(text) <= _MAX_DIGITS and -(2**63) <= int(text) < 2**63:
         return ""
-    return f"must be a 64-bit integer without '+' or leading zeros{_not(text)}"
+    return f"must be a 64-bit integer without '+' or leading zeros{_got_suffix(text)}"
 
 
 @lru_cache(maxsize=1 << 12)
@@ -159,10 +161,10 @@ def address(text: str) -> str:
         pass
     parts = text.split(".")
     if len(parts) == _ADDRESS_PARTS and all(
-        part.isascii() and part.isdigit() and len(part) < _SHOWN and int(part) < 2**8 for part in parts
+        part.isascii() and part.isdigit() and len(part) < _MAX_QUOTED and int(part) < 2**8 for part in parts
     ):
         return ""
-    return f"must be an IP address{_not(text)}"
+    return f"must be an IP address{_got_suffix(text)}"
 
 
 def format_errors(text: str | None, rule: Rule, path: str) -> FieldErrors:

@@ -1,4 +1,4 @@
-"""New nodes.
+"""Validate new Nodes.
 
 Source: kubernetes pkg/apis/core/validation (ValidateNode, validateNodeTaints, nodeDeclaredFeatureRegexp).
 """

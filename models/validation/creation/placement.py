@@ -1,4 +1,4 @@
-"""Placement rules of a new pod: tolerations, topology spread, affinities.
+"""Validate a new pod's placement rules: tolerations, topology spread constraints and affinities.
 
 Source: kubernetes pkg/apis/core/validation.
 """

@@ -1,7 +1,7 @@
-"""New pods, and the pods that a new controller would make.
+"""Validate new pods, and the pod templates of new controllers.
 
-Not checked here, unlike in the API server: an image, a limit beside an extended resource, a RuntimeClass with
-the overhead, a class with the priority and the preemption policy.
+Unlike the API server, this does not require an image or a limit for an extended resource. Nor does it check
+the overhead against the RuntimeClass, or the priority and preemption policy against the PriorityClass.
 
 Source: kubernetes pkg/apis/core/validation (ValidatePodSpec and its callees).
 """
@@ -9,13 +9,15 @@ Source: kubernetes pkg/apis/core/validation (ValidatePodSpec and its callees).
 from collections.abc import Iterable, Mapping, Sequence
 
 from ...kubernetes.pod import Container, Pod, PodResourceClaim, PodSpec, PodTemplateSpec
-from ..faults import FieldError, FieldErrors, in_enum
+from ...kubernetes.volumes import Volume
+from ..faults import FieldError, FieldErrors, in_enum, required_text
 from ..resources import name_errors
 from .metadata import map_errors
-from .names import format_errors, label_name, object_name, port_name, qualified_name
+from .names import driver_name, format_errors, label_name, object_name, port_name, qualified_name
 from .placement import new_placement_errors
 from .resources import new_amount_errors, new_pod_level_errors, new_resource_errors
-from .volumes import new_volume_errors
+from .sources import in_tree_errors
+from .storage import new_claim_spec_errors
 
 _POLICIES = ("Always", "OnFailure", "Never")
 
@@ -79,12 +81,12 @@ def _host_port_errors(spec: PodSpec, path: str) -> FieldErrors:
     """Find duplicate host ports across containers; init containers run in turn and are checked singly."""
     yield from _duplicate_port_errors(enumerate(spec.containers), spec, f"{path}.containers")
     if spec.host_network:
-        yield from _other_port_errors(spec.containers, f"{path}.containers")
+        yield from _host_network_port_errors(spec.containers, f"{path}.containers")
     for pair in enumerate(spec.init_containers):
         yield from _duplicate_port_errors((pair,), spec, f"{path}.initContainers")
 
 
-def _other_port_errors(containers: Sequence[Container], path: str) -> FieldErrors:
+def _host_network_port_errors(containers: Sequence[Container], path: str) -> FieldErrors:
     for index, container in enumerate(containers):
         for number, port in enumerate(container.ports):
             if port.host_port not in (0, port.container_port):
@@ -121,3 +123,17 @@ def new_pod_claim_errors(claims: Sequence[PodResourceClaim], path: str) -> Field
         ):
             if value is not None and (problem := object_name(value)):
                 yield FieldError(f"{where}.{name}", problem)
+
+
+def new_volume_errors(volumes: Sequence[Volume], path: str) -> FieldErrors:
+    """Validate a pod's volumes."""
+    for index, volume in enumerate(volumes):
+        where = f"{path}[{index}]"
+        yield from format_errors(volume.name, label_name, f"{where}.name")
+        yield from in_tree_errors(volume, where)
+        if volume.csi is not None:
+            yield from required_text(volume.csi.driver, f"{where}.csi.driver")
+            yield from format_errors(volume.csi.driver, driver_name, f"{where}.csi.driver")
+        template = volume.ephemeral.volume_claim_template if volume.ephemeral is not None else None
+        if template is not None:
+            yield from new_claim_spec_errors(template.spec, f"{where}.ephemeral.volumeClaimTemplate.spec")

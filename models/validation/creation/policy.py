@@ -1,4 +1,4 @@
-"""New disruption budgets.
+"""Validate new PodDisruptionBudgets.
 
 Source: kubernetes pkg/apis/policy/validation.
 """

@@ -1,4 +1,4 @@
-"""New ResourceClaims and DeviceClasses.
+"""Validate new ResourceClaims and DeviceClasses.
 
 Source: kubernetes pkg/apis/resource/validation.
 """

@@ -1,6 +1,6 @@
-"""Requests and limits of new containers and pods.
+"""Validate the requests and limits of new containers and pods.
 
-Not checked here, unlike in the API server: a limit beside the request of an extended resource.
+Unlike the API server, this accepts a request for an extended resource without a limit.
 
 Source: kubernetes pkg/apis/core/validation (ValidateResourceRequirements, validateContainerResourceName).
 """

@@ -1,7 +1,7 @@
-"""New priority classes, workloads and pod groups.
+"""Validate new PriorityClasses, Workloads and pod groups.
 
-Not checked here, unlike in the API server: one level of topology at most, the spelling of a field in the
-object's own version, a class with the priority.
+Unlike the API server, this accepts several topology levels, field names of other API versions, and a priority
+that does not match the PriorityClass.
 
 Sources: kubernetes pkg/apis/scheduling/validation; KEP-4671, KEP-5732, KEP-6012.
 """
@@ -71,7 +71,7 @@ def _path_segment(text: str) -> str:
     return ""
 
 
-def _place_errors(spec: PodGroupSpec) -> FieldErrors:
+def _reference_errors(spec: PodGroupSpec) -> FieldErrors:
     if spec.workload_ref is not None:
         yield from format_errors(
             spec.workload_ref.workload_name, object_name, "spec.workloadRef.workloadName"
@@ -83,5 +83,5 @@ def _place_errors(spec: PodGroupSpec) -> FieldErrors:
 
 def new_pod_group_errors(item: PodGroup | CompositePodGroup) -> FieldErrors:
     """Validate a new PodGroup or CompositePodGroup."""
-    yield from _place_errors(item.spec)
+    yield from _reference_errors(item.spec)
     yield from _group_errors(item.spec, "spec")

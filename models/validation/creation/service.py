@@ -1,6 +1,6 @@
-"""New services.
+"""Validate new Services.
 
-Not checked here, unlike in the API server: ports.
+Unlike the API server, this does not check ports.
 
 Source: kubernetes pkg/apis/core/validation (ValidateService).
 """

@@ -1,4 +1,4 @@
-"""Volume sources that pods and the volumes of the cluster have in common.
+"""Validate the in-tree volume sources that both pod volumes and PersistentVolumes can have.
 
 The API server also validates the contents of sources that no plugin reads (paths, URIs); this module does
 not.
@@ -15,7 +15,7 @@ _IQN = re.compile(r"iqn\.\d{4}-\d{2}\.[a-z0-9.-]+(?::[^,;*&$|\s]+)?|(?:eui|naa)\
 
 
 def in_tree_errors(volume: InTreeSources, path: str) -> FieldErrors:
-    """Validate the sources that volumes of pods and of the cluster have in common."""
+    """Validate the in-tree source of a pod's volume or a PersistentVolume."""
     if volume.gce_persistent_disk is not None:
         where = f"{path}.gcePersistentDisk"
         yield from required_text(volume.gce_persistent_disk.pd_name, f"{where}.pdName")

@@ -1,6 +1,6 @@
-"""New volumes, claims, classes and CSI objects.
+"""Validate new PersistentVolumes, PersistentVolumeClaims, StorageClasses and CSI objects.
 
-Not checked here, unlike in the API server: a source of a volume, the identity of a node with a driver.
+Unlike the API server, this accepts a volume without a source, and a CSINode driver without a `nodeID`.
 
 Source: kubernetes pkg/apis/core/validation and pkg/apis/storage/validation.
 """

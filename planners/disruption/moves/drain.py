@@ -17,7 +17,14 @@ from typing import TYPE_CHECKING, Final
 from ....framework.rules.movable import DESCRIPTIONS, WITH_NODE
 from ....models.errors import is_interrupt
 from ....models.progress import ignore_progress
-from ....models.results.drain import Drain, DrainStats, InNameOrder, Refused, Staying, Stranded
+from ....models.results.drain import (
+    Drain,
+    DrainBaseline,
+    DrainStats,
+    RefusedEviction,
+    StrandedPod,
+    UnmovedPod,
+)
 from ....solver.backends.interrupts import run_to_the_end
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
@@ -307,12 +314,12 @@ class _DrainSearch:
         )
 
 
-def _staying(task: DrainTask) -> Iterator[Staying]:
+def _staying(task: DrainTask) -> Iterator[UnmovedPod]:
     cluster, nodes = task.moving.cluster, frozenset(task.nodes)
     for i, reason in task.moving.movable.reasons.items():
         info = cluster.pods[i]
         if info.initial_node in nodes:
-            yield Staying(
+            yield UnmovedPod(
                 pod=info.key,
                 node=task.name(info.initial_node),
                 reason=reason,
@@ -325,20 +332,21 @@ def _document(
     task: DrainTask,
     baseline: in_name_order.InNameOrder,
     run: in_name_order.NameOrderResult,
-    blocking: Sequence[Staying],
-) -> InNameOrder:
+    blocking: Sequence[UnmovedPod],
+) -> DrainBaseline:
     blocked_nodes = {each.node for each in blocking}
     keys = [info.key for info in task.moving.cluster.pods]
-    return InNameOrder(
+    return DrainBaseline(
         finished=run.finished and not blocking,
         emptied=tuple(name for name in map(task.name, run.emptied) if name not in blocked_nodes),
         moves=run.moves,
         stranded=tuple(
-            Stranded(pod=keys[i], node=task.name(n), message=baseline.message(i))
+            StrandedPod(pod=keys[i], node=task.name(n), message=baseline.message(i))
             for i, n in run.stranded.items()
         ),
         refused=tuple(
-            Refused(pod=keys[i], node=task.name(n), budget=budget) for i, (n, budget) in run.refused.items()
+            RefusedEviction(pod=keys[i], node=task.name(n), budget=budget)
+            for i, (n, budget) in run.refused.items()
         ),
         blocked=len(blocking),
     )
