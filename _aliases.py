@@ -255,6 +255,7 @@ MOVED: Final[dict[str, str]] = {
     "framework.hints.pods": "framework.hints.base",
     "framework.hints.resource_claims": "framework.hints.dynamic_resources",
     "models.validation.creation.volumes": "models.validation.creation.pod",
+    "instances.generators.budgets": "instances.generators.constrained",
     # Paths that predate the subpackages of framework/ and solver/.
     "cli_group": "commands.group",
     "cli_inputs": "commands.inputs",

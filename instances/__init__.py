@@ -1,1 +1,1 @@
-"""Sources of snapshots: manifests and the bundled catalogue."""
+"""Input: build snapshots from manifests, live clusters, traces, scenarios and generators."""

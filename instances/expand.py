@@ -1,8 +1,9 @@
-"""Create the missing pods of controllers, as the controller manager would.
+"""Create the missing pods of controllers, as the controller manager would (`--expand`).
 
 Deployments, ReplicaSets, StatefulSets and Jobs get the pods that are missing; a DaemonSet's pods depend on
-the nodes and are left to the input. Names are the controller's and a number from 0, so that a run can be
-repeated. All missing pods are pending at once, also those of a StatefulSet that would start them one by one.
+the nodes and are left to the input. A pod's name is the controller's name and a counter, so that runs are
+repeatable. All missing pods are pending at once, also those of a StatefulSet that would start them one by
+one.
 
 Sources: kubernetes pkg/controller/{deployment,replicaset,statefulset,job}.
 """
@@ -156,7 +157,7 @@ class _PodCounts:
         return controlled + sum(selector.matches(labels) for labels in self._orphans.get(owner.namespace, ()))
 
     def of_lost_replica_sets(self, deployment: Deployment) -> int:
-        """Return how many pods belong to ReplicaSets of a Deployment that the input does not hold."""
+        """Count the pods of a Deployment's ReplicaSets that are missing from the input."""
         namespace, prefix = deployment.namespace, f"{deployment.name}-"
         return sum(
             number
@@ -200,7 +201,7 @@ def _of_replica_set(objects: Objects, pods: _PodCounts, file: str, item: Replica
 
 
 def _of_deployment(objects: Objects, pods: _PodCounts, file: str, deployment: Deployment) -> _Expansion:
-    """Give a Deployment's newest ReplicaSet the missing pods; without any it gets one of its own name."""
+    """Give the missing pods to a Deployment's newest ReplicaSet, which is created if there is none."""
     owned = pods.replica_sets.get(deployment.key, [])
     missing = deployment.spec.replicas - pods.of_lost_replica_sets(deployment)
     missing -= sum(pods.active(item, None) for item in owned)

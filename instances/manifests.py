@@ -1,4 +1,4 @@
-"""Snapshots from ordinary Kubernetes manifests: files, folders, standard input.
+"""Load snapshots from ordinary Kubernetes manifests: files, folders or standard input.
 
 Objects are processed as the API server would on admission: types and rules are checked, defaults are filled
 in, priorities are resolved, and missing budget statuses are computed.
@@ -92,7 +92,7 @@ def parse_snapshot(
     feature_gates: FeatureGates | None = None,
     listener: ProgressListener = ignore_progress,
 ) -> Snapshot:
-    """Read a snapshot from the contents of files, each after its name; otherwise as `load_snapshot`."""
+    """Read a snapshot from (file name, content) pairs; otherwise as `load_snapshot`."""
     objects = Objects(listener)
     empty = True
     with bulk_allocation():

@@ -7,7 +7,7 @@ from dataclasses import replace
 from ..models.errors import KubestowError
 from ..models.kubernetes.config import KubeSchedulerConfiguration
 from ..models.snapshot import Snapshot
-from .notes.unmodelled import affecting
+from .notes.unmodelled import with_pod_count
 
 _DEFAULT = "default-scheduler"
 
@@ -29,7 +29,7 @@ def with_profiles(snapshot: Snapshot, mapping: Mapping[str, str]) -> Snapshot:
         text = (
             f"scheduler {name} is modelled by a kube-scheduler profile; greedy results are kube-scheduler's"
         )
-        notes.append(affecting(text, pods[name]))
+        notes.append(with_pod_count(text, pods[name]))
     configuration = configuration.model_copy(update={"profiles": tuple(profiles.values())})
     return replace(snapshot, configuration=configuration, notes=tuple(dict.fromkeys(notes)))
 

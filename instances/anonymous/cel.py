@@ -1,7 +1,7 @@
 """Anonymise the CEL selectors of devices.
 
 Strings that are compared as a whole with a driver or an attribute get the corresponding pseudonyms, and
-attribute domains get those of drivers. Names of attributes and capacities are a vendor's vocabulary and stay.
+attribute domains get those of drivers. Names of attributes and capacities come from the vendor, and are kept.
 A selector that inspects part of a string (`startsWith`, `matches`, `+`) depends on the original spelling and
 cannot be rewritten: it is opaque.
 
@@ -22,6 +22,7 @@ _TOKEN: Final = re.compile(
     """,
     re.VERBOSE | re.DOTALL,
 )
+"""CEL's tokens. `odd` starts a raw, bytes or triple-quoted string, which makes a selector opaque."""
 _SAFE_CALLS: Final = frozenset(
     (
         *("has", "quantity", "isQuantity", "semver", "isSemver", "orValue", "hasValue", "value"),
@@ -89,6 +90,7 @@ class CelSelector:
         return is_word and name != "in" and self._token(position + 1) == "(" and name not in _SAFE_CALLS
 
     def _string_role(self, position: int) -> str:
+        """Return how a string literal is rewritten: kept, as a domain, as a value, or not at all (opaque)."""
         text, before, after = self._token(position), self._token(position - 1), self._token(position + 1)
         if self._tokens[self._significant[position]][0] == "odd" or "\\" in text:
             return _OPAQUE

@@ -91,7 +91,7 @@ class Pseudonyms:
             self.preserve((text, head, tail, previous[0], previous[2]))
 
     def of(self, category: str) -> list[str]:
-        """Return the strings collected for a shared category and for no earlier one."""
+        """Return the collected strings whose category, among the shared ones, is this one."""
         return [text for text, text_category in self._category.items() if text_category == category]
 
     def device_strings(self) -> set[str]:

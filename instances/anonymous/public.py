@@ -1,4 +1,7 @@
-"""Allow-lists of public names. A domain is not enough: anyone can put a label under kubernetes.io."""
+"""Allow-lists of public names, which an anonymous snapshot keeps.
+
+They list whole names, not domains, because anyone can create a label under kubernetes.io.
+"""
 
 from typing import Final
 

@@ -1,4 +1,7 @@
-"""The role of each string in an object, by model and field.
+"""The role of each string field, by model: it decides how the anonymiser rewrites the string.
+
+A role is a category of pseudonyms (`pseudonyms.CATEGORIES`), `keep`, `drop`, or one of the special rules in
+`strings.StringRewriter`. The table has entries of the form `field=role`.
 
 A string field without a role here is omitted from an anonymous snapshot, so that a new field is never
 disclosed by accident. Numbers, times, quantities and enumerations need none. A test checks that every string
@@ -37,7 +40,7 @@ _ROLES: Final = {
         "overhead=amounts restartPolicy=enum runtimeClassName=name"
     ),
     "Queueing": "victimClass=drop preempts=drop held=drop status=drop",
-    "Container": "name=name image=ran restartPolicy=enum",
+    "Container": "name=name image=pod_image restartPolicy=enum",
     "ContainerPort": "hostIP=ip name=drop",
     "ContainerResourceClaim": "name=name request=request",
     "ContainerRestartRule": "action=enum",
@@ -60,7 +63,7 @@ _ROLES: Final = {
     # volumes
     "Volume": "name=name sources=drop",
     "EmptyDirVolumeSource": "medium=enum",
-    "ImageVolumeSource": "reference=ran",
+    "ImageVolumeSource": "reference=pod_image",
     "GCEPersistentDiskVolumeSource": "pdName=name fsType=drop",
     "AWSElasticBlockStoreVolumeSource": "volumeID=ebs fsType=drop",
     "ISCSIVolumeSource": "targetPortal=name iqn=iqn",
@@ -234,7 +237,7 @@ def role_of(model: type[BaseModel], field: str) -> str | None:
 
 
 def holds_text(annotation: Any) -> bool:
-    """Whether a field of this type can hold text that is not of a closed set."""
+    """Whether a field of this type can hold free text, as opposed to an enumeration."""
     if annotation is str:
         return True
     if get_origin(annotation) is Literal:

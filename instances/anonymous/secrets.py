@@ -1,4 +1,4 @@
-"""Removing driver settings and free text, which can hold credentials, from every saved snapshot."""
+"""Remove driver settings and free text, which can hold credentials, from every saved snapshot."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final

@@ -1,6 +1,6 @@
-"""The rewriting of a string in each of its roles.
+"""Rewrite a string according to its role (`roles`), such as a label key, a resource or a driver.
 
-The same code runs twice. The first run only collects strings; the results of the second are written.
+The same code runs twice. The first pass only collects the strings, and the second returns their pseudonyms.
 """
 
 from __future__ import annotations
@@ -51,19 +51,19 @@ _PRESERVED_DOMAINS: Final = (
     *("node-restriction.kubernetes.io", "node-role.kubernetes.io"),
     *("node.kubernetes.io", "node.cloudprovider.kubernetes.io"),
 )
-"""Domains that stay in front of a replaced name."""
+"""Label key prefixes that are kept when the name after them is replaced."""
 KNOWN_DRIVERS: Final = frozenset(
     (
         *("ebs.csi.aws.com", "pd.csi.storage.gke.io", "disk.csi.azure.com", "cinder.csi.openstack.org"),
         *("pxd.portworx.com", "file.csi.azure.com", "csi.vsphere.vmware.com"),
     )
 )
-"""Drivers that took over volumes of a plugin in Kubernetes; rules know them by name."""
+"""CSI drivers that replaced in-tree volume plugins. The scheduler knows them by name, so they stay."""
 
 STANDARD_ATTRIBUTES: Final = "resource.kubernetes.io"
 """The domain of attributes that Kubernetes defines for devices of all drivers (KEP-4381)."""
 
-# The kinds and groups that rules know by name, if only as owners.
+# Kinds and API groups that kubestow knows by name, even if only in owner references.
 _PUBLIC_KINDS: Final = frozenset(
     (*KINDS, *(kind for kind, _ in CUSTOM_KINDS), *(row.kind for row in WORKLOAD_KINDS))
 )
@@ -100,7 +100,7 @@ class StringRewriter:
     Attributes
     ----------
     numeric : set of str
-        Keys of labels and taints whose values are compared as numbers; numbers stay there.
+        Keys of labels and taints whose values are compared as numbers. Their numeric values are kept.
     opaque : dict
         The distinct device selectors that inspect parts of strings.
     """
@@ -120,7 +120,7 @@ class StringRewriter:
             "group": self._group,
             "kind": self._kind,
             "condition": lambda text: text if text in _CONDITIONS else self._pseudonyms.get("name", text),
-            "ran": lambda text: self._pseudonyms.get("image", normalized(text)) if text else text,
+            "pod_image": lambda text: self._pseudonyms.get("image", normalized(text)) if text else text,
             "key": self.key,
             "request": lambda text: "/".join(self._pseudonyms.get("name", part) for part in text.split("/")),
             "resource": self._resource,
@@ -173,7 +173,7 @@ class StringRewriter:
         return self._pseudonyms.get("value", text)
 
     def key(self, key: str) -> str:
-        """Return the new key of a label or taint; Kubernetes' own stay."""
+        """Return the new key of a label or taint; well-known keys are kept."""
         if well_known(key):
             return key
         domain, _, name = key.rpartition("/")
@@ -191,7 +191,7 @@ class StringRewriter:
         return self._pseudonyms.get("zone", text)
 
     def _group(self, text: str) -> str:
-        """Return a group, or an apiVersion, of which the version stays."""
+        """Anonymise an API group, or the group in an apiVersion."""
         group, slash, version = text.rpartition("/") if "/" in text else (text, "", "")
         if not slash and group == "v1":
             return text
@@ -263,7 +263,7 @@ class StringRewriter:
         return text if is_public else self._pseudonyms.get("driver", text)
 
     def _qualified(self, name: str) -> str:
-        """Return the name of an attribute or capacity; its domain is that of a driver, or names none."""
+        """Anonymise the name of a device attribute or capacity, and its driver's domain if it has one."""
         domain, slash, local_name = name.rpartition("/")
         if not self.opaque and local_name not in self._selected and domain != STANDARD_ATTRIBUTES:
             local_name = self._pseudonyms.get("identifier", local_name)

@@ -27,7 +27,7 @@ _NUMERIC: Final = ("Gt", "Lt", "Gte", "Lte")
 
 
 class _FieldHandling(NamedTuple):
-    """How a field is handled: by its role, if it holds text, and as a part, if it holds parts."""
+    """How a field is rewritten: its `role`, its nested model (`part`), and whether it can hold text."""
 
     role: str | None
     part: Part | None
@@ -47,7 +47,7 @@ def rewritten(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping[str
 
 
 def _as_current_version(model: type[BaseModel], raw: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return a claim, or a template of claims, of an early version as it is in the current one."""
+    """Convert a ResourceClaim or ResourceClaimTemplate of an early API version to v1."""
     if model not in (ResourceClaim, ResourceClaimTemplate) or not is_v1beta1(raw):
         return raw
     spec = raw.get("spec")
@@ -59,7 +59,7 @@ def _as_current_version(model: type[BaseModel], raw: Mapping[str, Any]) -> Mappi
 
 
 def _rewrite_part(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping[str, Any]) -> dict[str, Any]:
-    raw = _lifted(model, raw)
+    raw = _with_current_fields(model, raw)
     fields = _fields(model)
     written: dict[str, Any] = {}
     for name, value in raw.items():
@@ -86,12 +86,12 @@ def _rewrite_part(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping
     return written
 
 
-def _lifted(model: type[BaseModel], raw: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return a part with the fields of earlier API versions moved to their current location."""
-    if model is TopologyAssignment:  # a name cannot be replaced in pieces
+def _with_current_fields(model: type[BaseModel], raw: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return a nested object with the fields of earlier API versions moved to their current location."""
+    if model is TopologyAssignment:  # expand names that are stored as prefix, root and suffix
         domains = [item.to_manifest() for item in TopologyAssignment.model_validate(raw).all_domains]
         return {"levels": raw.get("levels"), "domains": domains}
-    if model in (PodSet, PodSetStatus):  # they refer to each other, and only one may omit the name
+    if model in (PodSet, PodSetStatus):  # they are matched by name, so state the default
         return {"name": DEFAULT_POD_SET, **raw}
     if model is PodSpec and "queueing" in raw:  # derived, and full of names
         return {name: value for name, value in raw.items() if name != "queueing"}

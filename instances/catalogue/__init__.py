@@ -33,7 +33,7 @@ class Outcome(_Model):
     evictions, violations : int
         Pods evicted, and those of them whose eviction violates a budget.
     fallbacks : int
-        Constraints that fell back and are broken for it (KEP-3990).
+        Spread constraints that fell back and are violated as a result (KEP-3990).
     """
 
     scheduled: int
@@ -63,7 +63,7 @@ class Entry(_Model):
     name, title, story, source : str
         Slug, headline, a paragraph, and where the example comes from.
     greedy, optimal : str
-        Each scheduler's behaviour, as a predicate whose subject is the scheduler.
+        What each scheduler does, as the rest of a sentence that begins with the scheduler's name.
     needs : tuple of str
         The features used besides pods, nodes and budgets: `PodGroup`, `CompositePodGroup`, `DRA`,
         `PersistentVolumeClaim`.

@@ -1,1 +1,5 @@
-"""Adapters that translate the gangs of other systems into pod groups (docs/gangs.md)."""
+"""Translate the gangs and queues of other systems into pod groups and quotas (docs/gangs.md).
+
+There is one *adapter* for each of Kueue, Volcano, KAI, coscheduling, Jobs, operators and shared GPUs. All of
+them edit one `translation.Translation`, and `translate` runs them in order.
+"""

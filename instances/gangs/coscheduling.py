@@ -1,4 +1,4 @@
-"""Coscheduling PodGroups as gangs."""
+"""Translate the PodGroups of the Coscheduling plugin into gangs."""
 
 from ...models.kubernetes.coscheduling import GROUP_LABEL, CoschedulingPodGroup
 from .gang import Gang

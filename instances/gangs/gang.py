@@ -1,4 +1,4 @@
-"""The tree that adapters describe a gang with."""
+"""`Gang`: a tree of pods with minimum sizes, the form in which adapters describe other systems' gangs."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 @dataclass
 class Gang:
-    """Either pods or child gangs, of which at least `minimum` are placed, or none.
+    """Either pods or child gangs. At least `minimum` of them must be placed, or else none.
 
     Attributes
     ----------
@@ -45,7 +45,7 @@ class Gang:
         return running + sum(child.is_running for child in self.children) >= self.minimum
 
     def require_pods(self, total: int) -> None:
-        """Raise minimums, first children first, until the gang needs `total` pods or all that it has."""
+        """Raise the minimums, starting with the first child, until `total` pods (or all) are required."""
         for child in self.children:
             if self.minimum == len(self.children):
                 child.require_pods(child.min_pods + total - self.min_pods)

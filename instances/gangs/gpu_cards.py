@@ -1,4 +1,4 @@
-"""The cards of KAI, HAMi and Volcano vGPU nodes, as ResourceSlices of shared devices."""
+"""Represent the GPU cards of KAI, HAMi and Volcano vGPU nodes as ResourceSlices of shared devices."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 KAI: Final = "kai"
 _MAX_CARDS: Final = 128
 _UNKNOWN_MEMORY: Final = 100
-"""KAI's size of a card without a memory label, with which fractions still work."""
+"""The memory size that KAI assumes for a card without a memory label, so that fractions work."""
 
 
 def driver_of(system: str) -> str:
@@ -93,7 +93,10 @@ def _device(number: int, card: Card) -> dict[str, Any]:
 
 
 def _with_totals(node: Node, system: str, cards: list[Card]) -> Node:
-    """Offer the resources that only the extender knows, in amounts that leave the decision to the cards."""
+    """Add the device plugin's resources to a node's allocatable, as totals over its cards.
+
+    Only the plugin's scheduler extender knows them. The totals never reject a pod that fits the cards.
+    """
     plugin = next((item for item in gpu_sharing.PLUGINS if item.name == system), None)
     if plugin is None:
         return node

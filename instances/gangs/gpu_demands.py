@@ -1,4 +1,4 @@
-"""The GPU shares that a pod asks KAI, HAMi or Volcano for."""
+"""Read the GPU shares that a pod requests from KAI, HAMi or Volcano."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models.kubernetes import gpu_sharing
 from ...models.kubernetes.requests import in_units, pod_requests
-from .translation import marked
+from .translation import annotation_or_label
 
 if TYPE_CHECKING:
     from ...models.kubernetes.pod import Pod
@@ -18,7 +18,7 @@ _MAX_CARDS: Final = 32
 
 
 class Share(NamedTuple):
-    """The same part of `cards` cards: `memory` MiB, or if that is 0, a `fraction` of the card's memory."""
+    """A request for equal parts of `cards` GPUs: `memory` MiB each, or if that is 0, a `fraction`."""
 
     cards: int
     memory: int = 0
@@ -26,13 +26,15 @@ class Share(NamedTuple):
     cores: int = 0
 
     def memory_of(self, card_memory: int) -> int:
-        """Return the MiB that it takes of a card."""
+        """Return the MiB that the share takes from a card of this size."""
         return self.memory or max(int(self.fraction * card_memory), 1)
 
 
 def kai_fraction(translation: Translation, pod: Pod) -> Share | None:
     """Return the share that a pod's annotations ask KAI for; raise InputError."""
-    fraction, memory = (marked(pod, key) for key in (gpu_sharing.KAI_FRACTION, gpu_sharing.KAI_MEMORY))
+    fraction, memory = (
+        annotation_or_label(pod, key) for key in (gpu_sharing.KAI_FRACTION, gpu_sharing.KAI_MEMORY)
+    )
     if not (fraction or memory):
         return None
     cards = translation.number(pod, gpu_sharing.KAI_DEVICES) or 1
@@ -57,7 +59,7 @@ def whole_cards(pod: Pod) -> list[Share]:
 
 
 def plugin_shares(plugin: gpu_sharing.Plugin, pod: Pod) -> list[Share]:
-    """Return the share of each container. One that names no memory takes all of it."""
+    """Return the share of each container. A container that specifies no memory gets the whole card's."""
     shares = []
     for container in pod.spec.containers:
         amounts = in_units(container.resources.limits | container.resources.requests)

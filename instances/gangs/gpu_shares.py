@@ -1,4 +1,8 @@
-"""GPU fractions as ResourceClaims for shared devices, allocated card by card for running pods."""
+"""Translate requests for GPU fractions into ResourceClaims for shared devices.
+
+A running pod's claim is allocated to the cards that its annotations or labels name, or else to the first with
+enough memory.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ from ...models.lifecycle.new_claims import device_claim
 from ...models.lifecycle.owners import stable_uid
 from .gpu_cards import KAI, cards_of, device_class, driver_of, with_cards
 from .gpu_demands import Share, kai_fraction, plugin_shares, whole_cards
-from .translation import marked
+from .translation import annotation_or_label
 
 if TYPE_CHECKING:
     from ...models.kubernetes.pod import Pod
@@ -51,7 +55,7 @@ def translate(translation: Translation) -> None:
 
 
 def _holdings(pod: Pod) -> list[gpu_sharing.Holding]:
-    return gpu_sharing.read_holdings(marked(pod, HAMI.allocated, VOLCANO.allocated))
+    return gpu_sharing.read_holdings(annotation_or_label(pod, HAMI.allocated, VOLCANO.allocated))
 
 
 def _card_names(pod: Pod) -> list[str]:
@@ -191,7 +195,10 @@ class _ClaimBuilder:
         }
 
     def _card_of(self, node: str, system: str, name: str, share: Share, used_cards: list[int]) -> int:
-        """Return the named card, or the first with enough memory; KAI's names get the next number."""
+        """Return the index of the named card, or else of the first with enough memory.
+
+        KAI's card names are arbitrary, so each new one gets the next index.
+        """
         cards = self._cards[node][1]
         if name and system == KAI:
             numbers = self._kai_numbers.setdefault(node, {})

@@ -1,4 +1,4 @@
-"""Volcano's HyperNodes as one derived node label per tier."""
+"""Translate Volcano's HyperNodes (network domains) into one node label per tier of the hierarchy."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""The gang that a Job declares in `spec.scheduling` (1.37), for pods that have no PodGroup yet."""
+"""Translate a Job's `spec.scheduling` (1.37) into a gang, for pods that have no PodGroup yet."""
 
 from ...models.lifecycle.owners import owner_key
 from .gang import Gang

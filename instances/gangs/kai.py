@@ -1,4 +1,4 @@
-"""KAI PodGroups, subgroups and annotated Jobs as gangs."""
+"""Translate KAI's PodGroups, their subgroups, and annotated Jobs into gangs."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -14,8 +14,8 @@ from ...models.kubernetes.workload_kinds import KindTable
 from ...models.lifecycle.owners import owner_key
 from .gang import Gang
 from .kai_queues import KaiJob, translate_queues
-from .node_affinity import narrowed
-from .translation import Translation, grouped, marked
+from .node_affinity import with_required_terms
+from .translation import Translation, annotation_or_label, grouped
 
 if TYPE_CHECKING:
     from ...models.kubernetes.controllers import Job, StatefulSet
@@ -42,22 +42,27 @@ def translate(translation: Translation) -> None:
         if not preemptible:
             translation.protect(pods)
         for pod in pods:
-            if pool := marked(group, kai.NODE_POOL) or marked(pod, kai.NODE_POOL):
+            if pool := annotation_or_label(group, kai.NODE_POOL) or annotation_or_label(pod, kai.NODE_POOL):
                 translation.edit(pod, node_selector={kai.NODE_POOL: pool} | pod.spec.node_selector)
             elif has_pools and kai.NODE_POOL not in pod.spec.node_selector:  # the default shard
-                translation.edit(pod, affinity=narrowed(pod.spec.affinity or Affinity(), [[_NO_POOL]]))
+                translation.edit(
+                    pod, affinity=with_required_terms(pod.spec.affinity or Affinity(), [[_NO_POOL]])
+                )
         gang = replace(_tree(translation, spec, pods, topologies), name=group.name)
         translation.add("KAI", gang)
         translation.report(group, group.status.scheduling_conditions, pods)
         if pods:
             priority = priorities.get(spec.priority_class_name, max(pod.priority for pod in pods))
-            queue = spec.queue or marked(group, kai.QUEUE) or marked(pods[0], kai.QUEUE)
+            queue = (
+                spec.queue or annotation_or_label(group, kai.QUEUE) or annotation_or_label(pods[0], kai.QUEUE)
+            )
             spare = max(sum(bool(pod.spec.node_name) for pod in pods) - max(gang.min_pods, 1), 0)
             jobs.append(KaiJob(queue, priority, pods, preemptible=preemptible, spare=spare))
     translate_queues(translation, jobs)
 
 
 def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Pod]]]:
+    """Yield each PodGroup with its pods, including the groups that KAI has yet to create."""
     groups = translation.objects(kai.KaiPodGroup)
     for key, pods in translation.pods_by_reference(kai.GROUP_NAME).items():
         if key in groups:
@@ -69,18 +74,22 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
     table = KindTable(translation.snapshot.custom_resources)
     keys = (kai.QUEUE, kai.MIN_MEMBER, kai.REQUIRED, kai.PREFERRED)
     owners: list[Job | StatefulSet] = [*translation.snapshot.jobs, *translation.snapshot.stateful_sets]
-    jobs = [job for job in owners if marked(job, *keys) or marked(job.spec.template, *keys)]
+    jobs = [
+        job
+        for job in owners
+        if annotation_or_label(job, *keys) or annotation_or_label(job.spec.template, *keys)
+    ]
     owned = grouped(
         (
             pod
             for pod in translation.pods
-            if (jobs or marked(pod, kai.QUEUE)) and not marked(pod, kai.GROUP_NAME)
+            if (jobs or annotation_or_label(pod, kai.QUEUE)) and not annotation_or_label(pod, kai.GROUP_NAME)
         ),
         owner_key,
     )
     for job in jobs:
         topology, required, preferred = (
-            marked(job, key) or marked(job.spec.template, key)
+            annotation_or_label(job, key) or annotation_or_label(job.spec.template, key)
             for key in (kai.TOPOLOGY, kai.REQUIRED, kai.PREFERRED)
         )
         constraint = kai.KaiConstraint(
@@ -88,13 +97,13 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
         )
         spec = kai.KaiGroupSpec(
             min_member=translation.number(job, kai.MIN_MEMBER) if job.kind == "Job" else None,
-            priority_class_name=marked(job, kai.PRIORITY_CLASS)
-            or marked(job.spec.template, kai.PRIORITY_CLASS),
+            priority_class_name=annotation_or_label(job, kai.PRIORITY_CLASS)
+            or annotation_or_label(job.spec.template, kai.PRIORITY_CLASS),
             topology_constraint=constraint,
         )
         yield kai.KaiPodGroup(metadata=job.metadata, spec=spec), owned.pop((job.kind, job.key), [])
-    for pod in (pod for pods in owned.values() for pod in pods if marked(pod, kai.QUEUE)):
-        spec = kai.KaiGroupSpec(priority_class_name=marked(pod, kai.PRIORITY_CLASS))
+    for pod in (pod for pods in owned.values() for pod in pods if annotation_or_label(pod, kai.QUEUE)):
+        spec = kai.KaiGroupSpec(priority_class_name=annotation_or_label(pod, kai.PRIORITY_CLASS))
         unit = table.unit_of(pod)
         if (
             pod.metadata.controller
@@ -108,7 +117,8 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
 def _tree(
     translation: Translation, spec: kai.KaiGroupSpec, pods: list[Pod], topologies: Mapping[str, TopologySpec]
 ) -> Gang:
-    members = grouped(pods, lambda pod: marked(pod, kai.SUBGROUP) if spec.sub_groups else "")
+    """Build the gang of a PodGroup, with a child for each subgroup."""
+    members = grouped(pods, lambda pod: annotation_or_label(pod, kai.SUBGROUP) if spec.sub_groups else "")
 
     def keys(topology: str, level: str) -> tuple[str, ...]:
         labels = topologies[topology].down_to(level) if topology in topologies else ()

@@ -1,4 +1,4 @@
-"""KAI's Queues: limits, the quota of non-preemptible groups, and preemption within a queue.
+"""Translate KAI's Queues: their limits, the quota for non-preemptible groups, and in-queue preemption.
 
 Source: KAI-Scheduler pkg/scheduler/plugins/proportion/capacity_policy and pkg/scheduler/actions/preempt.
 """
@@ -20,13 +20,13 @@ from .queued_jobs import QueuedJob, allow_preemption, queue_parents
 from .translation import Translation
 
 UNITS: Final = {"cpu": 1, "memory": 10**6, "gpu": 1000}
-"""The amounts in one unit of a Queue's fields. GPUs are counted in thousandths."""
+"""The factor from a Queue's fields to quota amounts. GPUs are counted in thousandths."""
 _GUARANTEED: Final = "non-preemptible"
 
 
 @dataclass(eq=False)
 class KaiJob(QueuedJob):
-    """A PodGroup; it loses its `spare` pods before the others."""
+    """A PodGroup in a queue. `spare` is the number of pods above its minimum, which are preempted first."""
 
     preemptible: bool = True
     spare: int = 0
@@ -39,12 +39,7 @@ def translate_queues(translation: Translation, jobs: list[KaiJob]) -> None:
     translation.quotas += [quota for item in queues.values() for quota in _quotas(item, parents[item.name])]
     cards = (cards_of(node, translation.snapshot.name)[1] for node in translation.snapshot.nodes if queues)
     smallest = min(
-        (
-            possible_victims[0].memory
-            for possible_victims in cards
-            if possible_victims and possible_victims[0].memory
-        ),
-        default=100,
+        (node_cards[0].memory for node_cards in cards if node_cards and node_cards[0].memory), default=100
     )
     equivalent: dict[tuple[str, int], list[KaiJob]] = {}
     victims: dict[str, list[QueuedJob]] = {}

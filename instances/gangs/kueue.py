@@ -1,4 +1,4 @@
-"""Kueue Workloads as gangs: a group per pod set, with a child per slice."""
+"""Translate Kueue Workloads into gangs: one group per pod set, with a child for each topology slice."""
 
 from collections.abc import Sequence
 from functools import partial
@@ -72,7 +72,7 @@ class _Adapter:
         return tuple(labels[key] for key in keys) if labels.keys() >= set(keys) else ()
 
     def _assign(self, workload: kueue.KueueWorkload, pod_set: kueue.PodSet, pods: list[Pod]) -> None:
-        """Send pending pods to the domains that Kueue assigned and that their siblings leave free."""
+        """Pin pending pods to the domains that Kueue assigned, filling the places that are not yet used."""
         sets = workload.status.admission.pod_set_assignments if workload.status.admission else ()
         if assignment := next((item.topology_assignment for item in sets if item.name == pod_set.name), None):
             placed = grouped(pods, partial(self._domain, keys=assignment.levels))
@@ -85,6 +85,7 @@ class _Adapter:
     def _constrain(
         self, gang: Gang, choices: list[FlavorChoice], pod_set: kueue.PodSet, request: kueue.TopologyRequest
     ) -> None:
+        """Give a pod set's gang its flavor and topology constraints, and remove Kueue's own gates."""
         pods = gang.pods
         flavors = [flavor.spec for choice in choices for flavor in choice.flavors]
         assigned: set[str] = set()
@@ -108,7 +109,7 @@ class _Adapter:
         self._slice(gang, [(layer.size, keys(layer.topology)) for layer in request.layers if layer.size > 1])
 
     def _slice(self, gang: Gang, layers: Sequence[tuple[int, tuple[str, ...]]]) -> None:
-        """Split a gang into slices. Pods that already have a domain share slices with their neighbours."""
+        """Split a gang into slices. Pods that already have a domain are sliced with others in that domain."""
         if not layers or len(gang.pods) < gang.minimum:
             return
         size, keys = layers[0]

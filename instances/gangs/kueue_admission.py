@@ -1,4 +1,7 @@
-"""Kueue's admission: eligibility, the quota that each pod takes, priorities and preemption."""
+"""Translate Kueue's admission: eligibility, the quota that each pod uses, priorities and preemption.
+
+Rules that are not modelled become *caveats* on the pods whose outcome they could change.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ from .kueue_preemption import KueueJob, PreemptionCandidates
 from .kueue_quotas import QueueTree, queue_title
 from .kueue_workloads import desired_pod_count
 from .queued_jobs import allow_preemption
-from .translation import marked
+from .translation import annotation_or_label
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
@@ -45,7 +48,7 @@ class _QueueEntry(NamedTuple):
 
 
 class KueueAdmission:
-    """Collects Workloads with `add`; `finish` translates what depends on all of them."""
+    """Collects Workloads with `add`. `finish` then derives quotas and preemption from all of them."""
 
     def __init__(self, translation: Translation, flavors: Flavors) -> None:
         self._translation, self._flavors = translation, flavors
@@ -96,7 +99,7 @@ class KueueAdmission:
     def _priority(self, workload: kueue.KueueWorkload, pods: list[Pod]) -> int:
         if workload.spec.priority is not None:
             return workload.spec.priority
-        name = marked(workload, kueue.PRIORITY_CLASS)
+        name = annotation_or_label(workload, kueue.PRIORITY_CLASS)
         if name in self._priorities:
             return self._priorities[name].value
         if name:
@@ -187,7 +190,10 @@ class KueueAdmission:
         return Counter({name: n for name, n in amounts.items() if n and name in self._usage.quotas})
 
     def _reserve(self, entry: _QueueEntry, item: QueuedSet) -> None:
-        """Record the usage of an admitted pod set; an elastic one pays for the pods that it adds."""
+        """Record the quota usage of an admitted pod set.
+
+        An elastic job's extra pods are charged separately.
+        """
         workload, job = entry.workload, entry.job
         count = desired_pod_count(workload, item.pod_set)
         requests = _requests(item.pods[0]) if item.pods else {}
@@ -213,12 +219,15 @@ class KueueAdmission:
         job.usage.update({name: count * amount for name, amount in amounts.items()})
         pods = sorted(item.pods, key=lambda pod: not pod.spec.node_name)
         self._translation.queue(pods[:count], charges=((Charge((), tuple(amounts.items())),),), reserved=True)
-        if marked(workload, kueue.SLICE_NAME):
+        if annotation_or_label(workload, kueue.SLICE_NAME):
             added = (pod for pod in pods[count:] if not pod.spec.node_name)
             self._translation.queue(added, charges=((Charge((), tuple(amounts.items())),),))
 
     def _charge(self, entry: _QueueEntry, expected: QuotaUsage) -> None:
-        """Set the charges of a pending Workload; `expected` follows admissions in queue order."""
+        """Set the quota charges of a pending Workload.
+
+        `expected` is the usage if Workloads are admitted in queue order; this updates it.
+        """
         job, demands = entry.job, list[list[Counter[str]]]()
         for item in (item for item in entry.sets if item.pods):
             requests, charges = _requests(item.pods[0]), []
@@ -270,9 +279,10 @@ class KueueAdmission:
         return list(dict.fromkeys((full, max(nominal, smallest), smallest)))
 
     def _warn_borrowers(self) -> None:
-        """Kueue keeps free quota for a Workload that waits for its own quota and may not get it back.
+        """Add a caveat to Workloads that borrow quota which Kueue may keep free for another queue.
 
-        That lasts for one cycle, which tries one Workload per queue, so it affects only other queues.
+        Kueue does so for a Workload that waits for its own quota and cannot always reclaim it. The
+        reservation lasts for one cycle, which tries one Workload per queue, so it affects only other queues.
         """
         usage = self._usage
 
@@ -300,7 +310,7 @@ class KueueAdmission:
                 self._translation.caveat(text, job.pods, "placed")
 
     def _warn_early_preemption(self, entry: _QueueEntry) -> None:
-        """Kueue may preempt for a Workload that a plan admits with fewer pods or in another flavor."""
+        """Add a caveat if Kueue would preempt rather than admit fewer pods or use another flavor."""
         caveat, pods = self._translation.caveat, entry.job.pods
         if any((item.pod_set.min_count or len(item.pods)) < len(item.pods) for item in entry.sets):
             caveat("not modelled: Kueue preempts before it admits a Workload in part", pods)

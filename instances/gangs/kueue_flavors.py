@@ -1,4 +1,4 @@
-"""The nodes and topology that Kueue's ResourceFlavors give a pod set."""
+"""Translate Kueue's ResourceFlavors into the node requirements and topology keys of a pod set."""
 
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
@@ -10,14 +10,14 @@ from ...models.kubernetes.label_selectors import NodeSelectorRequirement
 from ...models.kubernetes.meta import ObjectMeta
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import pod_requests
-from .node_affinity import narrowed
+from .node_affinity import with_required_terms
 from .translation import Translation
 
 HOSTNAME: Final = "kubernetes.io/hostname"
 
 
 class FlavorChoice(NamedTuple):
-    """Flavors of which a pod set takes one, for these resources."""
+    """The flavors from which a pod set must choose one for the given resources."""
 
     flavors: list[kueue.ResourceFlavor]
     resources: tuple[str, ...] = ()
@@ -45,7 +45,7 @@ class Flavors:
         )
 
     def missing(self, queue: ClusterQueue) -> str:
-        """Return a flavor of a queue that an input with flavors lacks, or an empty string."""
+        """Return a queue's flavor that is not in the input; empty if all are, or if the input has none."""
         names = (item.name for group in queue.spec.resource_groups for item in group.flavors)
         return next((name for name in names if self._flavors and name not in self._flavors), "")
 
@@ -70,7 +70,7 @@ class Flavors:
         }
 
     def _offered(self, queue: ClusterQueue) -> list[FlavorChoice]:
-        """Return the flavors of each resource group; one that the input lacks has all nodes."""
+        """Return the flavors of each resource group. If the input has no flavors, each matches all nodes."""
         return [
             FlavorChoice(
                 [
@@ -174,7 +174,10 @@ class Flavors:
         return {HOSTNAME, *(level.node_label for item in self._topologies.values() for level in item.levels)}
 
     def restrict(self, offered: FlavorChoice, pods: list[Pod]) -> tuple[str, ...]:
-        """Keep pending pods on the nodes of some flavors; return labels that keep them on one."""
+        """Restrict pending pods to the nodes of the offered flavors.
+
+        Return the label keys that distinguish the flavors. A gang that agrees on them uses a single flavor.
+        """
         choice = [flavor.spec for flavor in offered.flavors]
         first = choice[0]
         common = [key for key in first.node_labels if all(key in flavor.node_labels for flavor in choice)]
@@ -192,7 +195,7 @@ class Flavors:
                     pod,
                     node_selector=selector | pod.spec.node_selector,
                     tolerations=tuple(dict.fromkeys((*pod.spec.tolerations, *tolerations))),
-                    affinity=narrowed(pod.spec.affinity or Affinity(), terms)
+                    affinity=with_required_terms(pod.spec.affinity or Affinity(), terms)
                     if all(terms)
                     else pod.spec.affinity,
                 )
@@ -201,7 +204,10 @@ class Flavors:
     def _requirements(
         self, flavor: kueue.ResourceFlavorSpec, common_labels: dict[str, str]
     ) -> list[NodeSelectorRequirement]:
-        """Return a flavor's other labels, and its topology's: Kueue skips nodes that lack a level."""
+        """Return the node requirements for a flavor's remaining labels and for its topology's levels.
+
+        Kueue skips nodes that lack a level's label.
+        """
         topology = self._topologies.get(flavor.topology_name)
         levels = [item.node_label for item in topology.levels] if topology else []
         return [

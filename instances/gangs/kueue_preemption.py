@@ -1,7 +1,8 @@
-"""The Workloads that a pending Kueue Workload may preempt, without fair sharing.
+"""Find the Workloads that a pending Kueue Workload may preempt, without fair sharing.
 
-From other queues, these are the Workloads that Kueue reaches in its order of candidates before their queue
-stops borrowing, so that every subset of them is a legal set of victims.
+In other queues, Kueue takes candidates in a fixed order until their queue no longer borrows. Only those are
+returned, so that every subset of them is a legal set of victims.
+
 Source: kueue pkg/scheduler/preemption/classical.
 """
 
@@ -32,7 +33,7 @@ class KueueJob(QueuedJob):
 
 
 class PreemptionCandidates:
-    """The admitted Workloads, by the root of each quota that they use."""
+    """Finds victims among the admitted Workloads, indexed by the root of each quota they use."""
 
     def __init__(self, admitted: Sequence[KueueJob], usage: QuotaUsage) -> None:
         self._usage = usage
@@ -56,6 +57,7 @@ class PreemptionCandidates:
         return list(dict.fromkeys(victims))
 
     def _in_flavor(self, job: KueueJob, policy: QueuePreemption, request: Counter[str]) -> list[KueueJob]:
+        """Return the possible victims if the Workload makes one of its alternative requests."""
         usage = self._usage
         if not all(self._may_preempt_for(name, amount, policy) for name, amount in request.items()):
             return []
@@ -125,7 +127,10 @@ class PreemptionCandidates:
         return list(map(all, zip(*levels, strict=True)))
 
     def _cohorts_with_advantage(self, request: Counter[str]) -> set[str]:
-        """Return the cohorts above the lowest level at which a request fits."""
+        """Return the cohorts in which a request has Kueue's *hierarchical advantage*.
+
+        These are the cohorts above the lowest level at which it fits the nominal quota.
+        """
         fits = self._fits(request)
         path = [self._usage.quotas[step].owner for step in self._usage.path(next(iter(request)))]
         return set(path[fits.index(True) + 1 :]) if any(fits) else set()

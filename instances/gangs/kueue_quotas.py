@@ -1,4 +1,7 @@
-"""Kueue's ClusterQueues and Cohorts as a quota tree. Source: kueue pkg/cache/scheduler/resource_node.go."""
+"""Translate Kueue's ClusterQueues and Cohorts into a quota tree.
+
+Source: kueue pkg/cache/scheduler/resource_node.go.
+"""
 
 from collections import Counter
 
@@ -10,12 +13,12 @@ from .translation import Translation
 
 
 def queue_title(name: str) -> str:
-    """Return the owner of a ClusterQueue's quotas."""
+    """Return a ClusterQueue's title (kind and name), which is the `owner` of its quotas."""
     return f"ClusterQueue {name}"
 
 
 class QueueTree:
-    """The queues and cohorts, named by kind and name."""
+    """The tree of queues and cohorts, each identified by its title, such as `Cohort research`."""
 
     def __init__(self, translation: Translation) -> None:
         queues = {queue_title(name): item for name, item in translation.objects(ClusterQueue).items()}

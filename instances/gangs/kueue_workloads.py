@@ -1,4 +1,4 @@
-"""Find Kueue's Workloads with their pods, and derive the Workloads that Jobs and plain pods lack."""
+"""Find Kueue's Workloads and their pods, and derive Workloads for Jobs and plain pods that have none."""
 
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
@@ -16,7 +16,7 @@ from ...models.kubernetes.requests import pod_requests
 from ...models.lifecycle.jobs import job_labels
 from ...models.lifecycle.owners import Owners, owner_key
 from ...models.validation.reading import first_error
-from .translation import PodDemand, Translation, grouped, marked
+from .translation import PodDemand, Translation, annotation_or_label, grouped
 
 Members = Mapping[str, list[Pod]]
 """Pods by the name of their pod set."""
@@ -50,7 +50,7 @@ def desired_pod_count(workload: KueueWorkload, pod_set: PodSet) -> int:
     status = workload.status
     admitted = status.admission.pod_set_assignments if status.admission else ()
     total = next((item.count for item in admitted if item.name == pod_set.name and item.count), pod_set.count)
-    if marked(workload, kueue.SLICE_NAME):  # an elastic job may grow beyond its admission
+    if annotation_or_label(workload, kueue.SLICE_NAME):  # an elastic job may grow beyond its admission
         total = pod_set.count
     finished = sum(item.count or 0 for item in status.reclaimable_pods if item.name == pod_set.name)
     return max(min(total, pod_set.count - finished), 0)
@@ -91,7 +91,7 @@ def _is_finished(item: KueueWorkload | Job) -> bool:
 def _is_queued(job: Job, pods: list[Pod]) -> bool:
     """Whether a Job is suspended, or is a manifest that Kueue's webhook suspends on creation."""
     created = job.metadata.uid or job.metadata.creation_timestamp or job.status.active or pods
-    return bool(job.spec.suspend or (marked(job, kueue.QUEUE) and not created))
+    return bool(job.spec.suspend or (annotation_or_label(job, kueue.QUEUE) and not created))
 
 
 def _is_active(item: KueueWorkload) -> bool:
@@ -101,11 +101,16 @@ def _is_active(item: KueueWorkload) -> bool:
 
 
 def _merged_slices(workloads: list[KueueWorkload]) -> tuple[dict[str, KueueWorkload], dict[str, str]]:
-    """Merge an elastic job's slices into the newest size with the current admission; map their keys."""
+    """Merge the successive Workloads (slices) of each elastic job into one.
+
+    The result has the newest size and the current admission. Also return a map from old keys to merged ones.
+    """
     merged, aliases = dict[str, KueueWorkload](), dict[str, str]()
     slices: dict[str, list[KueueWorkload]] = {}
     for item in workloads:
-        slices.setdefault(f"{item.namespace}/{marked(item, kueue.SLICE_NAME) or item.name}", []).append(item)
+        slices.setdefault(
+            f"{item.namespace}/{annotation_or_label(item, kueue.SLICE_NAME) or item.name}", []
+        ).append(item)
     for first, items in slices.items():
         active = list(filter(_is_active, items)) or items
         newest = max(
@@ -118,7 +123,7 @@ def _merged_slices(workloads: list[KueueWorkload]) -> tuple[dict[str, KueueWorkl
 
 
 class _WorkloadIndex:
-    """Workloads by key, and which of them a pod belongs to."""
+    """The Workloads by key, with a lookup of the Workload to which a pod or Job belongs."""
 
     def __init__(self, translation: Translation) -> None:
         self._translation = translation
@@ -141,7 +146,7 @@ class _WorkloadIndex:
             key = self.workload_of(job)
             if (
                 not key
-                and (marked(job, kueue.QUEUE) or marked(job.spec.template, *_MARKS))
+                and (annotation_or_label(job, kueue.QUEUE) or annotation_or_label(job.spec.template, *_MARKS))
                 and not _is_finished(job)
             ):
                 key = f"Job {job.key}"
@@ -152,7 +157,9 @@ class _WorkloadIndex:
                     self._jobs[key] = job
 
     def workload_of(self, item: Pod | Job) -> str:
-        named = f"{item.namespace}/{marked(item, kueue.WORKLOAD, kueue.PREBUILT, kueue.GROUP_NAME)}"
+        named = (
+            f"{item.namespace}/{annotation_or_label(item, kueue.WORKLOAD, kueue.PREBUILT, kueue.GROUP_NAME)}"
+        )
         if (named := self._slices.get(named, named)) in self.workloads:
             return named
         return self._owned.get((item.kind, item.key)) or self._owned.get(owner_key(item), "")
@@ -167,10 +174,11 @@ class _WorkloadIndex:
             min_count=min(self._translation.number(job, kueue.MIN_PARALLELISM) or count, count),
             topology_request=request_of(self._translation, job, job.spec.template),
         )
-        spec = KueueWorkloadSpec(pod_sets=(pod_set,), queue_name=marked(job, kueue.QUEUE))
+        spec = KueueWorkloadSpec(pod_sets=(pod_set,), queue_name=annotation_or_label(job, kueue.QUEUE))
         return KueueWorkload(metadata=job.metadata, spec=spec)
 
     def demands(self, key: str, workload: KueueWorkload, pods: list[Pod]) -> Iterator[PodDemand]:
+        """Yield the pods to create for a Workload whose job has not started."""
         job, stored = self._jobs.get(key), key == workload.key
         if (workload.status.admission and pods) or (job and not stored and not _is_queued(job, pods)):
             return  # the job's controller has started
@@ -195,7 +203,7 @@ def _by_set(workload: KueueWorkload, pods: list[Pod]) -> Members:
     names = [item.name for item in workload.spec.pod_sets]
 
     def pod_set(pod: Pod) -> str:
-        labels = (marked(pod, key) for key in (*kueue.POD_SET_LABELS, kueue.ROLE_HASH))
+        labels = (annotation_or_label(pod, key) for key in (*kueue.POD_SET_LABELS, kueue.ROLE_HASH))
         return names[0] if len(names) == 1 else next((name for name in labels if name in names), "")
 
     return grouped(pods, pod_set)
@@ -207,21 +215,25 @@ def _of_plain_pods(translation: Translation, pods: list[Pod]) -> Iterator[tuple[
     def gang_of(pod: Pod) -> tuple[str, str]:
         owner = pod.metadata.controller
         job = owner.name if owner and owner.kind != "ReplicaSet" else pod.name
-        return pod.namespace, marked(pod, kueue.GROUP_NAME, kueue.WORKLOAD) or job
+        return pod.namespace, annotation_or_label(pod, kueue.GROUP_NAME, kueue.WORKLOAD) or job
 
     def role_of(pod: Pod) -> tuple[object, ...]:
-        role = marked(pod, *kueue.POD_SET_LABELS, kueue.ROLE_HASH) or frozenset(pod_requests(pod).items())
+        role = annotation_or_label(pod, *kueue.POD_SET_LABELS, kueue.ROLE_HASH) or frozenset(
+            pod_requests(pod).items()
+        )
         return role, request_of(translation, pod, pod)
 
     marks = frozenset((*_MARKS, kueue.GROUP_NAME, kueue.WORKLOAD))
     snapshot = translation.snapshot
-    queued = any(marked(item, kueue.QUEUE) for item in (*snapshot.deployments, *snapshot.stateful_sets))
+    queued = any(
+        annotation_or_label(item, kueue.QUEUE) for item in (*snapshot.deployments, *snapshot.stateful_sets)
+    )
     owners = Owners(snapshot) if queued else None
 
     def inherited(pod: Pod, key: str) -> str:
         """Return a pod's label, or the one that Kueue's webhook copies from its workload."""
-        owner = owners.of(pod) if owners and not marked(pod, key) else None
-        return marked((owners.of(owner) or owner) if owners and owner else pod, key)
+        owner = owners.of(pod) if owners and not annotation_or_label(pod, key) else None
+        return annotation_or_label((owners.of(owner) or owner) if owners and owner else pod, key)
 
     managed = (
         p

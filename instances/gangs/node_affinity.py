@@ -6,7 +6,9 @@ from ...models.kubernetes.affinity import Affinity, NodeAffinity
 from ...models.kubernetes.label_selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 
 
-def narrowed(affinity: Affinity, alternatives: Sequence[Sequence[NodeSelectorRequirement]]) -> Affinity:
+def with_required_terms(
+    affinity: Affinity, alternatives: Sequence[Sequence[NodeSelectorRequirement]]
+) -> Affinity:
     """Return an affinity that also requires one of the alternatives."""
     nodes = affinity.node_affinity or NodeAffinity()
     existing_terms = (

@@ -1,4 +1,7 @@
-"""Operators' workloads: pods for those that have none yet, and a gang for each unit that starts together."""
+"""Translate operators' workloads, such as JobSets: create their missing pods, and group them as gangs.
+
+A *unit* is one copy of a workload's pods. It becomes a gang if its kind needs all pods to start together.
+"""
 
 from collections.abc import Iterator
 from itertools import chain
@@ -11,7 +14,7 @@ from ...models.kubernetes.workload_units import workload_units
 from ...models.lifecycle.owners import owner_key
 from ..size_limits import MAX_PODS
 from .gang import Gang
-from .translation import PodDemand, Translation, marked
+from .translation import PodDemand, Translation, annotation_or_label
 
 _INHERITED: Final = (kueue.QUEUE, kueue.PRIORITY_CLASS, kai.QUEUE, kai.PRIORITY_CLASS, volcano.QUEUE)
 
@@ -49,7 +52,7 @@ def translate(translation: Translation) -> None:
 def _is_waiting(item: CustomWorkload) -> bool:
     if item.spec.dormant or item.metadata.deletion_timestamp or item.metadata.controller:
         return False
-    return bool(marked(item, kueue.QUEUE)) if item.spec.suspend else not item.metadata.uid
+    return bool(annotation_or_label(item, kueue.QUEUE)) if item.spec.suspend else not item.metadata.uid
 
 
 def _demands(translation: Translation, item: CustomWorkload, table: KindTable) -> Iterator[PodDemand]:
@@ -59,7 +62,7 @@ def _demands(translation: Translation, item: CustomWorkload, table: KindTable) -
         return
     if (total := item.spec.units * sum(pod_set.count for pod_set in pod_sets)) > MAX_PODS:
         raise translation.error(item, "spec", f"has {total} pods; the limit is {MAX_PODS}")
-    inherited = {key: value for key in _INHERITED if (value := marked(item, key))}
+    inherited = {key: value for key in _INHERITED if (value := annotation_or_label(item, key))}
     for number in range(item.spec.units):
         unit = f"{item.name}-{number}" if row.units else item.name
         for pod_set in pod_sets:
@@ -68,8 +71,8 @@ def _demands(translation: Translation, item: CustomWorkload, table: KindTable) -
             annotations = {}
             if kueue.QUEUE in inherited:
                 labels |= {kueue.GROUP_NAME: unit, kueue.POD_SET: pod_set.name}
-                if marked(pod_set.template, kueue.SLICE_LEVEL):
-                    size = marked(pod_set.template, kueue.SLICE_SIZE) or str(pod_set.slice_size)
+                if annotation_or_label(pod_set.template, kueue.SLICE_LEVEL):
+                    size = annotation_or_label(pod_set.template, kueue.SLICE_SIZE) or str(pod_set.slice_size)
                     annotations[kueue.SLICE_SIZE] = size
             yield PodDemand(
                 item, f"{unit}-{pod_set.name}", pod_set.template, pod_set.count, labels, annotations

@@ -1,4 +1,7 @@
-"""Jobs in queues, and the translation of their preemption rules into victim classes and priorities."""
+"""Jobs in queues, and the translation of their preemption rules into victim classes and priorities.
+
+A *victim class* names the running pods that the same set of pending jobs may preempt (`Queueing`).
+"""
 
 from __future__ import annotations
 
@@ -35,7 +38,7 @@ class QueuedJob:
 
     @property
     def pending(self) -> list[Pod]:
-        """The other pods."""
+        """The pods that have no node."""
         return [pod for pod in self.pods if not pod.spec.node_name]
 
 
@@ -46,8 +49,8 @@ PreemptionRule = tuple["Sequence[QueuedJob]", "Sequence[QueuedJob]"]
 def allow_preemption(translation: Translation, system: str, rules: Iterable[PreemptionRule]) -> None:
     """Let pending jobs preempt running ones, on any node.
 
-    The objective charges a victim to a higher priority. A victim that is not below all its preemptors, as
-    when quota is reclaimed, therefore counts as one below the lowest of them.
+    The objective requires a victim's priority to be below its preemptor's. That need not hold when quota is
+    reclaimed, so such a victim gets a priority just below that of its lowest preemptor.
     """
     rules = [(preemptors, victims) for preemptors, victims in rules if victims]
     rules_by_victim: dict[QueuedJob, list[int]] = {}

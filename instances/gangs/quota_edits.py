@@ -1,4 +1,4 @@
-"""Raise quotas in the objects that they come from."""
+"""Raise queue quotas by editing the Kueue, Volcano or KAI objects that define them."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
@@ -29,7 +29,7 @@ class Increase(NamedTuple):
 def increases_for(usage: QuotaUsage, demand: Mapping[str, int]) -> list[Increase]:
     """Return the increases after which a demand fits.
 
-    A nominal quota raises all limits above it. Any other limit has to be raised by itself.
+    Raising a nominal quota also raises all limits above it. Any other limit must be raised separately.
     """
     increases = []
     for name, amount in demand.items():

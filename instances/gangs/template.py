@@ -1,4 +1,4 @@
-"""A translated gang as the template of `fit`."""
+"""Build the template that `fit` copies from a gang of another system, such as a Kueue or Volcano job."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -105,7 +105,7 @@ def _one_new_unit(item: CustomWorkload) -> CustomWorkload:
 
 
 def gang_template(snapshot: Snapshot, member: Pod) -> Template | None:
-    """Return the minimum of a pod's translated gang as a template; None if it is in no such gang."""
+    """Return a template with the minimum members of a pod's translated gang; None if it has no gang."""
     all_groups: list[PodGroup | CompositePodGroup] = [*snapshot.pod_groups, *snapshot.composite_pod_groups]
     groups = {
         item.name: item
@@ -137,7 +137,7 @@ def gang_template(snapshot: Snapshot, member: Pod) -> Template | None:
 
 
 def as_new_job(pod: Pod) -> Pod:
-    """Return a pod whose copies need quota of their own."""
+    """Return a pod without its existing quota reservation, so that its copies are charged."""
     if (queueing := pod.spec.queueing) is None:
         return pod
     return with_spec(pod, queueing=queueing.model_copy(update={"reserved": False, "victim_class": ""}))

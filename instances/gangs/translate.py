@@ -1,4 +1,4 @@
-"""Run every adapter on a snapshot."""
+"""Translate all gangs and queues of other systems in a snapshot, by running each adapter in turn."""
 
 from collections.abc import Collection
 from dataclasses import replace
@@ -12,7 +12,7 @@ from ..profiles import with_default_profiles
 from . import coscheduling, gpu_shares, jobs, kai, kueue, operators, volcano
 from .translation import Translation
 
-# A pod is in one group only, and the first adapter wins: schedulers come before admission.
+# A pod joins only the first gang that claims it, so gang schedulers come before Kueue.
 _ADAPTERS: Final = (
     operators.create_pods,
     *(volcano.translate, kai.translate, coscheduling.translate, jobs.translate),

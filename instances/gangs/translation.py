@@ -1,4 +1,8 @@
-"""The adapters' shared state: they create and edit pods, add gangs, and report unmodelled features."""
+"""`Translation`: the snapshot that the adapters edit while they translate other systems' gangs.
+
+Adapters use it to create and edit pods, add gangs, and report unmodelled features. A *note* is a warning for
+the user. A *caveat* is a note that also marks the result for some pods as conditional.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +29,7 @@ from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ...models.lifecycle.owners import stable_uid, with_spec
 from ...models.lifecycle.pod_factory import from_template, with_new_pods
 from ...models.validation import title
-from ..notes.unmodelled import affecting
+from ..notes.unmodelled import with_pod_count
 from ..size_limits import MAX_PODS
 from .gang import Gang
 
@@ -41,7 +45,7 @@ _WAITING_CONDITIONS: Final = ("QuotaReserved", "Admitted", "Unschedulable", "Uns
 HELD: Final = PodSchedulingGate(name="kubestow/gang-not-ready")
 
 
-def marked(item: KubeObject | PodTemplateSpec, *keys: str) -> str:
+def annotation_or_label(item: KubeObject | PodTemplateSpec, *keys: str) -> str:
     """Return the value of the first of these annotations or labels that an object has.
 
     A key that snapshots do not keep as an annotation counts only as a label.
@@ -54,7 +58,7 @@ def marked(item: KubeObject | PodTemplateSpec, *keys: str) -> str:
     return ""
 
 
-def _marks(pods: Iterable[Pod]) -> set[str]:
+def _metadata_keys(pods: Iterable[Pod]) -> set[str]:
     """Return the keys of all labels and annotations of some pods."""
     keys: set[str] = set()
     for pod in pods:
@@ -98,7 +102,7 @@ class Translation:
         self._creating = creating
         self.snapshot = snapshot
         self.pods = _live(snapshot)
-        self._marks = _marks(self.pods)
+        self._marks = _metadata_keys(self.pods)
         self.schedulers: set[str] = set()
         self.quotas: list[Quota] = []
         self._gangs: list[tuple[str, Gang, bool]] = []
@@ -116,12 +120,16 @@ class Translation:
 
     def pods_by_reference(self, *keys: str) -> defaultdict[str, list[Pod]]:
         """Return pods by the key of the object that one of these annotations or labels names."""
-        members = () if self._marks.isdisjoint(keys) else (pod for pod in self.pods if marked(pod, *keys))
-        return grouped(members, lambda pod: f"{pod.namespace}/{marked(pod, *keys)}")
+        members = (
+            ()
+            if self._marks.isdisjoint(keys)
+            else (pod for pod in self.pods if annotation_or_label(pod, *keys))
+        )
+        return grouped(members, lambda pod: f"{pod.namespace}/{annotation_or_label(pod, *keys)}")
 
     def number(self, item: KubeObject, key: str) -> int | None:
         """Read an annotation that holds a count."""
-        text = marked(item, key)
+        text = annotation_or_label(item, key)
         value = int64(text)
         if text and (value is None or not 0 <= value <= MAX_PODS):
             raise self.error(
@@ -142,7 +150,7 @@ class Translation:
     def caveat(
         self, text: str, pods: Iterable[Pod], verdict: Literal["placed", "pending", "any"] = "any"
     ) -> None:
-        """Report something that could overturn this verdict on pending pods."""
+        """Report an unmodelled rule that could overturn `verdict` for those of the pods that are pending."""
         pods, caveat = list(pods), Caveat(text, verdict)
         self.note(text, pods)
         for pod in map(self.current, pods):
@@ -151,7 +159,7 @@ class Translation:
                 self.queue([pod], caveats=(*existing, caveat))
 
     def report(self, item: KubeObject, conditions: Iterable[Condition], pods: Iterable[Pod]) -> None:
-        """Keep the reason for waiting that a job's status gives."""
+        """Record on a job's pending pods the reason for waiting that its status conditions give."""
         waiting = (c for c in conditions if (c.status == "True") == c.type.startswith("Unschedulable"))
         if message := [c.message for c in waiting if c.message and c.type in _WAITING_CONDITIONS]:
             status = f"{title(item)} reports: {' '.join(message[-1].split())}"
@@ -168,7 +176,7 @@ class Translation:
             self.edit(pod, queueing=self._queueings[key])
 
     def prioritise(self, pods: Iterable[Pod], priority: int) -> None:
-        """Let a job's priority replace that of its pods."""
+        """Replace the pods' priority by their job's, and remember the original."""
         for pod in map(self.current, pods):
             if pod.priority != priority:
                 if (pod.spec.queueing or UNQUEUED).pod_priority is None:
@@ -214,7 +222,7 @@ class Translation:
         snapshot, rejections = with_new_pods(self.snapshot, pods)
         self.snapshot = replace(snapshot, notes=(*snapshot.notes, *rejections))
         self.pods = _live(snapshot)
-        self._marks = _marks(self.pods)
+        self._marks = _metadata_keys(self.pods)
 
     def current(self, pod: Pod) -> Pod:
         """Return a pod with the edits so far."""
@@ -225,13 +233,13 @@ class Translation:
         self._edited[pod.key] = with_spec(self.current(pod), **spec)
 
     def relax(self, pod: Pod, **spec: object) -> None:
-        """Remove restrictions that only the gang's system can remove in the cluster."""
+        """Edit a pod's spec as its gang system would at admission, and mark the pod as needing that."""
         if any(getattr(self.current(pod).spec, field) != value for field, value in spec.items()):
             self.edit(pod, **spec)
             self._annotate([pod], NEEDS_ADMISSION)
 
     def add_claim(self, pod: Pod, entry: PodResourceClaim, claim_status: PodResourceClaimStatus) -> None:
-        """Give a pod a claim that does not exist in the cluster, so that only its own scheduler binds it."""
+        """Give a pod a ResourceClaim that does not exist in the cluster, and mark it as needing admission."""
         pod = self.current(pod)
         statuses = (*pod.status.resource_claim_statuses, claim_status)
         self._edited[pod.key] = pod.model_copy(
@@ -270,7 +278,10 @@ class Translation:
                 self.note(f"running, with gang rules not fully modelled: {reason}", [pod])
 
     def all_of(self, name: str, children: Sequence[Gang]) -> Gang:
-        """Return a gang that needs every child with a minimum; the others wait until those run."""
+        """Return a gang that requires each child that has a minimum.
+
+        Children without one are optional, and are kept pending until the required ones run.
+        """
         needed = [child for child in children if child.minimum]
         optional = [child for child in children if not child.minimum and child.members]
         core = Gang(name, len(needed), children=needed)
@@ -283,7 +294,7 @@ class Translation:
         return Gang(name, 0, children=[*needed, *optional])
 
     def add(self, system: str, gang: Gang, *, atomic: bool = False) -> None:
-        """Add a gang; `atomic` means that it is only evicted as one, as is one that its queue may preempt."""
+        """Add a gang. If `atomic` is set or its queue may preempt it, it is evicted only as a whole."""
         gang = gang.simplified()
         members = list(map(self.current, gang.members))
         self.schedulers.update(pod.spec.scheduler_name for pod in members)
@@ -315,6 +326,7 @@ class Translation:
     def _emit(
         self, gang: Gang, member_meta: ObjectMeta, common: Mapping[str, Any], parent: str | None
     ) -> None:
+        """Create the PodGroup or CompositePodGroup of a gang and of its descendants."""
         base = f"{parent}-{gang.name}" if parent else gang.name
         name = _reserve_name(
             self._group_keys, member_meta.namespace, (f"{base}-{k}" if k else base for k in count())
@@ -354,7 +366,7 @@ class Translation:
         for entry in self._gangs:
             self._emit_tree(*entry)
         snapshot = self.snapshot
-        notes = (affecting(text, len(pods)) for text, pods in self._notes.items() if pods)
+        notes = (with_pod_count(text, len(pods)) for text, pods in self._notes.items() if pods)
         return replace(
             snapshot,
             pods=tuple(map(self.current, snapshot.pods)) if self._edited else snapshot.pods,

@@ -1,4 +1,4 @@
-"""Volcano PodGroups and Jobs as gangs."""
+"""Translate Volcano's PodGroups and Jobs into gangs."""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -13,7 +13,7 @@ from ...models.lifecycle.owners import Owners, owner_key
 from .gang import Gang
 from .hypernodes import tier_label, with_tier_labels
 from .queued_jobs import QueuedJob
-from .translation import PodDemand, Translation, grouped, marked
+from .translation import PodDemand, Translation, annotation_or_label, grouped
 from .volcano_queues import translate_queues
 
 
@@ -24,7 +24,7 @@ def translate(translation: Translation) -> None:
     members = translation.pods_by_reference(*volcano.GROUP_NAMES)
     _add_annotated(translation, specs, members)
     succeeded = Counter(
-        f"{pod.namespace}/{marked(pod, *volcano.GROUP_NAMES)}"
+        f"{pod.namespace}/{annotation_or_label(pod, *volcano.GROUP_NAMES)}"
         for pod in translation.snapshot.pods
         if pod.status.phase == "Succeeded"
     )
@@ -40,7 +40,9 @@ def translate(translation: Translation) -> None:
             continue
         translation.inherit_priority(pods, spec.priority_class_name)
         translation.protect(
-            pod for pod in pods if marked(pod, volcano.PREEMPTABLE) not in volcano.PREEMPTABLE_VALUES
+            pod
+            for pod in pods
+            if annotation_or_label(pod, volcano.PREEMPTABLE) not in volcano.PREEMPTABLE_VALUES
         )
         gang = Gang(key.partition("/")[2], max(spec.min_member - succeeded[key], 0), pods)
         if len(pods) >= gang.minimum and (spec.sub_group_policy or spec.min_task_member):
@@ -69,7 +71,7 @@ def translate(translation: Translation) -> None:
 
 
 def _queued(translation: Translation, queue: str, pods: list[Pod]) -> QueuedJob:
-    name = queue or marked(pods[0], volcano.QUEUE) or volcano.DEFAULT_QUEUE
+    name = queue or annotation_or_label(pods[0], volcano.QUEUE) or volcano.DEFAULT_QUEUE
     return QueuedJob(name, max(translation.current(pod).priority for pod in pods), pods)
 
 
@@ -79,7 +81,10 @@ def _specs(translation: Translation) -> dict[str, volcano.VolcanoGroupSpec]:
     specs = {key: group.spec for key, group in groups.items()}
     if jobs := translation.objects(volcano.VolcanoJob):
         names = {owner_key(group): group.name for group in groups.values()}
-        started = {owner_key(pod): marked(pod, *volcano.GROUP_NAMES) for pod in translation.snapshot.pods}
+        started = {
+            owner_key(pod): annotation_or_label(pod, *volcano.GROUP_NAMES)
+            for pod in translation.snapshot.pods
+        }
         queued = []
         for key, job in jobs.items():
             name = started.get(("Job", key)) or names.get(("Job", key), job.name)
@@ -110,13 +115,13 @@ def _add_annotated(
     """Add the groups that Volcano would create for workloads with a minimum size annotation."""
     snapshot = translation.snapshot
     if not any(
-        marked(item, volcano.MIN_MEMBER)
+        annotation_or_label(item, volcano.MIN_MEMBER)
         for item in (*snapshot.jobs, *snapshot.deployments, *snapshot.stateful_sets)
     ):
         return
     owners = Owners(snapshot)
     for pod in translation.pods:
-        owner = None if marked(pod, *volcano.GROUP_NAMES) else owners.of(pod)
+        owner = None if annotation_or_label(pod, *volcano.GROUP_NAMES) else owners.of(pod)
         if owner and (minimum := translation.number(owners.of(owner) or owner, volcano.MIN_MEMBER)):
             specs.setdefault(owner.key, volcano.VolcanoGroupSpec(min_member=minimum))
             members.setdefault(owner.key, []).append(pod)
@@ -210,8 +215,8 @@ def _split_gang(
         children.append(Gang(policy.name or "subgroups", policy.min_sub_groups, children=subgroups))
     # Volcano ignores task minimums that add up to more than minMember.
     minimums = spec.min_task_member if sum(spec.min_task_member.values()) <= gang.minimum else {}
-    split = {marked(pod, volcano.TASK) for child in children for pod in child.members}
-    tasks = grouped(rest, lambda pod: marked(pod, volcano.TASK))
+    split = {annotation_or_label(pod, volcano.TASK) for child in children for pod in child.members}
+    tasks = grouped(rest, lambda pod: annotation_or_label(pod, volcano.TASK))
     children += [
         Gang(name, n, tasks.pop(name, [])) for name, n in minimums.items() if n and name not in split
     ]

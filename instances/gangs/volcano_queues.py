@@ -1,4 +1,6 @@
-"""Volcano's Queues: `capability` at each level. The default configuration never evicts.
+"""Translate Volcano's Queues into quotas, using the `capability` at each level.
+
+Volcano's default configuration never evicts, so its pods do not preempt.
 
 Source: volcano pkg/scheduler/plugins/{capacity,proportion}.
 """
@@ -64,5 +66,5 @@ def _capability(queue: VolcanoQueue, resource: str) -> int | None:
 
 
 def volcano_title(name: str) -> str:
-    """Return the owner of a Queue's quotas; KAI has a kind of the same name."""
+    """Return the `owner` of a Queue's quotas. It names Volcano, because KAI also has a kind Queue."""
     return f"Volcano Queue {name}"

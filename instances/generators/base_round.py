@@ -2,8 +2,8 @@
 
 Every single-constraint family starts from it. Values are drawn in this order:
 
-- Nodes: 8 cpu and 32 GiB; with probability `heterogeneity` half or twice as large, either as likely. Zones
-  take turns.
+- Nodes: 8 cpu and 32 GiB; with probability `heterogeneity` half or twice as large, each equally likely. Zones
+  are assigned round-robin.
 - Running pods: each node is filled up to the share `in_use` of its cpu, with pods of 250m to 1 cpu of four
   apps of priority 0.
 - Pending pods: `nodes · pods_per_node`, shared out among `apps` by weights that are uniform from 0.5 to 2.
@@ -35,7 +35,7 @@ class BaseRound:
     rng : Random
         The source of all random values.
     nodes, running : list
-        Objects.
+        The manifests of the nodes and of the running pods.
     apps : dict
         The pending pods of each app, by name.
     others : list

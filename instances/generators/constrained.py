@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from .base_round import BaseRound, Manifest
-from .budgets import protect
 from .constraints import HostPorts, Placement, PodAffinity, Spread
 from .devices import Devices
 from .storage import Volumes
@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     Constraint = Callable[[list[Manifest]], None]
+    from .base_round import Manifest
 
 
 def placement(seed: int, *, tainted: float, density: float, **sizes: Any) -> list[Manifest]:
@@ -86,3 +87,43 @@ def _constrained(base: BaseRound, density: float, rules: Sequence[Constraint]) -
             if base.rng.random() < density:
                 constrain(pods)
     return base.objects()
+
+
+_GUARD = 250
+
+
+def protect(base: BaseRound, budgeted: float, allowed: float, guarded: float) -> None:
+    """Give running apps PodDisruptionBudgets, and some of them a KEP-4664 guard.
+
+    Each running app gets a PDB with probability `budgeted`. It allows the share `allowed` of the app's pods,
+    rounded down, to be disrupted. With probability `guarded`, the app's PriorityClass lets only preemptors of
+    priority 250 or more violate the PDB, which means the third priority level of pending pods and above.
+    """
+    for app, running in sorted(Counter(pod["metadata"]["labels"]["app"] for pod in base.running).items()):
+        selector = {"matchLabels": {"app": app}}
+        if base.rng.random() < budgeted:
+            min_available = running - int(running * allowed)
+            base.others.append(
+                {
+                    "apiVersion": "policy/v1",
+                    "kind": "PodDisruptionBudget",
+                    "metadata": {"name": app, "namespace": "default"},
+                    "spec": {"minAvailable": min_available, "selector": selector},
+                }
+            )
+        if base.rng.random() < guarded:
+            base.others.append(_guard(app))
+            for pod in base.running:
+                if pod["metadata"]["labels"]["app"] == app:
+                    del pod["spec"]["priority"]
+                    pod["spec"]["priorityClassName"] = f"guarded-{app}"
+
+
+def _guard(app: str) -> Manifest:
+    return {
+        "apiVersion": "scheduling.k8s.io/v1",
+        "kind": "PriorityClass",
+        "metadata": {"name": f"guarded-{app}"},
+        "value": 0,
+        "allowDisruptionByPriorityGreaterThanOrEqual": _GUARD,
+    }

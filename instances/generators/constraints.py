@@ -1,6 +1,7 @@
-"""The constraints of the families, a class each: made for a round, then called with the pods of an app.
+"""Add random constraints to the apps of a generated round, with one class for each kind of constraint.
 
-A class's arguments are its parameters; its docstring describes the random values.
+An instance is created once per round, and then called with the pods of each app that gets the constraint.
+Each class's docstring describes its random choices.
 """
 
 from __future__ import annotations
@@ -63,9 +64,10 @@ class HostPorts:
 
 
 class Spread:
-    """Topology spread over zones or hosts, either as likely, with a `maxSkew` uniform from 1 to `max_skew`.
+    """Topology spread over zones or hosts, equally likely, with a `maxSkew` uniform from 1 to `max_skew`.
 
-    An app that is spread over zones has `minDomains`, all zones, with probability `min_domains`.
+    An app that is spread over zones has `minDomains` set to the number of zones with probability
+    `min_domains`.
     """
 
     def __init__(self, base: BaseRound, max_skew: int, min_domains: float) -> None:

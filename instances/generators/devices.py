@@ -1,4 +1,4 @@
-"""Devices of the generated rounds: cards that are whole, shared, or cut into partitions."""
+"""Add devices to a generated round: GPU-like cards that are used whole, shared or partitioned."""
 
 from __future__ import annotations
 
@@ -17,11 +17,13 @@ SHARING = ("whole", "shared", "partitioned")
 
 
 class Devices:
-    """A separate claim for every pod of an app; each node has `devices` cards.
+    """Gives each node `devices` cards, and each pod of an app its own ResourceClaim.
 
-    With `sharing` whole, a pod of an app claims 1 or 2 cards; shared, a quarter, half or all of one card
-    (`allowMultipleAllocations`, KEP-5075); partitioned, a card or one of its halves, which use up counters of
-    the card (KEP-4815). Each is as likely.
+    The request is drawn uniformly for each app, depending on `sharing`:
+
+    - `whole`: 1 or 2 cards.
+    - `shared`: a quarter, half or all of one card (`allowMultipleAllocations`, KEP-5075).
+    - `partitioned`: a card or one of its halves, which consume the card's counters (KEP-4815).
     """
 
     def __init__(self, base: BaseRound, devices: int, sharing: str) -> None:

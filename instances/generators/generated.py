@@ -1,4 +1,6 @@
-"""Seeded generators of instances: Kubernetes objects as JSON values, the same for the same arguments.
+"""Seeded generators of simple benchmark rounds, such as bin packing, rollouts and preemption.
+
+Each returns Kubernetes objects as JSON values, and the same objects for the same arguments.
 
 `benchmarks/` measures them. Each family's docstring describes the workload it models; none is recorded from a
 real cluster.
@@ -18,9 +20,10 @@ Manifest = dict[str, Any]
 def packing(nodes: int, pods_per_node: int, priorities: int, utilisation: float, seed: int) -> list[Manifest]:
     """Pods whose total requests are close to the capacity of identical nodes.
 
-    ReplicaSets of 1 to 4 pods, cpu uniform between 100m and 1000m, memory between 100 and 1000 MB,
-    `priorities` priority levels; every node has the sum of all requests over `utilisation` and the number of
-    nodes, rounded up. The family of the published constraint-programming fallback for kube-scheduler.
+    The pods form ReplicaSets of 1 to 4, with cpu uniform from 100m to 1000m, memory from 100 to 1000 MB, and
+    `priorities` priority levels. Each node's capacity is the total request divided by `utilisation` and by
+    the number of nodes, rounded up. These are the instances of the published constraint-programming fallback
+    for kube-scheduler.
     """
     rng = random.Random(f"packing/{nodes}/{pods_per_node}/{priorities}/{utilisation}/{seed}")
     pod_count = nodes * pods_per_node
@@ -65,7 +68,7 @@ def deployments(
     rng = random.Random(f"deployments/{nodes}/{seed}/{pods_per_node}/{apps}/{zones}/{in_use}")
     size = {"cpu": "16", "memory": "64Gi", "pods": "110"}
     objects = [_node(n, size, zones) for n in range(nodes)]
-    objects += _running(rng, nodes, in_use)
+    objects += _running_pods(rng, nodes, in_use)
     pod_count = nodes * pods_per_node
     weights = [rng.uniform(0.5, 2.0) for _ in range(apps)]
     replicas = [max(1, round(pod_count * weight / sum(weights))) for weight in weights]
@@ -88,7 +91,7 @@ def deployments(
 
 
 def one_app(nodes: int, pods: int = 2000) -> list[Manifest]:
-    """One app spread over the three zones of an empty cluster, by which kube-scheduler was timed.
+    """One app spread over the three zones of an empty cluster, as used for timing kube-scheduler.
 
     There is nothing to choose, so it has no seed.
     """
@@ -107,8 +110,8 @@ def one_app(nodes: int, pods: int = 2000) -> list[Manifest]:
 def rollout(nodes: int, seed: int, *, pods_per_node: int = 4, apps: int = 50) -> list[Manifest]:
     """Deployments that roll out together into an empty cluster of three zones, each spread over the zones.
 
-    `pods_per_node` pending pods a node from `apps` Deployments of one size and different requests; their pods
-    come in turns of 20, so that pods of different Deployments follow each other in the queue.
+    There are `pods_per_node` pending pods per node, from `apps` Deployments of equal size and different
+    requests. Each creates 20 pods at a time, so the Deployments are interleaved in the queue.
     """
     rng = random.Random(f"rollout/{nodes}/{seed}/{pods_per_node}/{apps}")
     size = {"cpu": "16", "memory": "64Gi", "pods": "110"}
@@ -127,8 +130,9 @@ def rollout(nodes: int, seed: int, *, pods_per_node: int = 4, apps: int = 50) ->
 def contested(nodes: int, seed: int, *, pods_per_node: int = 30, preemptors: int = 100) -> list[Manifest]:
     """A full cluster, and higher-priority pods that must preempt running ones.
 
-    `pods_per_node` running pods a node, of 40 apps with five low priorities, of different ages, each app
-    under a budget of a tenth; `preemptors` pods of ten Deployments, half of them spread over three zones.
+    Each node runs `pods_per_node` pods of different ages, from 40 apps with five low priorities. Each app has
+    a PDB of 10 %. The `preemptors` pending pods belong to ten Deployments, half of which are spread over
+    three zones.
     """
     rng = random.Random(f"contested/{nodes}/{seed}/{pods_per_node}/{preemptors}")
     size = {"cpu": f"{pods_per_node * 500}m", "memory": "256Gi", "pods": "110"}
@@ -140,7 +144,7 @@ def contested(nodes: int, seed: int, *, pods_per_node: int = 30, preemptors: int
             name, priority = rng.choice(apps)
             requests = {"cpu": "500m", "memory": f"{rng.randrange(1, 9) * 256}Mi"}
             objects.append(
-                _run(_pod(f"{name}-{placed[name]}", name, requests, priority, rng.randrange(3600)), n)
+                _running_on(_pod(f"{name}-{placed[name]}", name, requests, priority, rng.randrange(3600)), n)
             )
             placed[name] += 1
     objects += _budgets(placed)
@@ -180,7 +184,10 @@ def half_used(nodes: int, seed: int, *, apps: int = 40, waiting: int = 0) -> lis
         size, price = sizes[n % 3 == 0]
         item = _node(n, size, zones=3)
         item["metadata"]["labels"]["example.com/price"] = price
-        objects += [item, _run(_owned(_pod(f"agent-{n}", "agent", {"cpu": "250m"}, 1000, 0), "DaemonSet"), n)]
+        objects += [
+            item,
+            _running_on(_owned(_pod(f"agent-{n}", "agent", {"cpu": "250m"}, 1000, 0), "DaemonSet"), n),
+        ]
         free = int(int(size["cpu"]) * 1000 * rng.uniform(0.3, 0.7))
         memory_free = int(size["memory"][:-2]) * 1024 * 0.9
         while True:
@@ -192,7 +199,7 @@ def half_used(nodes: int, seed: int, *, apps: int = 40, waiting: int = 0) -> lis
             pod = _owned(_pod(f"{name}-{placed[name]}", name, requests, 0, 0), "ReplicaSet")
             if kind == "host":
                 pod["spec"]["topologySpreadConstraints"] = [{**_spread(name, "host")[0], "maxSkew": 5}]
-            objects.append(_run(pod, n))
+            objects.append(_running_on(pod, n))
             placed[name] += 1
     objects += _budgets({name: count for name, count in list(placed.items())[::3]})
     for k in range(waiting):
@@ -232,13 +239,13 @@ def pool(
             pod["metadata"]["ownerReferences"] = [owner]
             pod["spec"]["topologySpreadConstraints"] = _spread(name, "zone" if app % 2 else "none")
             zone = k % 3
-            objects.append(_run(pod, range(zone, nodes, 3)[turns[zone] % len(range(zone, nodes, 3))]))
+            objects.append(_running_on(pod, range(zone, nodes, 3)[turns[zone] % len(range(zone, nodes, 3))]))
             turns[zone] += 1
     objects += _budgets(dict.fromkeys((f"app{app}" for app in range(apps)), copies))
     return objects
 
 
-def _running(rng: random.Random, nodes: int, in_use: float) -> Iterator[Manifest]:
+def _running_pods(rng: random.Random, nodes: int, in_use: float) -> Iterator[Manifest]:
     """Pods of two low priorities on every node, and a budget for each of their apps."""
     apps = [(f"old{k}", rng.choice([0, 10]), rng.randrange(2, 9) * 250) for k in range(20)]
     placed = dict.fromkeys((name for name, _, _ in apps), 0)
@@ -250,13 +257,13 @@ def _running(rng: random.Random, nodes: int, in_use: float) -> Iterator[Manifest
                 break
             free -= cpu
             requests = {"cpu": f"{cpu}m", "memory": f"{cpu * 2}Mi"}
-            yield _run(_pod(f"{name}-{placed[name]}", name, requests, priority, created=0), n)
+            yield _running_on(_pod(f"{name}-{placed[name]}", name, requests, priority, created=0), n)
             placed[name] += 1
     yield from _budgets(placed)
 
 
-def _run(pod: Manifest, n: int) -> Manifest:
-    """Bind a pod to node n since its creation."""
+def _running_on(pod: Manifest, n: int) -> Manifest:
+    """Make a pod run on node n since its creation."""
     pod["spec"]["nodeName"] = f"node-{n:05d}"
     pod["status"] = {"phase": "Running", "startTime": pod["metadata"]["creationTimestamp"]}
     return pod

@@ -1,4 +1,4 @@
-"""Objects that an API server accepts: priorities come from PriorityClasses."""
+"""Replace the priorities of generated pods by PriorityClasses, so that an API server accepts them."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ Manifest = dict[str, Any]
 
 
 def with_priority_classes(objects: list[Manifest]) -> list[Manifest]:
-    """Return objects whose pods name classes for their priorities, after the classes.
+    """Return the objects with a PriorityClass for each pod priority, listed first.
 
     The Priority admission plugin rejects a pod whose `spec.priority` differs from that of its class; a pod
     without a class has priority 0.

@@ -1,4 +1,4 @@
-"""A seeded generator of racks with devices and gangs that want them: Kubernetes objects as JSON values.
+"""A seeded generator of racks of GPU nodes, and of gangs that request their devices.
 
 It is a synthetic AI cluster: racks of GPU nodes, partly used by running jobs, and gangs that must start
 together in one rack, with a claim for each member.
@@ -67,7 +67,7 @@ def _slice(node: str, devices: int) -> Manifest:
 
 
 def _job(node: str, devices: int, allocated: int) -> list[Manifest]:
-    """A running pod that holds some of a node's devices and that no pod here can evict."""
+    """Return a running pod of high priority, and its claim on some of a node's devices."""
     results = [
         {"request": "cards", "driver": DRIVER, "pool": node, "device": f"card-{d}"} for d in range(allocated)
     ]

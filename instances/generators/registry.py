@@ -443,7 +443,7 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
 
 
 def family_of(name: str) -> GeneratorFamily:
-    """Return the family of a name.
+    """Return the family with this name.
 
     Raises
     ------

@@ -1,4 +1,4 @@
-"""Volumes of generated rounds: zonal disks, bound and unbound claims, and attachment limits."""
+"""Add volumes to a generated round: zonal disks, bound and unbound claims, and attachment limits."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ _CLASS = "zonal"
 
 
 class Volumes:
-    """A separate claim for every pod of an app.
+    """Gives each pod of an app its own PersistentVolumeClaim.
 
-    With probability `bound` a claim is bound to a disk in a zone, each as likely; others are made where their
-    pod goes (`WaitForFirstConsumer`). A node takes `volumes_per_node` disks.
+    With probability `bound`, a claim is already bound to a disk in a random zone. Otherwise its disk is
+    provisioned for the pod's node (`WaitForFirstConsumer`). A node can attach `volumes_per_node` disks.
     """
 
     def __init__(self, base: BaseRound, bound: float, volumes_per_node: int) -> None:

@@ -1,4 +1,4 @@
-"""A seeded generator of one tree of groups in a cluster of blocks and racks: Kubernetes objects.
+"""A seeded generator of one tree of pod groups, in a cluster of blocks and racks.
 
 It models a training job whose replicas need racks in one block, and is synthetic. Racks are partly used by
 pods that cannot be preempted. PodGroups are sized to the free capacity in the racks of one block, so that
@@ -18,7 +18,7 @@ BLOCK = "topology.kubernetes.io/block"
 
 
 def tree(seed: int, *, nodes: int = 200) -> list[Manifest]:
-    """Return a round with one tree: two to four levels, gangs at most of them.
+    """Return a round with one tree of two to four levels, in which most groups are gangs.
 
     Parameters
     ----------

@@ -1,4 +1,4 @@
-"""Cases for queueing hints (JSON lines) and scripts for the scheduling queue, from files."""
+"""Read the input files of `kubestow hints` (cases as JSON lines) and `kubestow queue` (scripts)."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
@@ -23,7 +23,7 @@ _POD_OPERATIONS: Final = ("fail", "bound", "activate")
 
 
 def read_cases(paths: Sequence[str | Path], plugins: Sequence[str]) -> Iterator[HintCase]:
-    """Read cases, one a line.
+    """Read hint cases, one per line.
 
     Parameters
     ----------

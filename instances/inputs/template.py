@@ -1,4 +1,7 @@
-"""The template of `kubestow fit`: a pod or a workload's pod, from a file or the instance, with its gang."""
+"""Read the template that `kubestow fit` copies: a pod or a workload's pod, with its gang if it has one.
+
+It comes from a file, or from the instance itself.
+"""
 
 from __future__ import annotations
 

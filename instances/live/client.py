@@ -85,7 +85,7 @@ class Client:
 
         Raises
         ------
-        Refused
+        ApiError
             If the server responds with an error that is not retried.
         KubestowError
             If all attempts fail; there are fewer if the server has never responded.

@@ -1,4 +1,4 @@
-"""Which of the kinds that kubestow reads a cluster serves, and where.
+"""Discover which of kubestow's kinds a cluster serves, and at which API paths.
 
 Source: the discovery documents of an API server, /apis and /apis/GROUP/VERSION (meta/v1 APIGroupList and
 APIResourceList).
@@ -54,7 +54,7 @@ class ServedKind(NamedTuple):
     plural: str = ""
 
     def path(self, namespace: str = "") -> str:
-        """Return where the list is: of one namespace, or of all (empty)."""
+        """Return the URL path that lists the kind in one namespace, or in all if `namespace` is empty."""
         root = f"/apis/{self.api_version}" if self.requested.group else f"/api/{self.api_version}"
         within = f"/namespaces/{namespace}" if namespace and self.namespaced else ""
         return f"{root}{within}/{self.plural or self.requested.resource}"

@@ -66,7 +66,7 @@ class ClusterReader:
         self._time: datetime | None = None
 
     def objects(self) -> Iterator[dict[str, Any]]:
-        """Yield the objects, raw, kind by kind, and at the end a SnapshotInfo.
+        """Yield the raw objects kind by kind, followed by a SnapshotInfo.
 
         Raises
         ------

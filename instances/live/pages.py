@@ -13,7 +13,7 @@ from ...models.errors import KubestowError
 from .client import ApiError, Client, Response
 
 LIMIT: Final = 500
-"""Objects in a page."""
+"""The number of objects requested per page."""
 
 _MAX_RESTARTS: Final = 5
 _MAX_IDLE_PAGES: Final = 100
@@ -35,7 +35,7 @@ def pages(client: Client, path: str) -> Iterator[Page]:
 
     Raises
     ------
-    Refused
+    ApiError
         If the server rejects the request.
     KubestowError
         If the continue token expires repeatedly, pagination loops, or a response is not a list of objects.

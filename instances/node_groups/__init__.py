@@ -1,1 +1,1 @@
-"""Nodes that can be bought, from files (docs/provision.md has the formats)."""
+"""Read the node groups that can be bought (docs/provision.md has the formats)."""

@@ -30,7 +30,7 @@ _PRICES: Final = "assumed prices, since no node groups were given: 0.03 per CPU,
 
 
 def existing_shapes(snapshot: Snapshot) -> Catalogue:
-    """Offer copies of one worker of each shape: its size, zone, taints, and the labels that pods select.
+    """Offer copies of one worker node of each shape: size, zone, taints and the labels that pods use.
 
     Raises
     ------

@@ -1,4 +1,4 @@
-"""Node groups from a file: our own format, the autoscaler's groups of a scenario, or Karpenter's catalogue.
+"""Read node groups from a `NodeGroups` file, a scenario's autoscaler, or Karpenter's catalogue.
 
 The format is detected from the document: a list is a catalogue, a map with `autoscaler` a scenario.
 """
@@ -134,7 +134,7 @@ class _GroupReader:
             raise section.error("zones", "names a zone twice")
         stock = self._stock(zones)
         self.offers = tuple(self._offer(zone, stock.get(zone)) for zone in zones or ("",))
-        for field in ("provisioning", "refusal"):  # of a scenario
+        for field in ("provisioning", "refusal"):  # valid in a scenario, and ignored here
             section.parsed(field, lambda value: value, None)
         section.close()
 

@@ -1,8 +1,9 @@
-"""The catalogue of instance types that Karpenter's provider for kwok reads.
+"""Read the catalogue of instance types that Karpenter's kwok provider uses.
 
 It is a list of types, each with resources and offerings. An offering is a price in one zone for one capacity
-type. A type with one capacity type is a group, which has the offerings' zones. Unavailable offerings are
-skipped. Resources are capacities, of which the provider reserves a little.
+type. Each pair of instance type and capacity type becomes a node group in the zones of its offerings.
+Unavailable offerings are skipped. Resources are capacities; the provider's overhead is subtracted to get the
+allocatable amounts.
 
 Source: kubernetes-sigs/karpenter kwok/cloudprovider (helpers.go), designs/kwok-provider.md.
 """
@@ -81,9 +82,8 @@ def _instance_type_offers(section: Section) -> Iterator[Offer]:
         if available:
             group = "-".join(filter(None, (name, offering_labels.get(CAPACITY_TYPE))))
             names.append(node_name("-".join(filter(None, (group, offering_labels.get(ZONE))))))
-            offer_name = names[-1] + (
-                f"-{n}" if (n := names.count(names[-1])) > 1 else ""
-            )  # several reservations
+            repeats = names.count(names[-1])  # more than one if a zone has several reservations
+            offer_name = names[-1] + (f"-{repeats}" if repeats > 1 else "")
             node = {
                 "apiVersion": "v1",
                 "kind": "Node",

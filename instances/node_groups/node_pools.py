@@ -16,7 +16,7 @@ from ...models.kubernetes.node import ZONE, Node
 from ...models.kubernetes.requests import amount
 from ...models.snapshot import Snapshot
 from ...models.validation import read
-from ..notes.unmodelled import affecting, pending_pods
+from ..notes.unmodelled import pending_pods, with_pod_count
 from ..parsing.objects import first_few
 from .labels import INSTANCE_TYPE, derived_labels, describes_hardware, labels_of, selected_values
 
@@ -63,22 +63,22 @@ def with_node_pools(catalogue: Catalogue, snapshot: Snapshot) -> tuple[Catalogue
         notes.update(_notes(pool, offers))
     groups = tuple(limits[name] for name in dict.fromkeys(offer.group for offer in offers))
     pending = pending_pods(snapshot)
-    counted = [affecting(text, pending, at_most=True) for text in sorted(notes)]
+    counted = [with_pod_count(text, pending, at_most=True) for text in sorted(notes)]
     return Catalogue(tuple(offers), groups, tuple(shared)), [*catalogue.notes, *counted]
 
 
 def with_pools_of(catalogue: Catalogue, snapshot: Snapshot) -> Snapshot:
-    """Return a cluster with the NodePools of a catalogue's files in place of its own of the same names."""
+    """Return the snapshot with the catalogue's NodePools, which replace its own of the same names."""
     names = {pool.name for pool in catalogue.pools}
     retained = (r for r in snapshot.custom_resources if not (isinstance(r, NodePool) and r.name in names))
     return replace(snapshot, custom_resources=(*retained, *catalogue.pools)) if names else snapshot
 
 
 def unapplied_pools(snapshot: Snapshot) -> Iterator[str]:
-    """Yield the note of a command that may add nodes without regard to NodePools."""
+    """Yield a warning if the cluster has NodePools, for commands that add nodes without using them."""
     if any(isinstance(item, NodePool) for item in snapshot.custom_resources):
         text = "not modelled: the requirements, taints and limits of NodePools; `provision` applies them"
-        yield affecting(text, pending_pods(snapshot), at_most=True)
+        yield with_pod_count(text, pending_pods(snapshot), at_most=True)
 
 
 def _labels(offer: Offer) -> dict[str, str]:
@@ -205,7 +205,7 @@ def _on_node(item: Mapping[str, Any], node: str) -> Mapping[str, Any]:
 
 
 def _limits(pool: NodePool, offers: Sequence[Offer], nodes: Sequence[Node]) -> Iterator[SharedLimit]:
-    """Yield a pool's limits less the capacity of its existing nodes."""
+    """Yield a pool's resource limits, minus the capacity of its existing nodes."""
     limits = dict(pool.spec.limits)
     if pool.spec.replicas is not None:
         limits["nodes"] = min(Fraction(pool.spec.replicas), limits.get("nodes", Fraction(pool.spec.replicas)))

@@ -10,8 +10,8 @@ from ...models.kubernetes.label_selectors import NodeSelectorRequirement
 from ...models.kubernetes.pod import Pod
 from ...models.lifecycle.owners import with_spec
 from ...models.snapshot import Snapshot
-from ..gangs.node_affinity import narrowed
-from ..notes.unmodelled import affecting
+from ..gangs.node_affinity import with_required_terms
+from ..notes.unmodelled import with_pod_count
 from .labels import node_requirements
 
 _OS: Final = "kubernetes.io/os"
@@ -54,14 +54,16 @@ def linux_by_default(
     unset = [pod for pod in ordinary if all(key != _OS for key, _ in _selected(pod))]
     # A node affinity would change a pod's spread domains, and replacements come from templates.
     edited = {
-        pod.key: with_spec(pod, affinity=narrowed(pod.spec.affinity or Affinity(), [[_NOT_WINDOWS]]))
+        pod.key: with_spec(
+            pod, affinity=with_required_terms(pod.spec.affinity or Affinity(), [[_NOT_WINDOWS]])
+        )
         for pod in unset
         if not moving
         and all(item.when_unsatisfiable != "DoNotSchedule" for item in pod.spec.topology_spread_constraints)
     }
     counts = {"are kept off": len(edited), "may be placed on": len(unset) - len(edited)}
     notes = [
-        affecting(f"pods without a {_OS} selector {effect} Windows nodes in this plan; add one", number)
+        with_pod_count(f"pods without a {_OS} selector {effect} Windows nodes in this plan; add one", number)
         for effect, number in counts.items()
         if number
     ]

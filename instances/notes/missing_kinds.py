@@ -106,11 +106,12 @@ def _line(kind: str, pods: int, consequence: str) -> str:
 
 
 class _PodReferences:
-    """The objects that a snapshot's unfinished pods refer to.
+    """Predicates on pods: whether each depends on a certain kind of object.
 
     Attributes
     ----------
     pods : list of Pod
+        The snapshot's unfinished pods.
     """
 
     def __init__(self, snapshot: Snapshot) -> None:

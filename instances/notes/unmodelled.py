@@ -13,7 +13,7 @@ _POLICIES: Final = frozenset((*SCHEDULING_KINDS, "NodeOverlay", "CapacityQuota",
 _JOBS: Final = frozenset(("SparkApplication", "TrainJob", "PodCliqueSet", "Workflow", "JobFlow"))
 
 
-def affecting(text: str, pods: int, *, at_most: bool = False) -> str:
+def with_pod_count(text: str, pods: int, *, at_most: bool = False) -> str:
     """Append the number of affected pods to a note."""
     return f"{text} ({'up to ' * at_most}{pods} pod{'s' * (pods != 1)})"
 
@@ -22,7 +22,7 @@ def ignored_kinds(snapshot: Snapshot) -> Iterator[str]:
     """List the kinds that are not read, by whether they can affect placement."""
     counts = {kind: f"{number} {kind}" for kind, number in sorted(snapshot.ignored.items())}
     if policies := [counts.pop(kind) for kind in sorted(_POLICIES & counts.keys())]:
-        yield affecting(f"not modelled: {', '.join(policies)}", pending_pods(snapshot), at_most=True)
+        yield with_pod_count(f"not modelled: {', '.join(policies)}", pending_pods(snapshot), at_most=True)
     if jobs := [counts.pop(kind) for kind in sorted(_JOBS & counts.keys())]:
         yield f"not modelled: {', '.join(jobs)}; only their pods, Kueue Workloads and PodGroups count"
     if counts:
@@ -38,7 +38,7 @@ def unmodelled_fields(snapshot: Snapshot, users: Mapping[tuple[str, str], Collec
     """Describe fields that the reader found, given the objects that use each by kind and field."""
     for (kind, field), objects in users.items():
         pods = len(objects) if kind == "Pod" else pending_pods(snapshot)
-        yield affecting(f"not modelled: the {kind} field {field}", pods, at_most=kind != "Pod")
+        yield with_pod_count(f"not modelled: the {kind} field {field}", pods, at_most=kind != "Pod")
 
 
 def unmodelled(snapshot: Snapshot) -> Iterator[str]:
@@ -51,17 +51,17 @@ def unmodelled(snapshot: Snapshot) -> Iterator[str]:
     for name, number in Counter(pod.spec.scheduler_name for pod in pods if not pod.spec.node_name).items():
         if name not in profiles:
             remedy = f"map it with --scheduler-profile {name}={next(iter(profiles))}"
-            yield affecting(f"left pending: scheduler {name} has no profile; {remedy}", number)
+            yield with_pod_count(f"left pending: scheduler {name} has no profile; {remedy}", number)
         elif settings := ", ".join(group_settings(profiles[name])):
-            yield affecting(f"not modelled: {settings} in profile {name}", number, at_most=True)
+            yield with_pod_count(f"not modelled: {settings} in profile {name}", number, at_most=True)
     marks = Counter(
         key
         for pod in pods
         for key in UNMODELLED_MARKS.intersection((*pod.metadata.annotations, *pod.metadata.labels))
     )
     for key, number in sorted(marks.items()):
-        yield affecting(f"not modelled: {key}", number)
+        yield with_pod_count(f"not modelled: {key}", number)
     if blocked := peers_of_gated_members(snapshot):
-        yield affecting(GATED_MEMBER, len(blocked))
+        yield with_pod_count(GATED_MEMBER, len(blocked))
     for gate in sorted(snapshot.feature_gates.unmodelled):
-        yield affecting(f"not modelled: the feature gate {gate}", pending_pods(snapshot), at_most=True)
+        yield with_pod_count(f"not modelled: the feature gate {gate}", pending_pods(snapshot), at_most=True)

@@ -20,7 +20,7 @@ def unpacked_limit(packed: int) -> int:
 
 
 def unpack(name: str, content: bytes) -> bytes:
-    """Unpack gzip data, of several members too; other data is returned as it is."""
+    """Decompress gzip data, including concatenated members; other data is returned unchanged."""
     if not content.startswith(GZIP):
         return content
     parts: list[bytes] = []

@@ -1,4 +1,4 @@
-"""From a file's bytes to its documents: JSON (`json_text`), or YAML as kubectl reads it (`yaml_text`)."""
+"""Parse a file's bytes into documents: JSON (`json_text`), or YAML as kubectl reads it (`yaml_text`)."""
 
 import codecs
 import re
@@ -41,7 +41,7 @@ def read_documents(
         try:
             documents = list(read_yaml(file, content, listener))
         except InputError:
-            # YAML's short form begins as JSON does, but seldom with quotation marks.
+            # YAML's flow style also starts with a bracket, but rarely with a quoted key after it.
             if _JSON.match(start):
                 raise json_error from None
             raise
@@ -49,7 +49,10 @@ def read_documents(
 
 
 def load_document(path: str | Path, expected: str, single: str = "") -> tuple[str, Any]:
-    """Return a file's name and its only document. Errors call it `expected`, or `single` for a folder."""
+    """Return a file's name and its only document.
+
+    `expected` describes the document in error messages, and `single` does so if the path is a folder.
+    """
     file, content = read_file(path, single or expected)
     return file, single_document(file, content, expected)
 
@@ -92,7 +95,7 @@ def as_utf8(file: str, content: bytes) -> bytes:
     mark, encoding = next((pair for pair in _ENCODINGS if content.startswith(pair[0])), (b"", unmarked))
     content = content[len(mark) :]
     try:
-        # Logs go before the UTF-8 check: they can hold any bytes.
+        # Remove logs before the UTF-8 check, because they can hold any bytes.
         content = _without_logs(file, content if encoding == "utf-8" else content.decode(encoding).encode())
         return content if _is_utf8(content) else content.decode().encode()
     except UnicodeDecodeError as error:

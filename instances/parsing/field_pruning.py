@@ -1,7 +1,7 @@
-"""Reducing raw objects to an allow-list: the fields that the models read.
+"""Reduce raw objects to the fields that the models read, for saving in a snapshot.
 
-An unknown field keeps its name and loses its value, so that the loader can still report it. So does a volume
-source that no plugin looks into.
+An unknown field keeps its name and loses its value, so that the loader can still report it. The same goes for
+a volume source whose contents no plugin reads.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -39,7 +39,10 @@ def pruned(
 
 
 def keep_stored(raw: Mapping[str, Any], reduced: dict[str, Any]) -> dict[str, Any]:
-    """Keep the reduced copy of a stored object exempt from creation rules."""
+    """Make sure that the reduced copy of a stored object still counts as stored.
+
+    Otherwise it would be validated by the stricter rules for new objects.
+    """
     if not is_stored(reduced) and is_stored(raw) and isinstance(reduced.get("metadata"), dict):
         reduced["metadata"]["resourceVersion"] = "0"
     return reduced
@@ -89,7 +92,7 @@ def _prune(
 
 
 def _unread(model: type[BaseModel], field: str, value: Any, drop: FieldFilter | None) -> Any:
-    """Return the retained part of an unmodelled field: an earlier API's spelling, or a source's name."""
+    """Return what is kept of a field that no model reads: an older API's field, or a volume source's name."""
     if model is DeviceRequest:
         return _prune(ExactDeviceRequest, {field: value}, drop)
     if field in _EARLY_REFERENCES:

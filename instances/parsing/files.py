@@ -1,4 +1,4 @@
-"""From the paths that a user names to the bytes of each file.
+"""Read the files, folders and archives that a user names, and yield each file's bytes.
 
 Folders are read recursively: hidden entries are skipped, links are followed, and an unreadable entry is an
 error, because a missing object changes the answer. An archive is read like a folder.
@@ -81,7 +81,7 @@ def _read(stream: IO[bytes], name: str, size: int, listener: ProgressListener) -
 
 
 def reading_phase(name: str) -> str:
-    """Return the phase in which the bytes of a file are read."""
+    """Return the name of the progress phase for reading a file."""
     return f"reading {'standard input' if name == STANDARD_INPUT else name}: bytes"
 
 
@@ -91,7 +91,7 @@ def read_file(path: str | Path, expected: str) -> tuple[str, bytes]:
     Raises
     ------
     InputError
-        If it is a folder of several files, too.
+        Also if the path is a folder of several files.
     """
     files = list(read_files([path]))
     if len(files) > 1:
@@ -117,7 +117,7 @@ def _expand(path: Path) -> list[Path]:
 
 
 def _manifests(folder: Path) -> Iterator[Path]:
-    """Yield the manifests in a folder and below, in no order; a folder that links lead back to comes once."""
+    """Yield the manifests in and below a folder, in any order; each folder is visited once despite links."""
 
     def raise_unreadable(error: OSError) -> NoReturn:
         raise InputError(str(error.filename), "", "", f"cannot be read: {_reason(error)}") from None

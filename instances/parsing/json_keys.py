@@ -1,4 +1,4 @@
-"""Whether a map in a JSON text holds a key twice: parsers silently take the last one."""
+"""Detect duplicate keys in JSON objects, for which parsers silently keep the last value."""
 
 import re
 from typing import Any, Final

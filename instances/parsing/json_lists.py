@@ -1,4 +1,4 @@
-"""Long lists in JSON, as `kubectl get -o json` prints them, a slice at a time.
+"""Parse long JSON lists, such as the output of `kubectl get -o json`, one slice at a time.
 
 The parsed tree of a large dump takes many times the memory of its text, and most of the reading time. Item
 boundaries are guessed from how the first item begins. A slice that is valid JSON is a run of whole items, so

@@ -1,4 +1,7 @@
-"""From documents to typed objects: unroll lists, recognise kinds, report errors, reject duplicates."""
+"""`Objects`: turn parsed documents into validated, typed objects.
+
+It flattens lists, recognises kinds, reports errors with their location, and rejects conflicting duplicates.
+"""
 
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -33,7 +36,7 @@ from .simulator_export import as_list
 from .submitted import JOB_TEMPLATE, submitted_by
 from .support_bundle_kit import is_bundle_file, restore_nulls
 from .timestamps import NewestTimestamp
-from .unknown_fields import UnknownFields, explained
+from .unknown_fields import UnknownFields, with_misspelling_hint
 
 AnyObject = KubeObject | KubeSchedulerConfiguration
 T = TypeVar("T", bound=AnyObject)
@@ -62,7 +65,7 @@ class Objects:
         Fields that the API does not define at their location.
     skipped : list of str
         Files in folders and archives that hold no Kubernetes objects.
-    timestamps : Clock
+    timestamps : NewestTimestamp
         The newest timestamp of the objects that are read.
     """
 
@@ -122,7 +125,7 @@ class Objects:
             self.skipped.append(file)
             return False
         if foreign and has_manifests:
-            self.add(file, *foreign)  # next to real objects it is damage, which `add` reports
+            self.add(file, *foreign)  # among real objects it is an error, which `add` reports
         elif foreign:
             self.skipped.append(file)
         return has_manifests
@@ -207,7 +210,7 @@ class Objects:
             if stored and (restored := restore_nulls(model, raw, strings=False)) != raw:
                 self._add(file, place, kind, version, restored)
                 return
-            raise explained(error, model, raw) from None
+            raise with_misspelling_hint(error, model, raw) from None
         if not stored:
             check_new(item, file)
         if isinstance(item, Pod):
@@ -313,7 +316,7 @@ class Objects:
         return (*resources, *self.of(CustomWorkload))
 
     def with_files(self, model: type[T]) -> list[tuple[str, T]]:
-        """Return the objects of a kind, each after its file."""
+        """Return a (file, object) pair for each object of a kind."""
         return list(self._items.get(model, {}).values())
 
 
@@ -335,7 +338,10 @@ def first_few(names: list[str], shown: int = 3) -> str:
 
 
 def unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, str, dict[str, Any]]]:
-    """Yield place, kind, apiVersion and content of each object; a list's items may leave both to the list."""
+    """Yield the location, kind, apiVersion and content of each object in a document, flattening lists.
+
+    The items of a typed list, such as a PodList, inherit a missing kind and apiVersion from it.
+    """
     if document is None:
         return
     if (untyped := untyped_items(document)) is not None:

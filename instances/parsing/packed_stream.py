@@ -1,4 +1,4 @@
-"""A file in MessagePack, read value by value."""
+"""Read a MessagePack file, such as a SimKube trace, one value at a time."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class PackedStream:
     Parameters
     ----------
     name : str
-        Of the file, for messages.
+        The file's name, for messages.
     file : Readable
 
     Raises
@@ -45,7 +45,7 @@ class PackedStream:
         self._truncation_error = msgpack.OutOfData
         # TypeError: a map has a map or a list as a key
         self._format_errors = (ValueError, TypeError, msgpack.UnpackException)
-        # 0: as large a value as there is memory for, not 100 MB
+        # A buffer size of 0 lifts the default limit of 100 MB per value.
         self._unpacker = msgpack.Unpacker(file, strict_map_key=False, max_buffer_size=0)
 
     def value(self) -> Any:

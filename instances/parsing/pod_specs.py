@@ -1,4 +1,4 @@
-"""Validate the spec of a workload's pods once.
+"""Speed up loading by validating the spec that a workload's pods share only once.
 
 Replicas have equal specs, apart from their node. Once one has passed, the others need only their metadata and
 status parsed and checked. Anything doubtful is left to the full validation, which reports the errors.

@@ -1,4 +1,4 @@
-"""The objects of files as written, after validation."""
+"""Read the objects of files as plain dictionaries, after validating them."""
 
 from pathlib import Path
 from typing import Any

@@ -1,4 +1,7 @@
-"""Recognising Kubernetes objects in dumps. Go clients write typed objects without `kind` and `apiVersion`."""
+"""Recognise Kubernetes objects in dumps, including those without `kind` and `apiVersion`.
+
+Go clients omit both fields from typed objects, so the kind is inferred from the fields that are present.
+"""
 
 import re
 from collections.abc import Mapping

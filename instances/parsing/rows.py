@@ -1,4 +1,4 @@
-"""Rows of CSV files, with errors that name file, row and column."""
+"""Read the rows of CSV files, with errors that name the file, row and column."""
 
 import csv
 import io

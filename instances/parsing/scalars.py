@@ -1,4 +1,4 @@
-"""The meaning of a plain YAML scalar to kubectl: string, number, Boolean or null.
+"""Resolve an unquoted YAML scalar to a string, number, Boolean or null, as kubectl does.
 
 kubectl prints a string unquoted if its YAML library (a fork of go-yaml v2, from before YAML 1.2) would not
 read it as another type: `123e4567` is unquoted, because its value is out of range. So types are resolved as
@@ -30,7 +30,7 @@ _KEYWORDS: Final[Mapping[str, Any]] = {
     **dict.fromkeys((".nan", ".NaN", ".NAN"), float("nan")),
 }
 _NOT_TEXT: Final = frozenset("yYnNtTfFoO~.+-0123456789")
-# The library looks for binary numbers twice, and the second time finds a sign behind the prefix, too.
+# The library has a second pass for binary numbers, which also accepts a sign after `0b`.
 _INTEGER: Final = re.compile(
     r"(?P<sign>[-+]?)(?:0[bB](?P<binary>[01]+)|0(?P<octal>[0-7]+)|0[oO](?P<marked>[0-7]+)"
     r"|0[xX](?P<hexadecimal>[0-9a-fA-F]+)|(?P<decimal>0|[1-9][0-9]*))"
@@ -40,7 +40,7 @@ _BASES: Final = {"decimal": 10, "binary": 2, "late": 2, "octal": 8, "marked": 8,
 _FLOAT: Final = re.compile(r"[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?")
 _POINT_FIRST: Final = re.compile(r"\.[0-9]+(?:_[0-9]+)*(?:[eE][-+]?[0-9]+(?:_[0-9]+)*)?")
 _MAX_BY_SIGN: Final = {"": 2**64 - 1, "+": 2**63 - 1, "-": 2**63}
-# More digits are out of range in every base; Python would refuse to count some of them.
+# Longer integers are out of range in every base, and Python refuses to parse very long ones.
 _LONGEST: Final = 2048
 _EXACT_FLOAT: Final = 2**53
 _LARGEST_SINGLE: Final = (2 - 2**-23) * 2.0**127
@@ -98,7 +98,7 @@ def key(text: str) -> str:
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, float):
-        return _shortest(value)
+        return _format_float32(value)
     if isinstance(value, int) and value < 2**63:
         return str(value)
     raise ValueError(f"a key must be a string, not {text[:_SHOWN] or 'nothing'}")
@@ -143,19 +143,19 @@ def _parse_integer(text: str) -> int | None:
     return -number if sign == "-" else number
 
 
-def _shortest(value: float) -> str:
+def _format_float32(value: float) -> str:
     """Format a float as Go's `FormatFloat(value, 'g', -1, 32)` does."""
     if value != value or abs(value) > _LARGEST_SINGLE:
         return ".nan" if value != value else ".inf" if value > 0 else "-.inf"
-    single = _single(value)
+    single = _to_float32(value)
     candidates = (f"{single:.{digits}e}" for digits in range(9))
-    mantissa, exponent = next(text for text in candidates if _single(float(text)) == single).split("e")
+    mantissa, exponent = next(text for text in candidates if _to_float32(float(text)) == single).split("e")
     if not -4 <= int(exponent) < _MIN_EXPONENT:
         return f"{mantissa}e{exponent}"
     decimals = len(mantissa.lstrip("-").replace(".", "")) - 1 - int(exponent)
     return f"{float(f'{mantissa}e{exponent}'):.{max(0, decimals)}f}"
 
 
-def _single(value: float) -> float:
+def _to_float32(value: float) -> float:
     rounded: float = struct.unpack("f", struct.pack("f", value))[0]
     return rounded

@@ -1,8 +1,10 @@
-"""Convert a kube-scheduler-simulator export to a list of Kubernetes objects.
+"""Convert the exports of kube-scheduler-simulator and of KAI's snapshot plugin to a List of objects.
 
-The document has a field for each kind and a `schedulerConfig`, each null if empty (`ResourcesForSnap` in
-simulator/snapshot/snapshot.go of kubernetes-sigs/kube-scheduler-simulator). The objects have no `apiVersion`
-or `kind`, as in the Go client's lists.
+Both have one field for each kind, and their objects lack `apiVersion` and `kind`. The simulator's export also
+has a `schedulerConfig`, and its fields are null if empty.
+
+Sources: kubernetes-sigs/kube-scheduler-simulator simulator/snapshot/snapshot.go (`ResourcesForSnap`);
+KAI-Scheduler pkg/scheduler/plugins/snapshot (`RawKubernetesObjects`).
 """
 
 from __future__ import annotations
@@ -10,7 +12,9 @@ from __future__ import annotations
 from typing import Any, Final
 
 from ...models.errors import InputError
-from .kai_snapshot import kai_objects
+from ...models.kubernetes.kai import KaiPodGroup, KaiQueue, KaiTopology
+from ...models.kubernetes.kinds import KINDS
+from ..dump import resource
 
 _KINDS: Final = {
     "namespaces": ("v1", "Namespace"),
@@ -52,3 +56,30 @@ def as_list(file: str, document: Any) -> Any:
 
 def _typed(version: str, kind: str, item: Any) -> Any:
     return {"apiVersion": version, "kind": kind, **item} if isinstance(item, dict) else item
+
+
+_NATIVE: Final = (
+    *("Node", "Pod", "PriorityClass", "PersistentVolume", "PersistentVolumeClaim", "StorageClass"),
+    *("CSIStorageCapacity", "CSIDriver", "ResourceClaim", "ResourceSlice", "DeviceClass"),
+)
+_MODELS: Final = (*(KINDS[kind] for kind in _NATIVE), KaiPodGroup, KaiQueue, KaiTopology)
+
+
+def kai_objects(file: str, document: Any) -> list[Any] | None:
+    """Return the objects of a snapshot, or None for any other document; raise InputError."""
+    lists = document.get("rawObjects") if isinstance(document, dict) and "kind" not in document else None
+    if not isinstance(lists, dict):
+        return None
+    fields = {str(field).lower(): field for field in lists}
+    items = []
+    for model in _MODELS:
+        head = {
+            "kind": model.model_fields["kind"].default,
+            "apiVersion": model.model_fields["api_version"].default,
+        }
+        field = fields.get(resource(head["kind"]).partition(".")[0], "")
+        listed = lists.get(field) or []
+        if not isinstance(listed, list):
+            raise InputError(file, "", f"rawObjects.{field}", "must be a list, as KAI's snapshot has it")
+        items += [item | head if isinstance(item, dict) else item for item in listed]
+    return items

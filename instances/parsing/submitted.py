@@ -1,4 +1,4 @@
-"""The objects that a CronJob or a workflow submits first.
+"""Derive the Jobs and pods that a CronJob or a workflow would submit first.
 
 Sources: Argo Workflows' field reference; volcano pkg/controllers/jobflow.
 """

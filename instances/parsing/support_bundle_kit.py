@@ -1,4 +1,4 @@
-"""Undo the text "null" that Rancher's support-bundle-kit writes for both null and the empty string.
+"""Repair the manifests of Rancher's support-bundle-kit, which writes "null" for null and for "".
 
 The kit, which makes Harvester's bundles, replaces them in the API server's JSON. The type of a field shows
 which one was meant. Source: rancher/support-bundle-kit, pkg/manager/collectors/common.go.

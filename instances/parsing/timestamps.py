@@ -1,4 +1,4 @@
-"""The time of a round: the newest timestamp of its input, so that a run can be repeated."""
+"""Find the newest timestamp of an input. It is the round's default time, so that runs are repeatable."""
 
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -8,7 +8,7 @@ from ...models.kubernetes.base import parse_timestamp
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 DEFAULT_START = datetime(2026, 1, 1, tzinfo=UTC)
-"""The time of day at which a scenario or a script starts that has no timestamp."""
+"""The start time of a scenario or script that has no timestamp."""
 
 # Free text, templates of objects that do not exist, and the large parts of an object that hold no time.
 _SKIPPED = frozenset(

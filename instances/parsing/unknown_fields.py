@@ -1,7 +1,7 @@
 """Fields of an object that the Kubernetes API does not define: mostly misspellings.
 
 They are ignored, as by an API server without strict validation, but reported, because no scheduler enforces a
-misspelt constraint. Only the parts of objects that models read are checked.
+misspelt constraint. Only the nested objects (*parts*) that models read are checked.
 """
 
 import re
@@ -75,8 +75,8 @@ def unknown_fields(model: type[BaseModel], raw: Mapping[str, Any]) -> Iterator[U
     return _unknown(shape_of(model), raw, "")
 
 
-def explained(error: InputError, model: type[BaseModel], raw: Mapping[str, Any]) -> InputError:
-    """Return an error about a missing field with the misspelt field in its place, if there is one."""
+def with_misspelling_hint(error: InputError, model: type[BaseModel], raw: Mapping[str, Any]) -> InputError:
+    """Return a "required" error with the misspelt field that was probably meant, if there is one."""
     if error.message != "required":
         return error
     where = error.field.rpartition(".")
@@ -147,7 +147,7 @@ class Shape:
         return self._nearest[name]
 
     def fill(self) -> None:
-        """Find the fields, those of parts included; a shape may hold itself."""
+        """Collect the model's fields and nested shapes. It is a separate step, as models may be recursive."""
         fields = self.model.model_fields
         annotations = {
             alias: field.annotation for name, field in fields.items() for alias in field_aliases(name, field)

@@ -62,11 +62,11 @@ def _error_message(error: yaml.YAMLError) -> str:
     return f"{where}{'' if isinstance(error, _RejectedYaml) else 'is not YAML: '}{problem}"
 
 
-class _Open:
+class _UnfinishedAnchor:
     """Placeholder for an anchored value that is still being read."""
 
 
-_OPEN: Final = _Open()
+_UNFINISHED: Final = _UnfinishedAnchor()
 
 
 class _DocumentBuilder:
@@ -100,7 +100,7 @@ class _DocumentBuilder:
         anchor = event.anchor
         if anchor is None:
             return read()
-        self._anchors[anchor] = _OPEN
+        self._anchors[anchor] = _UNFINISHED
         before = self._read + self._repeated
         value = read()
         self._anchors[anchor], self._sizes[anchor] = value, self._read + self._repeated - before + 1
@@ -120,7 +120,7 @@ class _DocumentBuilder:
         if value is self:
             problem = f"the alias *{event.anchor} refers to an undefined anchor"
             raise yaml.MarkedYAMLError(problem=problem, problem_mark=event.start_mark)
-        if value is _OPEN:
+        if value is _UNFINISHED:
             raise yaml.MarkedYAMLError(problem="a recursive alias", problem_mark=event.start_mark)
         self._repeated += self._sizes[event.anchor]
         if not _alias_ratio_allowed(self._repeated, self._read + self._repeated):

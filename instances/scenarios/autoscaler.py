@@ -1,4 +1,4 @@
-"""The autoscaler of a scenario: its node groups and settings."""
+"""Read the autoscaler of a scenario: its node groups and settings."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The cluster of a scenario: an instance, files, inline objects, or sets of identical nodes."""
+"""Read the cluster of a scenario: an instance, files, inline objects, or sets of identical nodes."""
 
 from __future__ import annotations
 

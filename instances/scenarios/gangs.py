@@ -57,7 +57,7 @@ def _translate(snapshot: Snapshot, arrived: Collection[KubeObject]) -> Snapshot:
 
 
 def _unreserved(snapshot: Snapshot) -> Snapshot:
-    """Charge quota to the pods that run, so that it returns when they end."""
+    """Charge quota to the running pods themselves, so that it is released when they end."""
     pods = (
         with_spec(pod, queueing=queueing.model_copy(update={"reserved": False}))
         if (queueing := pod.spec.queueing) and queueing.reserved

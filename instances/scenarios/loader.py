@@ -1,4 +1,4 @@
-"""Scenarios from YAML: a cluster and its events (docs/simulate.md has the format)."""
+"""Read a scenario for `kubestow simulate`: a cluster and its events (docs/simulate.md has the format)."""
 
 from __future__ import annotations
 

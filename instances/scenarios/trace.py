@@ -1,4 +1,4 @@
-"""A trace of SimKube as events of a scenario.
+"""Convert a SimKube trace to the events of a scenario.
 
 A pod that finished in the trace runs for the same duration once it has started; other pods keep running. The
 trace's lifetimes of pods owned by a workload are not used.

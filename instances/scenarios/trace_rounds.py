@@ -1,4 +1,4 @@
-"""A SimKube trace as a round: the objects at one time, or all objects ever applied.
+"""Convert a SimKube trace to a round: the objects at one time, or all objects ever applied.
 
 The trace has no nodes, so the round's cluster is supplied separately. The conversion follows these rules:
 
@@ -56,7 +56,7 @@ class TraceObjects(NamedTuple):
     digest : bytes
         SHA-256 of the file that these were read from.
     objects : list of mapping
-        As they were posted.
+        The raw objects, as they were sent to the API server.
     now : datetime
     notes : tuple of str
     """

@@ -1,4 +1,5 @@
 """Regression suites: the sources of their rounds, and the best-known values (docs/regress.md).
 
-Beside this module is the suite of the catalogue; its best known values are written by `kubestow regress`.
+This folder also holds the suite of the bundled catalogue; its best-known values are written by `kubestow
+regress`.
 """

@@ -1,4 +1,4 @@
-"""From the name of a suite to its rounds: the file `suite.yaml`."""
+"""Find and read a regression suite's file, `suite.yaml` (docs/regress.md)."""
 
 from __future__ import annotations
 
@@ -165,7 +165,7 @@ def _off(gates: Mapping[str, bool]) -> tuple[str, ...]:
 
 
 def _gates(section: Section) -> Mapping[str, bool]:
-    """Read which gates are on or off: a map, as the configuration of a component has it."""
+    """Read the feature gates, a map from name to Boolean as in a component's configuration."""
     gates = section.mapping("featureGates")
     for name, value in gates.items():
         if not isinstance(value, bool):

@@ -1,4 +1,4 @@
-"""The rounds of a suite as snapshots, each with a hash of its input."""
+"""Load the rounds of a suite as snapshots, each with a hash of its input."""
 
 from __future__ import annotations
 

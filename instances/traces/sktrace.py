@@ -4,7 +4,7 @@ A trace is one MessagePack map: `version`, `config`, `events`, `index` and `pod_
 acrlabs/simkube). An event has a time `ts` (Unix seconds) and the objects that were applied and deleted; the
 first event holds the initial objects. `pod_lifecycles` gives the run times of a pod, or of an owner's pods.
 
-The file is read as a stream: one event is in memory at a time. Decided here:
+The file is read as a stream: one event is in memory at a time. The conversion follows two rules:
 
 - Objects are read as they were posted, without the nodes that pods ran on, since those are to be chosen.
 - Kinds that do not affect scheduling are skipped and counted.
@@ -44,7 +44,7 @@ class TraceEvent:
     ----------
     offset : int
         Nanoseconds from the first event.
-    applied, deleted : tuple of Item
+    applied, deleted : tuple of TraceObject
     """
 
     offset: int
@@ -58,7 +58,7 @@ class TraceReader:
     Parameters
     ----------
     name : str
-        Of the file, for messages.
+        The file's name, for messages.
     file : Readable
 
     Attributes
@@ -69,7 +69,7 @@ class TraceReader:
         The time of the last event read, even if it does not affect scheduling (nanoseconds from the first).
     lifecycles : dict
         The lifecycles of pods without a workload, by key: a list for each incarnation, as the trace has
-        them. It is full once all moments are read.
+        them. It is complete once all events are read.
     ignored : Counter
         The kinds that do not affect scheduling, with how often each was applied.
 

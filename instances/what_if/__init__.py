@@ -1,1 +1,1 @@
-"""What-if changes from options and files, and the cluster that results."""
+"""Read the changes of `kubestow what-if` from options and files, and apply them to a snapshot."""

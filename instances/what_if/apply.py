@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 def apply_changes(snapshot: Snapshot, change_set: ChangeSet) -> ChangedCluster:
     """Apply changes in order.
 
-    DaemonSets' pods of new nodes and the status of budgets are left to the caller: they follow rules of the
-    framework.
+    The caller must add DaemonSet pods to new nodes and update the status of PDBs, because that needs
+    `framework/`, which this package does not import.
 
     Raises
     ------

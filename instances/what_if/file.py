@@ -1,4 +1,4 @@
-"""Changes from a reusable file (docs/what-if.md has the format)."""
+"""Read the changes of `kubestow what-if` from a file (docs/what-if.md has the format)."""
 
 from __future__ import annotations
 

@@ -54,7 +54,7 @@ def cordon(changed: ChangedCluster, change: CordonNode) -> ChangedCluster:
 
 def zone_down(changed: ChangedCluster, change: ZoneDown) -> ChangedCluster:
     """Remove all nodes of a zone."""
-    return _without(changed, nodes_of_zone(changed, change))
+    return _without_nodes(changed, nodes_of_zone(changed, change))
 
 
 def nodes_of_zone(changed: ChangedCluster, change: ZoneDown | Outage) -> KeysView[str]:
@@ -69,10 +69,10 @@ def nodes_of_zone(changed: ChangedCluster, change: ZoneDown | Outage) -> KeysVie
 
 def remove(changed: ChangedCluster, change: RemoveNode) -> ChangedCluster:
     """Remove a node."""
-    return _without(changed, {_node(changed.snapshot, change.node).name})
+    return _without_nodes(changed, {_node(changed.snapshot, change.node).name})
 
 
-def _without(changed: ChangedCluster, names: Collection[str]) -> ChangedCluster:
+def _without_nodes(changed: ChangedCluster, names: Collection[str]) -> ChangedCluster:
     """Remove nodes and their dependent objects; pods that have a controller are recreated."""
     pods = [
         pod

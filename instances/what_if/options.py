@@ -1,6 +1,6 @@
 """Parse changes from the options of `kubestow what-if`.
 
-They are applied in a fixed order, regardless of the command line: profile, fields, copies, cordons, removed
+They are applied in a fixed order, regardless of the command line: profile, fields, replicas, cordons, removed
 pods and nodes, added nodes. A file's changes are applied in its own order.
 """
 

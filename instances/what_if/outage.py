@@ -1,4 +1,4 @@
-"""An outage: nodes stay in the cluster, unreachable and tainted, after every toleration has run out.
+"""Apply an outage: nodes stay in the cluster, unreachable and tainted, and all tolerations have expired.
 
 No kubelet confirms a deletion, so evicted pods stay Terminating.
 

@@ -1,4 +1,4 @@
-"""The rollouts that a scenario starts with a new template, or resumes with a new strategy."""
+"""Find the rollouts that what-if changes start with a new template, or resume with a new strategy."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def with_started_rollouts(before: Snapshot, changed: ChangedCluster) -> ChangedCluster:
-    """Record the rollouts to play, and note the edits that start none."""
+    """Record the rollouts to simulate, and add a note for each edit that starts none."""
     after, notes = changed.snapshot, list(changed.notes)
     originals = {(item.kind, item.key): item for item in rolling_workloads(before)}
     rollouts: dict[tuple[str, str], frozenset[str]] = {}

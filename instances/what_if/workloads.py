@@ -85,7 +85,7 @@ def _surplus(snapshot: Snapshot, item: Any) -> list[str]:
 
 
 class _WorkloadMembers:
-    """Whether pods count for a workload: its own, or those of a Deployment's ReplicaSets, known or not."""
+    """The set of a workload's pods. For a Deployment, it includes the pods of its ReplicaSets."""
 
     def __init__(self, snapshot: Snapshot, item: KubeObject) -> None:
         self._item = item

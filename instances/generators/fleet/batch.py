@@ -1,4 +1,4 @@
-"""Large Job pods of five priorities; the pending ones request twice the free CPU."""
+"""The fleet shape `batch`: large Job pods of five priorities, with demand for twice the free CPU."""
 
 from __future__ import annotations
 

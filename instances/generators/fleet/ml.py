@@ -1,4 +1,4 @@
-"""Racks of nearly full 8-GPU nodes, and a queue of training gangs, inference servers and filler Jobs."""
+"""The fleet shape `ml`: racks of nearly full 8-GPU nodes, with pending gangs, inference servers and Jobs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Many small tenants with right-sized requests on mixed nodes, just after one of three zones is lost."""
+"""The fleet shape `saas`: many small tenants on mixed nodes, just after one of three zones is lost."""
 
 from __future__ import annotations
 

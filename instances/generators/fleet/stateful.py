@@ -1,4 +1,4 @@
-"""Databases with zonal and local volumes under tight PDBs, after a tenth of the nodes has failed."""
+"""The fleet shape `stateful`: databases with volumes and tight PDBs, after a tenth of the nodes failed."""
 
 from __future__ import annotations
 

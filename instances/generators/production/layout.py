@@ -1,4 +1,7 @@
-"""Node pools, workloads and pod placements. Running pods satisfy all their hard constraints."""
+"""The node pools, workloads and placements of the `production` generator, before they become manifests.
+
+Running pods satisfy all their hard constraints.
+"""
 
 from __future__ import annotations
 
@@ -141,7 +144,7 @@ class App:
         return self
 
 
-class Layout:
+class ClusterLayout:
     """The nodes and workloads of one seed; the arguments are the family's parameters."""
 
     def __init__(self, seed: int, nodes: int, situation: str, density: float, experimental: float) -> None:
@@ -208,7 +211,10 @@ class Layout:
         return app
 
     def _fill(self, role: str, kind: str, utilisation: float) -> None:
-        """Add workloads, with replicas in one zone after another, each on the emptier of two nodes."""
+        """Add running workloads.
+
+        Replicas rotate through the zones, each going to the emptier of two nodes.
+        """
         rng, nodes = self.rng, self._nodes_of(role)
         by_zone = {zone: [node for node in nodes if node.zone == zone] for zone in ZONES}
         remaining = sum(node.free_cpu - (1 - utilisation) * node.pool.cpu for node in nodes)

@@ -10,7 +10,7 @@ from ..base_round import HOSTNAME, ZONE, Manifest
 from ..device_objects import device_class
 from ..devices import card_slices
 from ..racks import DRIVER, RACK
-from .layout import DISKS_PER_NODE, PRIORITIES, App, Layout, Node, Replica
+from .layout import DISKS_PER_NODE, PRIORITIES, App, ClusterLayout, Node, Replica
 from .pod_spec import class_name, node_term, pod_spec, selector
 
 _DISK_DRIVER: Final = "disk.csi.example.com"
@@ -20,7 +20,7 @@ def production(
     seed: int, *, nodes: int, situation: str, density: float, experimental: float
 ) -> list[Manifest]:
     """Generate a cluster with node pools, DaemonSets, volumes, PDBs, gangs and a random constraint mix."""
-    layout = Layout(seed, nodes, situation, density, experimental)
+    layout = ClusterLayout(seed, nodes, situation, density, experimental)
     classes = {class_name(app): app for app in layout.apps if app.priority in PRIORITIES}
     objects = [
         *map(_priority_class, classes.values()),
@@ -93,7 +93,7 @@ def _controller(kind: str, app: App, owner: Manifest | None = None) -> Manifest:
     return _object(kind, app.name, app.namespace, owner, spec=spec)
 
 
-def _workload(app: App, layout: Layout) -> Iterator[Manifest]:
+def _workload(app: App, layout: ClusterLayout) -> Iterator[Manifest]:
     owner = None
     for kind in ("Deployment", app.kind) if app.kind == "ReplicaSet" else (app.kind,):
         owner = _controller(kind, app, owner)

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Final
 
 NAMES: Final = ("three-sizes",)
-"""All of them."""
+"""The names of the bundled node groups."""
 
 
 def locate(argument: str) -> str:
