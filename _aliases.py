@@ -365,6 +365,8 @@ MOVED: Final[dict[str, str]] = {
     "planners.check.wording": "planners.check.answers",
     "planners.check.comparisons": "planners.check.documents",
     "planners.disruption.moves.budget_remedies": "planners.disruption.moves.obstacles",
+    "simulation.first_fit": "simulation.autoscaler",
+    "simulation.group_conditions": "simulation.groups",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

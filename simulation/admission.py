@@ -1,4 +1,4 @@
-"""Admission: new objects as the API server stores them."""
+"""Simulate the API server's admission of new pods and pod groups: priorities, uids and creation times."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
@@ -21,7 +21,7 @@ _MAX_CACHED_SPECS: Final = 1024
 
 @dataclass(frozen=True, slots=True)
 class _AdmittedPod:
-    """A pod whose specification others share, and the same pod as it is stored."""
+    """A pod as it was submitted and as it is stored; cached for all pods that share its spec."""
 
     source: Pod
     stored: Pod
@@ -38,7 +38,7 @@ class Admission:
     objects : ObjectStore
         The store in which PriorityClasses are looked up.
     now : callable
-        The time.
+        Returns the current virtual time.
     """
 
     def __init__(
@@ -73,7 +73,7 @@ class Admission:
         return admit(item, self._priorities(), self._name)
 
     def pod(self, pod: Pod, meta: dict[str, Any] | None = None) -> Pod:
-        """Return a new pod as it is stored, with other metadata if some is given.
+        """Return a new pod as it is stored, with the metadata fields in `meta` overridden.
 
         Raises
         ------
@@ -95,7 +95,7 @@ class Admission:
         return admitted.stored.model_copy(update=update)
 
     def arrival(self, template: Pod, name: str, key: str, annotations: dict[str, str]) -> Pod:
-        """Return a new pod like a template as it is stored.
+        """Return a new pod created from a template, as it is stored. This is a faster form of `pod`.
 
         Parameters
         ----------

@@ -1,7 +1,7 @@
-"""A heap of callbacks on the virtual clock.
+"""The event queue of a simulation: callbacks that are scheduled on the virtual clock.
 
-At one time, callbacks run by rank, and by the order of their entry within a rank, so that a run can be
-repeated.
+Callbacks for the same instant run in order of rank, and then in the order in which they were scheduled. This
+makes a run repeatable.
 """
 
 from collections.abc import Callable

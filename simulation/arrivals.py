@@ -1,4 +1,4 @@
-"""Pods that arrive at random: a Poisson process, a choice among templates, exponential run times."""
+"""Create pods at random times: a Poisson process, with weighted templates and exponential run times."""
 
 import random
 from bisect import bisect
@@ -10,7 +10,7 @@ from .world import World
 
 
 def start_arrivals(world: World, arrivals: Arrivals, rng: random.Random) -> None:
-    """Start the arrivals; each one draws the next, so that none is known before its time."""
+    """Start a stream of arrivals. Each arrival draws the time of the next one."""
     _ArrivalProcess(world, arrivals, rng).schedule_next()
 
 

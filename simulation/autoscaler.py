@@ -1,4 +1,4 @@
-"""The cluster autoscaler: nodes for pods that cannot be scheduled, and KEP-3990's condition on them.
+"""Simulate the Cluster Autoscaler, which adds nodes for unschedulable pods and removes empty ones.
 
 Every scan considers the pods whose PodScheduled is False, except those that fit once the ordered nodes
 arrive. Each node group is then simulated, filling new nodes one after another, and one group that helps is
@@ -14,6 +14,9 @@ from functools import partial
 
 import numpy as np
 
+from ..framework.index.cluster import Cluster
+from ..framework.planning.packing import first_by_name, pack
+from ..framework.state.state import State
 from ..models.inputs.scenario import Autoscaler as Settings
 from ..models.inputs.scenario import NodeGroup
 from ..models.kubernetes.meta import Condition
@@ -25,7 +28,6 @@ from ..models.lifecycle.node_factory import NodeFactory
 from ..models.lifecycle.owners import with_spec
 from .agenda import EARLY
 from .daemons import Daemons
-from .first_fit import first_fit, waste
 from .live_cluster import LiveCluster, LiveState
 from .node_pods import NodePods
 from .world import World
@@ -41,7 +43,7 @@ class _NodeGroupState:
     Attributes
     ----------
     ordered : dict of str to Node
-        Ordered but not yet present.
+        The nodes that were requested from the cloud provider but have not joined yet.
     backoff_end, next_backoff : int
         The end of its backoff, and the length of the next one.
     """
@@ -87,10 +89,10 @@ class Autoscaler:
     Parameters
     ----------
     world : World
-    settings : Autoscaler
-        The scenario's.
+    settings : Settings
+        The scenario's autoscaler settings.
     daemons : Daemons
-        The DaemonSet overhead on new nodes.
+        The DaemonSet controller, which supplies the pods that a new node will run.
     """
 
     def __init__(self, world: World, settings: Settings, daemons: Daemons) -> None:
@@ -306,3 +308,24 @@ class Autoscaler:
                     del group.ready[name], group.empty_since[name]
                     world.record.write("ScaleDown", group=group.settings.name, node=name)
                     world.change(node, None)
+
+
+# -- estimating new nodes, as in estimator/binpacking_estimator.go and expander/waste --
+
+
+def first_fit(cluster: Cluster, state: State, pods: Sequence[int], nodes: Sequence[int]) -> list[int]:
+    """Place pods first-fit on the given nodes; return the pods that fit on none."""
+    eligible = np.zeros(cluster.n_nodes, dtype=np.bool_)
+    eligible[list(nodes)] = True
+    return [pod for pod, node in pack(state, pods, first_by_name, eligible, groups=False) if node < 0]
+
+
+def waste(cluster: Cluster, state: State, names: set[str]) -> float:
+    """Return the unrequested shares of the named nodes' CPU and memory, added up."""
+    new = [n for n, name in enumerate(cluster.node_names) if name in names]
+    shares = []
+    for row in (0, 1):
+        capacity = float(cluster.allocatable[row, new].sum())
+        if capacity:
+            shares.append(1 - float(state.requested[row, new].sum()) / capacity)
+    return sum(shares)

@@ -1,4 +1,4 @@
-"""Resource claims through time: created from templates, allocated, reserved and released.
+"""Simulate the life cycle of ResourceClaims: creation from templates, allocation, reservation, release.
 
 Sources: KEP-4381; kubernetes pkg/controller/resourceclaim.
 """

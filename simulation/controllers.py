@@ -1,7 +1,7 @@
-"""The controllers of workloads: ReplicaSet, Deployment, StatefulSet, Job.
+"""Simulate the ReplicaSet, Deployment, StatefulSet and Job controllers.
 
-They react once to all that happened at one time. Names are the owner's and a number that is never used again
-(except for a StatefulSet's ordinals), so that a run can be repeated.
+Each workload is reconciled once for all changes at the same instant. So that a run is repeatable, a pod's
+name is its owner's name with a counter that is never reused, or with its ordinal in a StatefulSet.
 
 Sources: kubernetes pkg/controller/{replicaset,deployment,statefulset,job}.
 """
@@ -38,7 +38,7 @@ class Controllers:
     ----------
     world : World
     disruptions : Disruptions
-        Through which surplus pods are deleted.
+        Used to delete surplus pods.
     pod_groups : PodGroups
         The groups of Jobs' pods.
     """
@@ -133,17 +133,17 @@ class Controllers:
                 for pod in self._owned_pods.orphans((kind, key)):
                     self._disruptions.delete(pod)
             elif isinstance(item, Deployment):
-                self._deployment(item)
+                self._reconcile_deployment(item)
             elif isinstance(item, ReplicaSet):
-                self._replica_set(item)
+                self._reconcile_replica_set(item)
             elif isinstance(item, StatefulSet):
-                self._stateful_set(item)
+                self._reconcile_stateful_set(item)
             else:
-                self._job(item)
+                self._reconcile_job(item)
 
     # -- kinds ------------------------------------------------------------
 
-    def _replica_set(self, item: ReplicaSet) -> None:
+    def _reconcile_replica_set(self, item: ReplicaSet) -> None:
         active = self._owned_pods.active(item)
         for _ in range(item.spec.replicas - len(active)):
             if not self._owned_pods.create(item, item.spec.template, self._owned_pods.next_name(item)):
@@ -154,7 +154,7 @@ class Controllers:
             for pod in sorted(active, key=deletion_rank)[:surplus]:
                 self._disruptions.delete(pod)
 
-    def _deployment(self, item: Deployment) -> None:
+    def _reconcile_deployment(self, item: Deployment) -> None:
         """Roll out: grow the newest ReplicaSet, shrink the others, within surge and unavailability."""
         world, spec = self._world, item.spec
         revision = template_hash(spec.template)
@@ -210,7 +210,7 @@ class Controllers:
             spec = item.spec.model_copy(update={"replicas": replicas})
             self._world.change(item, item.model_copy(update={"spec": spec}))
 
-    def _stateful_set(self, item: StatefulSet) -> None:
+    def _reconcile_stateful_set(self, item: StatefulSet) -> None:
         start = item.spec.ordinals.start if item.spec.ordinals is not None else 0
         in_order = item.spec.pod_management_policy == "OrderedReady"
         last = start + item.spec.replicas
@@ -231,7 +231,7 @@ class Controllers:
         for pod in sorted(surplus, key=ordinal_of, reverse=True)[: 1 if in_order else None]:
             self._disruptions.delete(pod)
 
-    def _job(self, item: Job) -> None:
+    def _reconcile_job(self, item: Job) -> None:
         key, spec = (item.kind, item.key), item.spec
         active = self._owned_pods.active(item)
         parallelism = 1 if spec.parallelism is None else spec.parallelism

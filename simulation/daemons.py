@@ -1,9 +1,10 @@
-"""DaemonSets: a pod on every node that takes it.
+"""Simulate the DaemonSet controller, which runs one pod on every eligible node.
 
-A node gets one if the template names no other node, its labels satisfy the template's nodeSelector and
+A node is eligible if the template names no other node, its labels satisfy the template's nodeSelector and
 required affinity, and its hard taints are tolerated. A running pod stays if only a NoSchedule taint was
-added. Free capacity is ignored: the pod waits for it, at its priority. Each pod is tied to its node by an
-affinity to the node's name, which replaces the template's terms. A changed template applies only to new pods.
+added. Free capacity is ignored: the pod is created, and stays pending until it fits or can preempt. Each pod
+is pinned by an affinity to its node's name, which replaces the template's terms. A changed template applies
+only to new pods.
 
 Source: kubernetes pkg/controller/daemon/daemon_controller.go, util/daemonset_util.go.
 """
@@ -45,13 +46,13 @@ _HOST_NETWORK_TOLERATION: Final = _tolerate("network-unavailable", "NoSchedule")
 
 
 class Daemons:
-    """The controller.
+    """The DaemonSet controller.
 
     Parameters
     ----------
     world : World
     disruptions : Disruptions
-        Through which pods are deleted.
+        Used to delete pods.
     """
 
     def __init__(self, world: World, disruptions: Disruptions) -> None:
@@ -164,7 +165,7 @@ def _has_daemon_sets(scenario: Scenario) -> bool:
 
 
 def daemons_on(node: Node, sets: Iterable[DaemonSet], gates: FeatureGates) -> list[Pod]:
-    """Return the pods that DaemonSets put on a new node, not yet admitted; each is bound to it in the end.
+    """Return the pods that DaemonSets create for a new node, before admission and scheduling.
 
     Parameters
     ----------

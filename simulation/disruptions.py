@@ -1,6 +1,7 @@
-"""Disruption budgets as the controller keeps them, and the ways in which pods are removed.
+"""Simulate the disruption controller, and the ways to remove a pod: eviction, deletion and preemption.
 
-Every budget is computed from its pods, from the start, and follows their deletion and replacement.
+The status of every PodDisruptionBudget is computed from its pods, ignoring the status in the input, and is
+updated as they are deleted and replaced.
 
 Sources: kubernetes pkg/controller/disruption; registry/core/pod/storage/eviction.go.
 """
@@ -36,7 +37,7 @@ class EvictionResponse(IntEnum):
 
 
 class Disruptions:
-    """The budgets and the API.
+    """Keeps the PodDisruptionBudgets up to date, and removes pods on behalf of other components.
 
     Parameters
     ----------

@@ -1,4 +1,4 @@
-"""Effects of a decision about a pod: it is bound, nominated, or waits.
+"""Apply a scheduler's decision about a pod to the simulated cluster: bind, nominate or requeue it.
 
 Source: kube-scheduler 1.34.1 schedule_one.go (handleSchedulingFailure), framework/preemption/preemption.go
 (prepareCandidateAsync); KEP-4664.
@@ -83,7 +83,7 @@ class Effects:
         return True
 
     def wait_for_driver(self, item: QueuedPod, allocations: Mapping[str, Allocation]) -> None:
-        """Reserve answers Pending: a driver has to prepare the claims first (KEP-4247's example)."""
+        """Requeue a pod until a driver allocates its claims: Reserve returned Pending (KEP-4247)."""
         world = self.world
         message = "waiting for the driver to allocate the claims"
         self.reject(item, (), message, pending=(names.DYNAMIC_RESOURCES,))
@@ -101,9 +101,10 @@ class Effects:
         pending: Collection[str] = (),
         error: bool | None = None,
     ) -> None:
-        """Requeue a rejected pod: no node fits it now, or a node must be prepared first.
+        """Requeue a pod that was not bound.
 
-        Without a rejector the attempt was an error, unless `error` says otherwise (the pod's group waits).
+        `plugins` are the plugins that rejected it, and `pending` those that returned Pending. If both are
+        empty, the attempt counts as an error, unless `error` is False, as for a pod that waits for its group.
         """
         world = self.world
         error = not (plugins or pending) if error is None else error

@@ -1,4 +1,4 @@
-"""Keep the pod groups of Kueue, Volcano, KAI and coscheduling current as jobs and pods arrive.
+"""Translate the gangs of Kueue, Volcano, KAI and coscheduling into pod groups as jobs and pods arrive.
 
 Queued jobs are admitted at once. Custom resources stay out of the object store, where their kinds would
 collide with the native Job, Workload and PodGroup.
@@ -79,13 +79,17 @@ class TranslatedGangs:
         self._update_pods(after)
         for model, key in (name for name in before if name not in self._groups):
             world.change(world.objects.get(model, key), None)
-        for text in (note.rpartition(" (")[0] or note for note in after.notes):  # pod counts keep changing
+        # Compare notes without their trailing pod counts, which keep changing.
+        for text in (note.rpartition(" (")[0] or note for note in after.notes):
             if text not in self._noted:
                 world.record.note(text)
         self._arrived = []
 
     def _update_pods(self, after: Snapshot) -> None:
-        """Store new and released pods. Others only change groups, so restrictions are added once."""
+        """Store the translated pods that are new, or whose scheduling gates changed.
+
+        For other pods only the group is updated, so that the translator's restrictions are not added twice.
+        """
         world, new = self._world, {item.key for item in self._arrived if isinstance(item, Pod)}
         changed = []
         for pod in after.pods:

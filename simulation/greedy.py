@@ -1,4 +1,4 @@
-"""kube-scheduler's loop: one pod after another, each cycle takes its time."""
+"""Simulate kube-scheduler's main loop, which schedules one pod or group per cycle of fixed duration."""
 
 from typing import TYPE_CHECKING
 
@@ -17,10 +17,10 @@ if TYPE_CHECKING:
 
 
 class GreedyScheduler:
-    """Pops pods and tries them.
+    """Pops pods from the queue and runs their scheduling cycles.
 
-    A decision uses the cluster's state when the pod is popped, and takes effect when the cycle ends. Events
-    in between are in flight.
+    A decision uses the cluster's state when the pod is popped, and takes effect when the cycle ends. The
+    queue records the events in between, as it does for any pod in flight.
 
     Parameters
     ----------

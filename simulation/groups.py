@@ -1,10 +1,12 @@
-"""Simulated cycles of pod groups and trees: each is tried as a unit, on the current cluster.
+"""Simulate the scheduling cycle of a pod group, or of a tree of groups, which is tried as a unit.
 
-A popped member pops the others from any queue, even during their backoff. The cycle is that of a round
-(`framework.workload`), on a dedicated index, and each member's outcome is applied when it ends. Members that
-get the group's message have no rejecting plugin, so they back off as after an error. The others wait for
-their rejecting plugins' events, and the first to be requeued pops the rest. A group that preempts is not
-gated while its victims terminate, so it may be tried, and preempt, repeatedly.
+Popping one member also pops the others from any queue, even during their backoff. The cycle is that of
+`framework.workload`, run on a separate index, and each member's outcome is applied when the cycle ends.
+
+A member that fails only because its group fails has no rejecting plugin, so it backs off as after an error.
+The other members wait for the events of their rejecting plugins, and the first to be requeued pops the rest.
+A group that preempts is not gated while its victims terminate, so it may be tried, and may preempt,
+repeatedly.
 
 Source: kube-scheduler 1.36.2 schedule_one_podgroup.go.
 """
@@ -19,7 +21,7 @@ from ..framework.cycle.budget_ledger import PdbTracker
 from ..framework.cycle.cycle import Cycle
 from ..framework.dra.allocation import Allocation
 from ..framework.events.changes import identity
-from ..framework.index.group_names import GroupName, UnitName, group_name
+from ..framework.index.group_names import GroupName, UnitName, group_name, parent_of
 from ..framework.queue.clock import SECOND
 from ..framework.queue.queued_pod import QueuedPod
 from ..framework.rules.supported import require_supported
@@ -28,16 +30,20 @@ from ..framework.workload.units import group_in_cycle, initial_state
 from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.pod import Pod, PodSchedulingGate
 from ..models.kubernetes.policy import PodDisruptionBudget
+from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..models.snapshot import Snapshot
 from .effects import Effects
-from .group_conditions import write_conditions
 from .listeners import PodLocation
 from .snapshots import snapshot_of_store
+from .world import World, with_condition
 
 _RETRY_NOTE_THRESHOLD: Final = 100
 """The number of cycles of one group within one second that triggers a note."""
 
 _GATE: Final = PodSchedulingGate(name="simulate.kubestow/held")
+
+_COMPOSITE_CONDITION: Final = "CompositePodGroupInitiallyScheduled"
+_NOT_PLACED: Final = Condition(type="PodGroupScheduled", status="False", reason="Unschedulable")
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,12 +70,12 @@ class GroupDecision:
     name : GroupName or TreeName
     items : tuple of QueuedPod
         All members that were popped.
-    members : tuple of _Decision
+    members : tuple of _MemberDecision
         Those of them that were tried.
     victims : tuple of (Pod, Pod)
         The victims, each with its preemptor.
     condition : Condition or None
-        The group's; None if there was no cycle.
+        The group's new condition; None if no cycle ran.
     """
 
     name: UnitName
@@ -261,6 +267,7 @@ class GroupScheduler:
         write_conditions(self._world, name, condition, keys)
 
     def _count(self, name: UnitName) -> None:
+        """Count a cycle of a group, and add a note if the group is retried very often within one second."""
         second = self._world.clock.now // SECOND
         if second != self._second:
             self._second = second
@@ -282,3 +289,52 @@ def _gated(pod: Pod) -> Pod:
     if pod.spec.node_name or pod.spec.scheduling_gates:
         return pod
     return pod.model_copy(update={"spec": pod.spec.model_copy(update={"scheduling_gates": (_GATE,)})})
+
+
+# -- conditions of groups --
+
+
+def write_conditions(world: World, unit: UnitName, condition: Condition, bound: Collection[str]) -> None:
+    """Set the scheduled condition of a pod group, or of all groups of a tree (KEP-5832, KEP-6012).
+
+    Parameters
+    ----------
+    world : World
+    unit : GroupName or TreeName
+    condition : Condition
+        The outcome of the group, or of the tree's root.
+    bound : collection of str
+        The keys of the PodGroups that had members bound; other groups of a placed tree do not count as
+        placed.
+    """
+    if isinstance(unit, GroupName):
+        group = world.objects.get(PodGroup, unit.key) if not unit.workload else None
+        if group is not None:
+            _set_condition(world, group, condition)
+        return
+    nodes = list(world.queue.trees.nodes(unit))
+    placed: set[tuple[str, str]] = set()
+    for item in reversed(nodes):  # children before parents
+        if (isinstance(item, PodGroup) and item.key in bound) or (item.kind, item.key) in placed:
+            placed |= {(item.kind, item.key), (CompositePodGroup().kind, parent_of(item))}
+    for item in nodes:
+        effective = (
+            condition if condition.status != "True" or (item.kind, item.key) in placed else _NOT_PLACED
+        )
+        _set_condition(world, item, effective)
+
+
+def _set_condition(world: World, item: PodGroup | CompositePodGroup, condition: Condition) -> None:
+    """Write one condition; a group that was scheduled once keeps that condition."""
+    if isinstance(item, CompositePodGroup):
+        condition = condition.model_copy(update={"type": _COMPOSITE_CONDITION})
+    before = next((c for c in item.status.conditions if c.type == condition.type), None)
+    if before is not None and before.status == "True" and condition.status != "True":
+        return
+    conditions = with_condition(item.status.conditions, condition, world.now)
+    if conditions is item.status.conditions:
+        return
+    subject = {"podGroup" if isinstance(item, PodGroup) else "compositePodGroup": item.key}
+    world.record.write(f"{item.kind}Condition", **subject, status=condition.status, reason=condition.reason)
+    status = item.status.model_copy(update={"conditions": conditions})
+    world.change(item, item.model_copy(update={"status": status}))

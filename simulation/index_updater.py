@@ -1,8 +1,9 @@
-"""Keeps a cluster index and a state in step with the object store.
+"""Keep the scheduler's `Cluster` index and `State` up to date with the object store.
 
-Changes are recorded when they happen and applied on the next read, with at most one exchange of nodes. A pod
-takes a spare slot, or one that an equivalent pod has left. If there is none, the slots of its kind are
-doubled, which keeps the amortised cost of an arrival constant. A pod of a new kind rebuilds the index.
+Changes are recorded when they happen, and applied together on the next read. The index has a fixed numbering
+of *slots*, each for pods of one *shape*, meaning that no scheduling rule can distinguish them. A new pod
+takes a free slot of its shape. If there is none, that shape's slots are doubled, which keeps the amortised
+cost of an arrival constant. A pod of a new shape causes a rebuild of the index.
 """
 
 from collections import Counter
@@ -37,7 +38,7 @@ _CONTROLLERS: Final = frozenset(
     ("ReplicaSet", "StatefulSet", "ReplicationController", "Deployment", "Job", "DaemonSet")
 )
 _INDEXED: Final = frozenset(FIELDS) - {"Node", "Pod", "PodDisruptionBudget", "PriorityClass"} - _CONTROLLERS
-"""Kinds whose changes rebuild the index. Of a controller only the selector matters, which never changes."""
+"""The kinds whose changes rebuild the index. Only a controller's selector matters, and it is immutable."""
 
 
 class PodChange(Enum):
@@ -60,18 +61,18 @@ class IndexUpdater:
     ----------
     objects : ObjectStore
     base : Snapshot
-        For the name, the gates and the configuration.
+        Supplies the name, the feature gates and the scheduler configuration.
     now : callable
-        The time.
+        Returns the current virtual time.
 
     Attributes
     ----------
     shapes : Shapes
-        Which pods share slots.
+        Computes the shape of each pod.
     rebuilds : int
         How often the index was rebuilt.
     revision : int
-        Grows with every exchange of nodes and every new index.
+        Increases whenever nodes change or the index is rebuilt.
     """
 
     def __init__(self, objects: ObjectStore, base: Snapshot, now: Callable[[], datetime]) -> None:
@@ -271,7 +272,7 @@ class IndexUpdater:
         return True
 
     def _add_slots(self, cluster: LiveCluster, state: LiveState, shape_slots: ShapeSlots) -> bool:
-        """Double the slots of a kind; return whether that was possible."""
+        """Double the slots of a shape; return whether that was possible without a rebuild."""
         if state.volumes is not None or state.claims is not None:
             return False
         first, count = len(cluster.pods), self._slots.growth(shape_slots)

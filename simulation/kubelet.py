@@ -1,4 +1,4 @@
-"""The kubelets: bound pods start, finish and terminate, except on unreachable nodes."""
+"""Simulate the kubelets: bound pods start, finish and terminate, except on unreachable nodes."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""Change notification: each component declares its interests and receives only matching changes."""
+"""Notify simulated components of changes to objects; each receives only the kinds that it subscribes to."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -9,7 +9,7 @@ from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod
 
 Listener = Callable[[KubeObject | None, KubeObject | None], None]
-"""Takes the version before a change and the one after it."""
+"""Called with an object before and after a change; None stands for an object that does not exist."""
 
 
 class PodLocation(IntEnum):
@@ -64,14 +64,14 @@ class Listeners:
             Report only objects that have an owner.
         claiming : bool
             Report only pods that have resource claims.
-        only : Whereabouts or None
+        only : PodLocation or None
             Report only pods with this location after the change; None for all.
         asleep : bool
             Report nothing until `wake` is called.
 
         Returns
         -------
-        Interest
+        Subscription
         """
         subscription = Subscription(listener, kinds, owned, claiming, only, asleep)
         self._subscriptions.append(subscription)

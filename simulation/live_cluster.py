@@ -1,8 +1,8 @@
-"""A cluster index and a state that follow a cluster through time.
+"""A `Cluster` and a `State` that can be updated in place as a simulation runs.
 
-`Cluster` describes one instant. Here its nodes can be exchanged in place, at the cost of rebuilding the
-per-node arrays and dropping caches for the old nodes. Pods are *slots*: the pod in a slot can be replaced by
-one that no filter or score can distinguish from it.
+A plain `Cluster` is immutable. Here nodes can be added, changed and removed, at the cost of rebuilding the
+per-node arrays and dropping the caches that depend on nodes. Pod indices are *slots*: the pod in a slot can
+be replaced by another that no filter or score can distinguish from it.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -35,7 +35,7 @@ _EXACT_IN_64_BITS = 2**55
 
 
 class LiveCluster(Cluster):
-    """A cluster whose nodes can be exchanged."""
+    """A cluster index whose nodes can be changed, and to which pod slots can be added."""
 
     def can_add(self, nodes: Iterable[Node]) -> bool:
         """Whether nodes can join without a change of dtype: their amounts are exact in 64 bits."""
@@ -170,7 +170,7 @@ class LiveCluster(Cluster):
         invalidate(self, Dependency.NODES | Dependency.TAINTS)
 
     def fork(self) -> Self:
-        """Return a cluster of the same pods whose nodes can be exchanged without effect on this one."""
+        """Return a copy whose nodes can be changed without affecting this cluster."""
         other = copy(self)
         other.nodes = tuple(self.nodes)
         other._forget_nodes()  # noqa: SLF001 (another of this class)
@@ -213,7 +213,7 @@ def _soft_taints(node: Node) -> list[Taint]:
 
 
 class LiveState(State):
-    """A state that follows its cluster's nodes."""
+    """A state that can follow the changes of a `LiveCluster`."""
 
     __slots__ = ()
 

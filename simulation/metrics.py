@@ -1,4 +1,4 @@
-"""The metrics of a run.
+"""Counters and histograms of a simulation, modelled on kube-scheduler's metrics.
 
 Source: kube-scheduler 1.34.1 metrics/metrics.go.
 """
@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 LATENCY_BUCKETS: Final = tuple(round(0.01 * 2**k, 2) for k in range(20))
-"""Of the pod scheduling latency (seconds)."""
+"""The histogram buckets of the pod scheduling latency, in seconds."""
 
 ATTEMPT_BUCKETS: Final = (1.0, 2.0, 4.0, 8.0, 16.0)
 VICTIM_BUCKETS: Final = (1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0)
@@ -49,10 +49,10 @@ class Metrics:
     latency : dict of str to Histogram
         Seconds from a pod's first entry into activeQ to its binding, by its number of attempts.
     tries : Histogram
-        Attempts of each bound pod.
+        The number of attempts that each bound pod needed.
     preemption_attempts : int
     victims : Histogram
-        Of each successful preemption.
+        The number of victims of each successful preemption.
     evictions : Counter of (method, response)
         Calls that remove pods.
     """

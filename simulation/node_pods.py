@@ -1,4 +1,8 @@
-"""The pods that a new node starts with: static pods and DaemonSet pods."""
+"""Create the pods that a new node starts with: static pods and DaemonSet pods.
+
+If the input has no template for such a pod, it is copied from the node's *peers*, the existing nodes that the
+new one resembles, provided that all of them run it.
+"""
 
 from __future__ import annotations
 
@@ -64,6 +68,7 @@ class NodePods:
             yield pod
 
     def _on_all(self, peers: tuple[str, ...]) -> list[Pod]:
+        """Return one copy of each pod without a template that runs on all the peers."""
         if peers not in self._shared:
             self._shared[peers] = [
                 pods[peers[0]]

@@ -1,7 +1,8 @@
-"""The pods of controllers: their owning workloads, and new pods from a template.
+"""Track which workload owns each pod, and create pods from a workload's template.
 
-A pod belongs to the workload that its controller reference names: by API group, kind and name, and by uid if
-both have one. Unlike the pods of a deleted workload, those of a workload that the cluster never had stay.
+A pod belongs to the workload that its controller reference names, by API group, kind and name, and by uid if
+both have one. The pods of a deleted workload are deleted too, but those of a workload that was never in the
+input stay.
 
 Source: kubernetes pkg/controller/controller_ref_manager.go, controller_utils.go.
 """
@@ -34,7 +35,7 @@ class OwnedPods:
     ----------
     world : World
     kinds : mapping
-        Kind to class.
+        Maps each kind of workload to its model class.
     """
 
     def __init__(self, world: World, kinds: Mapping[str, type[KubeObject]]) -> None:
@@ -70,7 +71,7 @@ class OwnedPods:
         self._deleted[item.kind, item.key] = item
 
     def pods(self, item: KubeObject, among: Iterable[str] | None = None) -> list[Pod]:
-        """Return a workload's pods, or those of them that are among some pods, by key."""
+        """Return a workload's pods; `among` limits the search to the given pod keys."""
         keys = self._owned.get((item.kind, item.key), ()) if among is None else among
         pods = (self._world.pod(key) for key in keys)
         return [pod for pod in pods if pod is not None and _owner_uid_matches(pod, item)]
@@ -139,6 +140,7 @@ class OwnedPods:
         return True
 
     def _headroom(self, pod: Pod, owner: KubeObject) -> tuple[int, str]:
+        """Return how many copies of a pod admission accepts, and the reason for that limit."""
         world = self._world
         quotas = tuple(
             quota for quota in world.objects.all(ResourceQuota) if quota.namespace == pod.namespace

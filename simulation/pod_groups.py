@@ -1,10 +1,11 @@
-"""PodGroups that controllers make: one for each template of a Workload, and one for a Job of equal pods.
+"""Simulate the controllers that create PodGroups for Workloads and Jobs.
 
-Templates of composite groups become CompositePodGroups, whose children name them as their parent.
+Each template of a Workload becomes a PodGroup. A composite template becomes a CompositePodGroup, which its
+children name as their parent.
 
-A Job's pods name the group of the Workload that refers to the Job, if that has one template. Without such a
-Workload, an indexed Job that runs all its completions at once gets its own gang, in releases with the gate
-WorkloadWithJob. A group is deleted with the object it was created for.
+If a Workload with one template refers to a Job, the Job's pods join that group. Otherwise an indexed Job that
+runs all its completions at once gets its own gang, in releases with the gate WorkloadWithJob. A group is
+deleted with the object that it was created for.
 
 Sources: KEP-4671, KEP-5832, KEP-5547, KEP-6012; kubernetes pkg/controller/job.
 """

@@ -26,13 +26,13 @@ class Record:
     ----------
     metrics : Metrics
     sink : callable or None
-        Gets every entry of the log, as a document, when it is written.
+        Receives each log entry as it is written.
     waits : list of int
-        From creation to binding, of each pod that was bound (nanoseconds).
+        The time from creation to binding of each bound pod, in nanoseconds.
     created, deleted_unbound : int
         Pods created without a node, and those of them that were deleted before they were bound.
     wasted : int
-        Attempts that bound nothing.
+        The number of scheduling attempts that did not bind the pod.
     evictions, violations, fallbacks : int
         The numbers of pods evicted (by preemption or drains), evicted in violation of a budget, and bound
         with a constraint that fell back.

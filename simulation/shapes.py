@@ -1,7 +1,8 @@
-"""Equivalence classes of a simulation's pods; equivalent pods share slots of the index.
+"""Compute the *shape* of a pod: a key that is equal for pods that no scheduling rule can distinguish.
 
-A pod's shape is its specification without the node, its namespace, labels and controller, and the fallback
-criteria that hold for it now (KEP-3990); pods with volumes or resource claims have shapes of their own.
+Pods of one shape share slots in the simulation's index. The shape consists of the spec without the node, the
+namespace, the labels, the controller, and the fallback criteria that currently hold (KEP-3990). A pod with
+volumes or ResourceClaims has a shape of its own.
 """
 
 from __future__ import annotations
@@ -35,13 +36,13 @@ class _CachedSpec:
     text : str
         The specification as JSON, without the node.
     is_unique : bool
-        Whether its pods are distinguished by their keys.
+        Whether each pod with this spec has a shape of its own.
     may_fall_back : bool
         Whether a constraint may fall back.
     labels : dict
-        Those of the last pod that had it.
+        The labels of the last pod seen with this spec.
     label_pairs : tuple
-        The same, in order.
+        Those labels as sorted pairs.
     """
 
     spec: PodSpec
@@ -61,9 +62,9 @@ class Shapes:
         By scheduler name.
     gates : FeatureGates
     now : callable
-        The time.
+        Returns the current virtual time.
     pod_count : callable
-        The number of pods in the index, which is also the number of cached specifications.
+        Returns the number of pods in the index, which limits the size of the cache.
     """
 
     def __init__(
@@ -111,7 +112,7 @@ class Shapes:
         return old.spec is new.spec or self._spec(old).text == self._spec(new).text
 
     def retain(self, pods: Iterable[Pod]) -> None:
-        """Forget the specifications of all other pods."""
+        """Drop the cached specs that none of these pods uses."""
         live = {id(pod.spec) for pod in pods}
         self._specs = {key: spec for key, spec in self._specs.items() if key in live}
 

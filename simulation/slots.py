@@ -1,4 +1,7 @@
-"""Index slots that equivalent pods use in turn: their current pods, and the free slots."""
+"""Track which pod occupies each slot of the simulation's index, and which slots are free.
+
+A slot is a pod index in a `LiveCluster`. It is reused by successive pods of the same shape (`shapes`).
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ class ShapeSlots:
     ----------
     shape : hashable
     slots : list of int
-        All of them.
+        All slots of the shape.
     free : list of int
         The unused slots; the last is assigned first.
     """

@@ -1,4 +1,4 @@
-"""From the object store back to a snapshot: one instant of a simulated cluster."""
+"""Convert between a simulation's object store and a `Snapshot` of one instant."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -12,7 +12,7 @@ from ..models.snapshot import OBJECT_FIELDS, Snapshot
 FIELDS: Final[dict[str, str]] = {
     model.model_fields["kind"].default: name for model, name in OBJECT_FIELDS.items()
 }
-"""Kind to the field of a snapshot that holds its objects."""
+"""Maps each kind to the `Snapshot` field that holds its objects."""
 
 
 def objects_of(snapshot: Snapshot) -> Iterator[KubeObject]:

@@ -62,7 +62,7 @@ def summary(run: Simulation) -> dict[str, Any]:
 
 
 def _quantile(waits: list[int], share: float) -> float | None:
-    """Return the smallest wait that a share of all do not exceed (seconds)."""
+    """Return a quantile of the sorted waits in seconds, by the nearest-rank method."""
     if not waits:
         return None
     return round(waits[max(0, ceil(share * len(waits)) - 1)] / SECOND, 3)

@@ -40,7 +40,7 @@ class World:
     agenda : Agenda
     objects : ObjectStore
     queue : SchedulingQueue
-    index : Follower
+    index : IndexUpdater
         The scheduler's index of the cluster.
     record : Record
         The record of the run.
@@ -87,7 +87,7 @@ class World:
 
     @property
     def now(self) -> datetime:
-        """The time as timestamps have it, to the microsecond."""
+        """The current virtual time as a timestamp, to the microsecond."""
         moment, timestamp = self._cached_time
         if moment != self.clock.now:
             moment = self.clock.now
@@ -280,7 +280,8 @@ def with_condition(conditions: tuple[Condition, ...], new: Condition, now: datet
         if old.type == new.type:
             if (old.status, old.reason, old.message) == (new.status, new.reason, new.message):
                 return conditions
-            # A pod that is rejected after its gates are gone was not rejected before (KEP-3990's timeout).
+            # Removing the scheduling gates counts as a transition, because KEP-3990's timeout starts at the
+            # first real rejection.
             same = old.status == new.status and old.reason != "SchedulingGated"
             since = old.last_transition_time if same else now
             return (

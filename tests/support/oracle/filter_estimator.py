@@ -5,7 +5,7 @@ import numpy as np
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.state.state import State
 from kubestow.planners.capacity.provision.order import ExpansionOption, decreasing
-from kubestow.simulation.first_fit import first_fit, waste
+from kubestow.simulation.autoscaler import first_fit, waste
 
 
 class Filters:
