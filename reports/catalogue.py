@@ -1,4 +1,4 @@
-"""The list and descriptions of bundled examples."""
+"""Terminal reports that list and describe the bundled examples, scenarios and generator families."""
 
 from __future__ import annotations
 

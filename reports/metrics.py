@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ..planners.comparison.round_measures import RoundMeasures
 
 Values = float | dict[str, float]
-"""A number, or one for each value of the label."""
+"""A gauge's value: one number, or a number for each value of its label."""
 
 
 class _GaugeSpec(NamedTuple):
@@ -77,7 +77,7 @@ class Metrics(Collector):
         self._counts["kubestow_rounds_total"] += 1
 
     def failed(self) -> None:
-        """Count an error; the metrics of the last round that was solved stay, with their time."""
+        """Count a failed round. The gauges keep the values and timestamp of the last successful one."""
         self._counts["kubestow_round_errors_total"] += 1
 
     def solved(self, measures: RoundMeasures, seconds: float, timestamp: float) -> None:
@@ -93,7 +93,7 @@ class Metrics(Collector):
         """
         schedulers = measures.schedulers
         optimal, greedy = schedulers["optimal"], schedulers["greedy"]
-        # one assignment, so that a scrape never sees two rounds
+        # Replace all values in one assignment, so that a scrape never mixes two rounds.
         self._values = {
             "kubestow_pods_pending": measures.pending,
             "kubestow_pods_placed": {name: s.placed for name, s in schedulers.items()},

@@ -12,7 +12,7 @@ from .terminal.page import Details
 from .terminal.text import count, truncate
 
 _MAX_NOTES: Final = 10
-"""The notes that a long report keeps."""
+"""The number of notes that are shown if the report is too long for all of them."""
 
 _INITIAL_DELAY: Final = 2.0
 _UPDATE_INTERVAL: Final = {True: 0.5, False: 10.0}

@@ -21,7 +21,7 @@ _VERDICTS: Final = {
 
 
 def drain_report(answer: Drain) -> RenderableType:
-    """Return both verdicts, the obstacles, stages, moves and pods that stay."""
+    """Return the verdicts of kubestow and of a drain in name order, then the obstacles, stages and moves."""
     pace = "all at once" if answer.rolling is None else f"at most {answer.rolling} at a time"
     return Group(
         Text.assemble((answer.instance, "bold"), f": drain of {count(len(answer.nodes), 'node')}, {pace}"),
@@ -177,6 +177,6 @@ def _unmoved_pods(answer: Drain) -> list[RenderableType]:
         (pod.pod, pod.node, pod.words, "yes" if pod.blocks else "no")
         for pod in sorted(answer.staying, key=lambda pod: not pod.blocks)
     ]
-    kinds = [RowGroup((row[0],), ("", *row[2:])) for row in rows]
+    row_groups = [RowGroup((row[0],), ("", *row[2:])) for row in rows]
     columns = ("pod", "node", "why", "blocks the drain")
-    return section("Pods that stay", columns, rows, (), "pods", row_groups=kinds)
+    return section("Pods that stay", columns, rows, (), "pods", row_groups=row_groups)

@@ -1,4 +1,7 @@
-"""The closing lines of a move answer: its outages, whether it needs steering, and how to apply it."""
+"""The closing lines of a drain, rebalance or consolidation report.
+
+They list expected outages, say whether pods must be steered to their planned nodes, and show how to apply it.
+"""
 
 from collections.abc import Iterator
 

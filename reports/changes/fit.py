@@ -11,7 +11,7 @@ from ..terminal.text import count
 
 
 def fit_report(answer: Fit) -> RenderableType:
-    """Return the report: both numbers, a row for each node, evictions, the reasons of the next copy."""
+    """Return the copies that fit at best and with greedy, by node, and why one more does not fit."""
     best, greedy = answer.optimal, answer.greedy
     copy_size = "1 pod" if answer.pods_per_copy == 1 else f"{answer.pods_per_copy} pods each"
     lines = [

@@ -1,4 +1,8 @@
-"""The report of `kubestow provision`."""
+"""The terminal report of `kubestow provision`.
+
+A purchase *needs steering* if it works only when pods are bound to their planned nodes, and not when
+kube-scheduler chooses the nodes itself.
+"""
 
 from rich.console import Group, RenderableType
 from rich.text import Text

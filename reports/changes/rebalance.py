@@ -89,6 +89,7 @@ def _tiers(answer: Rebalance) -> list[RenderableType]:
 
 
 def _front(answer: Rebalance) -> list[RenderableType]:
+    """Return the table of the Pareto front: the best tier values for each limit on the number of moves."""
     if not answer.front:
         return []
     names = [tier.name for tier in answer.front[0].tiers if _is_informative(answer.front, tier.name)]
@@ -98,8 +99,8 @@ def _front(answer: Rebalance) -> list[RenderableType]:
     columns = ["moves"]
     for name in names:
         columns += [name, "bound"]
-    numbers = range(len(columns))
-    return section("Gain for each number of moves", (*columns, ""), rows, numbers, "points")
+    numeric_columns = range(len(columns))
+    return section("Gain for each number of moves", (*columns, ""), rows, numeric_columns, "points")
 
 
 def _is_informative(front: tuple[FrontPoint, ...], name: str) -> bool:

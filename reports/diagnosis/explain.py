@@ -104,23 +104,23 @@ def _score_breakdown(scores: Mapping[str, int]) -> str:
 
 def _rejected_nodes(nodes: Sequence[Mapping[str, Any]], view: View) -> list[RenderableType]:
     """List the rejected nodes. Those with equal reasons share a row, except in wide tables."""
-    equivalent: dict[tuple[str, ...], list[Mapping[str, Any]]] = {}
+    nodes_by_reason: dict[tuple[str, ...], list[Mapping[str, Any]]] = {}
     for node in nodes:
-        single = (node["node"], *view.node_cells(node["node"])) if view.wide else ()
-        equivalent.setdefault((*single, _rejection_text(node), _eviction(node["preemption"])), []).append(
-            node
-        )
-    evicting = any(eviction for *_, eviction in equivalent)
-    rows, kinds = [], []
-    for (*zone, reasons, eviction), group in equivalent.items():
+        node_cells = (node["node"], *view.node_cells(node["node"])) if view.wide else ()
+        nodes_by_reason.setdefault(
+            (*node_cells, _rejection_text(node), _eviction(node["preemption"])), []
+        ).append(node)
+    evicting = any(eviction for *_, eviction in nodes_by_reason)
+    rows, row_groups = [], []
+    for (*node_cells_of_row, reasons, eviction), group in nodes_by_reason.items():
         names = [node["node"] for node in group]
         preemption_cell = [eviction] if evicting else []
-        rows.append((view.listed(names, 4), *zone[1:], reasons, *preemption_cell))
+        rows.append((view.listed(names, 4), *node_cells_of_row[1:], reasons, *preemption_cell))
         blanks = ("",) * len(view.node_columns)
-        kinds.append(RowGroup(names, (*blanks, _reasons(group[0]), *("" for _ in preemption_cell))))
+        row_groups.append(RowGroup(names, (*blanks, _reasons(group[0]), *("" for _ in preemption_cell))))
     columns = ("nodes", *view.node_columns, "why not", *(["preemption"] if evicting else []))
     title = "Rejected nodes, nearest miss first"
-    return section(title, columns, rows, (), "kinds of nodes", row_groups=kinds, noun="node")
+    return section(title, columns, rows, (), "kinds of nodes", row_groups=row_groups, noun="node")
 
 
 def _reasons(rejection: Mapping[str, Any]) -> str:

@@ -32,7 +32,7 @@ def hints_report(verdicts: Sequence[tuple[HintCase, Verdict]], view: View = EVER
     ]
     columns = ("case", "pod", *view.pod_columns, "rejected by", "change", "result", "because")
     blanks = ("",) * len(("pod", *view.pod_columns))
-    kinds = [
+    row_groups = [
         RowGroup(
             [case.name],
             (*blanks, case.plugin, "", "requeued" if verdict.queue else "skipped", _verdict_reason(verdict)),
@@ -42,7 +42,7 @@ def hints_report(verdicts: Sequence[tuple[HintCase, Verdict]], view: View = EVER
     return Group(
         Text(f"{count(len(verdicts), 'case')}: {requeued} requeued, {len(verdicts) - requeued} skipped"),
         *view.filter_note,
-        *section("Cases", columns, rows, plural_noun="cases", row_groups=kinds, noun="case"),
+        *section("Cases", columns, rows, plural_noun="cases", row_groups=row_groups, noun="case"),
     )
 
 

@@ -1,4 +1,7 @@
-"""Pending pods by root cause: the report of `kubestow explain` without a pod, and a part of others."""
+"""Report pending pods by root cause.
+
+This is the whole report of `kubestow explain` without a pod name, and a section of other reports.
+"""
 
 import shlex
 from collections.abc import Sequence
@@ -67,7 +70,10 @@ def causes_section(
     *,
     comparing: bool = False,
 ) -> list[RenderableType]:
-    """Return the causes with the most pods. Queue order is always listed: fixing it needs no change."""
+    """Return a section with the causes that affect the most pods.
+
+    The scheduling order is always listed if it is a cause, because fixing it needs no change to the cluster.
+    """
     filtered = (cause.model_copy(update={"pods": tuple(view.shown(cause.pods))}) for cause in causes)
     ranked = sorted((cause for cause in filtered if cause.pods), key=lambda cause: -len(cause.pods))
     if not ranked:

@@ -1,4 +1,8 @@
-"""The report of `kubestow explain --why`."""
+"""The terminal report of `kubestow explain --why`, rendered from its JSON document (docs/why.md).
+
+The answer is one of three: the pod runs in the best plan, it can run at a cost to other pods, or a *core*, a
+minimal set of rules, keeps it pending.
+"""
 
 from __future__ import annotations
 

@@ -34,7 +34,7 @@ class SnapshotFile:
     Attributes
     ----------
     number : int
-        How many objects there are.
+        The number of objects written so far.
     """
 
     def __init__(self, write: Callable[[bytes], object]) -> None:

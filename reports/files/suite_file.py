@@ -1,4 +1,4 @@
-"""Serialise a suite and its best-known values (docs/regress.md)."""
+"""Write a regression suite and its best-known values as YAML (docs/regress.md)."""
 
 from __future__ import annotations
 
@@ -29,7 +29,11 @@ def suite_text(document: Mapping[str, Any]) -> str:
 
 
 def with_scheduler(content: bytes, document: Mapping[str, Any], scheduler: Mapping[str, Any]) -> bytes:
-    """Return a suite's file with a scheduler added; a plain block of YAML keeps its layout and comments."""
+    """Return the content of a suite's file with a `scheduler` entry added.
+
+    The entry is appended if that gives valid YAML, which keeps the file's layout and comments. Otherwise the
+    file is written again from `document`.
+    """
     entry = as_yaml({"scheduler": scheduler}).removeprefix("---\n").encode()
     extended = content.rstrip() + b"\n" + entry
     if b"\r\n" in content:

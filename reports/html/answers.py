@@ -1,4 +1,4 @@
-"""Page data that needs only the plans: tiers, evictions and unscheduled pods."""
+"""Compute the parts of a round's HTML page that need only its plans, not the input cluster."""
 
 from __future__ import annotations
 
@@ -130,8 +130,8 @@ def unscheduled_groups(
 ) -> list[dict[str, Any]]:
     """Return each plan's unscheduled pods grouped by reason, largest group first.
 
-    `message` is kube-scheduler's for the group's first pod, and `reason` is the same without node counts.
-    `why` holds their entries in `whys`.
+    `message` is kube-scheduler's message for the group's first pod, and `reason` is that message without node
+    counts. `why` has the headlines from `whys` for the group's pods.
     """
     headlines = whys or {}
     rows = []

@@ -1,4 +1,7 @@
-"""The content of a planner's page: its report, the nodes before and after, and the moves by batch."""
+"""Build the content of the HTML page of a drain, rebalance, purchase, consolidation or what-if result.
+
+It consists of the terminal report's tables, the nodes before and after the change, and the moves by batch.
+"""
 
 from __future__ import annotations
 
@@ -163,13 +166,14 @@ def _nodes(
 
 
 def _batches(plan: Rebalancing | ConsolidationPlan) -> Table:
+    """Return the table of moves. A new batch starts with the first eviction after a binding."""
     moves = {move.pod: move for move in plan.moves}
-    rows, batch, bound = [], 0, True
+    rows, batch, after_binding = [], 0, True
     for step in plan.steps:
         if step.bind:
-            bound = True
+            after_binding = True
         elif step.mark or step.leave:
-            batch, bound = batch + bound, False
+            batch, after_binding = batch + after_binding, False
         if move := moves.get(step.mark or ""):
             rows.append([str(batch), move.pod, move.source, move.target])
     return Table("Moves by batch", ["batch", "pod", "from", "to"], rows, (0,))

@@ -1,4 +1,4 @@
-"""Page data on the cluster: nodes by zone and rack, and pod placements.
+"""Compute the cluster data of a round's HTML page: nodes by zone and rack, and each pod's node.
 
 A columnar layout keeps large pages small: nodes are indices, and shared values are stored once.
 """

@@ -1,4 +1,4 @@
-"""Assemble data, template, style and scripts into one self-contained file.
+"""Assemble a self-contained HTML page from its data, template, style sheet and scripts.
 
 A content security policy blocks all requests and allows only the embedded scripts, by hash. Jinja escapes all
 text, and scripts never insert it as markup.

@@ -1,4 +1,4 @@
-"""Recognise and validate result documents by their fields."""
+"""Recognise a result document by its fields and validate it, for `kubestow report`."""
 
 from __future__ import annotations
 
@@ -162,7 +162,7 @@ _KINDS: Final[dict[str, tuple[str, type[BaseModel]]]] = {
     "runs": ("simulate", Simulated),
     "steps": ("solve", Plan),
 }
-"""The command and model of a document, by the first of these fields that it has."""
+"""Maps an identifying field to a document's command and model. The first field that is present decides."""
 
 
 def read_document(name: str, raw: Any) -> Document | Planned:

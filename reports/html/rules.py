@@ -1,4 +1,4 @@
-"""Page data on spread constraints, PDBs, pod groups and devices in each state."""
+"""Compute the HTML page's data on spread constraints, PDBs, pod groups and devices, for each plan."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Time series from a simulation's event log."""
+"""Compute time series from a simulation's event log, for charts."""
 
 from __future__ import annotations
 

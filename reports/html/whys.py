@@ -1,4 +1,4 @@
-"""Headlines of `explain --why` answers, by pod."""
+"""Read stored `explain --why` answers, so that an HTML page can show each pod's one-line verdict."""
 
 from __future__ import annotations
 

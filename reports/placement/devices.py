@@ -1,4 +1,4 @@
-"""Devices grouped by the nodes that can access them, with their holders in a state."""
+"""Group devices by the nodes that can access them, and find the pods that hold each, for the diagram."""
 
 from __future__ import annotations
 

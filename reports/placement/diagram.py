@@ -1,4 +1,4 @@
-"""A topology diagram: a box per domain, a line per node and a letter per pod group.
+"""Draw the topology diagram of a plan: a box per domain, a line per node and a letter per pod group.
 
 Large clusters get a table with a row per domain instead.
 """
@@ -153,7 +153,7 @@ def _amounts(amounts: Iterable[Amount]) -> str:
 def _boxes(topology: Topology, symbol_set: _SymbolSet) -> list[RenderableType]:
     wide, narrow = (
         [_box(topology.key, domain, contents(domain, symbol_set)) for domain in topology.domains]
-        for contents in (_lines, _paragraphs)
+        for contents in (_wide_contents, _narrow_contents)
     )
     parts: list[RenderableType] = [
         Text(""),
@@ -175,7 +175,7 @@ def _box(key: str | None, domain: TopologyDomain, contents: RenderableType) -> R
     return Panel(contents, title=_heading(key, domain), title_align="left", box=box.ROUNDED, expand=False)
 
 
-def _lines(domain: TopologyDomain, symbol_set: _SymbolSet) -> RenderableType:
+def _wide_contents(domain: TopologyDomain, symbol_set: _SymbolSet) -> RenderableType:
     """Draw a line for each node."""
     table = Table.grid(padding=(0, 2, 0, 0), pad_edge=False)
     devices = any(node.devices for node in domain.nodes)
@@ -190,7 +190,7 @@ def _lines(domain: TopologyDomain, symbol_set: _SymbolSet) -> RenderableType:
     return Group(*parts)
 
 
-def _paragraphs(domain: TopologyDomain, symbol_set: _SymbolSet) -> RenderableType:
+def _narrow_contents(domain: TopologyDomain, symbol_set: _SymbolSet) -> RenderableType:
     """Draw each node's name, with its contents on the next line."""
     table = Table.grid()
     table.add_column(no_wrap=True)

@@ -1,4 +1,4 @@
-"""The final state of a plan, grouped by the domains of a node label."""
+"""Group the final placement of a plan by the topology domains of a node label, for the diagram."""
 
 from __future__ import annotations
 
@@ -134,6 +134,7 @@ class _TopologyBuilder:
         return None if self._key is None else self._cluster.nodes[n].metadata.labels.get(self._key)
 
     def _within(self, nodes: Iterable[int]) -> dict[str, str]:
+        """Return the pod groups' other topology labels that have one value on all these nodes."""
         keys = dict.fromkeys(
             key for group in groups(self._cluster) for key in (*group.topology_keys, *group.preferred_keys)
         )

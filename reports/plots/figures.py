@@ -1,4 +1,4 @@
-"""Figures in SVG, PNG or PDF, drawn with matplotlib.
+"""Draw the figures of rounds, rebalances, studies and simulations with matplotlib.
 
 Values come from the documents and replayed states, without smoothing.
 """
@@ -153,7 +153,7 @@ def progress(rows: Sequence[Mapping[str, Any]]) -> Figure:
     Parameters
     ----------
     rows : sequence of mapping
-        Of `search_progress`.
+        The result of `search_progress`.
     """
     figure = new_figure(width=6.5, height=2.0 * len(rows))
     for position, row in enumerate(rows, start=1):

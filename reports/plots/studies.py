@@ -95,7 +95,10 @@ def _scheduler_legend(figure: Figure, styles: Mapping[str, Mapping[str, Any]], *
 
 
 def _error_bars(points: Sequence[tuple[float, float | None, float | None]]) -> list[list[float]]:
-    """Return the distances from each mean to both ends; with few resamples, an interval may exclude it."""
+    """Return the distances from each mean to both ends of its confidence interval.
+
+    With few resamples an interval may exclude its mean, so negative distances become 0.
+    """
     return [
         [math.nan if low is None else max(0.0, mean - low) for mean, low, _ in points],
         [math.nan if high is None else max(0.0, high - mean) for mean, _, high in points],

@@ -4,13 +4,12 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...models import tiers as names
-from ...models.plan import ComparedPod, ComparedTier, Comparison
+from ...models.plan import ComparedPod, ComparedTier, Comparison, Hindsight, Plan
 from ..diagnosis.pending import causes_section
 from ..terminal.output import section
 from ..terminal.section import RowGroup
 from ..terminal.text import count, listed
 from ..terminal.view import EVERYTHING, View
-from .given_placement import given_findings, given_label, move_advice
 from .plan import describe_limits, summary, verdict, violation_price
 
 
@@ -171,10 +170,10 @@ def _pods(comparison: Comparison, view: View) -> list[RenderableType]:
         )
         for pod in pods
     ]
-    zone = view.node_columns
-    columns = ("pod", *view.pod_columns, "greedy", *zone, "optimal", *zone, "")
-    kinds = [RowGroup([pod.pod], (*("",) * (len(columns) - 2), _difference_text(pod))) for pod in pods]
-    return section("Pods that differ", columns, rows, view.numbers, "pods", row_groups=kinds)
+    node_columns = view.node_columns
+    columns = ("pod", *view.pod_columns, "greedy", *node_columns, "optimal", *node_columns, "")
+    row_groups = [RowGroup([pod.pod], (*("",) * (len(columns) - 2), _difference_text(pod))) for pod in pods]
+    return section("Pods that differ", columns, rows, view.numbers, "pods", row_groups=row_groups)
 
 
 def _without_evictions(comparison: Comparison, view: View) -> list[RenderableType]:
@@ -194,3 +193,60 @@ def _difference_text(pod: ComparedPod) -> str:
     if pod.greedy is None:
         return "runs only in the optimum"
     return "runs only with greedy" if pod.optimal is None else "different node"
+
+
+# -- a third placement: an external scheduler's, or today's --
+
+
+def given_label(comparison: Comparison) -> str:
+    """Return the heading of a comparison's third placement: an external scheduler's, or today's."""
+    return "today" if comparison.hindsight else "given"
+
+
+def given_findings(comparison: Comparison) -> list[str]:
+    """Describe the third placement, if there is one."""
+    if comparison.hindsight is not None:
+        return _hindsight(comparison.hindsight)
+    if (given := comparison.given) is None:
+        return []
+    best = "the optimum" if comparison.optimal.status == "OPTIMAL" else "the best plan found"
+    return [
+        _compare_plans(given, comparison.optimal, best),
+        _compare_plans(given, comparison.greedy, "greedy"),
+    ]
+
+
+def move_advice(comparison: Comparison) -> list[str]:
+    """Return lines that suggest moving running pods, if no plan places any pending pod."""
+    best = comparison.optimal
+    if comparison.given or best.placed() or not best.unschedulable:
+        return []
+    return [
+        "No pending pod is placed while the running pods stay where they are.",
+        "  kubestow compare --reschedule    scores today's placement",
+        "  kubestow rebalance --goal admit  finds moves that admit pending pods",
+    ]
+
+
+def _compare_plans(given: Plan, other: Plan, name: str) -> str:
+    for given_tier, other_tier in zip(given.tiers, other.tiers, strict=True):
+        if given_tier.value != other_tier.value:
+            relation = "ahead of" if given.vector() < other.vector() else "behind"
+            values = f"{given_tier.value} against {other_tier.value}"
+            return f"The given plan is {relation} {name} in {given_tier.name}: {values}."
+    return f"The given plan equals {name} in every tier."
+
+
+def _hindsight(hindsight: Hindsight) -> list[str]:
+    names = f": {listed(hindsight.admitted)}" if hindsight.admitted else ""
+    moved, admitted = (
+        count(len(hindsight.rescheduled), "running pod"),
+        count(len(hindsight.admitted), "pending pod"),
+    )
+    lines = [f"With {moved} rescheduled, {admitted} could run{names}."]
+    if displaced := hindsight.displaced:
+        lines.append(
+            f"In exchange, {count(len(displaced), 'running pod')} would be pending: {listed(displaced)}."
+        )
+    used = count(hindsight.nodes_used, "node")
+    return [*lines, f"Today's running pods use {used}; {hindsight.nodes_sufficient} would suffice."]

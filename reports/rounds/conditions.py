@@ -1,4 +1,7 @@
-"""The conditions of a result, in its headline."""
+"""Show a result's conditions in its headline.
+
+A condition is something in the input that kubestow does not model, and that could change the answer.
+"""
 
 from __future__ import annotations
 

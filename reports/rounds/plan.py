@@ -21,7 +21,7 @@ INADMISSIBLE: Final = (
 )
 
 _MAX_MESSAGES: Final = 3
-"""More distinct messages than this are left to the summary of root causes."""
+"""With more distinct scheduler messages than this, only the summary of root causes is shown."""
 
 
 def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
@@ -99,7 +99,7 @@ def headline(plan: Plan) -> list[RenderableType]:
 
 
 def violation_price(plan: Plan) -> list[str]:
-    """Return a line with the outcome of the best plan without PDB violations, or with how to get it."""
+    """Return a line on the best plan without PDB violations, or on how to get it; none without violations."""
     if (alternative := plan.without_violations) is None:
         violates = plan.scheduler == "optimal" and any(eviction.violates for eviction in plan.evictions)
         return ["For the best plan without PDB violations, add --max-violations 0."] if violates else []
@@ -193,7 +193,7 @@ def _placed_pods(plan: Plan, view: View) -> list[RenderableType]:
 
 def _evictions(plan: Plan, view: View) -> list[RenderableType]:
     rows: list[tuple[RenderableType, ...]] = []
-    kinds: list[RowGroup] = []
+    row_groups: list[RowGroup] = []
     for eviction in plan.evictions:
         preemptor, violates = eviction.preemptor or "", listed(eviction.violates)
         if not (view.shows(eviction.pod) or (preemptor and view.shows(preemptor))):
@@ -205,9 +205,9 @@ def _evictions(plan: Plan, view: View) -> list[RenderableType]:
         rows.append(row)
         displaced_by = "" if preemptor else beneficiary
         blanks = ("",) * (len(row) - 3)
-        kinds.append(RowGroup([eviction.pod], (*blanks, displaced_by, violates)))
+        row_groups.append(RowGroup([eviction.pod], (*blanks, displaced_by, violates)))
     columns = ("pod", *view.pod_columns, "node", *view.node_columns, "preemptor", "violates")
-    return section("Evictions", columns, rows, view.numbers, "evictions", row_groups=kinds)
+    return section("Evictions", columns, rows, view.numbers, "evictions", row_groups=row_groups)
 
 
 def _groups(plan: Plan, view: View) -> list[RenderableType]:
@@ -246,15 +246,15 @@ def _fallback_text(fallback: Fallback) -> str:
 
 
 def _fallbacks(plan: Plan, view: View) -> list[RenderableType]:
-    rows, kinds = [], []
+    rows, row_groups = [], []
     for fallback in plan.fallbacks:
         if not view.shows(fallback.pod):
             continue
         cells = (fallback.topology_key, listed(fallback.criteria), _fallback_text(fallback))
         rows.append((fallback.pod, *cells))
-        kinds.append(RowGroup([fallback.pod], cells))
+        row_groups.append(RowGroup([fallback.pod], cells))
     columns = ("pod", "topology key", "criteria", "applied")
-    return section("Fallbacks", columns, rows, plural_noun="fallbacks", row_groups=kinds)
+    return section("Fallbacks", columns, rows, plural_noun="fallbacks", row_groups=row_groups)
 
 
 def unscheduled_section(plan: Plan, view: View = EVERYTHING) -> list[RenderableType]:
@@ -274,8 +274,8 @@ def unscheduled_section(plan: Plan, view: View = EVERYTHING) -> list[RenderableT
     rows = [
         (view.pod_list(pods), listed(blocked_by), message) for (message, blocked_by), pods in groups.items()
     ]
-    kinds = [
+    row_groups = [
         RowGroup(pods, (listed(blocked_by), without_node_counts(message)))
         for (message, blocked_by), pods in groups.items()
     ]
-    return section("Unscheduled pods", ("pods", *columns), rows, plural_noun="reasons", row_groups=kinds)
+    return section("Unscheduled pods", ("pods", *columns), rows, plural_noun="reasons", row_groups=row_groups)

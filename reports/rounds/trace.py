@@ -1,8 +1,8 @@
 """The report of `kubestow trace`."""
 
 from collections import Counter
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
 
 from rich.console import Group, RenderableType
 from rich.text import Text
@@ -11,9 +11,20 @@ from ..terminal.output import section
 from ..terminal.section import RowGroup
 from ..terminal.text import count, listed, without_node_counts
 from ..terminal.view import EVERYTHING, View
-from .group_cycles import GROUP_COLUMNS, group_rows
 
 _STYLES = {"bound": "green", "nominated": "yellow", "unschedulable": "red"}
+
+GROUP_COLUMNS: Final = ("group", "pods", "result", "placement", "because")
+
+_GROUP_STYLES = {
+    "scheduled": "green",
+    "Success": "green",
+    "waitingOnPreemption": "yellow",
+    "unschedulable": "red",
+    "Unschedulable": "red",
+    "error": "red",
+    "Error": "red",
+}
 
 
 def trace_report(instance: str, document: Mapping[str, Any], view: View = EVERYTHING) -> RenderableType:
@@ -35,8 +46,14 @@ def trace_report(instance: str, document: Mapping[str, Any], view: View = EVERYT
         for cycle in shown
     ]
     columns = ("pod", *view.pod_columns, "result", "node", *view.node_columns, "score", "because")
-    before, between = ("",) * len(view.pod_columns), ("",) * len(("node", *view.node_columns, "score"))
-    kinds = [RowGroup([c["pod"]], (*before, c["result"], *between, _kind(c))) for c in shown]
+    blank_pod_cells, blank_node_cells = (
+        ("",) * len(view.pod_columns),
+        ("",) * len(("node", *view.node_columns, "score")),
+    )
+    row_groups = [
+        RowGroup([c["pod"]], (*blank_pod_cells, c["result"], *blank_node_cells, _grouping_reason(c)))
+        for c in shown
+    ]
     return Group(
         Text.assemble((instance, "bold"), f": {count(len(cycles), 'cycle')}{headline}"),
         *view.filter_note,
@@ -46,7 +63,7 @@ def trace_report(instance: str, document: Mapping[str, Any], view: View = EVERYT
             rows,
             (*view.numbers, columns.index("score")),
             "cycles",
-            row_groups=kinds,
+            row_groups=row_groups,
         ),
         *section("Pod group cycles", GROUP_COLUMNS, list(group_rows(document, view)), (1,), "groups"),
     )
@@ -57,7 +74,7 @@ def _score(cycle: Mapping[str, Any]) -> str:
     return "" if total is None else str(total)
 
 
-def _kind(cycle: Mapping[str, Any]) -> str:
+def _grouping_reason(cycle: Mapping[str, Any]) -> str:
     """Return a cycle's reason in a form that similar cycles share."""
     if cycle["result"] == "unschedulable":
         return without_node_counts(_outcome(cycle))
@@ -74,3 +91,38 @@ def _outcome(cycle: Mapping[str, Any]) -> str:
     plugins = Counter(status["plugin"] for status in cycle["filter"].values())
     rejections = [f"{plugin} rejects {number}" for plugin, number in sorted(plugins.items())]
     return ", ".join([count(len(cycle["feasible"]), "feasible node"), *rejections])
+
+
+# -- cycles of pod groups --
+
+
+def group_rows(document: Mapping[str, Any], view: View) -> Iterator[tuple[str, str, Text, str, str]]:
+    """Yield a row per group cycle, followed by indented rows for its descendants.
+
+    Parameters
+    ----------
+    document : mapping
+        A trace.
+    view : View
+        Selects the namespace to show.
+    """
+    for entry in document.get("groups", ()):
+        if not view.shows_namespace(_group_name(entry)):
+            continue
+        victims = entry["victims"]
+        evicted = f"evicts {view.listed(victims)}" if victims else ""
+        reason = ": ".join(part for part in (entry.get("message", ""), evicted) if part)
+        yield (*_group_cells(entry, "", str(len(entry["pods"])), entry["result"]), reason)
+        for node in entry.get("groups", ()):
+            if _group_name(node) != _group_name(entry):
+                yield (*_group_cells(node, "  ", "", node["status"]), node.get("message", ""))
+
+
+def _group_cells(entry: Mapping[str, Any], indent: str, pods: str, result: str) -> tuple[str, str, Text, str]:
+    placement = entry["placement"]
+    domain = "" if placement is None else placement or "everywhere"
+    return f"{indent}{_group_name(entry)}", pods, Text(result, style=_GROUP_STYLES[result]), domain
+
+
+def _group_name(entry: Mapping[str, Any]) -> str:
+    return str(entry.get("podGroup") or entry["compositePodGroup"])

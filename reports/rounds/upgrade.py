@@ -78,8 +78,8 @@ def _pods(upgrade: Upgrade, view: View) -> list[RenderableType]:
     ]
     columns = ("pod", *view.pod_columns, str(upgrade.kube_version), str(upgrade.against), "")
     blanks = ("",) * (len(columns) - 2)
-    kinds = [RowGroup([pod.pod], (*blanks, _EFFECT_TEXTS[pod.change][1])) for pod in pods]
-    return section("Pods that differ", columns, rows, view.numbers, "pods", row_groups=kinds)
+    row_groups = [RowGroup([pod.pod], (*blanks, _EFFECT_TEXTS[pod.change][1])) for pod in pods]
+    return section("Pods that differ", columns, rows, view.numbers, "pods", row_groups=row_groups)
 
 
 def _outcome_cells(pod: ChangedPod) -> tuple[Text, Text]:

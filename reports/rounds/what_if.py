@@ -249,8 +249,8 @@ def _table(title: str, affected: Iterable[WhatIfPod], view: View) -> list[Render
     ]
     columns = ("pod", *view.pod_columns, "before", *view.node_columns, "after", *view.node_columns, "")
     blanks = ("",) * (len(columns) - 2)
-    kinds = [RowGroup([pod.pod], (*blanks, _EFFECT_TEXTS[pod.change][1])) for pod in pods]
-    return section(title, columns, rows, view.numbers, "pods", row_groups=kinds)
+    row_groups = [RowGroup([pod.pod], (*blanks, _EFFECT_TEXTS[pod.change][1])) for pod in pods]
+    return section(title, columns, rows, view.numbers, "pods", row_groups=row_groups)
 
 
 def _node_cell(node: str | None) -> Text:

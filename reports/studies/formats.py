@@ -24,7 +24,7 @@ _LATEX: Final = {
     "~": r"\textasciitilde{}",
     "^": r"\textasciicircum{}",
     "<": r"\textless{}",
-    "[": "{[}",  # at the start of a row it would belong to the line break before
+    "[": "{[}",  # At the start of a row, LaTeX would read [ as an argument of the preceding line break.
     ">": r"\textgreater{}",
     "|": r"\textbar{}",
     **{sign: f"\\{sign}" for sign in "&%$#_{}"},
@@ -37,7 +37,7 @@ CSV_COLUMNS: Final = ("statistic", *_NAMES, "n", "measure", "at", "value")
 
 
 def statistics_report(report: StudyReport) -> RenderableType:
-    """Return all tables, under a sentence."""
+    """Return the conclusion and all tables as a terminal report."""
     parts: list[RenderableType] = [Text(conclusion(report), style="bold")]
     for table in tables(report):
         parts += section(

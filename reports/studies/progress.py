@@ -88,7 +88,7 @@ def line(study: Pace, run: Run, solved: Solved) -> str:
 
 
 def pace(study: Pace) -> str:
-    """Return rate and time left, as far as they are known."""
+    """Format the rate of runs and the remaining time, once they are known."""
     if study.rate is None or study.seconds_remaining is None:
         return "no run has finished yet"
     rate = f"{study.rate:.1f} runs/s" if study.rate >= 1 else f"{60 * study.rate:.1f} runs/min"

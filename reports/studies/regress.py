@@ -40,9 +40,9 @@ _NO_SCHEDULER = (
 
 
 def regress_report(result: Regression, *, wide: bool = False) -> RenderableType:
-    """Return the report: a sentence, a line for each tier that differs, and the seconds of two versions.
+    """Return the conclusion, a row for each tier that differs, and the timing of two versions.
 
-    A wide one has a line for every tier.
+    With `wide`, every tier has a row.
     """
     rows = [row for item in result.instances for row in _rows(item, wide)]
     columns = ("instance", "scheduler", "", "tier", "best known", "now", "recorded bound", "bound now")

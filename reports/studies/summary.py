@@ -28,9 +28,9 @@ _TEXT_COLUMNS = ("instance", "greedy differs in", "")
 
 
 def study_report(study: Study, *, wide: bool = False) -> RenderableType:
-    """Return the report of a study: a sentence, and a line for each instance.
+    """Return the conclusion of a study and a row for each instance.
 
-    The wide form adds running pods and the baseline's time.
+    The wide form adds the number of running pods and greedy's time.
     """
     rows = [_row(item, wide) for item in study.instances]
     columns = (

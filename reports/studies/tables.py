@@ -1,4 +1,4 @@
-"""The statistics of a study as tables of text, which every format renders."""
+"""Convert the statistics of a study into tables of strings, from which every output format is rendered."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The style of all tables, which is plain text outside a terminal."""
+"""Create consoles, print reports and build titled tables. Output is plain text outside a terminal."""
 
 import os
 from collections.abc import Iterable, Sequence
@@ -54,7 +54,10 @@ def show(report: RenderableType, file: IO[str], layout: Layout | None = None) ->
 
 
 def _shrink_listings(report: RenderableType, target: Page) -> None:
-    """Set the most detailed layout with which the report fits `LINES`, or else the least detailed."""
+    """Choose the most detailed layout with which the report fits in `LINES` lines.
+
+    If none fits, the least detailed one is used.
+    """
     if target.layout.show_all:
         return
     options = target.options if wraps_rows(target) else target.options.update(no_wrap=True, overflow="ignore")

@@ -1,4 +1,4 @@
-"""Table layout: row limits and headers."""
+"""The console class `Page`, which holds the limits that keep a report about one screen long."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -36,9 +36,10 @@ class Layout:
 
 
 class Page(Console):
-    """A console that knows how its tables are laid out; `listing_rows` further limits listings.
+    """A console with the layout settings of its tables.
 
-    `brief` is set if the report is too long even with the shortest listings.
+    `listing_rows` is a further row limit for tables that grow with the cluster. `brief` is set if the report
+    is too long even with the lowest such limit; `Details` are then replaced by their summaries.
     """
 
     def __init__(self, layout: Layout, **options: Any) -> None:
@@ -65,5 +66,5 @@ class Details:
     summary: Sequence[RenderableType]
 
     def __rich_console__(self, target: Console, options: ConsoleOptions) -> RenderResult:
-        """Render the version that the page asks for."""
+        """Render the summary on a brief page, and the full parts otherwise."""
         yield from self.summary if isinstance(target, Page) and target.brief else self.parts

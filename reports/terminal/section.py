@@ -1,4 +1,7 @@
-"""A titled table whose excess rows are grouped by kind or counted."""
+"""A titled table that shortens itself to a row limit.
+
+Excess rows are merged if they are of the same kind or workload, and otherwise replaced by a count.
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from functools import cached_property
@@ -16,8 +19,9 @@ _UNGROUPED_ROWS: Final = 10
 """The number of leading rows that are never grouped."""
 
 _MAX_EXAMPLES: Final = 3
+"""The number of example names in a merged row."""
 _EXAMPLES_WIDTH: Final = 48
-"""The number of example names per kind; one is shown if they are wider than this."""
+"""If the examples need more characters than this, only one is shown."""
 
 _LISTINGS: Final = frozenset(
     {
@@ -41,7 +45,7 @@ _LISTINGS: Final = frozenset(
         "requests",
     }
 )
-"""The nouns of the tables that grow with the cluster, and shrink to fit a report on a page."""
+"""The `plural_noun` of each table that grows with the cluster, and so shrinks to fit a report on a page."""
 
 _SHOW_ALL_HINT: Final = "--all shows every row"
 
@@ -153,7 +157,7 @@ class Section:
         ]
 
     def _grouped(self, limit: int) -> tuple[list[Sequence[RenderableType]], str]:
-        """Return the first rows, a row for each kind of the others, and the line below them."""
+        """Return the first rows followed by one merged row for each kind of the rest, and the footer."""
         ungrouped = min(_UNGROUPED_ROWS, limit // 2) if limit >= _UNGROUPED_ROWS else 0
         kinds = _by_kind(self._row_groups[ungrouped:])
         frequent = sorted(kinds.items(), key=lambda item: -len(item[1]))  # stable: ties keep their order

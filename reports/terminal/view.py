@@ -104,7 +104,7 @@ class View:
 
     @property
     def numbers(self) -> tuple[int, ...]:
-        """The right-aligned extra column of a table that starts with a pod."""
+        """The index of the right-aligned priority column, in a wide table that starts with a pod."""
         return (1,) if self.wide else ()
 
     @property

@@ -1,7 +1,8 @@
-"""Group pod names by workload.
+"""Group pod names by workload, to shorten long lists.
 
-Controllers name their pods after themselves, so stored results can be grouped without their input. A group is
-written as a pattern, such as `shop/web-*`, which is true of its members whatever owns them.
+Controllers name their pods after themselves, so stored results can be grouped by name, without their input. A
+group is written as a pattern, such as `shop/web-*`, which matches its members even if they have different
+owners.
 """
 
 import re
