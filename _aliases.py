@@ -367,6 +367,7 @@ MOVED: Final[dict[str, str]] = {
     "planners.disruption.moves.budget_remedies": "planners.disruption.moves.obstacles",
     "simulation.first_fit": "simulation.autoscaler",
     "simulation.group_conditions": "simulation.groups",
+    "studies.durable": "studies.folder",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

@@ -1,4 +1,4 @@
-"""Results of the planners."""
+"""`Advice`, the result type of drain, rebalance, provision, consolidate, suggest and what-if."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Turn a stored answer into the steps that apply it."""
+"""Turn a stored result into the requests or operations that apply it, for `kubestow apply-plan`."""
 
 from collections.abc import Callable, Mapping
 from functools import partial

@@ -1,4 +1,4 @@
-"""Argument validation with one-line errors."""
+"""Validate the arguments of API functions, and raise a one-line KubestowError for a bad one."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Planners: suggest, what-if, drain, rebalance, provision and consolidate."""
+"""API functions that plan changes: suggest, what-if, drain, rebalance, provision and consolidate.
+
+Planners are imported inside each function, to keep `import kubestow` fast.
+"""
 
 from __future__ import annotations
 
@@ -338,7 +341,7 @@ def consolidate(
 def _offers(
     catalogue: Catalogue | None, snapshot: Snapshot, *, moving: bool = False
 ) -> tuple[Catalogue, Snapshot, list[str]]:
-    """Return what can be bought for a cluster, the cluster as it is planned for, and notes."""
+    """Return the nodes that can be bought, the snapshot adjusted for planning with them, and notes."""
     from ..instances.node_groups.existing import existing_shapes
     from ..instances.node_groups.node_pools import with_node_pools, with_pools_of
     from ..instances.node_groups.windows import linux_by_default

@@ -1,4 +1,4 @@
-"""Validate built objects by the same rules as manifests."""
+"""Validate and default objects from the builders by the same rules as manifests."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Code of earlier releases whose successors have other signatures; reached through `_aliases.py`."""
+"""Adapters that keep functions of earlier releases working, where their successors have other signatures.
+
+They are reached only through `_aliases.py`.
+"""
 
 from collections.abc import Callable, Iterator
 from typing import Any, TypeVar

@@ -1,4 +1,8 @@
-"""Notes and conditions of a result: those of the input, and those of each plan in it."""
+"""Attach notes and conditions to result documents.
+
+A *note* is a warning about the input or the search. A *condition* names something in the input that kubestow
+does not model, and the pods whose verdict it could change.
+"""
 
 from __future__ import annotations
 

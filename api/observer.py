@@ -1,4 +1,4 @@
-"""Progress reporting for callers that follow more than the search."""
+"""`Observer`, a progress callback that also receives phases and status lines. The command line uses it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Options of the search from keyword arguments."""
+"""Convert the search keywords of API functions, such as `time_limit`, into validated `SolveOptions`."""
 
 from __future__ import annotations
 

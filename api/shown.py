@@ -1,4 +1,4 @@
-"""Render results as terminal text, or as HTML in a notebook."""
+"""`Shown`, the base class of objects that print as a report in a terminal and as HTML in a notebook."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Many instances, each solved by both schedulers."""
+"""API for studies, which solve many instances with both schedulers."""
 
 from __future__ import annotations
 

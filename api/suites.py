@@ -1,4 +1,7 @@
-"""Create, solve and judge regression suites."""
+"""Create, solve and judge the regression suites of `kubestow regress`.
+
+A suite lists instances, and stores the best-known tier values and bounds of each.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace

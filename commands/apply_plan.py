@@ -1,4 +1,4 @@
-"""`kubestow apply-plan`."""
+"""The `apply-plan` command, which prints the requests or the script that apply a saved result."""
 
 from __future__ import annotations
 

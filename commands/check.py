@@ -1,4 +1,4 @@
-"""`kubestow check`."""
+"""The `check` command, which verifies a saved result against its input."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`kubestow compare`."""
+"""The `compare` command, which compares the optimal plan with kube-scheduler's."""
 
 from __future__ import annotations
 

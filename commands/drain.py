@@ -1,4 +1,4 @@
-"""`kubestow drain`."""
+"""The `drain` command, which finds a safe order in which to empty nodes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`kubestow explain`."""
+"""The `explain` command, which explains why one pod or all pods are pending."""
 
 from __future__ import annotations
 

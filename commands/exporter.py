@@ -1,4 +1,4 @@
-"""`kubestow exporter`."""
+"""The `exporter` command, which solves a cluster periodically and serves Prometheus metrics."""
 
 from __future__ import annotations
 

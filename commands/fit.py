@@ -1,4 +1,4 @@
-"""`kubestow fit`."""
+"""The `fit` command, which counts how many more copies of a pod or gang fit."""
 
 from __future__ import annotations
 

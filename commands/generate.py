@@ -1,4 +1,4 @@
-"""`kubestow generate`."""
+"""The `generate` command, which writes synthetic clusters."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Convert errors and signals to exit codes.
+"""The top-level command group, which converts errors and signals to exit codes.
 
 Every user error, including click's usage errors, is one line on stderr.
 """
@@ -224,7 +224,7 @@ def print_stderr(message: str) -> None:
 
     try:
         click.echo(f"kubestow: {escape_unprintable(message)}", err=True)
-    except OSError:  # stderr is closed: the exit code is all that is left
+    except OSError:  # stderr is closed, so only the exit code can report the error.
         _discard_output(sys.stderr)
 
 

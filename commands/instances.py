@@ -1,4 +1,4 @@
-"""`kubestow instances`."""
+"""The `instances` command, which lists and describes the bundled examples."""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
-"""The kubectl plugin's name and completion.
+"""Support for running as `kubectl kubestow`: detection, help examples and shell completion.
 
-Source: kubectl's documentation of plugins; `kubectl_complete-NAME` answers as cobra's `__complete` does.
+kubectl calls `kubectl_complete-NAME` for completions, and expects the output format of cobra's `__complete`
+(see kubectl's documentation of plugins).
 """
 
 from __future__ import annotations

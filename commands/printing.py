@@ -5,6 +5,7 @@ Filters, grouping and wide columns apply to tables and names. Documents are alwa
 
 from __future__ import annotations
 
+import shlex
 import sys
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -14,10 +15,10 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 import click
 
 from .group import print_stderr
-from .help import shared_option
-from .input_arguments import input_arguments
+from .help import ARGUMENTS, shared_option
 from .inputs import write_notes
 from .options import options
+from .plugin import is_plugin
 from .stderr import flush_notes, note, status, verbosity_options
 
 if TYPE_CHECKING:
@@ -41,6 +42,11 @@ _FORMAT_HELP: Final = {
     "csv": "one long table",
     "script": "a shell script for kubectl",
 }
+
+_INPUT_OPTIONS: Final = frozenset(
+    {"live", "context", "kubeconfig", "kinds", "now", "expand", "ignore_quotas", "feature_gates"}
+    | {"kube_version", "scheduler_profiles", "input_format", "format_options"}
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -89,7 +95,7 @@ class Printing:
         return view
 
     def view_of(self, snapshot: Snapshot, instances: Sequence[str] = ()) -> View:
-        """Return the view of an input, which the arguments `instances` name."""
+        """Return the view of a snapshot; `instances` are the arguments that named it."""
         gates = snapshot.feature_gates.known_to(snapshot.kube_version)
         return replace(
             self.view(snapshot.name, snapshot.pods, snapshot.nodes),
@@ -105,7 +111,7 @@ class Printing:
         view: View | None = None,
         **layout: bool,
     ) -> None:
-        """Write a result to stdout, and to stderr the notes that loading the cluster did not report."""
+        """Write a result to stdout, and its notes to stderr unless loading already reported them."""
         write_notes(cluster.name, (line for line in result.notes if line not in cluster.notes))
         report: Callable[..., RenderableType] = result.report
         document = result.dump() if self.output in _DOCUMENTS else {}
@@ -310,3 +316,21 @@ def warn_if_format(file: str | None) -> None:
     """Warn if `-o` names a file, but was given a value that other commands take as a format."""
     if file in ("json", "yaml", "wide", "name", "table", "csv", "html"):
         print_stderr(f"warning: here -o names a file, not a format: writing ./{file}; use -o - for stdout")
+
+
+def input_arguments(instances: Sequence[str]) -> str:
+    """Return the instance and the input options as they were typed, quoted for a shell."""
+    context = click.get_current_context(silent=True)
+    if context is None or ARGUMENTS not in context.meta:
+        return "INSTANCE"
+    typed, _, _ = context.command.make_parser(context).parse_args(list(context.meta[ARGUMENTS]))
+    if not instances and is_plugin() and "live" not in typed:
+        instances = ["--live"]
+    several = len(instances) > 1 and context.params.get("input_format") == "manifests"
+    arguments = ["INSTANCE"] if several or not (instances or "live" in typed) else list(instances)
+    for option in context.command.params:
+        if option.name in _INPUT_OPTIONS and option.name in typed:
+            value = typed[option.name]
+            for item in value if isinstance(value, list) else [value]:
+                arguments += [option.opts[0], item] if isinstance(item, str) else [option.opts[0]]
+    return shlex.join(arguments)

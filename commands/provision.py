@@ -1,4 +1,4 @@
-"""`kubestow provision`."""
+"""The `provision` command, which finds the cheapest nodes to add or, with `--consolidate`, to keep."""
 
 from __future__ import annotations
 

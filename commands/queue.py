@@ -1,4 +1,4 @@
-"""`kubestow hints` and `kubestow queue`."""
+"""The `hints` and `queue` commands, which run recorded events through the scheduling queue."""
 
 from __future__ import annotations
 

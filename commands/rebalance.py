@@ -1,4 +1,4 @@
-"""`kubestow rebalance`."""
+"""The `rebalance` command, which plans moves of running pods toward a goal."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`kubestow regress init`, `run` and `check`."""
+"""The `regress` commands (`init`, `run` and `check`), which compare results with best-known values."""
 
 from __future__ import annotations
 

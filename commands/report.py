@@ -1,4 +1,4 @@
-"""`kubestow report`."""
+"""The `report` command, which renders a saved result as an HTML page or a figure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`kubestow simulate`."""
+"""The `simulate` command, which runs a scenario on a virtual clock."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`kubestow snapshot`."""
+"""The `snapshot` command, which saves a cluster's scheduling state to a file."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`kubestow solve`."""
+"""The `solve` command, which finds the optimal plan of a round."""
 
 from __future__ import annotations
 

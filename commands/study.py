@@ -1,4 +1,4 @@
-"""`kubestow study`."""
+"""The `study` command, which solves many instances with both schedulers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`kubestow study STUDY.yaml --into DIR`."""
+"""The `--into` mode of the `study` command, which runs a study file and saves each run in a folder."""
 
 from __future__ import annotations
 

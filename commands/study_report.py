@@ -1,4 +1,4 @@
-"""`kubestow study-report`."""
+"""The `study-report` command, which prints the statistics of a study folder."""
 
 from __future__ import annotations
 

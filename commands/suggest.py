@@ -1,4 +1,4 @@
-"""`kubestow suggest`."""
+"""The `suggest` command, which finds the cheapest change that lets a pending pod run."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`kubestow trace`."""
+"""The `trace` command, which shows kube-scheduler's decisions cycle by cycle."""
 
 from __future__ import annotations
 

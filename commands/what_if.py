@@ -1,4 +1,4 @@
-"""`kubestow what-if`."""
+"""The `what-if` command, which compares scheduling before and after a change."""
 
 from __future__ import annotations
 

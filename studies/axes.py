@@ -1,7 +1,7 @@
-"""The axes of a study: the arguments in which the instances of one family differ.
+"""Find the *axes* of a study: the generator arguments in which the instances of one family differ.
 
-An instance's name ends in its arguments, as in `packing nodes=8 seed=0`. Every release has stored them in
-this way, so the axes of any study folder can be read from its rows.
+An instance's name ends in its arguments, as in `packing nodes=8 seed=0`. Every release has stored names in
+this form, so the axes of any study folder can be read from its rows.
 """
 
 from __future__ import annotations

@@ -80,7 +80,7 @@ def study(
 def _until_interrupted(
     snapshots: Iterable[Snapshot], done: Mapping[int, StudiedInstance], stopped: Callable[[], bool]
 ) -> Iterator[Snapshot]:
-    """Hand out instances until one is interrupted."""
+    """Yield the instances to solve, until the study is stopped or one of them is interrupted."""
     for snapshot in snapshots:
         if stopped() or any(row.interrupted for row in done.values()):
             return

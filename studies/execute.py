@@ -35,7 +35,7 @@ class Listener(Protocol):
 
 
 class Executed(NamedTuple):
-    """The run counts of a session.
+    """The run counts of a session, which is one invocation of `study --into`.
 
     Attributes
     ----------
@@ -84,20 +84,20 @@ def execute(
 
     submitted: list[Run] = []
 
-    def keep(run: Run, solved: Solved) -> None:
+    def save(run: Run, solved: Solved) -> None:
         nonlocal completed
         folder.add(solved.rows)
         completed += 1
         listener.finished(run, solved)
 
-    def pieces() -> Iterator[Run]:
+    def tasks() -> Iterator[Run]:
         for run in remaining:
             if stopped() or interrupted:
                 return
             try:
                 origin = run.instance.origin.packed() if options.engine == "dask" else run.instance.origin
             except KubestowError as error:
-                keep(run, failed(run, str(error)))
+                save(run, failed(run, str(error)))
                 continue
             submitted.append(run)
             yield replace(run, instance=replace(run.instance, origin=origin))
@@ -107,13 +107,13 @@ def execute(
 
     try:
         with engine_for(options, max(1, len(remaining)), isolated=True) as engine:
-            for number, result in engine.run(work, None, pieces(), on_update):
+            for number, result in engine.run(work, None, tasks(), on_update):
                 run = submitted[number]
                 solved: Solved = failed(run, str(result.error)) if isinstance(result, Lost) else result
                 if solved.interrupted:
                     interrupted = True
                     continue
-                keep(run, solved)
+                save(run, solved)
     except KeyboardInterrupt:
         interrupted = True
     planned = {run.id for run in runs}

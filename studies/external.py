@@ -36,7 +36,7 @@ _MAX_OUTPUT_BYTES: Final = 1 << 30
 
 @dataclass(frozen=True)
 class ExternalScheduler:
-    """A command, or a Python function that is pickled or named as `MODULE:FUNCTION`.
+    """A user's scheduler: a command, or a Python function that is pickled or named `MODULE:FUNCTION`.
 
     It runs in `folder` if that exists on the worker.
     """

@@ -16,11 +16,11 @@ from ..models.output_file import write_file
 
 
 def main() -> None:
-    """Read the function and the snapshot that the parent process pickled, and call one with the other."""
+    """Unpickle the function and the snapshot from standard input, and print the function's placements."""
     path, function, snapshot = pickle.load(sys.stdin.buffer)
     sys.path[:0] = [os.getcwd(), *path]
     with os.fdopen(os.dup(1), "w", encoding="utf-8", newline="") as output:
-        os.dup2(2, 1)  # whatever the function prints is its log
+        os.dup2(2, 1)  # Send anything that the function prints to stderr, to keep it out of the CSV.
         sys.stdout = sys.stderr
         schedule = resolve_name(function) if isinstance(function, str) else pickle.loads(function)
         snapshot = pickle.loads(snapshot)

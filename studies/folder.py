@@ -1,13 +1,13 @@
-"""A study folder: its manifest, and a part file for each finished run.
+"""Read and write a study folder, which holds a manifest and a *part* file for each finished run.
 
 ::
 
     DIR/study.json            the study, its versions, and the ids of all its runs in order
-    DIR/runs/<id>.parquet     a run that is done, all its rows
-    DIR/runs/all-<n>.parquet  runs of earlier sessions, put together so that there are few files
+    DIR/runs/<id>.parquet     all rows of one finished run
+    DIR/runs/all-<n>.parquet  runs of earlier sessions, compacted into one file
 
-A part is durable before its run is reported. A kill during compaction can leave identical copies of a run;
-the later one is used.
+A part is safely on disk before its run is reported. If the process is killed during compaction, a run may be
+left in two files. The copies are identical, and the later one is used.
 """
 
 from __future__ import annotations
@@ -21,7 +21,6 @@ import orjson
 from ..models.errors import InputError, KubestowError
 from ..models.output_file import remove_drafts, write_file
 from ..models.results.study import ERROR
-from .durable import LOCK, locked
 from .parts import Format, decode, encode, require
 
 if TYPE_CHECKING:
@@ -36,6 +35,8 @@ _RUNS: Final = "runs"
 _COMPACTED: Final = "all-"
 _LAYOUT: Final = 1
 """The version of the folder's layout."""
+
+LOCK: Final = ".lock"
 
 
 class StudyFolder:
@@ -142,7 +143,7 @@ class StudyWriter(StudyFolder):
         write_file(self.path / _RUNS / f"{rows[0].run}.{self.form}", encode(rows, self.form))
 
     def compact(self) -> None:
-        """Compact all parts into one file. A kill leaves only identical duplicates."""
+        """Merge all parts into one file. If this is interrupted, some runs may be stored twice."""
         parts = self._parts()
         if len(parts) < 2:
             return
@@ -271,3 +272,30 @@ def _reject_incompatible(
 def _compaction_number(part: Path) -> int:
     digits = part.name.removeprefix(_COMPACTED).partition(".")[0]
     return int(digits) if digits.isdigit() else 0
+
+
+@contextmanager
+def locked(folder: Path) -> Iterator[None]:
+    """Lock a folder until the block or the process ends.
+
+    The lock is a POSIX file lock, so a crash releases it.
+
+    Child processes do not inherit the lock, so an orphaned worker does not keep it.
+
+    Raises
+    ------
+    KubestowError
+        If another process holds the lock, or the system has no POSIX locks.
+    """
+    try:
+        import fcntl
+    except ImportError:
+        raise KubestowError("--into requires POSIX file locks") from None
+    with (folder / LOCK).open("a") as file:
+        try:
+            fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise KubestowError(f"{folder}: another process is writing this study") from None
+        except OSError as error:
+            raise KubestowError(f"{folder}: cannot be locked: {error.strerror}") from None
+        yield

@@ -1,6 +1,7 @@
-"""The sources of a study's instances.
+"""Load a study's instances from their origins: manifests, generators and traces.
 
-An instance is hashed when the study is planned and again when it runs. A run refuses a changed input.
+An instance's input is hashed when the study is planned and again when it runs, and a run fails if the input
+has changed.
 """
 
 from __future__ import annotations
@@ -121,7 +122,7 @@ class Files:
         return replace(self, contents=tuple(read_files([self.path])))
 
     def definition(self) -> dict[str, Any]:
-        """Return nothing: the name and hash suffice."""
+        """Return an empty definition, because the name and hash identify the instance."""
         return {}
 
     def load(self, name: str, gates: FeatureGates) -> tuple[Snapshot, str]:
@@ -178,7 +179,7 @@ class Openb:
 
 @dataclass(frozen=True)
 class TraceOrigin:
-    """A trace of SimKube at a time (nanoseconds), or as one batch, in a cluster."""
+    """A SimKube trace on a given cluster: its pods at time `at` (nanoseconds), or all of them if None."""
 
     path: str
     at: int | None

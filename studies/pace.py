@@ -1,4 +1,4 @@
-"""Study progress: worker activity, rate and remaining time."""
+"""Track the progress of a study: what each worker is running, the rate of runs and the remaining time."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ class Pace:
     Attributes
     ----------
     clock : callable
-        Seconds.
+        Returns the current time in seconds.
     total, before, now : int
         All runs, those finished before this session, and those finished in it.
     workers : dict

@@ -1,4 +1,4 @@
-"""Encode rows as Parquet or CSV."""
+"""Encode and decode the result rows of a study's part files, as Parquet or CSV."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The runs of a study, in a fixed order and with content-based ids."""
+"""Expand a study file into its runs, in a fixed order.
+
+A run's id is a hash of its input and settings, so an edited study keeps the results of its unchanged runs.
+"""
 
 from __future__ import annotations
 
@@ -27,13 +30,14 @@ _OPTIMAL: Final = "optimal"
 
 
 @dataclass(frozen=True)
-class Conditions:
+class LoadedVariant:
     """A variant, with the contents of its files as they were when the study was planned.
 
     Attributes
     ----------
     variant : Variant
     changes : tuple of ChangeSet
+        The variant's scheduler configuration and change files, as changes to apply to each instance.
     digests : tuple of str
         SHA-256 of these files, the configuration first.
     """
@@ -69,7 +73,7 @@ class Run:
     id: str
     instance: Instance
     scheduler: str
-    conditions: Conditions
+    conditions: LoadedVariant
     seed: int | None
     time_limit: float
     threads: int
@@ -92,7 +96,7 @@ def plan_of(study: StudyFile, file: str) -> list[Run]:
         own runs.
     """
     variants = [
-        _conditions(variant, file, f"variants[{number}]") for number, variant in enumerate(study.variants)
+        _load_variant(variant, file, f"variants[{number}]") for number, variant in enumerate(study.variants)
     ]
     schedulers = [each if isinstance(each, str) else _external(each, file) for each in study.schedulers]
     return [
@@ -111,7 +115,7 @@ def _external(entry: OwnScheduler, file: str) -> External:
     return External(entry, scheduler, scheduler.digest())
 
 
-def _conditions(variant: Variant, file: str, location: str) -> Conditions:
+def _load_variant(variant: Variant, file: str, location: str) -> LoadedVariant:
     files, changes = [], []
     if variant.configuration is not None:
         path = existing_path(file, f"{location}.configuration", variant.configuration)
@@ -121,11 +125,11 @@ def _conditions(variant: Variant, file: str, location: str) -> Conditions:
         path = existing_path(file, f"{location}.changes[{number}]", relative_path)
         files.append(read_file(path, "one file of changes"))
         changes.append(read_changes(path, single_document(*files[-1], "changes")))
-    return Conditions(variant, tuple(changes), tuple(digest_of([each]) for each in files))
+    return LoadedVariant(variant, tuple(changes), tuple(digest_of([each]) for each in files))
 
 
 def _run(
-    study: StudyFile, instance: Instance, entry: str | External, conditions: Conditions, seed: int | None
+    study: StudyFile, instance: Instance, entry: str | External, conditions: LoadedVariant, seed: int | None
 ) -> Run:
     scheduler, external = (entry, None) if isinstance(entry, str) else (entry.entry.name, entry)
     variant = conditions.variant
@@ -140,9 +144,10 @@ def _run(
         "timeLimit": limit,
         "threads": study.threads,
     }
-    if "kube_version" not in variant.model_fields_set:  # detected, so it need not be the default
+    # The release is then detected from the input, and may differ from the default.
+    if "kube_version" not in variant.model_fields_set:
         definition["variant"]["kube_version"] = None
-    if variant.weight_by != "pods":  # ids without it are those of earlier releases
+    if variant.weight_by != "pods":  # The default is omitted, so that the ids of earlier releases stay valid.
         definition["weightBy"] = variant.weight_by
     if external is not None:
         definition["external"] = [external.entry.model_dump(), external.digest]

@@ -1,4 +1,4 @@
-"""Group rows into runs, and runs into one answer per instance and variant."""
+"""Group a study's stored rows into runs, and pair each scheduler's run with the best run on its instance."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Result:
-    """One run that is done.
+    """The stored rows of one finished run.
 
     Attributes
     ----------
@@ -93,9 +93,9 @@ def outcome(one: Result, other: Result) -> int | None:
 
 
 def best_runs(results: Iterable[Result]) -> dict[tuple[str, str], dict[str, Result]]:
-    """Return the run of each scheduler, by variant and instance.
+    """Return the best run of each scheduler, by variant and instance.
 
-    Seeds repeat the same search, so their best plan represents them.
+    Runs with different seeds repeat the same search, so the best of them represents the scheduler.
     """
     cases: dict[tuple[str, str], dict[str, Result]] = {}
     for result in results:
@@ -111,14 +111,14 @@ def _rank(result: Result) -> tuple[bool, tuple[int, ...], bool]:
 
 @dataclass(frozen=True)
 class CaseResults:
-    """The results for one instance and variant.
+    """One scheduler's run on one instance and variant, paired with the best run there.
 
     Attributes
     ----------
     variant, family, instance : str
     best : Result
         The best run of any scheduler and seed, preferring a proven one.
-    greedy : Result
+    scored : Result
         The run that is scored: greedy's, or an external scheduler's. It may have failed.
     """
 
@@ -126,12 +126,12 @@ class CaseResults:
     family: str
     instance: str
     best: Result
-    greedy: Result
+    scored: Result
 
     @property
     def scheduler(self) -> str:
         """The name of the scheduler that is scored."""
-        return self.greedy.first.scheduler
+        return self.scored.first.scheduler
 
 
 def answers_of(results: Iterable[Result]) -> list[CaseResults]:

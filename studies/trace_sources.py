@@ -1,4 +1,4 @@
-"""Study instances from openb and SimKube traces."""
+"""Expand the openb and SimKube traces that a study file names into instances."""
 
 from __future__ import annotations
 

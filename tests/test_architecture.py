@@ -110,7 +110,7 @@ def test_files_are_written_through_atomic_helper():
     direct = r"\)\.write_(text|bytes)\(|\b(path|target)\.write_|\bopen\([^)]*\"[wxa]b?\"|\.savefig\((?!image)"
     direct += r"|NamedTemporaryFile|\bfile\.write_text\("
     # The others open the null device, a lock, and the standard streams of a child process.
-    others = ["commands.group", "studies.durable", "studies.external"]
+    others = ["commands.group", "studies.folder", "studies.external"]
     assert modules_matching(direct) == sorted(["models.output_file", *others])
     benchmarks = (ROOT / "benchmarks").rglob("*.py")
     writers = [path.name for path in benchmarks if re.search(direct, path.read_text(encoding="utf-8"))]

@@ -1,4 +1,4 @@
-"""The node builder."""
+"""`NodeBuilder`, which builds a Node with chained method calls."""
 
 from __future__ import annotations
 

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class _Own:
-    """Stands in for a selector of the pod's final labels."""
+    """The type of `OWN`, a placeholder for a selector of the pod's own labels, which `build` fills in."""
 
 
 OWN: Final = _Own()

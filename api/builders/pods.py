@@ -1,4 +1,4 @@
-"""The pod builder."""
+"""`PodBuilder`, which builds a Pod with chained method calls."""
 
 from __future__ import annotations
 

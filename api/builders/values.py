@@ -36,7 +36,7 @@ def ago(minutes: float) -> str:
 
 
 def selector(labels: Mapping[str, Any] | None) -> Document | None:
-    """Write a selector: None is absent, labels are matchLabels, a whole selector is taken as written."""
+    """Return a label selector. Plain labels become `matchLabels`; None and full selectors are kept."""
     if labels is None:
         return None
     if {"matchLabels", "matchExpressions"} & labels.keys():

@@ -1,7 +1,8 @@
-"""Compare a scheduler's tier values with the best-known ones.
+"""Compare a scheduler's tier values with the best-known ones, and give a verdict.
 
-A bound assumes the values of the earlier tiers. Bounds therefore apply to both vectors down to the first
-differing tier, and are not compared below it (docs/regress.md, "What is compared").
+A *vector* is the list of a plan's tier values, most important first. A tier's bound assumes the values of the
+earlier tiers. Bounds therefore apply to both vectors down to the first differing tier, and are not compared
+below it (docs/regress.md, "What is compared").
 """
 
 from __future__ import annotations
@@ -24,13 +25,13 @@ def judge_vector(
     recorded: Sequence[KnownTier],
     current: Sequence[Tier],
     version: str,
-    limits: Sequence[Limit] = (),
+    limits: Sequence[ConditionalBound] = (),
 ) -> JudgedRound:
     """Judge a vector that `version` found.
 
     Parameters
     ----------
-    limits : sequence of Limit
+    limits : sequence of ConditionalBound
         Bounds on every plan of the round, including greedy's; see `limits_of`.
     """
     difference = first_difference(recorded, current)
@@ -89,13 +90,13 @@ def first_difference(recorded: Sequence[KnownTier], current: Sequence[Tier]) -> 
     return next((Difference(name, is_worse=False) for name in recorded_by_name), None)
 
 
-class Limit(NamedTuple):
-    """A bound on all plans with given values of the earlier tiers, and one such plan.
+class ConditionalBound(NamedTuple):
+    """A bound on one tier, valid for all plans that have given values in the earlier tiers.
 
     Attributes
     ----------
     values : dict
-        The value of each tier down to this one, by name; the last one is that of the tier itself.
+        The values of the earlier tiers by name, followed by that of the bounded tier itself.
     sense : str
     bound : int
     description : str
@@ -108,17 +109,17 @@ class Limit(NamedTuple):
     description: str
 
 
-def limits_of(recorded: Sequence[KnownTier], current: Sequence[Tier], version: str) -> list[Limit]:
+def limits_of(recorded: Sequence[KnownTier], current: Sequence[Tier], version: str) -> list[ConditionalBound]:
     """Return the optimal scheduler's recorded and new bounds."""
     stored = [(tier, f"the bound {tier.bound} that {tier.bound_by} proved") for tier in recorded]
     new = [(tier, f"the bound {tier.bound} that {version} proves") for tier in current]
-    limits: list[Limit] = []
+    limits: list[ConditionalBound] = []
     for vector in (stored, new):
         values: dict[str, int] = {}
         for tier, phrase in vector:
             values = {**values, tier.name: tier.value}
             if tier.bound is not None:
-                limits.append(Limit(values, tier.sense, tier.bound, phrase))
+                limits.append(ConditionalBound(values, tier.sense, tier.bound, phrase))
     return limits
 
 
@@ -158,7 +159,7 @@ def _contradictions(recorded: Sequence[KnownTier], shared: Sequence[Tier], versi
 
 
 def _bound_violations(
-    limits: Sequence[Limit],
+    limits: Sequence[ConditionalBound],
     scheduler: str,
     recorded: Sequence[KnownTier],
     current: Sequence[Tier],

@@ -1,4 +1,4 @@
-"""Merge recorded and new results."""
+"""Merge a new result into the best-known values of a regression suite."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def first_known(current: Sequence[Tier], version: str) -> tuple[KnownTier, ...]:
-    """Return the record of a new vector."""
+    """Return the best-known record of a result that has no earlier record."""
     return tuple(
         KnownTier(
             name=tier.name,

@@ -37,7 +37,8 @@ class Bootstrap:
     def interval(self, values: Sequence[float]) -> tuple[float, float]:
         """Return both ends of the interval of the mean of at least one value."""
         distinct, counts = np.unique(np.asarray(values, dtype=float), return_counts=True)
-        # How often each value is drawn is multinomial, and there are far fewer values than cases.
+        # The number of draws of each distinct value is multinomial, which is much faster to sample than the
+        # draws themselves.
         n = counts.sum()
         random = np.random.default_rng(self.seed)
         batches = (min(1000, remaining) for remaining in range(self.resamples, 0, -1000))  # bounds the memory

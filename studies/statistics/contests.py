@@ -1,4 +1,4 @@
-"""Win, tie and loss of variants against each other, with the sign test.
+"""Compare a study's variants pairwise: wins, ties and losses, with the sign test.
 
 Two variants are compared lexicographically on each instance that both have run (`results.outcome`). Seeds are
 not independent samples: an instance is a win for the variant that is better for more seeds, so n counts
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ..results import Result
 
 _VariantRuns = dict[str, dict[int | None, "Result"]]
-"""By instance and seed."""
+"""The runs of one variant, by instance and seed."""
 
 
 def contests(results: Sequence[Result], weights: Mapping[str, str] | None = None) -> tuple[Contest, ...]:

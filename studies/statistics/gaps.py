@@ -45,7 +45,7 @@ def _gaps(answer: CaseResults) -> Iterator[_Gap]:
     """Yield the gaps of the tiers down to the first in which the schedulers differ."""
     proven = True
     for number, best in enumerate(answer.best.tiers if answer.best.valid else ()):
-        value = answer.greedy.tiers[number].value if answer.greedy.valid else 0
+        value = answer.scored.tiers[number].value if answer.scored.valid else 0
         size = abs((best.value or 0) - (value or 0))
         proven &= bool(best.proven)
         yield _Gap(best, size, proven)

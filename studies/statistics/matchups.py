@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ..results import Result
 
 _Outcomes = dict[tuple[str, str | None, str, str], Counter[int | None]]
-"""By variant, family and the two schedulers."""
+"""Counts of wins, ties and losses, by variant, family and the two schedulers."""
 
 
 def matchups(results: Sequence[Result]) -> tuple[Matchup, ...]:

@@ -1,4 +1,4 @@
-"""How often a scheduler's plan is the best one, and how many placements it lacks.
+"""Compute how often a scheduler's plan is optimal, and the share of placements that it misses.
 
 A plan is *optimal* if it equals a proven plan, *behind* if the best-known plan is better, and *unknown* if it
 equals an unproven plan. A failed or invalid run is behind. The optimal share lies between optimal / n and
@@ -57,16 +57,16 @@ def placement_gap(best: Result, scored: Result) -> float:
 
 
 def _share(family: str | None, answers: Sequence[CaseResults], bootstrap: Bootstrap) -> GreedyShare:
-    valid = [answer for answer in answers if answer.greedy.valid]
-    equal = [answer for answer in valid if answer.best.vector == answer.greedy.vector]
+    valid = [answer for answer in answers if answer.scored.valid]
+    equal = [answer for answer in valid if answer.best.vector == answer.scored.vector]
     optimal = sum(answer.best.proven for answer in equal)
     n = len(answers)
-    gaps = [placement_gap(answer.best, answer.greedy) for answer in answers]
+    gaps = [placement_gap(answer.best, answer.scored) for answer in answers]
     low, high = bootstrap.interval(gaps) if n > 1 else (None, None)
     return GreedyShare(
         variant=answers[0].variant,
         family=family,
-        axes={} if family is None else dict(answers[0].greedy.axes),
+        axes={} if family is None else dict(answers[0].scored.axes),
         scheduler=answers[0].scheduler,
         n=n,
         optimal=optimal,
@@ -80,5 +80,5 @@ def _share(family: str | None, answers: Sequence[CaseResults], bootstrap: Bootst
         gap=fmean(gaps),
         gap_low=low,
         gap_high=high,
-        seconds=median(answer.greedy.first.seconds for answer in valid) if valid else None,
+        seconds=median(answer.scored.first.seconds for answer in valid) if valid else None,
     )

@@ -13,9 +13,8 @@ from kubestow.models.inputs.study_file import StudyFile
 from kubestow.models.results.study_row import StudyRow
 from kubestow.reports.studies.tables import conclusion
 from kubestow.solver.options import SolveOptions
-from kubestow.studies.durable import locked
 from kubestow.studies.execute import execute
-from kubestow.studies.folder import StudyFolder, writing
+from kubestow.studies.folder import StudyFolder, locked, writing
 from kubestow.studies.pace import Pace
 from kubestow.studies.parts import COLUMNS, decode, encode
 from kubestow.studies.plan import plan_of
