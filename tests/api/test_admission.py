@@ -9,16 +9,16 @@ HIGH = ks.priority_class("high", 900, guard=950)
 DEFAULT_CLASS = ks.priority_class("usual", 10, default=True, preempts=False)
 POD = ks.pod("p")
 RANKS = {
-    "a class's value": ([HIGH, POD.of_class("high")], (900, "PreemptLowerPriority", 950)),
-    "that of the default class": ([DEFAULT_CLASS, HIGH, POD], (10, "Never", None)),
+    "priority of the named class": ([HIGH, POD.of_class("high")], (900, "PreemptLowerPriority", 950)),
+    "priority of the default class": ([DEFAULT_CLASS, HIGH, POD], (10, "Never", None)),
     "0 without a class": ([HIGH, POD], (0, "PreemptLowerPriority", None)),
-    "its own value beside the default class": (
+    "explicit priority overrides the default class": (
         [DEFAULT_CLASS, POD.priority(7)],
         (7, "PreemptLowerPriority", None),
     ),
-    "its own policy": ([DEFAULT_CLASS, POD.of_class("usual").never()], (10, "Never", None)),
-    "its own guard": ([HIGH, POD.of_class("high").guard(5)], (900, "PreemptLowerPriority", 5)),
-    "that of a class of the system": (
+    "explicit preemption policy": ([DEFAULT_CLASS, POD.of_class("usual").never()], (10, "Never", None)),
+    "explicit guard": ([HIGH, POD.of_class("high").guard(5)], (900, "PreemptLowerPriority", 5)),
+    "system priority class": (
         [POD.of_class("system-node-critical")],
         (2_000_001_000, "PreemptLowerPriority", None),
     ),
@@ -49,7 +49,7 @@ BUDGETS = {
     "default minAvailable": (ks.budget("b", app="web"), 3),
     "minAvailable": (ks.budget("b", min_available=3, app="web"), 1),
     "maxUnavailable percentage with a pending pod": (ks.budget("b", max_unavailable="40%", app="web"), 1),
-    "no pod is there": (ks.budget("b", app="db"), 0),
+    "budget matches no pod": (ks.budget("b", app="db"), 0),
     "explicit status": (ks.budget("b", allowed=2, app="web"), 2),
 }
 

@@ -71,11 +71,11 @@ other
 @pytest.mark.parametrize(
     "name, expected",
     [
-        pytest.param("a", PAGE.replace("old", "new"), id="a section is replaced where it stands"),
+        pytest.param("a", PAGE.replace("old", "new"), id="existing section is replaced in place"),
         pytest.param(
             "c",
             PAGE + "\n<!-- benchmark: c -->\nnew\n<!-- end: c -->\n",
-            id="a section that is not there yet comes last",
+            id="new section is appended",
         ),
     ],
 )

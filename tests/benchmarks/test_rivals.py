@@ -79,22 +79,23 @@ def test_baseline_crash_raises(monkeypatch):
     [
         pytest.param(lambda m, x: m.add(2 * x[0] - 3 * x[1] + x[2] <= 1), id="a row"),
         pytest.param(
-            lambda m, x: m.add(x[0] + 2 * x[1] <= 1).only_enforce_if(x[2]), id="a row under a literal"
+            lambda m, x: m.add(x[0] + 2 * x[1] <= 1).only_enforce_if(x[2]), id="row enforced by a literal"
         ),
         pytest.param(
             lambda m, x: m.add(x[0] + x[1] == 1).only_enforce_if(x[2].negated(), x[3]),
-            id="an equation under two literals",
+            id="equation enforced by two literals",
         ),
         pytest.param(lambda m, x: m.add_bool_or(x[0], x[1].negated(), x[2]), id="a clause"),
         pytest.param(
             lambda m, x: m.add_bool_or(x[0], x[1].negated()).only_enforce_if(x[2], x[3].negated()),
-            id="a clause under literals",
+            id="clause enforced by literals",
         ),
         pytest.param(lambda m, x: m.add_implication(x[0], x[1].negated()), id="an implication"),
         pytest.param(lambda m, x: m.add_at_most_one(x[0], x[1].negated(), x[2]), id="at most one"),
         pytest.param(lambda m, x: m.add_exactly_one(x[0], x[1].negated(), x[2]), id="exactly one"),
         pytest.param(
-            lambda m, x: m.add(x[0] + x[2] <= 1).only_enforce_if(x[2]), id="a literal that is in its row, too"
+            lambda m, x: m.add(x[0] + x[2] <= 1).only_enforce_if(x[2]),
+            id="enforcement literal also appears in its row",
         ),
     ],
 )

@@ -84,7 +84,7 @@ def test_rolling_drain_reports_stages_and_unmovable_pods():
     [
         pytest.param([], "expected one INSTANCE, and the nodes after it", id="nothing"),
         pytest.param([ORDER], "specify the nodes to drain", id="no node"),
-        pytest.param([ORDER, "--all-nodes"], "--all-nodes requires --rolling K", id="nowhere to go"),
+        pytest.param([ORDER, "--all-nodes"], "--all-nodes requires --rolling K", id="no target node"),
         pytest.param([ORDER, "east-2"], "there is no such node; did you mean", id="no such node"),
         pytest.param([ORDER, "-l", "pool=old"], "no node has these labels", id="no such labels"),
         pytest.param([ORDER, "east-1", "--rolling", "0"], "'--rolling' / '--max-unavailable'", id="none"),
@@ -111,8 +111,8 @@ def test_unmovable_pod_also_blocks_name_order_baseline(tmp_path):
 @pytest.mark.parametrize(
     "arguments, verdict",
     [
-        pytest.param([ORDER, "east-1", "west-1"], "undecided", id="nothing is decided yet"),
-        pytest.param([ORDER, "west-1"], "possible", id="the drain by name is an answer"),
+        pytest.param([ORDER, "east-1", "west-1"], "undecided", id="no answer yet"),
+        pytest.param([ORDER, "west-1"], "possible", id="drain in name order is valid"),
     ],
 )
 def test_interrupt_prints_best_answer_so_far(arguments, verdict, monkeypatch):
@@ -153,8 +153,8 @@ def test_rolling_drain_reports_nodes_it_uncordons(tmp_path):
 @pytest.mark.parametrize(
     "arguments, instances, nodes",
     [
-        pytest.param(["east-1", "west-1"], (), ["east-1", "west-1"], id="all words are nodes"),
-        pytest.param([ORDER, "west-1"], (ORDER,), ["west-1"], id="a bundled instance is one"),
+        pytest.param(["east-1", "west-1"], (), ["east-1", "west-1"], id="all arguments are nodes"),
+        pytest.param([ORDER, "west-1"], (ORDER,), ["west-1"], id="first argument is a bundled instance"),
     ],
 )
 def test_kubectl_plugin_treats_arguments_as_live_nodes(arguments, instances, nodes, monkeypatch):

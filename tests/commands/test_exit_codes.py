@@ -40,14 +40,12 @@ def import_error_from(cause: BaseException) -> ImportError:
 @pytest.mark.parametrize(
     "error, code, line",
     [
-        pytest.param(
-            KubestowError("no such thing"), 2, "kubestow: error: no such thing", id="what the user can cause"
-        ),
+        pytest.param(KubestowError("no such thing"), 2, "kubestow: error: no such thing", id="user error"),
         pytest.param(
             InputError("a.yaml", "Pod default/p", "spec.priority", "'x' is not a number"),
             2,
             "kubestow: error: a.yaml: Pod default/p: spec.priority: 'x' is not a number",
-            id="a fault in the input names file, object and field",
+            id="input error names file, object and field",
         ),
         pytest.param(
             import_error_from(KeyboardInterrupt()),
@@ -56,7 +54,7 @@ def import_error_from(cause: BaseException) -> ImportError:
             id="Ctrl-C while a module is loaded",
         ),
         pytest.param(KeyboardInterrupt(), 130, "kubestow: interrupted", id="Ctrl-C"),
-        pytest.param(click.Abort(), 130, "kubestow: interrupted", id="Ctrl-C as click sees it"),
+        pytest.param(click.Abort(), 130, "kubestow: interrupted", id="Ctrl-C as click.Abort"),
     ],
 )
 def test_expected_failures_are_one_line(error, code, line):

@@ -27,10 +27,10 @@ OBJECTS = {
 @pytest.mark.parametrize(
     "limits, node",
     [
-        pytest.param([], "n", id="without limits the pod goes where another leaves"),
+        pytest.param([], "n", id="no limits"),
         pytest.param(["--no-evictions"], None, id="no evictions"),
-        pytest.param(["--max-evictions", "1"], "n", id="as many as it takes"),
-        pytest.param(["--never-evict", "app=v"], None, id="the only victim stays"),
+        pytest.param(["--max-evictions", "1"], "n", id="limit allows the eviction"),
+        pytest.param(["--never-evict", "app=v"], None, id="only victim is protected"),
         pytest.param(["--never-evict", "app=w"], "n", id="others stay"),
     ],
 )

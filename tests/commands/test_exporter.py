@@ -188,7 +188,7 @@ def failed_round(signum):
             lambda signum: MEASURES, lambda signum: os.kill(os.getpid(), signum), id="between rounds"
         ),
         pytest.param(interrupted_round, None, id="while a round is solved"),
-        pytest.param(failed_round, None, id="where reading fails of it"),
+        pytest.param(failed_round, None, id="interrupt causes a read error"),
     ],
 )
 def test_server_exit_code_depends_on_signal(signum, code, message, solve, sleep, monkeypatch):

@@ -115,10 +115,10 @@ def test_template_comes_from_standard_input(run_fit):
         ),
         pytest.param("@stranger", (), "set podGroupName to g", id="a member of another group"),
         pytest.param("@no-such.yaml", (), "no such file or folder", id="no file"),
-        pytest.param("w", (), "--pod: 'w' is neither a file nor a pod of ", id="no pod of the instance"),
+        pytest.param("w", (), "--pod: 'w' is neither a file nor a pod of ", id="pod is not in the instance"),
         pytest.param("@pod", ("--count", "0"), "0 is not in the range x>=1", id="no copies"),
         pytest.param(
-            "@pod", ("--evict", "--no-evictions"), "cannot be combined", id="evictions, and none of them"
+            "@pod", ("--evict", "--no-evictions"), "cannot be combined", id="--evict with --no-evictions"
         ),
         pytest.param("web", ("-",), "takes one INSTANCE", id="two instances"),
     ],
@@ -136,13 +136,13 @@ def test_invalid_template_is_one_line_error(template, options, message, run_fit)
             "@unclaimed",
             "spec.resourceClaims[0].resourceClaimTemplateName",
             "names ResourceClaimTemplate default/t, which",
-            id="no template of its claims",
+            id="missing ResourceClaimTemplate",
         ),
         pytest.param(
             "@unclassed",
             "spec.volumes[0].ephemeral.volumeClaimTemplate.spec.storageClassName",
             "names StorageClass fast, which",
-            id="no class of its volumes",
+            id="missing StorageClass",
         ),
     ],
 )

@@ -43,11 +43,11 @@ def test_json_is_list():
 
 
 @pytest.mark.parametrize("name, read", [
-    pytest.param("r.yaml", lambda data: list(yaml.safe_load_all(data)), id="YAML by its name"),
-    pytest.param("r.yaml.gz", lambda data: list(yaml.safe_load_all(gzip.decompress(data))), id="packed YAML"),
-    pytest.param("r.json", lambda data: json.loads(data)["items"], id="JSON by its name"),
-    pytest.param("r.json.gz", lambda data: json.loads(gzip.decompress(data))["items"], id="packed JSON"),
-    pytest.param("r", lambda data: list(yaml.safe_load_all(data)), id="YAML where the name says nothing"),
+    pytest.param("r.yaml", lambda data: list(yaml.safe_load_all(data)), id="YAML file extension"),
+    pytest.param("r.yaml.gz", lambda data: list(yaml.safe_load_all(gzip.decompress(data))), id="YAML, gzip"),
+    pytest.param("r.json", lambda data: json.loads(data)["items"], id="JSON file extension"),
+    pytest.param("r.json.gz", lambda data: json.loads(gzip.decompress(data))["items"], id="JSON, gzip"),
+    pytest.param("r", lambda data: list(yaml.safe_load_all(data)), id="unknown extension defaults to YAML"),
 ])  # fmt: skip
 def test_file_extension_selects_format(name, read, tmp_path):
     file = tmp_path / name
@@ -122,9 +122,9 @@ REFUSED = {
     "parameters without a family": (("--nodes", "3"), "--nodes requires a FAMILY"),
     "a seed without a family": (("--seed", "3"), "--seed requires a FAMILY"),
     "a format without a family": (("--list", "--format", "json"), "--format requires a FAMILY"),
-    "a file for a list": (("spread", "--list", "-o", "x"), "-o cannot be combined with --list"),
-    "a seed of a list": (("spread", "--list", "--seed", "0"), "--seed cannot be combined with --list"),
-    "one parameter by two options": (("spread", "--nodes", "3", "--set", "nodes=5"), "nodes is given twice"),
+    "output file with --list": (("spread", "--list", "-o", "x"), "-o cannot be combined with --list"),
+    "seed with --list": (("spread", "--list", "--seed", "0"), "--seed cannot be combined with --list"),
+    "parameter set by two options": (("spread", "--nodes", "3", "--set", "nodes=5"), "nodes is given twice"),
     "one parameter twice": (("spread", "--set", "in_use=0", "--set", "in-use=1"), "in_use is given twice"),
     "force for one file": (("spread", "--force", "-o", "x"), "--force requires --count"),
     "a folder that is a file": (("spread", "--count", "1", "-o", __file__), "cannot be used as a folder"),

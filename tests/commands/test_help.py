@@ -77,12 +77,12 @@ def test_bundled_names_and_files_are_completed():
         pytest.param(
             "explain zone-spread-d",
             ["plain,zone-spread-dead-end", "file,zone-spread-d"],
-            id="first an instance",
+            id="first argument is an instance",
         ),
         pytest.param(
             "solve --kube-version 1.", [f"plain,1.{minor}" for minor in range(33, 38)], id="every release"
         ),
-        pytest.param("generate vol", ["plain,volumes"], id="a family of rounds"),
+        pytest.param("generate vol", ["plain,volumes"], id="generator family"),
         pytest.param(
             "generate spread --set m", ["plain,max_skew=2", "plain,min_domains=0.3"], id="its parameters"
         ),
@@ -100,13 +100,13 @@ def test_bundled_names_and_files_are_completed():
         pytest.param(
             "explain zone-spread-dead-end shop/web-1",
             ["plain,shop/web-1"],
-            id="then a pod that waits in it",
+            id="second argument is a pending pod",
         ),
         pytest.param(
             "explain -n shop zone-spread-dead-end web-1", ["plain,web-1"], id="by name in a namespace"
         ),
-        pytest.param("explain -n batch zone-spread-dead-end web-1", [], id="none in another one"),
-        pytest.param("explain no-such-file.yaml w", [], id="none where it cannot be read"),
+        pytest.param("explain -n batch zone-spread-dead-end web-1", [], id="no pods in another namespace"),
+        pytest.param("explain no-such-file.yaml w", [], id="no pods for an unreadable instance"),
         pytest.param("simulate hour-o", ["plain,hour-of-arrivals", "file,hour-o"], id="scenarios"),
     ],
 )

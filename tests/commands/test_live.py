@@ -215,8 +215,8 @@ def test_cluster_options_require_live_cluster(option):
 @pytest.mark.parametrize(
     "options, message",
     [
-        pytest.param(["--context", "nope"], 'context "nope" does not exist', id="A context that is unknown"),
-        pytest.param(["--kubeconfig", "/no/such/file"], "no such file", id="A kubeconfig that is not there"),
+        pytest.param(["--context", "nope"], 'context "nope" does not exist', id="unknown context"),
+        pytest.param(["--kubeconfig", "/no/such/file"], "no such file", id="missing kubeconfig"),
     ],
 )
 def test_kubectl_failure_is_one_line_error(config, options, message):
@@ -237,18 +237,32 @@ def test_missing_kubectl_is_reported(tmp_path, monkeypatch):
         pytest.param(
             ["solve", NAME, "--live"],
             "--live and an INSTANCE cannot be combined",
-            id="Two inputs are one too many",
+            id="--live with an instance",
         ),
         pytest.param(["solve", NAME, "--context", "c"], "--context requires --live", id="No cluster"),
         pytest.param(["trace", "--live", "--format", "openb"], "cannot be combined", id="No CSV"),
-        pytest.param(["study", NAME, "--context", "c"], "--context requires --live", id="A study of files"),
-        pytest.param(["study"], "specify an INSTANCE or --live", id="A study of nothing"),
         pytest.param(
-            ["simulate", "--live"], "--live requires a SCENARIO", id="A cluster and nothing happens"
+            ["study", NAME, "--context", "c"],
+            "--context requires --live",
+            id="study with --context but no --live",
         ),
-        pytest.param(["simulate", "--context", "c"], "--context requires --live", id="A scenario's own"),
-        pytest.param(["study", "--live", "--format", "openb"], "cannot be combined", id="A study of CSV"),
-        pytest.param(["explain", "shop/web-5"], "one INSTANCE and one POD", id="A pod of no cluster"),
+        pytest.param(["study"], "specify an INSTANCE or --live", id="study without instances"),
+        pytest.param(
+            ["simulate", "--live"], "--live requires a SCENARIO", id="simulate --live without a scenario"
+        ),
+        pytest.param(
+            ["simulate", "--context", "c"],
+            "--context requires --live",
+            id="simulate with --context but no --live",
+        ),
+        pytest.param(
+            ["study", "--live", "--format", "openb"],
+            "cannot be combined",
+            id="study --live with openb format",
+        ),
+        pytest.param(
+            ["explain", "shop/web-5"], "one INSTANCE and one POD", id="explain a pod without an instance"
+        ),
     ],
 )
 def test_bad_usage_exits_2_with_message(arguments, message):

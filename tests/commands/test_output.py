@@ -169,7 +169,7 @@ def test_ignored_kind_is_counted_on_stderr(tmp_path):
 @pytest.mark.parametrize(
     "arguments, taint",
     [
-        pytest.param((), "taint(s)", id="1.36 without a word"),
+        pytest.param((), "taint(s)", id="default is 1.36"),
         pytest.param(("--kube-version", "1.34"), "taint {x: y}", id="a minor release"),
         pytest.param(("--kube-version", "v1.34"), "taint {x: y}", id="with a leading v"),
         pytest.param(("--kube-version", "1.34.7"), "taint {x: y}", id="with a patch number"),

@@ -82,7 +82,9 @@ def test_simulation_needs_scenario():
     "arguments, lines",
     [
         pytest.param(["solve", "guard-t"], ["guard-training-job", "guard-two-needed", ":0"], id="Files, too"),
-        pytest.param(["solve", "--prefer", "sp"], ["spread", ":4"], id="Choices, and no file"),
+        pytest.param(
+            ["solve", "--prefer", "sp"], ["spread", ":4"], id="option choices without file completion"
+        ),
         pytest.param(["instances", "--pa"], ["--path\tPrint the file path.", ":4"], id="Options"),
     ],
 )

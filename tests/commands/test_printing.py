@@ -62,8 +62,8 @@ GREEDY = ("solve", "--scheduler", "greedy")
         pytest.param(["-l", "app"], {"web", "job"}, id="any value of a label"),
         pytest.param(["-l", "app,app!=job"], {"web"}, id="two conditions"),
         pytest.param(["-l", "!app"], {"lone"}, id="pods without a label"),
-        pytest.param(["-n", "shop", "-l", "app=job"], set(), id="a label and a namespace hold both"),
-        pytest.param(["-n", "shop", "-A"], {"web", "job", "lone"}, id="-A is above -n, as in kubectl"),
+        pytest.param(["-n", "shop", "-l", "app=job"], set(), id="label and namespace are combined"),
+        pytest.param(["-n", "shop", "-A"], {"web", "job", "lone"}, id="-A overrides -n, as in kubectl"),
         pytest.param(["-l", ""], {"web", "job", "lone"}, id="an empty selector selects everything"),
     ],
 )
@@ -112,9 +112,11 @@ def test_filter_without_matches_is_noted(options, message, file):
 @pytest.mark.parametrize(
     "command, names",
     [
-        pytest.param((*GREEDY, "FILE"), ["web-1", "web-2", "job"], id="solve: who is left out"),
-        pytest.param((*GREEDY, "FILE", "-n", "batch"), ["job"], id="solve: of one namespace"),
-        pytest.param(("trace", "FILE"), ["lone", "web-0", "web-1", "web-2", "job"], id="trace: who is tried"),
+        pytest.param((*GREEDY, "FILE"), ["web-1", "web-2", "job"], id="solve: unscheduled pods"),
+        pytest.param((*GREEDY, "FILE", "-n", "batch"), ["job"], id="solve: one namespace"),
+        pytest.param(
+            ("trace", "FILE"), ["lone", "web-0", "web-1", "web-2", "job"], id="trace: attempted pods"
+        ),
         pytest.param(("trace", "FILE", "-l", "app=web"), ["web-0", "web-1", "web-2"], id="trace: by label"),
     ],
 )

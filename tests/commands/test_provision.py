@@ -88,7 +88,7 @@ def test_nothing_is_written_where_nothing_is_bought(run):
     [
         pytest.param(["--max-price", "cheap"], "groups", "--max-price: must be a number", id="a price"),
         pytest.param([], "broken", "nodeGroups[0].template: required", id="a group without a template"),
-        pytest.param([], "none", "none", id="a file that is not there"),
+        pytest.param([], "none", "none", id="missing file"),
     ],
 )
 def test_invalid_input_exits_2_with_message(run, options, groups, message):
@@ -117,9 +117,13 @@ def test_consolidation_reports_and_writes_added_and_removed_nodes(tmp_path):
 @pytest.mark.parametrize(
     "options, message",
     [
-        pytest.param(["--ignore-annotations"], "require --consolidate", id="moves without it"),
         pytest.param(
-            ["--consolidate", "--max-price", "1"], "cannot be combined with", id="a limit of the price"
+            ["--ignore-annotations"], "require --consolidate", id="move option without --consolidate"
+        ),
+        pytest.param(
+            ["--consolidate", "--max-price", "1"],
+            "cannot be combined with",
+            id="--max-price with --consolidate",
         ),
     ],
 )
@@ -133,7 +137,7 @@ def test_conflicting_options_are_rejected(run, options, message):
         ("1e13", (), "nodeGroups[0].price: must be at most 1,000,000, not 10000000000000"),
         ("1", ("--max-price", "1e400"), "--max-price: must be at most 100,000,000,000, not '1e400'"),
     ],
-    ids=["of a group", "of all"],
+    ids=["price of a node group", "of all"],
 )
 def test_excessive_price_is_rejected(run, price, option, message):
     (run.folder / "dear").write_text(GROUPS.replace("price: 2", f"price: {price}"))

@@ -138,7 +138,9 @@ def without(document, field):
             lines(without(CASE, "pod")), "-: case one: pod: must be a Kubernetes object", id="no pod"
         ),
         pytest.param(
-            lines({**CASE, "pod": NODE}), "-: case one: pod: must be the pending Pod", id="a node for a pod"
+            lines({**CASE, "pod": NODE}),
+            "-: case one: pod: must be the pending Pod",
+            id="node given instead of a pod",
         ),
         pytest.param(
             lines({**CASE, "old": {**NODE, "metadata": {"name": "m"}}}),
@@ -148,7 +150,7 @@ def without(document, field):
         pytest.param(
             lines({**CASE, "objects": [{**NODE, "spec": {"unschedulable": "yes"}}]}),
             "-: case one: objects[0].spec.unschedulable: must be true or false, not 'yes'",
-            id="a wrong type deep inside",
+            id="nested field of the wrong type",
         ),
         pytest.param(lines({**CASE, "objects": {}}), "-: case one: objects: must be a list", id="no list"),
     ],
@@ -178,7 +180,7 @@ def script(*steps):
         pytest.param(
             script({"at": 2, "op": "wait"}, {"at": 1, "op": "wait"}),
             "-: s: step 2: at: must not go back in time",
-            id="back in time",
+            id="time decreases",
         ),
         pytest.param(script({"at": 0, "op": "event"}), "-: s: step 1: old: an event needs", id="no object"),
         pytest.param(
@@ -192,7 +194,7 @@ def script(*steps):
         pytest.param(
             script({"at": 0, "op": "fail", "pod": "me", "plugins": "NodeName"}),
             "-: s: step 1: plugins: must be a list",
-            id="a plugin for a list",
+            id="string instead of a plugin list",
         ),
     ],
 )
@@ -275,7 +277,7 @@ def test_hints_requeues_after_provisioning_timeout():
         pytest.param(
             {"pod": {**POD, "spec": {**POD["spec"], "schedulerName": "mine"}}, "objects": [TIMEOUT]},
             "pod.spec.schedulerName: unknown profile 'mine'; choose from default-scheduler",
-            id="a pod of no profile",
+            id="pod without a scheduler profile",
         ),
     ],
 )

@@ -99,12 +99,12 @@ def test_frontier_plot_shows_values_and_bounds(tmp_path):
         pytest.param(
             [HALF, "--goal", "admit", "--price", "example.com/price"],
             "--price requires --goal free-nodes or cheapest; --goal admit ignores prices",
-            id="a price that plays no part",
+            id="price with a goal that ignores it",
         ),
         pytest.param(
             [HALF, "--goal", "cheapest", "--price", "cost"],
             "Node n-1: no label or annotation cost",
-            id="a price that is not there",
+            id="missing price",
         ),
         pytest.param(
             [HALF, "--goal", "admit", "--plot", "x.svg"], "--plot requires --frontier", id="no front"

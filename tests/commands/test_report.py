@@ -137,7 +137,7 @@ def test_figure_is_drawn_without_page(folder):
 @pytest.mark.parametrize(
     "arguments, message",
     [
-        pytest.param(["plan.json"], "specify -o FILE", id="nothing asked for"),
+        pytest.param(["plan.json"], "specify -o FILE", id="no output requested"),
         pytest.param(["missing.json", "-o", "-"], "no such file", id="no such document"),
         pytest.param(["cluster.yaml", "-o", "-"], "cluster.yaml: must hold one document", id="no document"),
         pytest.param(["plan.json", "-o", "-", "--figure", "tiers"], "requires --plot", id="no plot"),
@@ -152,7 +152,9 @@ def test_figure_is_drawn_without_page(folder):
             "--instance names one instance",
             id="two instances",
         ),
-        pytest.param(["-", "-o", "-", "--instance", "-"], "can be read only once", id="one input for two"),
+        pytest.param(
+            ["-", "-o", "-", "--instance", "-"], "can be read only once", id="standard input used twice"
+        ),
         pytest.param(["simulation.json", "-o", "-", "--log", "missing"], "no such file", id="no such log"),
         pytest.param(["simulation.json", "--plot", "f.svg"], "needs a simulation and its --log", id="no log"),
     ],

@@ -108,8 +108,8 @@ def test_folder_of_scenarios_is_rejected(tmp_path):
 @pytest.mark.parametrize(
     "content, message",
     [
-        pytest.param(None, "no such file", id="a file that is not there"),
-        pytest.param("kind: Scenario", "duration: required", id="half a scenario"),
+        pytest.param(None, "no such file", id="missing file"),
+        pytest.param("kind: Scenario", "duration: required", id="incomplete scenario"),
         pytest.param("[", "YAML", id="no YAML"),
         pytest.param(
             "{kind: Scenario, duration: 1m, cluster: {objects: [{apiVersion: v1, kind: Pod, "

@@ -66,7 +66,7 @@ def placed(plan):
 @pytest.mark.parametrize(
     "objects, rejected",
     [
-        pytest.param([A, B, pod("p")], {}, id="a pod that follows nothing goes anywhere"),
+        pytest.param([A, B, pod("p")], {}, id="pod without a leader rule fits anywhere"),
         pytest.param([A, B, RUNNING, pod("p").label(follows="x")], {}, id="its leader runs elsewhere"),
         pytest.param(
             [A, B, pod("p").label(follows="x")],
@@ -137,7 +137,7 @@ def test_family_relation_is_order_sensitive(toy):
             {"rival": "a"},
             id="the leader gets the only slot because its follower has higher priority",
         ),
-        pytest.param([A, B, FOLLOWER], {}, {}, id="without a leader none follows"),
+        pytest.param([A, B, FOLLOWER], {}, {}, id="follower is not placed without a leader"),
     ],
 )
 def test_plans_respect_leader_order(toy, objects, optimal, greedy):

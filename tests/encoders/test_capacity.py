@@ -8,10 +8,18 @@ TWO_PODS = ("p", "q")
 
 CASES = [
     Case("a pod that requests nothing needs a slot only", cluster(node("a", cpu="0"), pod("p")), {"a"}),
-    Case("room to the last milli-CPU", cluster(node("a", cpu="1500m"), pod("p").req(cpu="1500m")), {"a"}),
-    Case("a milli-CPU too much", cluster(node("a", cpu="1499m"), pod("p").req(cpu="1500m")), set()),
     Case(
-        "what runs counts",
+        "request fits to the last millicore",
+        cluster(node("a", cpu="1500m"), pod("p").req(cpu="1500m")),
+        {"a"},
+    ),
+    Case(
+        "request exceeds capacity by one millicore",
+        cluster(node("a", cpu="1499m"), pod("p").req(cpu="1500m")),
+        set(),
+    ),
+    Case(
+        "running pods use capacity",
         cluster(node("a", cpu="2"), node("b", cpu="2"), pod("v").req(cpu="1").on("a"), pod("p").req(cpu="2")),
         {"b"},
     ),

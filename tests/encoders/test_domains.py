@@ -51,20 +51,20 @@ PAIR_BELOW = leaf("p", 3, "rack", parent="all"), leaf("q", 3, "rack", parent="al
 
 # name -> (objects, the bound of each model)
 BOUNDS = {
-    "each domain of the root is a model of its own, the roomier first": (
+    "one model per root domain, largest capacity first": (
         (composite("root", "block", gang=2), *PAIR),
         [6, 0],
     ),
-    "without a key at the root there is one": ((composite("root", gang=2), *PAIR), [6]),
-    "beside other groups, too": (
+    "one model without a root key": ((composite("root", gang=2), *PAIR), [6]),
+    "tree with other groups in the round": (
         (composite("root", "block", gang=2), *PAIR, leaf("r", 3, "rack", parent=None)),
         [9],
     ),
-    "where a group below the root has the key, too": (
+    "key on a group below the root": (
         (composite("root", gang=1), composite("all", "block", gang=2, parent="root"), *PAIR_BELOW),
         [6, 0],
     ),
-    "not where a group is beside it": (
+    "keyed group has a sibling": (
         (
             composite("root", gang=1),
             composite("all", "block", gang=2, parent="root"),
@@ -74,11 +74,11 @@ BOUNDS = {
         [9],
     ),
     "only whole pods fit a node": ((composite("root", "block", gang=1), leaf("p", 3, cpu="2")), [0, 0]),
-    "a child that is short of members takes its parent along": (
+    "child with too few members fails its parent": (
         (composite("root", "block", gang=2), leaf("p", 3, "rack"), leaf("q", 4, "rack")),
         [0, 0],
     ),
-    "a running member that nobody may evict keeps the tree where it is": (
+    "unevictable running member pins the tree": (
         (composite("root", "block", gang=2), *PAIR, pod("runs").member("p").on("b1")),
         [0, 0],
     ),
@@ -93,7 +93,7 @@ BOUNDS = {
         ),
         [1],
     ),
-    "a child with running members stands once": (
+    "child with running members counts once": (
         (
             composite("root", gang=2),
             group("p", gang=1, parent="root"),
@@ -114,8 +114,8 @@ def test_domain_models_bound_placed_pods(name):
 
 # name -> (objects, the groups of each type)
 TYPES = {
-    "groups that ask for the same are alike": ((composite("root"), *PAIR), [["p", "q"]]),
-    "whoever their parents are": (
+    "groups with equal requests are equivalent": ((composite("root"), *PAIR), [["p", "q"]]),
+    "equivalent under different parents": (
         (
             composite("root"),
             composite("one", parent="root"),
@@ -125,7 +125,7 @@ TYPES = {
         ),
         [["p", "q"]],
     ),
-    "or without a parent": ((leaf("p", 2, parent=None), leaf("q", 2, parent=None)), [["p", "q"]]),
+    "equivalent without a parent": ((leaf("p", 2, parent=None), leaf("q", 2, parent=None)), [["p", "q"]]),
     "different sizes are not equivalent": ((composite("root"), leaf("p", 2), leaf("q", 3)), [["p"], ["q"]]),
     "different requests are not equivalent": (
         (composite("root"), leaf("p", 2), leaf("q", 2, cpu="2")),

@@ -40,11 +40,11 @@ VIOLATIONS, EVICTED = "violations[priority=100]", "evicted[priority=100,victim=0
 
 CASES = [
     Case("a victim with its preemptor", cluster(ONE_CPU_NODES, v, p), {"p": "a"}, ("v",), True),
-    Case("a newcomer without the room", cluster(ONE_CPU_NODES, v, p), {"p": "a"}, (), False),
-    Case("a victim without any newcomer", cluster(ONE_CPU_NODES, v, p), {}, ("v",), False),
+    Case("new pod without free capacity", cluster(ONE_CPU_NODES, v, p), {"p": "a"}, (), False),
+    Case("victim without a new pod", cluster(ONE_CPU_NODES, v, p), {}, ("v",), False),
     Case("the preemptor is on another node", cluster(ONE_CPU_NODES, v, p), {"p": "b"}, ("v",), False),
-    Case("a newcomer of equal priority", cluster(ONE_CPU_NODES, v, p.priority(0)), {"p": "a"}, ("v",), False),
-    Case("a newcomer that does not preempt", cluster(ONE_CPU_NODES, v, p.never()), {"p": "a"}, ("v",), False),
+    Case("new pod of equal priority", cluster(ONE_CPU_NODES, v, p.priority(0)), {"p": "a"}, ("v",), False),
+    Case("new pod that does not preempt", cluster(ONE_CPU_NODES, v, p.never()), {"p": "a"}, ("v",), False),
     Case(
         "one preemptor serves two victims",
         cluster(node("a", cpu="2"), v, v.named("u"), p),
@@ -70,7 +70,7 @@ CASES = [
         {VIOLATIONS: 0},
     ),
     Case(
-        "past the budget",
+        "above the budget without a violation",
         cluster(ONE_CPU_NODES, v, p, EXHAUSTED_PDB),
         {"p": "a"},
         ("v",),
@@ -78,7 +78,7 @@ CASES = [
         {VIOLATIONS: 0},
     ),
     Case(
-        "past the budget, and said so",
+        "above the budget with a counted violation",
         cluster(ONE_CPU_NODES, v, p, EXHAUSTED_PDB),
         {"p": "a"},
         ("v",),
@@ -94,7 +94,7 @@ CASES = [
         {VIOLATIONS: 0},
     ),
     Case(
-        "a terminating victim draws on no budget",
+        "terminating victim consumes no budget",
         cluster(ONE_CPU_NODES, v.terminating(), w, p.times(2), PDB_OF_ONE),
         {"p-0": "a", "p-1": "b"},
         ("v", "w"),
@@ -102,7 +102,7 @@ CASES = [
         {VIOLATIONS: 0},
     ),
     Case(
-        "a disruption that is paid for",
+        "already disrupted pod consumes no budget",
         cluster(ONE_CPU_NODES, v, p, EXHAUSTED_PDB.disrupted("v")),
         {"p": "a"},
         ("v",),
@@ -120,14 +120,14 @@ CASES = [
         {VIOLATIONS: 1},
     ),
     Case(
-        "guarded, violating, and the newcomer is below the guard",
+        "guarded violation with a preemptor below the guard",
         cluster(ONE_CPU_NODES, v.guard(101), p, EXHAUSTED_PDB),
         {"p": "a"},
         ("v",),
         False,
     ),
     Case(
-        "guarded, violating, and the newcomer reaches the guard",
+        "guarded violation with a preemptor at the guard",
         cluster(ONE_CPU_NODES, v.guard(100), p, EXHAUSTED_PDB),
         {"p": "a"},
         ("v",),
@@ -135,7 +135,7 @@ CASES = [
         {VIOLATIONS: 1},
     ),
     Case(
-        "guarded and violating: not at the level of the lesser pod",
+        "guarded violation is not charged to the lower-priority pod",
         cluster(TWO_CPU_NODE, v.guard(100), p, q, EXHAUSTED_PDB),
         {"p": "a", "q": "a"},
         ("v",),
@@ -143,7 +143,7 @@ CASES = [
         {VIOLATIONS: 0},
     ),
     Case(
-        "guarded and violating: at the level of the guard, and only there",
+        "guarded violation is charged only at the guard's level",
         cluster(TWO_CPU_NODE, v.guard(100), p, q, EXHAUSTED_PDB),
         {"p": "a", "q": "a"},
         ("v",),
@@ -151,7 +151,7 @@ CASES = [
         {VIOLATIONS: 1, EVICTED: 1, "violations[priority=50]": 0, "evicted[priority=50,victim=0]": 0},
     ),
     Case(
-        "guarded and honoured: at the level of the lesser pod",
+        "guarded eviction within budget is charged to the lower-priority pod",
         cluster(TWO_CPU_NODE, v.guard(100), p, q, PDB_OF_ONE),
         {"p": "a", "q": "a"},
         ("v",),

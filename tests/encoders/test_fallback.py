@@ -16,18 +16,18 @@ THREE_ZONES = [node(name, zone=f"z-{name}") for name in "abc"]
 
 ROUNDS = {
     "three zones, three pods": cluster(THREE_ZONES, FALLEN_BACK_POD.times(3)),
-    "with pods that run": cluster(
+    "with running pods": cluster(
         THREE_ZONES, pod("v").label(app="web").on("a").times(2), FALLEN_BACK_POD.times(2)
     ),
     "with a matching pod that has no constraint": cluster(
         THREE_ZONES, FALLEN_BACK_POD.times(2), pod("q").label(app="web")
     ),
-    "with another maxSkew beside": cluster(
+    "with a second maxSkew": cluster(
         THREE_ZONES,
         FALLEN_BACK_POD,
         pod("q").label(app="web").spread("zone", max_skew=2, fallback=CRITERIA).unschedulable().times(2),
     ),
-    "with a matching pod that is still held": cluster(
+    "with a matching pod whose constraint is still hard": cluster(
         THREE_ZONES,
         FALLEN_BACK_POD.times(2),
         pod("q").label(app="web").spread("zone", select={"app": "web"}, max_skew=2).times(2),

@@ -26,16 +26,14 @@ member = pod("m").req(cpu="1").priority(10).member("g")
 PREFER_RACK = {"schedulingConstraints": {"topology": [{"key": "rack", "mode": "Preferred"}]}}
 
 ROUNDS = {
-    "desiredCount: more than there is room for": cluster(
-        RACKS, group("g", "rack", desired=5), member.times(2)
-    ),
-    "desiredCount: of members that are larger": cluster(
+    "desiredCount: exceeds capacity": cluster(RACKS, group("g", "rack", desired=5), member.times(2)),
+    "desiredCount: larger members": cluster(
         RACKS, group("g", "rack", desired=4), member.req(cpu="2").times(2)
     ),
-    "desiredCount: with members that run": cluster(
+    "desiredCount: with running members": cluster(
         RACKS, group("g", "rack", desired=4), member.named("old").on("c"), member
     ),
-    "desiredCount: beside other pods that wait and run": cluster(
+    "desiredCount: with other pending and running pods": cluster(
         RACKS,
         group("g", "rack", desired=4),
         pod("other").req(cpu="2").on("a"),
@@ -49,22 +47,22 @@ ROUNDS = {
         member,
         pod("p"),
     ),
-    "desiredCount: nodes that the members may not use have no room": cluster(
+    "desiredCount: ineligible nodes add no capacity": cluster(
         node("a", cpu="9").label(rack="r1").taint("off"),
         node("b", cpu="2").label(rack="r1"),
         node("c", cpu="3").label(rack="r2"),
         group("g", "rack", desired=4),
         member,
     ),
-    "desiredCount: without a key it means nothing": cluster(RACKS, group("g", desired=9), member),
-    "desiredCount: a gang has none": cluster(RACKS, group("g", "rack", gang=1), member),
+    "desiredCount: ignored without a key": cluster(RACKS, group("g", desired=9), member),
+    "desiredCount: not set for a gang": cluster(RACKS, group("g", "rack", gang=1), member),
     "desiredCount: members without requests take slots": cluster(
         node("a", pods="1").label(rack="r1"),
         node("b", pods="3").label(rack="r2"),
         group("g", "rack", desired=4),
         pod("m").member("g"),
     ),
-    "desiredCount: a freed place is room": cluster(
+    "desiredCount: freed capacity counts": cluster(
         node("a", cpu="2").label(rack="r1"),
         node("b", cpu="1").label(rack="r2"),
         group("g", "rack", desired=3),
@@ -72,7 +70,7 @@ ROUNDS = {
         pod("v").req(cpu="1").priority(0).on("a"),
     ),
     "preferred: two racks": cluster(RACKS, group("g", **PREFER_RACK), member.times(3)),
-    "preferred: beside a running member": cluster(
+    "preferred: with a running member": cluster(
         RACKS, group("g", **PREFER_RACK), member.named("old").on("a"), member.times(2)
     ),
     "preferred: nodes without the label are one domain": cluster(
@@ -91,7 +89,7 @@ ROUNDS = {
         member,
         pod("n").member("h").times(2),
     ),
-    "preferred: a group that gains nobody may be torn": cluster(
+    "preferred: group without new members may be split": cluster(
         RACKS, group("g", **PREFER_RACK), [member.named(f"old-{n}").on(n) for n in "ac"], member
     ),
 }
@@ -130,7 +128,7 @@ def test_preference_cost_agrees_in_framework_model_and_oracle(name):
 @pytest.mark.slow
 def test_sample_rounds_have_varying_costs():
     """Guards the comparison above against rounds in which every cost is equal."""
-    for name in ("desiredCount: more than there is room for", "preferred: two racks"):
+    for name in ("desiredCount: exceeds capacity", "preferred: two racks"):
         cluster = build_cluster(ROUNDS[name])
         value = desired_count_shortfall if name.startswith("d") else preferred_topology_excess
         assert len({value(cluster, end, placed) for placed, end in end_states(cluster)}) > 1
@@ -139,8 +137,8 @@ def test_sample_rounds_have_varying_costs():
 # name -> (nodes, placements, shortfall)
 SHORTFALLS = {
     "nobody comes": (RACKS, {}, 0),
-    "r1 has room for four": (RACKS, {"m-0": "a"}, 1),
-    "r2 for three": (RACKS, {"m-0": "b"}, 2),
+    "r1 fits four": (RACKS, {"m-0": "a"}, 1),
+    "r2 fits three": (RACKS, {"m-0": "b"}, 2),
     "placed members are not counted twice": (RACKS, {"m-0": "a", "m-1": "a"}, 1),
 }
 

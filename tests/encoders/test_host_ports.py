@@ -10,7 +10,7 @@ CASES = [
     Case("no host port", cluster(node("a"), pod("v").host_port(80).on("a"), pod("p")), {"a"}),
     Case("a free port", cluster(node("a"), pod("v").host_port(80).on("a"), pod("p").host_port(81)), {"a"}),
     Case(
-        "a port that is taken, and a node where it is not",
+        "port in use on one node and free on another",
         cluster(node("a"), node("b"), pod("v").host_port(80).on("a"), pod("p").host_port(80)),
         {"b"},
     ),
@@ -27,7 +27,7 @@ CASES = [
         {"a"},
     ),
     Case(
-        "one address against all of them",
+        "specific address conflicts with the wildcard",
         cluster(node("a"), pod("v").host_port(80, ip="10.0.0.1").on("a"), pod("p").host_port(80)),
         set(),
     ),
@@ -37,13 +37,13 @@ CASES = [
         set(),
     ),
     Case(
-        "two newcomers of one class",
+        "two new pods of one class",
         cluster(node("a"), node("b"), pod("p").host_port(80), pod("q").host_port(80)),
         {"ab", "ba"},
         TWO_PODS,
     ),
     Case(
-        "two newcomers with different requests",
+        "two new pods with different requests",
         cluster(
             node("a"), node("b"), pod("p").host_port(80), pod("q").host_port(80).host_port(81).req(cpu="1")
         ),

@@ -13,7 +13,7 @@ TWO_PODS = ("p", "q")
 CASES = [
     Case("no terms", cluster(node("a", zone="z1"), web), {"a"}),
     Case(
-        "only where a match is",
+        "only nodes with a matching pod",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2"),
@@ -32,30 +32,30 @@ CASES = [
         ),
         {"a", "b"},
     ),
-    Case("nobody matches", cluster(node("a", zone="z1"), web.affinity("zone", {"app": "db"})), set()),
+    Case("no pod matches", cluster(node("a", zone="z1"), web.affinity("zone", {"app": "db"})), set()),
     Case(
-        "the first of a group",
+        "first self-matching pod",
         cluster(node("a", zone="z1"), node("b", zone="z2"), web.affinity("zone")),
         {"a", "b"},
     ),
     Case(
-        "the first of a group needs the key all the same",
+        "first self-matching pod still needs the key",
         cluster(node("a"), node("b", zone="z2"), web.affinity("zone")),
         {"b"},
     ),
     Case(
-        "not the first: a match runs",
+        "self-matching pod with a running match",
         cluster(node("a", zone="z1"), node("b", zone="z2"), other.named("v").on("a"), web.affinity("zone")),
         {"a"},
     ),
     Case(
-        "a match on a node without the key supports nobody, and nobody starts",
+        "match on a node without the key satisfies no term",
         cluster(node("a"), node("b", zone="z2"), other.named("v").on("a"), web.affinity("zone")),
         # a pod on a node without the key adds to no pair, so the cluster has no match and p may start
         {"b"},
     ),
     Case(
-        "a terminating match supports",
+        "terminating match satisfies affinity",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2"),
@@ -65,7 +65,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "two terms want one pod that satisfies both",
+        "two terms need one pod that satisfies both",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2"),
@@ -77,7 +77,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "a match in another namespace, and a term that looks there",
+        "term selects a match in another namespace",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2"),
@@ -100,7 +100,7 @@ CASES = [
         {"a"},
     ),
     Case(
-        "anti-affinity with what runs",
+        "anti-affinity to a running pod",
         cluster(node("a", zone="z1"), node("b", zone="z2"), other.named("v").on("a"), web.anti("zone")),
         {"b"},
     ),
@@ -116,7 +116,7 @@ CASES = [
         {"a"},
     ),
     Case(
-        "what runs has anti-affinity",
+        "running pod has anti-affinity",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z1"),
@@ -127,7 +127,7 @@ CASES = [
         {"c"},
     ),
     Case(
-        "two of a class that repel each other",
+        "two pods of a class with mutual anti-affinity",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z1"),
@@ -139,7 +139,7 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "one repels, the other does not mind: both orders fail",
+        "one-sided anti-affinity fails in both orders",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2"),
@@ -150,7 +150,7 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "one supports the other",
+        "one new pod satisfies the other's affinity",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2"),
@@ -178,7 +178,7 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "a namespace selector that accepts no labels at all means everywhere",
+        "namespace selector matching empty labels selects all namespaces",
         cluster(
             namespace("other", team="blue"),
             node("a", zone="z1"),

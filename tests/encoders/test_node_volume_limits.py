@@ -18,7 +18,7 @@ CASES = [
         cluster(A, B, csi_driver(required=True), csi_node("b", volumes=None), X, pod("p").claim("x")),
         {"b"},
     ),
-    Case("a limit of none", cluster(A, B, csi_node("a", volumes=0), X, pod("p").claim("x")), {"b"}),
+    Case("limit of zero", cluster(A, B, csi_node("a", volumes=0), X, pod("p").claim("x")), {"b"}),
     Case(
         "two of one class with volumes of their own",
         cluster(A, B, csi_node("a", volumes=1), X, Y, pod("p").claim("x"), pod("q").claim("y")),
@@ -26,7 +26,7 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "a volume that a pod brought whose profile has no limits is there for the next",
+        "volume attached by a pod without the filter counts for the next",
         cluster(
             A,
             csi_node("a", volumes=0),
@@ -66,7 +66,7 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "a shared volume and one's own",
+        "one shared and one private volume",
         cluster(
             A,
             B,
@@ -82,18 +82,18 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "a shared volume with one's own, room for both",
+        "shared and private volumes within the limit",
         cluster(A, csi_node("a", volumes=3), X, Y, Z, pod("p").claim("x", "y"), pod("q").claim("x", "z")),
         {"aa"},
         TWO_PODS,
     ),
     Case(
-        "a volume of a running pod is there",
+        "volume of a running pod is already attached",
         cluster(A, csi_node("a", volumes=1), X, pod("v").claim("x").on("a"), pod("p").claim("x")),
         {"a"},
     ),
     Case(
-        "beyond the limit nothing new may come",
+        "no new volume above the limit",
         cluster(
             A,
             B,
@@ -108,7 +108,7 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "beyond the limit a pod without volumes may come",
+        "pod without volumes fits above the limit",
         cluster(A, csi_node("a", volumes=0), X, pod("v").claim("x").on("a"), pod("p")),
         {"a"},
     ),
@@ -128,7 +128,7 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "an attachment takes room",
+        "attachment counts toward the limit",
         cluster(A, B, csi_node("a", volumes=1), X, Y, attachment("a", "y"), pod("p").claim("x")),
         {"b"},
     ),
@@ -145,7 +145,7 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "three of one class on a node for two",
+        "three pods of one class with a limit of two",
         cluster(
             A,
             B,
@@ -182,11 +182,18 @@ def test_filter_and_model_allow_same_nodes(engine, case):
             [pod("v").claim("y"), pod("w").claim("y")], "vw", True, id="evicting all users frees the volume"
         ),
         pytest.param(
-            [pod("v").claim("y"), pod("w").claim("z")], "v", False, id="beyond the limit one is not enough"
+            [pod("v").claim("y"), pod("w").claim("z")],
+            "v",
+            False,
+            id="one eviction is not enough above the limit",
         ),
-        pytest.param([pod("v").claim("y"), pod("w").claim("z")], "vw", True, id="all must go"),
-        pytest.param([pod("v").claim("x")], "", True, id="what a victim has, a newcomer may have"),
-        pytest.param([pod("v").claim("x", "y")], "", True, id="on a node beyond its limit, too"),
+        pytest.param(
+            [pod("v").claim("y"), pod("w").claim("z")], "vw", True, id="all volume users must be evicted"
+        ),
+        pytest.param([pod("v").claim("x")], "", True, id="new pod shares a victim's volume"),
+        pytest.param(
+            [pod("v").claim("x", "y")], "", True, id="new pod shares a volume on a node above its limit"
+        ),
     ],
 )
 def test_evicting_all_users_frees_attachment(running, victims, fits):

@@ -80,7 +80,7 @@ WHOLE = group("g", disruptionMode="PodGroup")
 
 CASES = [
     Case(
-        "the basic policy asks for nothing",
+        "basic policy adds no constraint",
         cluster(NODES, group("g"), member.times(2)),
         combinations_of("**"),
     ),
@@ -90,7 +90,7 @@ CASES = [
         combinations_of(["abx", "abx"]) | {"--"},
     ),
     Case(
-        "more than minCount is welcome, less is not",
+        "at least minCount members are required",
         cluster(NODES[:1], group("g", gang=2), member.times(3)),
         {"---", "aa-", "a-a", "-aa", "aaa"},
     ),
@@ -100,22 +100,22 @@ CASES = [
         {"--", "a-", "-a", "aa"},
     ),
     Case(
-        "terminating ones too, until they are gone",
+        "terminating members count until they are gone",
         cluster(NODES[:1], group("g", gang=2), member.named("old").on("a").terminating(), member.times(2)),
         {"--", "a-", "-a", "aa"},
     ),
     Case(
-        "gated ones do not",
+        "gated members do not count as placed",
         cluster(NODES[:1], group("g", gang=2), member.named("held").gated(), member),
         {"-"},
     ),
     Case(
-        "those of another scheduler are known and never come",
+        "members of another scheduler are never placed",
         cluster(NODES[:1], group("g", gang=2), member.named("other").scheduler("other"), member),
         {"-"},
     ),
     Case(
-        "a group that waits for its object gains nobody",
+        "group without its object gains no member",
         cluster(NODES[:1], member),
         {"-"},
     ),
@@ -151,17 +151,17 @@ CASES = [
         {"-", "b"},
     ),
     Case(
-        "no rack where it runs off the key",
+        "no rack if a member runs on a node without the key",
         cluster(NODES, group("g", "rack"), member.named("old").on("x"), member),
         {"-"},
     ),
     Case(
-        "no rack where they run in two",
+        "no rack if members run in two",
         cluster(NODES, group("g", "rack"), [member.named(f"old-{n}").on(n) for n in "ab"], member),
         {"-"},
     ),
     Case(
-        "a wider key beside a narrower one",
+        "wider and narrower keys together",
         cluster(NODES, group("g", "rack", "row"), member.times(2)),
         {"--", "a-", "-a", "aa", "b-", "-b", "bb"},
     ),
@@ -184,7 +184,7 @@ CASES = [
         combinations_of("**", "ab-"),
     ),
     Case(
-        "each replica of a Workload's group for itself",
+        "replicas of a Workload's group are independent",
         cluster(
             NODES[:2],
             workload(
@@ -200,12 +200,12 @@ CASES = [
         combinations_of("**", "ab-"),
     ),
     Case(
-        "two gangs for themselves",
+        "two gangs are independent",
         cluster(NODES[:1], [[group(g, gang=2), pod(g).member(g).times(2)] for g in "gh"]),
         {"----", "aa--", "--aa", "aaaa"},
     ),
     Case(
-        "an evicted member counts no more",
+        "evicted member no longer counts",
         cluster(NODES[:1], group("g", gang=2), VICTIMS[0], member.times(2)),
         {"aa"},
         ("va",),
@@ -249,7 +249,7 @@ CASES = [
         ("va", "vb"),
     ),
     Case(
-        "a terminating member makes way alone",
+        "terminating member leaves without its group",
         cluster(NODES, WHOLE, VICTIMS[0].terminating(), VICTIMS[1], pod("p").priority(20)),
         {"a"},
         ("va",),
@@ -267,12 +267,12 @@ CASES = [
         ("va",),
     ),
     Case(
-        "without its gate a gang is none",
+        "gang is ignored without the gate",
         cluster(NODES[:1], group("g", gang=2), member.times(2), gates="GangScheduling=false"),
         {"--", "a-", "-a", "aa"},
     ),
     Case(
-        "without its gate a key is none",
+        "topology key is ignored without the gate",
         cluster(
             NODES[:2], group("g", "rack"), member.times(2), gates="TopologyAwareWorkloadScheduling=false"
         ),

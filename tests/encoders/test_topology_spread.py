@@ -23,7 +23,7 @@ CASES = [
         {"a", "b"},
     ),
     Case(
-        "a soft constraint refuses nobody",
+        "soft constraint rejects no node",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2"),
@@ -55,7 +55,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "skewed by pods that terminate: not at all",
+        "terminating pods cause no skew",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2"),
@@ -65,7 +65,7 @@ CASES = [
         {"a", "b"},
     ),
     Case(
-        "a node without the label is out, and its pods do not count",
+        "node without the label is excluded with its pods",
         cluster(node("a", zone="z1"), node("b"), other.named("v").on("b"), web.spread("zone")),
         {"a"},
     ),
@@ -124,7 +124,7 @@ CASES = [
         {"a", "b"},
     ),
     Case(
-        "a selector that asks for nothing counts nobody",
+        "empty selector counts no pod",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2"),
@@ -203,19 +203,19 @@ CASES = [
         {"a", "b"},
     ),
     Case(
-        "two newcomers share the room",
+        "two new pods share the allowed skew",
         cluster(node("a", zone="z1"), node("b", zone="z2"), web.spread("zone"), other.spread("zone")),
         {"ab", "ba"},
         TWO_PODS,
     ),
     Case(
-        "a newcomer without the constraint may come later",
+        "new pod without the constraint may be bound later",
         cluster(node("a", zone="z1"), node("b", zone="z2"), web.spread("zone"), other),
         {"aa", "ab", "ba", "bb"},
         TWO_PODS,
     ),
     Case(
-        "a newcomer without the constraint comes first where that helps",
+        "new pod without the constraint is bound first if that helps",
         cluster(
             node("a", zone="z1"), node("b", zone="z2"), other.named("v").on("a"), web.spread("zone"), other
         ),

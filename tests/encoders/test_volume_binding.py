@@ -17,17 +17,17 @@ def round_(*objects):
 
 
 CASES = [
-    Case("a bound volume's reach", round_(bound("x", on="a"), P), {"a"}),
+    Case("bound volume restricts the nodes", round_(bound("x", on="a"), P), {"a"}),
     Case("a volume to bind", round_(claim("x"), volume("v", on="b"), P), {"b"}),
-    Case("none to bind, and none can be made", round_(claim("x"), P), set()),
-    Case("one is made", round_(claim("x", storage="make"), P), {"a", "b"}),
+    Case("no volume to bind or provision", round_(claim("x"), P), set()),
+    Case("volume is provisioned", round_(claim("x", storage="make"), P), {"a", "b"}),
     Case(
-        "one is made where the class allows",
+        "volume is provisioned in the class's topology",
         round_(storage_class("zoned", zones=["z2"]), claim("x", storage="zoned"), P),
         {"b"},
     ),
     Case(
-        "one is made where enough is free",
+        "volume is provisioned where capacity suffices",
         round_(csi_driver(capacity=True), free(1, zone="z1"), claim("x", storage="make"), P),
         {"a"},
     ),
@@ -56,13 +56,13 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "volumes within reach of all nodes",
+        "volumes accessible from all nodes",
         round_([claim(name) for name in "xyz"], volume("v"), volume("w"), P, Q, R),
         set(),
         THREE_PODS,
     ),
     Case(
-        "two on one node and one for both",
+        "two local volumes and one accessible from both nodes",
         round_(
             [claim(name) for name in "xyz"], volume("u", on="a"), volume("v", on="b"), volume("w"), P, Q, R
         ),
@@ -92,25 +92,25 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "a claim that both use has its volume made once",
+        "shared claim is provisioned once",
         round_(claim("x", storage="make"), P, pod("q").claim("x")),
         {"aa", "bb"},
         TWO_PODS,
     ),
     Case(
-        "a claim that both use may have a volume within reach of both nodes",
+        "shared claim may bind a volume accessible from both nodes",
         round_(claim("x"), volume("v"), P, pod("q").claim("x")),
         {"aa", "ab", "ba", "bb"},
         TWO_PODS,
     ),
     Case(
-        "a volume reserved for one is not for the other",
+        "volume reserved for one claim is unavailable to another",
         round_(claim("x"), claim("y"), volume("v", on="a", to="default/y"), volume("w", on="b"), P, Q),
         {"ba"},
         TWO_PODS,
     ),
     Case(
-        "where a volume is being made",
+        "provisioning has selected a node",
         round_(claim("x", storage="make", selected="b"), P),
         {"b"},
     ),

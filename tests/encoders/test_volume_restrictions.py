@@ -16,13 +16,13 @@ CASES = [
         "a disk on another node is free", cluster(A, B, pod("v").disk("d").on("a"), pod("p").disk("d")), {"b"}
     ),
     Case(
-        "two of one class whose disk is written",
+        "two pods of one class write a disk",
         cluster(A, B, pod("p").disk("d"), pod("q").disk("d")),
         {"ab", "ba"},
         TWO_PODS,
     ),
     Case(
-        "two of one class whose disk is read",
+        "two pods of one class read a disk",
         cluster(A, B, pod("p").disk("d", read_only=True), pod("q").disk("d", read_only=True)),
         {"aa", "ab", "ba", "bb"},
         TWO_PODS,
@@ -40,13 +40,13 @@ CASES = [
         set(),
     ),
     Case(
-        "two of one class that want an exclusive claim",
+        "two pods of one class use an exclusive claim",
         cluster(A, B, EXCLUSIVE, pod("p").claim("x"), pod("q").claim("x")),
         set(),
         TWO_PODS,
     ),
     Case(
-        "two classes that want an exclusive claim",
+        "two classes use an exclusive claim",
         cluster(A, B, EXCLUSIVE, pod("p").claim("x"), pod("q").claim("x").req(cpu="1")),
         set(),
         TWO_PODS,
@@ -89,7 +89,9 @@ def test_filter_and_model_allow_same_nodes(engine, case):
     [
         pytest.param(pod("v").disk("d").on("a"), (), "b", id="a disk stays with its pod"),
         pytest.param(pod("v").disk("d").on("a"), ("v",), "ab", id="evicting the pod frees its disk"),
-        pytest.param(pod("v").disk("d").times(2).on("a"), ("v-0",), "b", id="every one that has it must go"),
+        pytest.param(
+            pod("v").disk("d").times(2).on("a"), ("v-0",), "b", id="all users of the disk must be evicted"
+        ),
         pytest.param(pod("v").claim("x").on("a"), (), "", id="an exclusive claim stays with its pod"),
         pytest.param(
             pod("v").claim("x").on("a"), ("v",), "ab", id="evicting the pod frees its claim on all nodes"

@@ -48,23 +48,23 @@ def rows(*objects):
         pytest.param(
             [*RACKS, *gangs(4, 2), pod("w").req(cpu="4").priority(20)],
             {"gangs[default/g0]": 3, "beside[default/g0,cpu]": 6},
-            id="a pod of another level beside them",
+            id="with a pod of another priority",
         ),
         pytest.param(
             [*RACKS, *gangs(4, 2), pod("w").req(cpu="4").priority(10)],
             {"gangs[default/g0]": 3},
-            id="a pod of their own level",
+            id="with a pod of the same priority",
         ),
-        pytest.param([*RACKS, *gangs(3, 2)], {}, id="as many as there is room for"),
+        pytest.param([*RACKS, *gangs(3, 2)], {}, id="all gangs fit"),
         pytest.param(
             [*RACKS, *gangs(5, 2), pod("g0-9").req(cpu="2").priority(10).member("g0")],
             {"gangs[default/g1]": 3},
-            id="one has more members than it needs",
+            id="gang with more members than minCount",
         ),
         pytest.param(
             [*RACKS, *gangs(4, 2), pod("g0-9").req(cpu="2").priority(10).member("g0").on("a")],
             {"gangs[default/g1]": 2},
-            id="one has a running member",
+            id="gang with a running member",
         ),
     ],
 )

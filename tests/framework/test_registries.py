@@ -32,7 +32,7 @@ def test_the_registries_agree():
     "entries, factories, message",
     [
         pytest.param(entry(FILTER), {"Toy": Toy}, None, id="filter with class is valid"),
-        pytest.param(entry(QUEUE_SORT), {}, None, id="what neither filters nor scores needs no class"),
+        pytest.param(entry(QUEUE_SORT), {}, None, id="plugin without filter or score needs no class"),
         pytest.param(
             entry(FILTER),
             {},

@@ -120,7 +120,7 @@ SPELLINGS = {
         BY_GROUP,
         False,
     ),
-    "v1beta1, beside its Workload": (
+    "v1beta1, with its Workload": (
         [
             workload("v1beta1", podGroupTemplates=[{"name": "t", "schedulingPolicy": GANG}]),
             group("v1beta1", workloadRef={"workloadName": "w", "templateName": "t"}, schedulingPolicy=GANG),
@@ -128,7 +128,7 @@ SPELLINGS = {
         BY_GROUP,
         True,
     ),
-    "v1beta1, the basic policy goes as far as it can": (
+    "v1beta1, basic policy places as many as fit": (
         [group("v1beta1", schedulingPolicy={"basic": {}})],
         BY_GROUP,
         True,
@@ -153,17 +153,17 @@ PENDING = {
         [{"workloadRef": {"name": "w", "podGroup": "h"}}],
         'pod group "h" doesn\'t exist for a workload "w"',
     ),
-    "too few of a PodGroup": (
+    "too few members of a PodGroup": (
         [group("v1beta1", schedulingPolicy=GANG)],
         [BY_GROUP],
         "waiting for minCount pods from a gang to appear in scheduling queue",
     ),
-    "too few of each replica": (
+    "too few members in each replica": (
         [v1alpha1_workload()],
         [BY_WORKLOAD, {"workloadRef": {"name": "w", "podGroup": "g", "podGroupReplicaKey": "1"}}],
         "waiting for minCount pods from a gang to appear in scheduling queue",
     ),
-    "a gated member is known, and not there": (
+    "gated member counts but is not placed": (
         [group("v1beta1", schedulingPolicy=GANG)],
         [BY_GROUP, {**BY_GROUP, "schedulingGates": [{"name": "later"}]}],
         "minCount (2) cannot be satisfied: 0 scheduled, 1 remaining",
@@ -234,7 +234,7 @@ WHOLE = {
         BY_GROUP,
     ),
     "v1alpha2's word": (group("v1alpha2", schedulingPolicy=GANG, disruptionMode="PodGroup"), BY_GROUP),
-    "v1alpha2's word in a Workload": (in_workload(disruptionMode="PodGroup"), BY_WORKLOAD),
+    "v1alpha2 disruption mode in a Workload": (in_workload(disruptionMode="PodGroup"), BY_WORKLOAD),
 }
 
 
@@ -291,7 +291,7 @@ INVALID = {
         {"schedulingPolicy": GANG, "schedulingConstraints": {"topology": [{}]}},
         "spec.schedulingConstraints.topology[0].key: required",
     ),
-    "evicted whole, and no gang": (
+    "disruption mode all with the basic policy": (
         {"schedulingPolicy": {"basic": {}}, "disruptionMode": {"all": {}}},
         "spec.disruptionMode: cannot be 'all' with the basic policy",
     ),

@@ -359,7 +359,7 @@ def test_an_input_without_a_document_is_refused(text):
 @pytest.mark.parametrize(
     "text",
     ["{apiVersion: v1, kind: List, items: []}", "{apiVersion: example.com/v1, kind: Unknown}"],
-    ids=["a list of nothing, as kubectl prints it", "only ignored kinds"],
+    ids=["empty list from kubectl", "only ignored kinds"],
 )
 def test_a_document_without_objects_is_an_empty_cluster(text):
     assert read(text).nodes == ()

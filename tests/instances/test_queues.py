@@ -91,7 +91,7 @@ CASES = {
         [],
         [],
     ),
-    "a victim leaves whole, wherever the preemptor goes": (
+    "victim is evicted whole, wherever the preemptor goes": (
         [
             *nodes(b1x=30),
             *cluster_queue("p", 25, preemption=LOWER),
@@ -132,7 +132,7 @@ CASES = {
         [],
         [],
     ),
-    "borrowWithinCohort lets it": (
+    "borrowWithinCohort lets a borrower preempt": (
         [
             *in_cohort("p", 1, preemption=RECLAIM | {"borrowWithinCohort": {"policy": "LowerPriority"}}),
             *in_cohort("q", 1),

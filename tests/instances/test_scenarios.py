@@ -33,13 +33,13 @@ HUGE_DEPLOYMENT = (
             GOOD + "events: [{at: 1s, scale: Job x, replicas: 1000000000}]",
             "events[0].replicas",
             "at most 150000",
-            id="a billion replicas on the way",
+            id="scaling to a billion replicas",
         ),
         pytest.param(
             GOOD + f"events: [{{at: 1s, add: [{HUGE_DEPLOYMENT}]}}]",
             "events[0].add[0]",
             "the limit is 150000",
-            id="a billion replicas that come",
+            id="adding a billion replicas",
         ),
         pytest.param(
             GOOD.replace("nodes:", f"objects: [{HUGE_DEPLOYMENT}], nodes:"),
@@ -54,15 +54,17 @@ HUGE_DEPLOYMENT = (
             id="an empty file name",
         ),
         pytest.param(GOOD.replace("1m", "soon"), "duration", "not a duration", id="no time"),
-        pytest.param(GOOD.replace("1m", "0s"), "duration", "longer than 0s", id="no time at all"),
+        pytest.param(GOOD.replace("1m", "0s"), "duration", "longer than 0s", id="zero duration"),
         pytest.param("kind: Pod\nduration: 1m", "kind", "must be Scenario", id="another kind"),
         pytest.param("kind: Scenario\nduration: 1m", "cluster", "required", id="no cluster"),
-        pytest.param(GOOD + "events: [{at: 1s}]", "events[0]", "exactly one event", id="an event of nothing"),
+        pytest.param(
+            GOOD + "events: [{at: 1s}]", "events[0]", "exactly one event", id="event without an action"
+        ),
         pytest.param(
             GOOD + "events: [{at: 1s, cordon: n-0, drain: n-0}]",
             "events[0]",
             "found 2",
-            id="an event of two things",
+            id="event with two actions",
         ),
         pytest.param(
             GOOD + "events: [{at: 1s, soldOut: big}]",
@@ -142,7 +144,7 @@ HUGE_DEPLOYMENT = (
             "spec: {containers: [{name: m}]}}}]}}]",
             "events[0].arrivals.rate",
             "would create 6e+10 pods; the limit is 150000",
-            id="more arrive than any cluster takes",
+            id="too many arrivals",
         ),
         *(
             pytest.param(
@@ -192,12 +194,12 @@ POD_OF_MARCH = (
 STARTS = {
     "the newest timestamp of its files": ("cluster: {files: [pod.yaml]}", "2026-03-01T08:00:00"),
     "the newest timestamp of its instance": ("cluster: {instance: pod.yaml}", "2026-03-01T08:00:00"),
-    "the newest timestamp of objects in place": (
+    "newest timestamp of inline objects": (
         f"cluster: {{objects: [{POD_OF_MARCH}]}}",
         "2026-03-01T08:00:00",
     ),
-    "a time of ours where no object has one": ("cluster: {instance: node.yaml}", "2026-01-01T00:00:00"),
-    "what it says itself": (
+    "default time without timestamps": ("cluster: {instance: node.yaml}", "2026-01-01T00:00:00"),
+    "explicit start time": (
         "start: 2026-05-01T00:00:00Z\ncluster: {files: [pod.yaml]}",
         "2026-05-01T00:00:00",
     ),
@@ -227,7 +229,7 @@ BIG = "autoscaler: {groups: [{name: big, template: {allocatable: {cpu: 1}}}]}\n"
         pytest.param("events: [{at: 1s, drain: n-0}]", id="a node of the cluster"),
         pytest.param(
             f"events: [{{at: 1s, drain: late}}, {{at: 2s, add: [{NODE % 'late'}]}}]",
-            id="a node that an event adds, if only later",
+            id="node that a later event adds",
         ),
         pytest.param(BIG + "events: [{at: 1s, drain: big-3}]", id="a node that an autoscaler may order"),
     ],

@@ -47,13 +47,13 @@ def pods_at(trace, seconds):
 
 
 AT = {
-    "at its beginning": (0, ["a", "web-0", "web-1"]),
-    "just before something comes": (19, ["a", "web-0", "web-1"]),
-    "when something comes": (20, ["a", "b", "web-0", "web-1"]),
-    "when a pod is over": (35, ["b", "web-0", "web-1"]),
+    "at the start": (0, ["a", "web-0", "web-1"]),
+    "just before an arrival": (19, ["a", "web-0", "web-1"]),
+    "at an arrival": (20, ["a", "b", "web-0", "web-1"]),
+    "after a pod has ended": (35, ["b", "web-0", "web-1"]),
     "with the last version of a workload": (40, ["b", "web-0", "web-1", "web-2"]),
     "when a workload is deleted": (60, ["b"]),
-    "as one batch, whatever went": (None, ["a", "b", "web-0", "web-1", "web-2"]),
+    "one batch includes deleted pods": (None, ["a", "b", "web-0", "web-1", "web-2"]),
 }
 
 

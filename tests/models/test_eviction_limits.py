@@ -11,12 +11,12 @@ from kubestow.models.eviction_limits import EvictionLimits, PodSelector
         pytest.param("app=web", True, id="labels, in every namespace"),
         pytest.param("app in (db, web)", True, id="a list of values"),
         pytest.param("app!=web", False, id="other labels"),
-        pytest.param("example.com/app=web", False, id="a key with a prefix is no namespace"),
+        pytest.param("example.com/app=web", False, id="key prefix is not a namespace"),
         pytest.param("shop:app=web", True, id="labels in the pod's namespace"),
         pytest.param("bank:app=web", False, id="the same labels in another namespace"),
         pytest.param("shop:", True, id="the whole namespace"),
         pytest.param("bank:", False, id="another namespace"),
-        pytest.param(" app=web ", True, id="blanks around it"),
+        pytest.param(" app=web ", True, id="surrounding spaces"),
     ],
 )
 def test_selector_matches_namespace_and_labels(text, matches):
@@ -48,7 +48,9 @@ def test_invalid_selector_raises(text, message):
         pytest.param(EvictionLimits(evictions=1), True, False, id="a positive limit protects no pod"),
         pytest.param(EvictionLimits(violations=0), True, False, id="zero violations protect no pod"),
         pytest.param(EvictionLimits(never=(PodSelector("app=web"),)), True, True, id="named"),
-        pytest.param(EvictionLimits(never=(PodSelector("app=db"),)), True, False, id="others are named"),
+        pytest.param(
+            EvictionLimits(never=(PodSelector("app=db"),)), True, False, id="selector matches other pods"
+        ),
     ],
 )
 def test_only_zero_evictions_or_matching_selector_protects_pod(limits, limited, protected):

@@ -75,13 +75,13 @@ def test_containers_differing_in_ignored_fields_are_shared():
         pytest.param(
             {"containers": [CONTAINER]},
             {"containers": [CONTAINER | {"restartPolicy": "Always"}]},
-            id="a container of another policy",
+            id="container with another restart policy",
         ),
         pytest.param(
             {"containers": [CONTAINER]}, {"containers": [CONTAINER, CONTAINER | {"name": "d"}]}, id="one more"
         ),
         pytest.param({"nodeSelector": {"a": "null"}}, {"nodeSelector": {"a": None}}, id="a null"),
-        pytest.param({"nodeSelector": {"a": ""}}, {"nodeSelector": {}}, id="none at all"),
+        pytest.param({"nodeSelector": {"a": ""}}, {"nodeSelector": {}}, id="empty value and empty map"),
         pytest.param({"affinity": {"nodeAffinity": {}}}, {"affinity": {}}, id="an empty affinity"),
         pytest.param({"affinity": {}}, {"affinity": None}, id="no affinity"),
     ],
@@ -110,7 +110,7 @@ def test_parts_that_differ_are_not_confused(earlier, later):
         pytest.param({"containers": [CONTAINER]}, {"containers": CONTAINER}, id="a map for a list"),
         pytest.param({"containers": [CONTAINER]}, {"containers": [{}]}, id="a name is missing"),
         pytest.param(
-            {"nodeSelector": {"a": None}}, {"nodeSelector": {"a": float("nan")}}, id="what JSON cannot hold"
+            {"nodeSelector": {"a": None}}, {"nodeSelector": {"a": float("nan")}}, id="value that is not JSON"
         ),
     ],
 )

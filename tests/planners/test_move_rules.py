@@ -71,17 +71,17 @@ GROWING = [
 ]
 CASES = {
     "Pending ignores budgets": ([STUCK, budget(minAvailable=1)], True),
-    "unready does not": ([UNREADY, budget(minAvailable=1)], False),
-    "unless always allowed": (
+    "unready pod respects budgets": ([UNREADY, budget(minAvailable=1)], False),
+    "unready pod with AlwaysAllow": (
         [UNREADY, budget(minAvailable=1, unhealthyPodEvictionPolicy="AlwaysAllow")],
         True,
     ),
     "a replacement reopens the budget": ([*replicas("a"), UNREADY, budget(minAvailable=1)], True),
-    "but not beyond its deficit": ([*replicas("a"), STUCK, budget(minAvailable=2)], False),
+    "replacement cannot cover a larger deficit": ([*replicas("a"), STUCK, budget(minAvailable=2)], False),
     "nominated capacity": ([*replicas("a"), *nominees(9)], False),
     "nominated at a lower priority": ([*replicas("a"), *nominees(-1)], True),
     "Job with enough retries": (replicas("ab", "Job", backoffLimit=2), True),
-    "Job with too few": (replicas("ab", "Job", backoffLimit=1), False),
+    "Job with too few retries": (replicas("ab", "Job", backoffLimit=1), False),
     "Job that ignores disruptions": (replicas("a", "Job", backoffLimit=0, podFailurePolicy=IGNORE), True),
     "Job that fails on a kill": (replicas("a", "Job", podFailurePolicy=FAIL), False),
     "template names the node": (replicas("a", template={"nodeName": "a"}), False),

@@ -63,7 +63,7 @@ PURCHASES = {
         "",
         "too small for DaemonSet shop/d",
     ),
-    "only for its daemon": (
+    "node needed only for its daemon's affinity": (
         [
             node("a"),
             workload("DaemonSet", "d"),

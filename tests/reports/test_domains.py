@@ -34,7 +34,7 @@ def solved_topology(*objects, key=None):
 
 # name -> (objects, the key that is chosen)
 KEYS_OF_ROUNDS = {
-    "what most pod groups require": (
+    "key required by most pod groups": (
         [
             node("a").label(rack="r1", row="w1", block="b1"),
             [group("g", "row"), group("h", "rack"), group("i", "rack", "block")],
@@ -42,7 +42,7 @@ KEYS_OF_ROUNDS = {
         ],
         "rack",
     ),
-    "of two the one with more domains": (
+    "tie goes to the key with more domains": (
         [
             node("a").label(rack="r1", block="b1"),
             node("b").label(rack="r2", block="b1"),
@@ -51,15 +51,15 @@ KEYS_OF_ROUNDS = {
         ],
         "rack",
     ),
-    "not a key that no node has": (
+    "key that no node has is skipped": (
         [node("a", zone="z1"), group("g", "rack"), MEMBER],
         KEYS["zone"],
     ),
-    "not the key of a group without pending pods": (
+    "key of a group without pending pods is skipped": (
         [node("a").label(rack="r1"), group("g", "rack"), pod("old").member("g").on("a"), pod("p")],
         None,
     ),
-    "a preferred key where nothing is required": (
+    "preferred key if none is required": (
         [
             node("a", zone="z1").label(rack="r1"),
             group("g", schedulingConstraints={"topology": [{"key": "rack", "mode": "Preferred"}]}),
@@ -76,12 +76,12 @@ KEYS_OF_ROUNDS = {
         ],
         KEYS["zone"],
     ),
-    "what pods spread over": ([node("a").label(rack="r1"), pod("p").spread("rack")], "rack"),
+    "topology spread key": ([node("a").label(rack="r1"), pod("p").spread("rack")], "rack"),
     "the key of a pod affinity": (
         [node("a").label(rack="r1"), pod("p").label(app="x").affinity("rack")],
         "rack",
     ),
-    "but never single nodes": ([node("a"), pod("p").label(app="x").anti("hostname")], None),
+    "hostname is never chosen": ([node("a"), pod("p").label(app="x").anti("hostname")], None),
     "zones by default": ([node("a", zone="z1"), pod("p")], KEYS["zone"]),
 }
 

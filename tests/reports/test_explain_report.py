@@ -147,10 +147,10 @@ MEMBER = pod("p").req(cpu="1").member("g")
         pytest.param(
             [*full("n", "a", "b"), *full("m", "c", "d"), budget("k", app="a", allowed=0), P],
             EVICTIONS,
-            id="evictions and the node that is chosen",
+            id="evictions and the chosen node",
         ),
         pytest.param(
-            [node("a", cpu="8"), node("b", cpu="4"), node("c").cordoned(), P], FITS, id="where it fits"
+            [node("a", cpu="8"), node("b", cpu="4"), node("c").cordoned(), P], FITS, id="feasible nodes"
         ),
         pytest.param(
             [

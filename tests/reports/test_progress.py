@@ -46,12 +46,12 @@ def test_unknown_values_are_omitted():
             Step("greedy, pass 1: pods", 1200, 8152), "greedy, pass 1: 1,200 of 8,152 pods", id="pods"
         ),
         pytest.param(Step("greedy, pass 1: pods", 0, 8152), "greedy, pass 1: 0 of 8,152 pods", id="none yet"),
-        pytest.param(Step("validating: objects", 512), "validating: 512 objects", id="of a number unknown"),
-        pytest.param(Step("finding classes: pods"), "finding classes", id="nothing is counted"),
+        pytest.param(Step("validating: objects", 512), "validating: 512 objects", id="unknown total"),
+        pytest.param(Step("finding classes: pods"), "finding classes", id="no count yet"),
         pytest.param(
             Step("discovering API resources"),
             "discovering API resources",
-            id="nothing can be counted",
+            id="phase without a unit",
         ),
         pytest.param(
             Step("reading a: b.yaml: bytes", 3 << 20, 9 << 20), "reading a: b.yaml: 3 of 9 MiB", id="bytes"

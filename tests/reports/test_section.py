@@ -93,9 +93,9 @@ def test_headings_do_not_widen_table_without_them():
 @pytest.mark.parametrize(
     "lines, rows",
     [
-        pytest.param("30", 25, id="as many rows as fit beside title and prompt"),
-        pytest.param("8", 10, id="ten even where they do not fit"),
-        pytest.param("400", 40, id="no more than in a file"),
+        pytest.param("30", 25, id="rows fit with title and prompt"),
+        pytest.param("8", 10, id="at least ten rows"),
+        pytest.param("400", 40, id="at most as many rows as in a file"),
     ],
 )
 def test_row_limit_follows_terminal_height(lines, rows, monkeypatch):

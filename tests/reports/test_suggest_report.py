@@ -59,7 +59,7 @@ def test_equivalent_pods_are_counted():
         pytest.param(
             {"cheapest": False},
             "1: goes to n; a cheaper change may exist\n",
-            id="something cheaper was not decided",
+            id="cheaper change is undecided",
         ),
         pytest.param(
             {"proven": False},

@@ -27,7 +27,7 @@ def view(**options):
 @pytest.mark.parametrize(
     "options, shown",
     [
-        pytest.param({}, ["shop/web", "default/old", "gone/pod"], id="all, unknown ones as well"),
+        pytest.param({}, ["shop/web", "default/old", "gone/pod"], id="no filter shows all pods"),
         pytest.param({"namespace": "shop"}, ["shop/web"], id="of a namespace"),
         pytest.param({"labels": "app=old"}, ["default/old"], id="with a label"),
         pytest.param({"labels": "!app"}, ["gone/pod"], id="an unknown pod has no labels"),
@@ -52,8 +52,10 @@ def test_narrow_table_has_no_extra_columns():
 @pytest.mark.parametrize(
     "key, cells",
     [
-        pytest.param("shop/web", ("7", "", "250m cpu, 1Gi memory, 2 x.io/gpu"), id="what a pod asks for"),
-        pytest.param("default/old", ("0", "", "2 cpu"), id="what a running pod takes"),
+        pytest.param(
+            "shop/web", ("7", "", "250m cpu, 1Gi memory, 2 x.io/gpu"), id="requests of a pending pod"
+        ),
+        pytest.param("default/old", ("0", "", "2 cpu"), id="requests of a running pod"),
         pytest.param("gone/pod", ("", "", ""), id="a pod that the input does not have"),
     ],
 )
@@ -78,12 +80,12 @@ def test_lists_are_truncated_unless_show_all():
         pytest.param(
             "0/6 nodes are available: 2 Insufficient cpu, 4 node(s) had untolerated taint {a: 5}.",
             "0/6 nodes are available: Insufficient cpu, node(s) had untolerated taint {a: 5}.",
-            id="counts of nodes are left out",
+            id="node counts are removed",
         ),
         pytest.param(
             "0/6 nodes are available: 6 Insufficient x.io/gpu2. preemption: 0/6 nodes are available: 6 none.",
             "0/6 nodes are available: Insufficient x.io/gpu2. preemption: 0/6 nodes are available: none.",
-            id="preemption's as well, and no digit of a name",
+            id="preemption counts are removed but digits in names stay",
         ),
         pytest.param("waiting for 3 pods", "waiting for 3 pods", id="other numbers stay"),
     ],

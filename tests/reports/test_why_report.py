@@ -67,7 +67,7 @@ MEMBER = pod("m").req(cpu="2").member("g")
                 "2 cpu requested, at most 0 can be freed on n; "
                 "Pod default/p: preemptionPolicy Never: it may evict no pod.",
             ],
-            id="a policy that decides who stays",
+            id="preemptionPolicy blocks evictions",
         ),
         pytest.param(
             [node("n", cpu="2"), P.priority(50), P.named("q").priority(5)],
@@ -77,7 +77,7 @@ MEMBER = pod("m").req(cpu="2").member("g")
                 "default/p would be left unscheduled.",
                 "scheduled[priority=50]: 1 at best, 0 with it.",
             ],
-            id="a more important pod that would pay",
+            id="higher-priority pod would be displaced",
         ),
         pytest.param(
             [

@@ -63,8 +63,8 @@ VOLUME = "volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]"
             id="two devices are enough for two new nodes, one after the other",
         ),
         pytest.param(DEVICES % "nodeName: n-1" + WORK % (0, 2, CLAIM), 0, id="devices of another node"),
-        pytest.param(STORAGE % "" + WORK % (0, 2, VOLUME), 1, id="a volume that is made where its pod goes"),
-        pytest.param(STORAGE % ELSEWHERE + WORK % (0, 2, VOLUME), 0, id="a volume that is made elsewhere"),
+        pytest.param(STORAGE % "" + WORK % (0, 2, VOLUME), 1, id="volume provisioned at the pod's node"),
+        pytest.param(STORAGE % ELSEWHERE + WORK % (0, 2, VOLUME), 0, id="volume provisioned elsewhere"),
     ],
 )
 def test_node_is_ordered_only_if_claims_can_be_met(tmp_path, objects, ordered):

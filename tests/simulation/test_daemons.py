@@ -57,12 +57,12 @@ TAINTED = "spec: {taints: [{key: role, value: db, effect: %s}]}, "
             ["n-2"],
             id="its node affinity counts",
         ),
-        pytest.param(node("n-2", TAINTED % "NoSchedule"), "", ["n-1"], id="a taint keeps it away"),
+        pytest.param(node("n-2", TAINTED % "NoSchedule"), "", ["n-1"], id="taint excludes the node"),
         pytest.param(
             node("n-2", TAINTED % "NoSchedule"),
             "tolerations: [{key: role, operator: Exists}], ",
             ["n-1", "n-2"],
-            id="a taint that it tolerates does not",
+            id="tolerated taint does not exclude the node",
         ),
         pytest.param(
             node("n-2", TAINTED % "PreferNoSchedule"),
@@ -139,7 +139,7 @@ def test_daemon_pod_is_recreated_until_daemon_set_is_deleted(tmp_path):
         pytest.param(
             "priorityClassName: system-node-critical, ", ["agent-0"], id="a critical daemon preempts"
         ),
-        pytest.param("", ["work"], id="one of no priority waits"),
+        pytest.param("", ["work"], id="daemon without priority waits"),
     ],
 )
 def test_daemon_preempts_only_with_higher_priority(tmp_path, cls, bound):
@@ -167,7 +167,7 @@ autoscaler:
 @pytest.mark.parametrize(
     "cpu, ordered",
     [
-        pytest.param("3", 1, id="what is left beside the daemon is enough"),
+        pytest.param("3", 1, id="capacity left by the daemon suffices"),
         pytest.param("4", 0, id="a node that the daemon fills is not ordered"),
     ],
 )

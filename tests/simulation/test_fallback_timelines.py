@@ -55,9 +55,9 @@ def run(tmp_path, criteria, *, extra="", room="1", at="0s"):
 @pytest.mark.parametrize(
     "criteria",
     [
-        pytest.param("NodeProvisioningFailed", id="a: the autoscaler's answer alone decides"),
-        pytest.param("NodeProvisioningFailed, PreemptionFailed", id="c: both have to hold"),
-        pytest.param("PreemptionFailed, NodeProvisioningFailed", id="c: in whatever order"),
+        pytest.param("NodeProvisioningFailed", id="a: provisioning failure alone"),
+        pytest.param("NodeProvisioningFailed, PreemptionFailed", id="c: both criteria"),
+        pytest.param("PreemptionFailed, NodeProvisioningFailed", id="c: both criteria in reverse order"),
     ],
 )
 def test_stock_out_triggers_fallback_after_fifty_seconds(tmp_path, criteria):
@@ -92,8 +92,8 @@ def test_successful_preemption_prevents_fallback():
 @pytest.mark.parametrize(
     "timeout, expected_second",
     [
-        pytest.param("2m", 150, id="d: two minutes after 0.001 s are noticed at 150 s"),
-        pytest.param("5m", 330, id="d: five minutes at 330 s, as the flush of leftovers"),
+        pytest.param("2m", 150, id="d: two-minute timeout is noticed at 150 s"),
+        pytest.param("5m", 330, id="d: five-minute timeout is noticed at 330 s"),
     ],
 )
 def test_timeout_is_checked_every_thirty_seconds(tmp_path, timeout, expected_second):

@@ -39,29 +39,27 @@ OF_SET = "apiVersion: apps/v1, kind: StatefulSet, name: web, uid: %s"
 @pytest.mark.parametrize(
     "objects, expected",
     [
-        pytest.param(
-            owned("web-0", OF_SET % "u-1"), ["web-0"], id="of a workload that the input lacks: it stays"
-        ),
+        pytest.param(owned("web-0", OF_SET % "u-1"), ["web-0"], id="pod of a missing workload stays"),
         pytest.param(
             owned("web-5", OF_SET % "u-1") + workload("StatefulSet", 0),
             [],
-            id="of one that has too many: it goes",
+            id="surplus pod is deleted",
         ),
         pytest.param(
             owned("web-5", OF_SET % "u-2") + workload("StatefulSet", 0),
             ["web-5"],
-            id="of another uid: it stays",
+            id="pod with another owner uid stays",
         ),
         pytest.param(
             owned("web-5", "kind: StatefulSet, name: web") + workload("StatefulSet", 0),
             [],
-            id="a reference written by hand names no uid and no group",
+            id="owner reference without uid or group matches",
         ),
         pytest.param(
             owned("web-5", "apiVersion: apps.kruise.io/v1beta1, kind: StatefulSet, name: web, uid: u-1")
             + workload("StatefulSet", 0),
             ["web-5"],
-            id="of another group: it stays",
+            id="pod of another API group stays",
         ),
         pytest.param(
             owned("web-5", "apiVersion: apps/v1beta2, kind: StatefulSet, name: web, uid: u-1")
@@ -73,7 +71,7 @@ OF_SET = "apiVersion: apps/v1, kind: StatefulSet, name: web, uid: %s"
             owned("x", "apiVersion: apps/v1, kind: ReplicaSet, name: web, uid: u-2")
             + workload("ReplicaSet", 1),
             ["web-0", "x"],
-            id="a stranger's pod does not count as a replica",
+            id="pod of another owner is not a replica",
         ),
     ],
 )

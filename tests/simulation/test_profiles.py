@@ -44,7 +44,7 @@ cluster:
         pytest.param(
             "multiPoint: {disabled: [{name: DynamicResources}]}",
             ["default/p"],
-            id="without DynamicResources it is bound, and the claim is left as it is",
+            id="pod is bound without DynamicResources and its claim is unchanged",
         ),
         pytest.param(
             "filter: {disabled: [{name: DynamicResources}]}", [], id="without the filter Reserve fails"

@@ -163,7 +163,7 @@ def test_runs_that_are_no_longer_part_of_study_are_not_counted(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("retry, now", [(False, 0), (True, 1)], ids=["as they are", "once more"])
+@pytest.mark.parametrize("retry, now", [(False, 0), (True, 1)], ids=["without retry", "with retry"])
 def test_failed_runs_are_retried_only_on_request(tmp_path, retry, now):
     with open_folder(tmp_path) as folder:
         execute_runs(

@@ -85,7 +85,7 @@ def test_runs_are_product_of_instances_variants_schedulers_seeds(study_dir):
             "rounds/*.yaml", ["rounds/a.yaml", "rounds/b.yaml"], "rounds/*.yaml", id="a pattern, sorted"
         ),
         pytest.param("guard-service", ["guard-service"], "bundled", id="a bundled instance"),
-        pytest.param("{path: rounds, family: mine}", ["rounds"], "mine", id="a family of one's own"),
+        pytest.param("{path: rounds, family: mine}", ["rounds"], "mine", id="custom family name"),
         pytest.param(
             GENERATED,
             [f"contested nodes=1 pods_per_node=2 preemptors=10 seed={seed}" for seed in (0, 1)],
@@ -96,7 +96,7 @@ def test_runs_are_product_of_instances_variants_schedulers_seeds(study_dir):
             "{generate: packing, with: {nodes: 2, pods_per_node: 1, priorities: 1, utilisation: 1}}",
             ["packing nodes=2 pods_per_node=1 priorities=1 utilisation=1.0 seed=0"],
             "packing",
-            id="a generator, whose shares are no whole numbers",
+            id="generator with fractional parameters",
         ),
         pytest.param(
             "{generate: one-app, with: {nodes: 1, pods: 1}}",
@@ -123,13 +123,13 @@ def test_runs_are_product_of_instances_variants_schedulers_seeds(study_dir):
             f"{{{TRACE}, every: 25s}}",
             [f"shop.sktrace on node.yaml at {time}s" for time in (0, 25, 50)],
             "shop.sktrace",
-            id="a trace every so often, up to its end",
+            id="trace at regular intervals until its end",
         ),
         pytest.param(
             f"{{trace: shop.sktrace, cluster: {FOUR_NODES}}}",
             ["shop.sktrace on 4 nodes"],
             "shop.sktrace",
-            id="a trace in a cluster that is written in place",
+            id="trace with an inline cluster",
         ),
         pytest.param(
             "{trace: shop.sktrace, cluster: {instance: guard-service}, at: 0s}",
@@ -160,13 +160,13 @@ def test_each_source_gives_named_instances(study_dir, source, names, family):
     [
         pytest.param("export.json", 1, 1, id="an export of kube-scheduler-simulator"),
         pytest.param(f"{{{TRACE}}}", 3, 1, id="a trace as one batch"),
-        pytest.param(f"{{{TRACE}, at: 29s}}", 1, 1, id="a trace before a pod is over"),
+        pytest.param(f"{{{TRACE}, at: 29s}}", 1, 1, id="trace before a pod ends"),
         pytest.param(f"{{{TRACE}, at: 60s}}", 2, 1, id="a trace at its end"),
         pytest.param(
             f"{{trace: shop.sktrace, cluster: {FOUR_NODES}}}",
             3,
             4,
-            id="a trace in a cluster written in place",
+            id="trace in an inline cluster",
         ),
         pytest.param(f"{{{OPENB}}}", 2, 2, id="openb"),
         pytest.param(f"{{{OPENB}, with: {{pods: 3}}}}", 3, 2, id="openb, its list repeated"),

@@ -230,8 +230,8 @@ def test_equal_values_have_interval_without_width():
 @pytest.mark.parametrize(
     "wins, losses, p",
     [
-        pytest.param(0, 0, None, id="nothing is decided"),
-        pytest.param(1, 0, 1.0, id="one case says nothing"),
+        pytest.param(0, 0, None, id="no decided case"),
+        pytest.param(1, 0, 1.0, id="single case is not significant"),
         pytest.param(5, 0, 0.0625, id="five of five: 2 / 32"),
         pytest.param(1, 7, 0.0703125, id="one of eight: 2 · (1 + 8) / 256"),
         pytest.param(4, 4, 1.0, id="even"),

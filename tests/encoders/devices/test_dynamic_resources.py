@@ -45,7 +45,7 @@ CASES = [
     # -- matching requests --
     Case("a device of the node", cluster(A, B, GPU, slice_on("b", gpu("g0")), X, p), {"b"}),
     Case(
-        "as many as the request counts",
+        "request needs its full count",
         cluster(
             A,
             B,
@@ -58,7 +58,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "only what the class takes",
+        "class selector limits devices",
         cluster(
             A,
             B,
@@ -71,7 +71,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "only what the request takes",
+        "request selector limits devices",
         cluster(
             A,
             B,
@@ -84,7 +84,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "a selector that fails on a device keeps the pod from its node",
+        "failing selector excludes the node",
         cluster(
             A,
             B,
@@ -97,7 +97,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "two requests want two devices",
+        "two requests need two devices",
         cluster(
             A,
             B,
@@ -124,7 +124,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "a later request may be the picky one",
+        "later request is more selective",
         cluster(
             A,
             GPU,
@@ -142,7 +142,7 @@ CASES = [
         set(),
     ),
     Case(
-        "a device of an older generation is none",
+        "device of an older generation is ignored",
         cluster(A, GPU, slice_on("a", gpu("g0"), name="old", generation=0), slice_on("a", name="new"), X, p),
         set(),
     ),
@@ -192,7 +192,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "the picky claim and the other one",
+        "selective and unselective claims",
         cluster(
             A,
             GPU,
@@ -220,7 +220,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "matchAttribute wants one type as well",
+        "matchAttribute also compares types",
         cluster(
             A,
             GPU,
@@ -253,7 +253,7 @@ CASES = [
         {"a"},
     ),
     Case(
-        "two pods that match each for itself",
+        "two pods with independent matchAttribute constraints",
         cluster(
             A,
             GPU,
@@ -267,7 +267,7 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "two pods, and pairs for one",
+        "two pods and only one matching pair",
         cluster(
             A,
             GPU,
@@ -334,7 +334,7 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "a half that runs leaves no whole",
+        "allocated half blocks the whole card",
         cluster(
             A,
             GPU,
@@ -362,7 +362,7 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "without its gate no partition is given",
+        "partitions are unavailable without the gate",
         cluster(
             A, GPU, slice_on("a", FULL, *HALVES, counters=CARD), X, p, gates="DRAPartitionableDevices=false"
         ),
@@ -376,13 +376,13 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "shares beyond it",
+        "shares above the capacity",
         cluster(A, GPU, slice_on("a", SHARED), capacity_claim("2"), capacity_claim("3", "y"), p, q),
         set(),
         TWO_PODS,
     ),
     Case(
-        "no request takes all of it",
+        "missing capacity request takes the whole device",
         cluster(A, GPU, slice_on("a", SHARED), X, capacity_claim("1", "y"), p, q),
         set(),
         TWO_PODS,
@@ -407,7 +407,7 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "a share that runs takes its part",
+        "running share uses capacity",
         cluster(
             A,
             GPU,
@@ -425,7 +425,7 @@ CASES = [
         set(),
     ),
     Case(
-        "a device of its own is a filter by capacity",
+        "exclusive device is filtered by capacity",
         cluster(
             A,
             B,
@@ -445,12 +445,12 @@ CASES = [
         set(),
     ),
     Case(
-        "nothing of a device that a claim had whole before it was shared",
+        "no share of a device that was allocated exclusively",
         cluster(A, B, GPU, slice_on("a", SHARED), slice_on("b", SHARED), *HELD, capacity_claim("1"), p),
         {"b"},
     ),
     Case(
-        "a device whole though shares were given out before that ended",
+        "exclusive use of a device with earlier shares",
         cluster(A, GPU, slice_on("a", gpu("g0")), *SHARE_HOLDER, X, p),
         {"a"},
     ),
@@ -469,7 +469,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "one that is tolerated",
+        "tolerated device taint",
         cluster(
             A,
             GPU,
@@ -494,7 +494,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "without its gate taints are nothing",
+        "device taints are ignored without the gate",
         cluster(
             A,
             GPU,
@@ -512,7 +512,7 @@ CASES = [
         {"a"},
     ),
     Case(
-        "all, and one is taken",
+        "mode All with one device in use",
         cluster(
             A,
             B,
@@ -527,7 +527,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "all, and one is tainted",
+        "mode All with one tainted device",
         cluster(
             A,
             GPU,
@@ -538,18 +538,18 @@ CASES = [
         set(),
     ),
     Case(
-        "all of a pool that is incomplete",
+        "mode All on an incomplete pool",
         cluster(A, GPU, slice_on("a", gpu("g0"), of=2), claim("x", request("r", mode="All")), p),
         set(),
     ),
-    Case("one of such a pool", cluster(A, GPU, slice_on("a", gpu("g0"), of=2), X, p), set()),
+    Case("one device of an incomplete pool", cluster(A, GPU, slice_on("a", gpu("g0"), of=2), X, p), set()),
     Case(
-        "one of such a pool in 1.34",
+        "one device of an incomplete pool in 1.34",
         cluster(A, GPU, slice_on("a", gpu("g0"), of=2), X, p, release="1.34"),
         {"a"},
     ),
     Case(
-        "one of a pool in which another node's device takes from counters that are nowhere",
+        "pool in which another node's device uses unknown counters",
         cluster(
             A,
             B,
@@ -562,7 +562,7 @@ CASES = [
         set(),
     ),
     Case(
-        "two for one request are two devices, however much a shared one has",
+        "count of two needs two devices even if one is shared",
         cluster(
             A,
             B,
@@ -590,7 +590,7 @@ CASES = [
         {"a"},
     ),
     Case(
-        "all beside one",
+        "mode All together with a single-device request",
         cluster(
             A,
             B,
@@ -663,7 +663,7 @@ CASES = [
     ),
     # -- adminAccess --
     Case(
-        "adminAccess looks past other claims",
+        "adminAccess ignores other claims",
         cluster(A, GPU, slice_on("a", gpu("g0")), X, claim("y", request("r", admin=True)), p, q),
         {"aa"},
         TWO_PODS,
@@ -692,7 +692,7 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "devices that each say where they are",
+        "per-device node selection",
         cluster(
             A, B, GPU, slice_("each", gpu("g0", extra={"nodeName": "b"}), perDeviceNodeSelection=True), X, p
         ),
@@ -712,7 +712,7 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "a claim that has its device keeps its users there",
+        "allocated claim restricts its users to its node",
         cluster(
             A,
             B,
@@ -753,7 +753,7 @@ CASES = [
         {"a"},
     ),
     Case(
-        "a node that offers it itself needs no device",
+        "node that offers the extended resource needs no device",
         cluster(
             A,
             B.offer({"example.com/gpu": "1"}),
@@ -763,7 +763,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "without the gate of all, claims are nothing",
+        "claims are ignored without DRA",
         cluster(A, B, GPU, X, p, gates="DynamicResourceAllocation=false"),
         {"a", "b"},
     ),
@@ -794,7 +794,7 @@ RANKS = {
         ],
         1,
     ),
-    "one of each where there is one of each": (
+    "one claim for each alternative": (
         [
             slice_on("a", gpu("g0", model="m"), gpu("g1", model="n")),
             [
@@ -806,7 +806,7 @@ RANKS = {
         ],
         1,
     ),
-    "requests add up": (
+    "ranks of several requests add up": (
         [
             slice_on("a", gpu("g0", model="o"), gpu("g1", model="o")),
             claim(
@@ -845,9 +845,9 @@ def allocated_claim(*users):
 
 # name -> (objects, victims, whether p may have the device then)
 LEAVING = {
-    "the one user leaves": ([allocated_claim("v"), user("v", "held").priority(0).on("a")], ["v"], True),
-    "the one user stays": ([allocated_claim("v"), user("v", "held").priority(0).on("a")], [], False),
-    "one of two leaves": (
+    "only user is evicted": ([allocated_claim("v"), user("v", "held").priority(0).on("a")], ["v"], True),
+    "only user stays": ([allocated_claim("v"), user("v", "held").priority(0).on("a")], [], False),
+    "one of two users is evicted": (
         [allocated_claim("v", "w"), [user(n, "held").priority(0).on("a") for n in "vw"]],
         ["v"],
         False,
@@ -857,13 +857,13 @@ LEAVING = {
         ["v", "w"],
         True,
     ),
-    "nobody uses it": ([allocated_claim()], [], True),
-    "only a pod that waits uses it": (
+    "claim has no user": ([allocated_claim()], [], True),
+    "one pending user": (
         [allocated_claim("late"), user("late", "held").select(zone="no")],
         [],
         True,
     ),
-    "only pods that wait use it, and are two": (
+    "two pending users": (
         [allocated_claim("late", "later"), [user(n, "held").select(zone="no") for n in ("late", "later")]],
         [],
         False,

@@ -29,9 +29,9 @@ ALL = first_of("r", alternative("all", mode="All"), alternative("one"))
 # name -> (the node's devices, claims and pods, whether it matters)
 ROUNDS = {
     "one each": ([gpu("g0"), gpu("g1")], [claim("x"), claim("y"), p, q], False),
-    "some that match": (LINKED, [claim("x", request("r", count=2), match="link"), p], False),
+    "fixed count with matchAttribute": (LINKED, [claim("x", request("r", count=2), match="link"), p], False),
     "adminAccess": ([gpu("g0"), gpu("g1")], [claim("x", request("r", admin=True)), p], True),
-    "adminAccess of a claim that nobody waits for": (
+    "adminAccess on a claim without pending pod": (
         [gpu("g0"), gpu("g1")],
         [claim("x", request("r", admin=True)), claim("y"), q],
         False,
@@ -41,17 +41,17 @@ ROUNDS = {
         [claim("x", request("r", model("m"))), p],
         True,
     ),
-    "one that does not": ([gpu("g0", model="m")], [claim("x", request("r", model("m"))), p], False),
-    "all that may not match": (LINKED, [claim("x", ALL, match="link"), p], True),
-    "all that match": (LINKED[::2], [claim("x", ALL, match="link"), p], False),
-    "all that are not distinct": (LINKED, [claim("x", ALL, distinct="link"), p], True),
-    "all without the attribute": ([gpu("g0")], [claim("x", ALL, match="link"), p], True),
+    "selector that does not fail": ([gpu("g0", model="m")], [claim("x", request("r", model("m"))), p], False),
+    "mode All with devices that may not match": (LINKED, [claim("x", ALL, match="link"), p], True),
+    "mode All with matching devices": (LINKED[::2], [claim("x", ALL, match="link"), p], False),
+    "mode All with devices that are not distinct": (LINKED, [claim("x", ALL, distinct="link"), p], True),
+    "mode All without the attribute": ([gpu("g0")], [claim("x", ALL, match="link"), p], True),
     "an extended resource": (
         [gpu("g0"), gpu("g1")],
         [device_class("served", serves="example.com/gpu"), pod("p").req({"example.com/gpu": "1"})],
         False,
     ),
-    "one whose class fails": (
+    "extended resource whose class selector fails": (
         [gpu("g0", model="m"), gpu("g1")],
         [
             device_class("served", model("m"), serves="example.com/gpu"),

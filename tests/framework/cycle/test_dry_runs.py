@@ -216,7 +216,7 @@ ANTI = pod("w").req(cpu="1").on("n").label(app="x").anti("hostname", {"app": "y"
 @pytest.mark.parametrize(
     "objects, decided",
     [
-        pytest.param([TWO_CPU_NODE, victim("v"), victim("w"), BIG], True, id="requests and nothing else"),
+        pytest.param([TWO_CPU_NODE, victim("v"), victim("w"), BIG], True, id="only resource requests"),
         pytest.param(
             [TWO_CPU_NODE, victim("v"), victim("w"), BIG.label(app="x").spread("hostname")],
             True,
@@ -235,17 +235,17 @@ ANTI = pod("w").req(cpu="1").on("n").label(app="x").anti("hostname", {"app": "y"
         pytest.param(
             [TWO_CPU_NODE, victim("v"), ANTI, BIG.label(app="y")],
             True,
-            id="a pod that keeps the preemptor away",
+            id="victim's anti-affinity rejects the preemptor",
         ),
         pytest.param(
             [TWO_CPU_NODE, victim("v").host_port(80), victim("w"), BIG.host_port(80)],
             True,
-            id="its port in the way",
+            id="conflicting host port",
         ),
         pytest.param(
             [TWO_CPU_NODE, victim("v").host_port(80), victim("w"), BIG.host_port(90)],
             True,
-            id="a port beside it",
+            id="different host port",
         ),
         pytest.param(
             [ZONED, victim("v", app="x"), victim("w"), *ELSEWHERE, BIG.label(app="x").spread("zone")],
@@ -271,7 +271,7 @@ ANTI = pod("w").req(cpu="1").on("n").label(app="x").anti("hostname", {"app": "y"
         pytest.param(
             [TWO_CPU_NODE, victim("v").guard(5), victim("w"), BIG],
             True,
-            id="a guard that the preemptor is above",
+            id="preemptor's priority is above the guard",
         ),
         pytest.param(
             [TWO_CPU_NODE, victim("v", app="x"), victim("w"), budget("b", app="x", allowed=0), BIG],

@@ -31,7 +31,7 @@ def evicted(*objects, release="1.37", gates=""):
 @pytest.mark.parametrize(
     "objects, victims",
     [
-        pytest.param([A, B, WHOLE, *MEMBERS, P], {"ma", "mb"}, id="members elsewhere leave as well"),
+        pytest.param([A, B, WHOLE, *MEMBERS, P], {"ma", "mb"}, id="members on other nodes are evicted too"),
         pytest.param(
             [
                 A,
@@ -41,12 +41,12 @@ def evicted(*objects, release="1.37", gates=""):
                 P,
             ],
             {"m1", "m2"},
-            id="all are on the node",
+            id="all members are on the node",
         ),
         pytest.param(
             [A, B, WHOLE, *SMALL, pod("v").req(cpu="1").on("a"), P.req(cpu="1")],
             set(),
-            id="there is room beside them",
+            id="preemptor fits without evictions",
         ),
         pytest.param(
             [
@@ -59,7 +59,7 @@ def evicted(*objects, release="1.37", gates=""):
                 P.req(cpu="1"),
             ],
             {"v"},
-            id="a pod is a cheaper victim than a group, and a group comes back first",
+            id="single pod is evicted before a group",
         ),
         pytest.param(
             [A, B, C, WHOLE, *MEMBERS, pod("v").req(cpu="2").on("c"), P],
@@ -69,26 +69,28 @@ def evicted(*objects, release="1.37", gates=""):
         pytest.param(
             [A, B, WHOLE, MEMBERS[0], MEMBERS[1].priority(10), P],
             set(),
-            id="a member that is as important protects all",
+            id="member of equal priority protects the group",
         ),
         pytest.param(
             [A, B, group("g", disruptionMode="PodGroup", priority=10), *MEMBERS, P],
             set(),
             id="a high group priority protects all members",
         ),
-        pytest.param([A, B, *tree(), *PARTS, P], {"ma"}, id="groups of a tree leave one by one"),
+        pytest.param([A, B, *tree(), *PARTS, P], {"ma"}, id="groups of a tree are evicted separately"),
         pytest.param(
             [A, B, *tree(parts="all"), *PARTS, P],
             {"ma"},
             id="child groups in mode all are evicted separately",
         ),
         pytest.param(
-            [A, B, *tree(middle="all"), *PARTS, P], {"ma", "mb"}, id="all below a group of groups leave"
+            [A, B, *tree(middle="all"), *PARTS, P],
+            {"ma", "mb"},
+            id="all descendants of a composite group are evicted",
         ),
         pytest.param(
             [A, B, *tree(top="all"), *PARTS, P],
             {"ma", "mb"},
-            id="the topmost one decides, whatever the modes below it",
+            id="topmost disruption mode overrides those below",
         ),
         pytest.param(
             [A, B, *tree(top="all", priority=10), *PARTS, P],
@@ -107,7 +109,7 @@ def evicted(*objects, release="1.37", gates=""):
                 P,
             ],
             {"v"},
-            id="a budget that the whole group would break",
+            id="evicting the whole group would violate a PDB",
         ),
     ],
 )
@@ -123,9 +125,9 @@ def test_composite_group_is_ignored_without_gate():
 @pytest.mark.parametrize(
     "options",
     [
-        pytest.param({"release": "1.36"}, id="in 1.36 pods preempt pod by pod"),
+        pytest.param({"release": "1.36"}, id="1.36 evicts single pods"),
         pytest.param(
-            {"gates": "WorkloadAwarePreemption=false"}, id="pods preempt pod by pod without the gate"
+            {"gates": "WorkloadAwarePreemption=false"}, id="single pods are evicted without the gate"
         ),
     ],
 )

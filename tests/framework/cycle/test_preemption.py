@@ -53,7 +53,7 @@ ONE_SHORT = "1 Insufficient cpu"
         pytest.param(
             [two_cpu_node(), small("v", priority=1), small("w", priority=2), BIG.req(cpu="1")],
             "n: v",
-            id="the more important pod is put back first",
+            id="higher-priority pod is reprieved first",
         ),
         pytest.param(
             [two_cpu_node(), small("v").started(5), small("w").started(50), BIG.req(cpu="1")],
@@ -73,7 +73,7 @@ ONE_SHORT = "1 Insufficient cpu"
                 BIG.req(cpu="1"),
             ],
             "n: v",
-            id="a large important pod that fits again forces out smaller ones",
+            id="reprieving a large pod evicts smaller ones",
         ),
         pytest.param(
             [two_cpu_node(), small("v", priority=500), small("w", priority=500), BIG],
@@ -88,7 +88,7 @@ ONE_SHORT = "1 Insufficient cpu"
         pytest.param(
             [two_cpu_node(), small("v"), small("w"), BIG.never()],
             unschedulable_message(1, ONE_SHORT, "not eligible due to preemptionPolicy=Never."),
-            id="preemptionPolicy Never looks for nobody",
+            id="preemptionPolicy Never selects no victims",
         ),
         pytest.param(
             [two_cpu_node(), two_cpu_node("m").taint("x"), small("v"), small("w"), BIG],
@@ -133,7 +133,7 @@ def test_preemption_selects_victims_or_reports_reason(objects, expected):
         pytest.param(
             [small("v", on="a", priority=3), small("w", on="b", priority=2)],
             "b: w",
-            id="then the lowest priority of the most important victim",
+            id="second criterion is the highest victim priority",
         ),
         pytest.param(
             [
@@ -143,7 +143,7 @@ def test_preemption_selects_victims_or_reports_reason(objects, expected):
                 small("w2", on="b", priority=1).req(cpu="1"),
             ],
             "b: w, w2",
-            id="then the lowest sum of priorities",
+            id="third criterion is the sum of priorities",
         ),
         pytest.param(
             [
@@ -152,14 +152,14 @@ def test_preemption_selects_victims_or_reports_reason(objects, expected):
                 small("w", on="b", priority=-(2**31)).req(cpu="2"),
             ],
             "b: w",
-            id="then the fewest victims",
+            id="fourth criterion is the number of victims",
         ),
         pytest.param(
             [small("v", on="a").started(9), small("w", on="b").started(8)],
             "b: w",
-            id="then the latest start",
+            id="fifth criterion is the latest start",
         ),
-        pytest.param([small("v", on="b"), small("w", on="a")], "a: w", id="then the smallest node name"),
+        pytest.param([small("v", on="b"), small("w", on="a")], "a: w", id="last criterion is the node name"),
     ],
 )
 def test_preemption_ranks_candidate_nodes(objects, expected):
@@ -179,22 +179,24 @@ def pods_by_importance():
     "pdbs, expected",
     [
         pytest.param(
-            [budget("k", allowed=1, app="low")], "n: a", id="the most important pays first, so that it goes"
+            [budget("k", allowed=1, app="low")],
+            "n: a",
+            id="only allowed disruption goes to the highest priority",
         ),
         pytest.param(
             [budget("k", allowed=0, app="low")],
             "n: c (1 violate)",
-            id="all violate: the least important goes",
+            id="all violate, so the lowest priority is evicted",
         ),
         pytest.param(
-            [budget("k", allowed=9, app="low")], "n: c", id="none violates: the least important goes"
+            [budget("k", allowed=9, app="low")], "n: c", id="none violates, so the lowest priority is evicted"
         ),
         pytest.param(
             [budget("k", allowed=0, app="low").disrupted("c")],
             "n: c",
-            id="a disruption that is paid for is free",
+            id="already disrupted pod consumes no allowance",
         ),
-        pytest.param([budget("k", {}, allowed=0)], "n: c", id="an empty selector covers nobody here"),
+        pytest.param([budget("k", {}, allowed=0)], "n: c", id="empty selector covers no pod"),
         pytest.param(
             [budget("k", allowed=0, app="low", namespace="other")],
             "n: c",
@@ -203,7 +205,7 @@ def pods_by_importance():
         pytest.param(
             [budget("k", allowed=9, app="low"), budget("l", allowed=0, app="low")],
             "n: c (1 violate)",
-            id="every budget that covers a pod must take it",
+            id="every covering budget must allow the eviction",
         ),
     ],
 )
@@ -245,7 +247,7 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
         pytest.param(
             [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), EXHAUSTED_PDB, BIG],
             GUARDED_MESSAGE,
-            id="1: guarded pods whose budget is spent stay, and the guard is the reason",
+            id="1: guarded pods with an exhausted PDB stay",
         ),
         pytest.param(
             [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), EXHAUSTED_PDB, BIG.priority(1000)],
@@ -261,12 +263,12 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
                 BIG.req(cpu="1"),
             ],
             "n: v",
-            id="3: the less important of two uses the last disruption",
+            id="3: lower-priority pod uses the last disruption",
         ),
         pytest.param(
             [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), budget("k", allowed=1, app="low"), BIG],
             GUARDED_MESSAGE,
-            id="4: a second one would break the budget",
+            id="4: second eviction would violate the PDB",
         ),
         pytest.param(
             [
@@ -280,7 +282,7 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
                 BIG,
             ],
             "m: x (1 violate)",
-            id="5: an unguarded pod goes, though its budget is spent too",
+            id="5: unguarded pod is evicted despite its exhausted PDB",
         ),
         pytest.param(
             [
@@ -290,7 +292,7 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
                 BIG.priority(1_999_999_999),
             ],
             unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUARDED.format(2_000_000_000))),
-            id="7: with the highest guard not even the highest user priority may",
+            id="7: highest guard resists the highest user priority",
         ),
         pytest.param(
             [
@@ -300,12 +302,12 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
                 BIG.priority(2_000_000_000),
             ],
             "n: v (1 violate)",
-            id="7: only the system's own",
+            id="7: system priority overrides the highest guard",
         ),
         pytest.param(
             [two_cpu_node(), small("v").guard(101).req(cpu="2"), EXHAUSTED_PDB, BIG.priority(101)],
             "n: v (1 violate)",
-            id="8: a guard just above the own priority changes nothing",
+            id="8: guard just above the pod's priority has no effect",
         ),
         pytest.param(
             [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), BIG],
@@ -344,7 +346,7 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
                 BIG.req(cpu="3"),
             ],
             "n: w, x, v (2 violate)",
-            id="a guarded victim keeps the budget, the others break it",
+            id="guarded victim uses the allowance and others violate",
         ),
         pytest.param(
             [
@@ -355,7 +357,7 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
                 BIG,
             ],
             GUARDED_MESSAGE,
-            id="walking up from the least important, an unguarded pod may use the disruption first",
+            id="lower-priority unguarded pod may use the allowance first",
         ),
     ],
 )

@@ -23,7 +23,7 @@ def filter_message(short, tainted):
             10,
             1,
             "1 node(s) had untolerated taint(s), 10 Insufficient cpu",
-            id="a blank sorts before a digit",
+            id="space sorts before a digit",
         ),
         pytest.param(
             10,

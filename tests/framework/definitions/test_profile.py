@@ -107,7 +107,7 @@ def test_every_plugin_has_extension_points_and_one_name():
             {"multiPoint": {"disabled": [{"name": "NodePorts"}]}},
             FILTER,
             tuple(name for name in FILTERS if name != "NodePorts"),
-            id="multiPoint switches a plugin off everywhere",
+            id="multiPoint disables a plugin everywhere",
         ),
         pytest.param(
             {
@@ -201,7 +201,7 @@ def test_profile_determines_score_weight(plugins, weight):
         pytest.param(
             {"permit": {"enabled": [{"name": "VolumeBinding"}]}},
             "plugins.permit: plugin VolumeBinding has no extension point 'permit'; it has preFilter, filter,",
-            id="a point that no plugin has",
+            id="extension point that no plugin implements",
         ),
         pytest.param(
             {"filter": {"enabled": [{"name": "NodePorts"}, {"name": "NodePorts"}]}},

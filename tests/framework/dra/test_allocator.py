@@ -132,7 +132,7 @@ ROWS = [
     pytest.param(
         [on_a(A), *pod_with(claim("c", request("r", admin=True)), claim("d"))],
         NONE,
-        id="what adminAccess has in a search is not free for the pod's next claim",
+        id="device used with adminAccess is unavailable to the next claim",
     ),
     pytest.param(
         [
@@ -143,7 +143,7 @@ ROWS = [
             *pod_with(claim("c")),
         ],
         NONE,
-        id="an allocation without the flag takes its device, whatever the claim asked for",
+        id="allocation without adminAccess holds its device",
     ),
     # constraints
     pytest.param(
@@ -207,7 +207,7 @@ ROWS = [
             *pod_with(reverse_constraints(claim("c", request("r", count=2), match="numa", distinct="model"))),
         ],
         {"c": ["r=g0", "r=g2"]},
-        id="a device that one constraint refuses leaves no trace in another",
+        id="rejected device does not affect another constraint",
     ),
     # all
     pytest.param(
@@ -280,7 +280,7 @@ ROWS = [
     pytest.param(
         [slice_("net", A, nodeSelector=zone("z1")), *pod_with(claim("c"))],
         {"c": ["r=g0"]},
-        id="a pool in the network is reached by the nodes that it selects",
+        id="network pool is accessible from selected nodes",
     ),
     pytest.param(
         [slice_("net", A, nodeSelector=zone("z2")), *pod_with(claim("c"))],
@@ -311,7 +311,7 @@ ROWS = [
             *pod_with(claim("c")),
         ],
         "error: gather pool information: failed to perform node selection for slice net",
-        id="a node selector that cannot be read is an error",
+        id="invalid node selector is an error",
     ),
     # classes and selectors
     pytest.param(
@@ -355,7 +355,7 @@ ROWS = [
             *pod_with(claim("c", request("r", of="odd"))),
         ],
         "error: class odd: selector #0: CEL runtime error: no such key: model",
-        id="a class is named with its failing selector",
+        id="error names the class and its failing selector",
     ),
 ]
 

@@ -39,8 +39,8 @@ BASE_OBJECTS = [node("a"), device_class(), slice_on("a", BINDING, gpu("g1"))]
         pytest.param(allocated_claim(READY), False, id="ready"),
         pytest.param(allocated_claim(), False, id="not ready yet"),
         pytest.param(allocated_claim(minutes=11), True, id="not ready after ten minutes"),
-        pytest.param(allocated_claim(READY, minutes=11), False, id="ready, however long ago"),
-        pytest.param(allocated_claim(READY, BROKEN), True, id="a failure, ready or not"),
+        pytest.param(allocated_claim(READY, minutes=11), False, id="ready after any delay"),
+        pytest.param(allocated_claim(READY, BROKEN), True, id="failure condition overrides readiness"),
         pytest.param(
             allocated_claim(BROKEN, named=False), False, id="conditions that the allocation does not name"
         ),

@@ -105,7 +105,9 @@ def test_true_expression_matches_device(expression):
         pytest.param(
             f"{ATTRS}.nothing == 1", "no such key: nothing", id="an attribute that the device lacks"
         ),
-        pytest.param('device.attributes["no.io"].x == 1', "no such key: x", id="in a domain that it lacks"),
+        pytest.param(
+            'device.attributes["no.io"].x == 1', "no such key: x", id="attribute in a missing domain"
+        ),
         pytest.param(f"{ATTRS}.model > 3", "no such overload", id="a comparison of different types"),
         pytest.param(f"{ATTRS}.slots / 0 == 1", "division by zero", id="a division by zero"),
         pytest.param(

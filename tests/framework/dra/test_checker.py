@@ -228,7 +228,7 @@ ROWS = [
             "counter gpu.example.com/a/1/a-gpu.example.com/card/memory: 60Gi consumed, "
             "but the capacity is 40Gi"
         ],
-        id="a counter beside the devices",
+        id="counters in the devices' slice",
     ),
     pytest.param(
         [slice_("counters", pool="a", of=2, counters=CARD), slice_on("a", *PARTS, of=2)],
@@ -270,7 +270,7 @@ ROWS = [
         claim("c"),
         [result("s", share="1")],
         ["claim default/c: r consumes no gpu.example.com/mem of gpu.example.com/a/s"],
-        id="a share of nothing",
+        id="share without consumed capacity",
     ),
     pytest.param(
         [slice_on("a", SHARED)],
@@ -280,7 +280,7 @@ ROWS = [
             "claim default/c: r has gpu.example.com/a/s twice",
             "device gpu.example.com/a/s: 48 of gpu.example.com/mem consumed, but the capacity is 40",
         ],
-        id="more than there is, twice for one request",
+        id="two shares of one request exceed the capacity",
     ),
     pytest.param(
         [slice_on("a", gpu("g0", capacity={"mem": "4"}))],
@@ -328,9 +328,9 @@ def test_device_of_another_claim_needs_admin_access():
             result("s"),
             share("s", 20),
             ["device gpu.example.com/a/s: belongs to 2 claims"],
-            id="whole, before it was shared",
+            id="exclusive use, then a share",
         ),
-        pytest.param(gpu("s"), share("s", 20), result("s"), [], id="shares of it, before that ended"),
+        pytest.param(gpu("s"), share("s", 20), result("s"), [], id="share, then exclusive use"),
     ],
 )
 def test_exclusive_use_conflicts_with_later_share(device, before, after, expected):
@@ -356,13 +356,16 @@ def test_existing_violation_is_not_reported():
             id="not everywhere",
         ),
         pytest.param(
-            {"nodeSelector": zone("z1")}, NodeSelector.model_validate(zone("z1")), [], id="in one zone"
+            {"nodeSelector": zone("z1")},
+            NodeSelector.model_validate(zone("z1")),
+            [],
+            id="selector for the device's zone",
         ),
         pytest.param(
             {"allNodes": True},
             NodeSelector.model_validate(zone("z2")),
             ["claim default/c: was allocated for node a, which its node selector excludes"],
-            id="not where it was chosen",
+            id="selector excludes the chosen node",
         ),
     ],
 )

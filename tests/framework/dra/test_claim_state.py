@@ -150,7 +150,7 @@ def test_equal_uids_are_one_consumer():
 @pytest.mark.parametrize(
     "objects",
     [
-        pytest.param([], id="nothing at all"),
+        pytest.param([], id="empty cluster"),
         pytest.param([user("p").on("a")], id="pods without claims"),
     ],
 )
@@ -241,7 +241,7 @@ PENDING_MEMBER = user("p", "c").member("g")
             id="a member is terminating",
         ),
         pytest.param(
-            [claim_reserved_for(("podgroups", "g"), ("pods", "x"))], "", False, id="a pod has it, too"
+            [claim_reserved_for(("podgroups", "g"), ("pods", "x"))], "", False, id="also reserved for a pod"
         ),
         pytest.param(
             [claim_reserved_for(("podgroups", "g"))],

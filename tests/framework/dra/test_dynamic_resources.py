@@ -75,9 +75,7 @@ ELSEWHERE = claim("c", has=[("r", "b", "g1")], at="b")
 @pytest.mark.parametrize(
     "allocated_claim, message, freed",
     [
-        pytest.param(
-            ELSEWHERE, "deallocation of ResourceClaim completed", ["default/c"], id="reserved for nobody"
-        ),
+        pytest.param(ELSEWHERE, "deallocation of ResourceClaim completed", ["default/c"], id="not reserved"),
         pytest.param(
             claim("c", has=[("r", "b", "g1")], at="b", users=["p"]),
             "deallocation of ResourceClaim completed",
@@ -88,7 +86,7 @@ ELSEWHERE = claim("c", has=[("r", "b", "g1")], at="b")
             claim("c", has=[("r", "b", "g1")], at="b", users=["gone"]),
             "still not schedulable",
             None,
-            id="reserved for somebody else",
+            id="reserved for another pod",
         ),
     ],
 )

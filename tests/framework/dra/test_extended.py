@@ -33,17 +33,17 @@ def pod_requesting(*containers, name="p"):
         pytest.param(
             [SERVED, TWO, pod_requesting({GPU: "2"})],
             {"p-extended-resources": ["container-0-request-0=g0", "container-0-request-0=g1"]},
-            id="by the name that the class gives",
+            id="by the class's extended resource name",
         ),
         pytest.param(
             [device_class(), TWO, pod_requesting({"deviceclass.resource.kubernetes.io/gpu": "1"})],
             {"p-extended-resources": ["container-0-request-0=g0"]},
-            id="by the name of the class",
+            id="by the implicit class resource name",
         ),
         pytest.param(
             [SERVED, TWO, pod_requesting({"cpu": "1", GPU: "1"}, {GPU: "1", "memory": "1Gi"})],
             {"p-extended-resources": ["container-0-request-1=g0", "container-1-request-0=g1"]},
-            id="each container has a request of its own, numbered by the sorted names of its resources",
+            id="each container has its own request, numbered by resource name",
         ),
         pytest.param(
             [SERVED, TWO, pod_requesting({GPU: "3"})],
@@ -63,7 +63,7 @@ def pod_requesting(*containers, name="p"):
                 user("p", "c").req({GPU: "1"}),
             ],
             {"c": ["r=g0"], "p-extended-resources": ["container-0-request-0=g1"]},
-            id="beside a claim",
+            id="together with a claim",
         ),
     ],
 )
@@ -91,8 +91,8 @@ def test_a_node_that_offers_the_resource_is_left_to_node_resources_fit():
 @pytest.mark.parametrize(
     "release, rejected",
     [
-        pytest.param("1.34", "ac", id="the device plugin is there, and 1.34 asks no devices"),
-        pytest.param("1.36", "c", id="0 is as good as nothing in 1.36: devices serve where there are some"),
+        pytest.param("1.34", "ac", id="1.34 leaves the resource to the device plugin"),
+        pytest.param("1.36", "c", id="1.36 uses devices if node capacity is zero"),
     ],
 )
 def test_zero_capacity_falls_back_to_devices_since_1_36(release, rejected):

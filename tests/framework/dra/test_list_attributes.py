@@ -25,10 +25,10 @@ def allocate_request(*devices, match=None, distinct=None, count=2, selectors=(),
         pytest.param([[0, 1], 1], True, False, id="a single value among several"),
         pytest.param([[0, 1], [1, 2]], True, False, id="two lists with a value in common"),
         pytest.param([[0, 1], [2, 3]], False, True, id="two disjoint lists"),
-        pytest.param([[0, 0], 0], True, False, id="what is there twice counts once"),
-        pytest.param([[0], ["0"]], False, True, id="the type counts"),
+        pytest.param([[0, 0], 0], True, False, id="duplicate values count once"),
+        pytest.param([[0], ["0"]], False, True, id="values of different types differ"),
         pytest.param([["v1.2.3", "v2.0.0"], "v2.0.0"], True, False, id="versions"),
-        pytest.param([[True], False], False, True, id="truth values"),
+        pytest.param([[True], False], False, True, id="Booleans"),
     ],
 )
 def test_constraints_compare_lists_by_intersection(numa, match, distinct):
@@ -60,12 +60,10 @@ def test_unsupported_list_attribute_counts_as_missing(more):
         pytest.param(f"{ATTRIBUTES}.numa.includes(0)", ["r=g0"], id="a list lacks a value"),
         pytest.param(f"{ATTRIBUTES}.slot.includes(7)", ["r=g1"], id="a single value includes itself"),
         pytest.param(f'{ATTRIBUTES}.brand.includes("x")', ["r=g0"], id="texts"),
-        pytest.param(f"{ATTRIBUTES}.ready.includes(true)", ["r=g0", "r=g1"], id="truth values"),
+        pytest.param(f"{ATTRIBUTES}.ready.includes(true)", ["r=g0", "r=g1"], id="Booleans"),
+        pytest.param(f'{ATTRIBUTES}.driver.includes(semver("2.0.0"))', ["r=g1"], id="list of versions"),
         pytest.param(
-            f'{ATTRIBUTES}.driver.includes(semver("2.0.0"))', ["r=g1"], id="versions, one or several"
-        ),
-        pytest.param(
-            f"{ATTRIBUTES}.numa.exists(n, n == 0) && 1 in {ATTRIBUTES}.numa", ["r=g0"], id="a list is a list"
+            f"{ATTRIBUTES}.numa.exists(n, n == 0) && 1 in {ATTRIBUTES}.numa", ["r=g0"], id="list operators"
         ),
     ],
 )
@@ -133,7 +131,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "all devices, and no value that all have",
+        "mode All without a common value",
         cluster(
             A,
             B,

@@ -49,9 +49,9 @@ def pod_with(*claims):
 @pytest.mark.parametrize(
     "slices",
     [
-        pytest.param(TOGETHER, id="counters beside the devices"),
+        pytest.param(TOGETHER, id="counters in the devices' slice"),
         pytest.param(APART, id="counters in a slice of their own"),
-        pytest.param(FREE_COUNTERS, id="in one that names no node"),
+        pytest.param(FREE_COUNTERS, id="counters in a slice without a node"),
     ],
 )
 @pytest.mark.parametrize(
@@ -71,15 +71,19 @@ def pod_with(*claims):
         pytest.param(
             [*pod_with(claim("c", request("r", count=2)))],
             {"c": ["r=half-0", "r=half-1"]},
-            id="two devices are the halves",
+            id="request for two devices gets both halves",
         ),
-        pytest.param([*pod_with(claim("c", request("r", count=3)))], NONE, id="three are too many"),
+        pytest.param(
+            [*pod_with(claim("c", request("r", count=3)))], NONE, id="three devices exceed the counters"
+        ),
         pytest.param(
             [claim_holding("half-0"), *pod_with(claim("c", request("r", admin=True)))],
             {"c": ["r=half-0"]},
             id="adminAccess needs counters too",
         ),
-        pytest.param([*pod_with(claim("c", request("r", mode="All")))], NONE, id="all of them are too many"),
+        pytest.param(
+            [*pod_with(claim("c", request("r", mode="All")))], NONE, id="mode All exceeds the counters"
+        ),
     ],
 )
 def test_partitions_are_limited_by_shared_counters(slices, objects, expected):
@@ -95,11 +99,11 @@ def test_no_partition_without_the_gate():
 @pytest.mark.parametrize(
     "slices, reason",
     [
-        pytest.param([slice_on("a", WHOLE)], "counter set card not found", id="no counters at all"),
+        pytest.param([slice_on("a", WHOLE)], "counter set card not found", id="missing counter set"),
         pytest.param(
             [slice_on("a", WHOLE, counters={"card": {"cores": "1"}})],
             "counter memory not found in counter set card",
-            id="none of this name",
+            id="missing counter",
         ),
         pytest.param(
             [
@@ -108,7 +112,7 @@ def test_no_partition_without_the_gate():
                 slice_on("a", WHOLE, HALF_0, HALF_1, of=3),
             ],
             "duplicate counter set name card",
-            id="two of this name",
+            id="duplicate counter set",
         ),
     ],
 )
@@ -176,14 +180,14 @@ BAD = [("bad", "NoSchedule")]
             [taint_rule("t", "bad", device="g0")],
             {},
             {"c": ["r=g1"]},
-            id="a rule by name",
+            id="taint rule by device name",
         ),
         pytest.param(
             [gpu("g0")],
             [taint_rule("t", "bad", device="g0", pool="b")],
             {},
             {"c": ["r=g0"]},
-            id="of another pool",
+            id="taint rule for another pool",
         ),
         pytest.param(
             [gpu("g0", model="a"), gpu("g1", model="b")],
@@ -207,7 +211,7 @@ BAD = [("bad", "NoSchedule")]
             [taint_rule("t", "bad", deviceClassName="none")],
             {},
             {"c": ["r=g0"]},
-            id="by no class",
+            id="taint rule for an unknown class",
         ),
     ],
 )
@@ -233,14 +237,14 @@ def shared(policy=None, total="40"):
     "policy, requested, consumed",
     [
         pytest.param(None, "7", "7", id="requested amount is used without policy"),
-        pytest.param(None, None, "40", id="without a request the whole capacity"),
-        pytest.param(RANGE, None, "10", id="the default, which need not be a step"),
+        pytest.param(None, None, "40", id="no request takes the whole capacity"),
+        pytest.param(RANGE, None, "10", id="default need not be a valid step"),
         pytest.param(RANGE, "1", "4", id="the minimum of a range"),
-        pytest.param(RANGE, "9", "12", id="the next step"),
+        pytest.param(RANGE, "9", "12", id="rounded up to the next step"),
         pytest.param(RANGE, "12", "12", id="exact step is not rounded"),
         pytest.param(RANGE, "31", None, id="request above maximum fails"),
         pytest.param({**RANGE, "default": None}, None, None, id="the whole capacity exceeds the range"),
-        pytest.param(VALUES, "6", "10", id="the next listed value"),
+        pytest.param(VALUES, "6", "10", id="rounded up to the next listed value"),
         pytest.param(VALUES, "21", None, id="request above all valid values fails"),
         pytest.param({"default": "10"}, "11", "11", id="a policy with nothing but a default"),
     ],
@@ -267,7 +271,7 @@ def test_claims_share_a_device_until_it_is_full():
 @pytest.mark.parametrize(
     "device, demand, expected",
     [
-        pytest.param(shared(), {"capacity": {"cores": "1"}}, NONE, id="a capacity that it does not have"),
+        pytest.param(shared(), {"capacity": {"cores": "1"}}, NONE, id="capacity that the device lacks"),
         pytest.param(
             shared(), {"capacity": {"x.example.com/mem": "1"}}, NONE, id="a capacity in another domain"
         ),
@@ -287,7 +291,7 @@ def test_claims_share_a_device_until_it_is_full():
             shared(),
             {"mode": "All", "capacity": {"mem": "41"}},
             NONE,
-            id="all devices are those with the capacity",
+            id="mode All selects devices with the capacity",
         ),
     ],
 )

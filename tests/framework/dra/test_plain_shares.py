@@ -101,7 +101,7 @@ MEM = {"mem": ("4", None)}
 SHARED = gpu("g0", shared=True, capacity=MEM)
 ONE = request("r", capacity={"mem": "1"})
 COMPLEX_CLAIMS = [
-    pytest.param([gpu("g0")], claim("c", ONE), id="a device of one claim's own"),
+    pytest.param([gpu("g0")], claim("c", ONE), id="exclusive device"),
     pytest.param([gpu("g0", shared=True, capacity=MEM | {"n": "1"})], claim("c", ONE), id="two capacities"),
     pytest.param([SHARED], claim("c", ONE, request("s")), id="two requests"),
     pytest.param([SHARED], claim("c", ONE, match="model"), id="a constraint"),
@@ -111,7 +111,7 @@ COMPLEX_CLAIMS = [
     pytest.param(
         [gpu(f"g{k}", shared=True, capacity=MEM) for k in range(MAX_DEVICES + 1)],
         claim("c", request("r", count=2)),
-        id="more devices than a search for two would try in time",
+        id="too many devices to search for pairs",
     ),
 ]
 

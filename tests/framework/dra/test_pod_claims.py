@@ -86,12 +86,17 @@ CLAIM_STATUS = {"resourceClaimStatuses": [{"name": "e", "resourceClaimName": "g-
     "gates, entry, claim_key",
     [
         pytest.param("", {"resourceClaimTemplateName": "t"}, "default/g-e-x", id="the group's claim"),
-        pytest.param("", {"resourceClaimTemplateName": "u"}, None, id="another source is the pod's own"),
+        pytest.param(
+            "",
+            {"resourceClaimTemplateName": "u"},
+            None,
+            id="different template resolves to the pod's own claim",
+        ),
         pytest.param(
             "DRAWorkloadResourceClaims=false",
             {"resourceClaimTemplateName": "t"},
             None,
-            id="without the gate too",
+            id="group claim is not used without the gate",
         ),
     ],
 )

@@ -49,7 +49,7 @@ COUNTERS = pool_slice("counters", counters=CARD, of=3)
             ],
             {"c": ["r=g0"]},
             {"c": ["r=g0"]},
-            id="a node that sees enough does not mind a newer generation elsewhere",
+            id="complete pool ignores a newer generation elsewhere",
         ),
         pytest.param(
             [pool_slice("s0", G0, nodeName="a"), pool_slice("s1", G1, nodeName="b", generation=2)],
@@ -61,7 +61,7 @@ COUNTERS = pool_slice("counters", counters=CARD, of=3)
             [slice_on("a", G0, name="one", of=2), slice_on("a", G0, name="two", of=2)],
             "error: pool a is invalid: duplicate device name g0",
             FAULTY,
-            id="a name that is there twice spoils the pool",
+            id="duplicate device name invalidates the pool",
         ),
         pytest.param(
             [
@@ -71,13 +71,13 @@ COUNTERS = pool_slice("counters", counters=CARD, of=3)
             ],
             "error: pool a is invalid: duplicate device name g0",
             {"c": ["r=g1"]},
-            id="and the next pool serves",
+            id="next pool is used after an invalid one",
         ),
         pytest.param(
             [pool_slice("s0", G0, nodeName="a"), pool_slice("s1", G0, nodeName="b")],
             {"c": ["r=g0"]},
             {"c": ["r=g0"]},
-            id="a name that another node's slice has, too, is no fault",
+            id="duplicate name on another node is ignored",
         ),
         pytest.param(
             [
@@ -97,7 +97,7 @@ COUNTERS = pool_slice("counters", counters=CARD, of=3)
             ],
             {"c": ["r=g0"]},
             FAULTY,
-            id="a device of another node that takes from no known counters spoils the pool",
+            id="unknown counters on another node invalidate the pool",
         ),
         pytest.param(
             [
@@ -174,9 +174,9 @@ BROKEN = part("g0", taints=[("worn", "NoSchedule")])
 @pytest.mark.parametrize(
     "release, count, expected",
     [
-        pytest.param("1.36", 1, "", id="one more fits beside what was lost"),
-        pytest.param("1.36", 2, NONE, id="a second one does not: 2 of 4 are lost with the tainted device"),
-        pytest.param("1.34", 2, "", id="1.34 is rebuilt without that fault"),
+        pytest.param("1.36", 1, "", id="1.36 fits one device despite the leak"),
+        pytest.param("1.36", 2, NONE, id="1.36 cannot fit two devices after the leak"),
+        pytest.param("1.34", 2, "", id="1.34 is modelled without the leak"),
     ],
 )
 def test_1_36_search_leaks_counters_of_tainted_device(release, count, expected):

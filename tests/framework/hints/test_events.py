@@ -47,8 +47,8 @@ def annotated(builder):
     [
         pytest.param(None, N, ["NodeAdd"], id="node added"),
         pytest.param(N, None, ["NodeDelete"], id="node deleted"),
-        pytest.param(N, N, [], id="a heartbeat is no event"),
-        pytest.param(N, N.image("i", size=1), [], id="images are no event"),
+        pytest.param(N, N, [], id="heartbeat emits no event"),
+        pytest.param(N, N.image("i", size=1), [], id="image change emits no event"),
         pytest.param(N.cordoned(), N, ["NodeUpdateNodeTaint"], id="node uncordoned"),
         pytest.param(N, N.offer(cpu="5"), ["NodeUpdateNodeAllocatable"], id="node allocatable increased"),
         pytest.param(N, N.offer(cpu="4000m"), [], id="equal quantity in another notation is no event"),
@@ -106,7 +106,9 @@ def annotated(builder):
             id="a nominated pod is bound",
         ),
         pytest.param(RUNNING, RUNNING, ["AssignedPodUpdate"], id="update without specific change is general"),
-        pytest.param(P, P.label(a="b"), ["UnschedulablePodUpdatePodLabel"], id="a label of a waiting pod"),
+        pytest.param(
+            P, P.label(a="b"), ["UnschedulablePodUpdatePodLabel"], id="label of pending pod changed"
+        ),
         pytest.param(
             RUNNING.req(cpu="2", memory="1Gi"),
             RUNNING.req(cpu="1", memory="2Gi"),
@@ -178,7 +180,7 @@ PODS = ClusterEvent(Resource.POD, Action.ADD | Action.DELETE | Action.UPDATE_POD
             NODES,
             ClusterEvent(Resource.NODE, Action.UPDATE_NODE_ALLOCATABLE),
             False,
-            id="an action in between",
+            id="action that is not registered",
         ),
         pytest.param(NODES, ASSIGNED_POD_DELETE, False, id="another resource"),
         pytest.param(PODS, ASSIGNED_POD_DELETE, True, id="Pod stands for assigned pods"),

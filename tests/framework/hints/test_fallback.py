@@ -64,19 +64,19 @@ DEFAULT = {
             pending_pod(REJECTION),
             pending_pod(REJECTION, PROVISIONING_FAILED),
             True,
-            id="the autoscaler gives up: it falls back",
+            id="failed provisioning triggers fallback",
         ),
         pytest.param(
             pending_pod(REJECTION),
             pending_pod(REJECTION, PROVISIONING),
             False,
-            id="a node is coming: it waits",
+            id="provisioning in progress keeps it waiting",
         ),
         pytest.param(
             pending_pod(REJECTION, PROVISIONING),
             pending_pod(REJECTION, PROVISIONING_FAILED),
             True,
-            id="the node did not come: it falls back",
+            id="provisioning that fails later triggers fallback",
         ),
         pytest.param(
             pending_pod(REJECTION, PROVISIONING_FAILED),
@@ -88,19 +88,19 @@ DEFAULT = {
             pending_pod(REJECTION, PROVISIONING_FAILED),
             pending_pod({**REJECTION, "message": "other"}, PROVISIONING_FAILED),
             False,
-            id="what fell back before does not wake it again",
+            id="earlier fallback does not requeue again",
         ),
         pytest.param(
             pending_pod(criteria=("PreemptionFailed",)),
             pending_pod(REJECTION, criteria=("PreemptionFailed",)),
             True,
-            id="its own rejection, where preemption is the criterion",
+            id="own rejection satisfies PreemptionFailed",
         ),
         pytest.param(
             pending_pod(criteria=("PreemptionFailed",)),
             pending_pod(GATED, criteria=("PreemptionFailed",)),
             False,
-            id="a gate is no rejection",
+            id="scheduling gate is not a rejection",
         ),
         pytest.param(
             pending_pod(REJECTION, criteria=BOTH, nominated="n"),
@@ -142,7 +142,7 @@ def time_case(item, now, **settings):
         pytest.param(pending_pod(REJECTION), "2026-03-01T08:14:59Z", False, id="timeout starts at rejection"),
         pytest.param(pending_pod(REJECTION), "2026-03-01T08:15:00Z", True, id="timeout reached"),
         pytest.param(
-            pending_pod(REJECTION, PROVISIONING), "2026-03-01T09:00:00Z", False, id="a node is coming"
+            pending_pod(REJECTION, PROVISIONING), "2026-03-01T09:00:00Z", False, id="provisioning in progress"
         ),
         pytest.param(
             pending_pod(REJECTION, PROVISIONING_FAILED),

@@ -58,29 +58,34 @@ TREE = (ROOT, INNER, OWN_GROUP, SIBLING, ALONE, ELSEWHERE, composite("other"))
 
 # name -> (old, new, whether a member of `g` is requeued with tree support, and without it)
 CHANGES = {
-    "a pod of the group comes": (None, member("b").build(), True, True),
-    "a pod of another group of the tree comes": (None, member("b", "beside").build(), True, False),
-    "one that is on a node comes": (None, member("b", "beside").on("n").build(), True, False),
+    "member of the group added": (None, member("b").build(), True, True),
+    "member of another group in the tree added": (None, member("b", "beside").build(), True, False),
+    "assigned member of the tree added": (None, member("b", "beside").on("n").build(), True, False),
     "a pod of a group of another tree": (None, member("b", "else").build(), False, False),
     "a pod of a group without a tree": (None, member("b", "alone").build(), False, False),
-    "a pod of a group that is not there": (None, member("b", "gone").build(), False, False),
-    "the group comes": (None, OWN_GROUP, True, True),
-    "another group of the tree comes": (None, SIBLING, True, False),
-    "a group of another tree comes": (None, ELSEWHERE, False, False),
-    "the root comes": (None, ROOT, True, False),
-    "a composite pod group above it comes": (None, INNER, True, False),
-    "a composite pod group of the tree comes elsewhere": (None, composite("new", parent="root"), True, False),
-    "the root of another tree comes": (None, composite("other"), False, False),
-    "one whose own parent is missing comes": (None, composite("new", parent="gone"), False, False),
-    "another group of the tree asks for fewer": (
+    "member of a missing group added": (None, member("b", "gone").build(), False, False),
+    "own group added": (None, OWN_GROUP, True, True),
+    "other group of the tree added": (None, SIBLING, True, False),
+    "group of another tree added": (None, ELSEWHERE, False, False),
+    "root added": (None, ROOT, True, False),
+    "ancestor composite group added": (None, INNER, True, False),
+    "composite group added elsewhere in the tree": (None, composite("new", parent="root"), True, False),
+    "root of another tree added": (None, composite("other"), False, False),
+    "group with a missing parent added": (None, composite("new", parent="gone"), False, False),
+    "minCount of another group in the tree decreased": (
         SIBLING,
         group("beside", gang=1, parent="root"),
         True,
         False,
     ),
-    "it asks for more": (SIBLING, group("beside", gang=4, parent="root"), False, False),
+    "minCount of another group in the tree increased": (
+        SIBLING,
+        group("beside", gang=4, parent="root"),
+        False,
+        False,
+    ),
     "a composite pod group changes": (composite("root", gang=2), composite("root", gang=1), False, False),
-    "a composite pod group goes": (composite("new", parent="root"), None, False, False),
+    "composite pod group deleted": (composite("new", parent="root"), None, False, False),
 }
 
 

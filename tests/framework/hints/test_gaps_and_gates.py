@@ -32,9 +32,9 @@ def test_node_leaving_node_selector_does_not_requeue():
 @pytest.mark.parametrize(
     "before, after, place",
     [
-        pytest.param("hdd", "ssd", "unschedulable", id="only the profile's starts to match: overlooked"),
+        pytest.param("hdd", "ssd", "unschedulable", id="only the added affinity starts to match"),
         pytest.param("none", "ssd", "backoff", id="both do"),
-        pytest.param("none", "hdd", "unschedulable", id="the profile's does not"),
+        pytest.param("none", "hdd", "unschedulable", id="added affinity does not match"),
     ],
 )
 def test_added_affinity_alone_does_not_requeue(before, after, place):
@@ -91,7 +91,7 @@ def test_hint_uses_default_spread_constraints():
             keyed("1"),
             keyed("2"),
             "MatchLabelKeysInPodTopologySpread",
-            id="keys whose own values are selected",
+            id="matchLabelKeys value changes",
         ),
     ],
 )

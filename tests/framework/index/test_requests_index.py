@@ -77,15 +77,15 @@ INFEASIBLE = {"type": "PodResizePending", "status": "True", "reason": "Infeasibl
     "other, shared",
     [
         pytest.param(running(), True, id="pods that are equal share their requests"),
-        pytest.param(running(containerID="x"), True, id="what does not count makes no difference"),
-        pytest.param(running(allocatedResources={"cpu": "3"}), False, id="a pod with more on its node"),
+        pytest.param(running(containerID="x"), True, id="irrelevant status field differs"),
+        pytest.param(running(allocatedResources={"cpu": "3"}), False, id="allocated resources differ"),
         pytest.param(running(resources={"requests": {"cpu": "3"}}), False, id="a pod that was resized"),
-        pytest.param(running(conditions=[INFEASIBLE]), False, id="a pod that is not to be resized"),
+        pytest.param(running(conditions=[INFEASIBLE]), False, id="infeasible resize"),
         pytest.param(running(spec={"overhead": {"cpu": "1"}}), False, id="a pod with overhead"),
         pytest.param(
             running(spec={"resources": {"requests": {"cpu": "5"}}}),
             False,
-            id="a pod with requests as a whole",
+            id="pod-level requests",
         ),
     ],
 )

@@ -46,11 +46,11 @@ ROWS = [
     pytest.param(
         [A, B, owned(pod("d").req(cpu="1"), "DaemonSet").on("a"), mirror(pod("m").req(cpu="1")).on("b")],
         (2, 0, 0),
-        id="Pods that belong to their node leave it free",
+        id="DaemonSet and mirror pods leave a node free",
     ),
     pytest.param([A, B, web().on("a").terminating()], (2, 0, 0), id="Terminating pod leaves its node free"),
     pytest.param([A, B, web("v").on("a"), web("w").on("b")], (0, 1, 1), id="One node holds both pods"),
-    pytest.param([A, B, web("v").on("a")], (1, 0, 0), id="A pod on its own needs a node as well"),
+    pytest.param([A, B, web("v").on("a")], (1, 0, 0), id="Single pod still needs a node"),
     pytest.param([A, B, web("v", "3").on("a"), web("w", "3").on("b")], (0, 0, 0), id="No node holds both"),
     pytest.param([A, B, C, *(web(n, "2").on(n) for n in "abc")], (0, 1, 1), id="Three halves need two nodes"),
     pytest.param(
@@ -66,12 +66,12 @@ ROWS = [
     pytest.param(
         [A, B, ephemeral(web("v")).on("a"), web("w").on("b")],
         (0, 1, 1),
-        id="First fit leaves a volume of a pod's own alone, and others come to it",
+        id="First fit does not move a pod with its own volume",
     ),
     pytest.param(
         [A, B, C, *(ephemeral(web(n, "3")).on(n) for n in "abc")],
         (0, 0, 2),
-        id="The bound counts pods with ephemeral volumes by number only",
+        id="Bound counts pods with ephemeral volumes by number only",
     ),
     pytest.param(
         [A, B, pod("v").req(cpu="1").on("a"), pod("alone").req(cpu="1").on("b")],

@@ -147,7 +147,7 @@ ONLY_A = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"n
             "NodeAffinity",
             [node("a"), node("b"), pod("p").changed(lambda d: d["spec"].update(affinity=ONLY_A))],
             {"b": "UAU NodeAffinity: node(s) didn't match Pod's node affinity/selector"},
-            id="NodeAffinity names no nodes, and rejects the others one by one",
+            id="NodeAffinity rejects nodes one by one",
         ),
         pytest.param(
             "NodeVolumeLimits",
@@ -160,7 +160,7 @@ ONLY_A = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"n
                 pod("p").claim("x"),
             ],
             {"a": "U NodeVolumeLimits: node(s) exceed max volume count"},
-            id="NodeVolumeLimits looks at the volumes",
+            id="NodeVolumeLimits checks the volumes",
         ),
         pytest.param(
             "VolumeZone",
@@ -172,13 +172,13 @@ ONLY_A = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"n
                 pod("p").claim("x"),
             ],
             {"a": "UAU VolumeZone: node(s) had no available volume zone"},
-            id="VolumeZone looks at the volumes",
+            id="VolumeZone checks the volumes",
         ),
         pytest.param(
             "VolumeZone",
             [node("a"), NOW, volume_claim("x", storage="now"), pod("p").claim("x")],
             {"a": "UAU VolumeZone: PersistentVolume had no name"},
-            id="VolumeZone says of every node what PreFilter says of the pod",
+            id="VolumeZone reports the PreFilter error on each node",
         ),
     ],
 )
@@ -223,10 +223,10 @@ def test_pre_filter_rejects_although_filter_is_disabled(plugin, objects, reason)
         pytest.param("TaintToleration", "failed to read", id="TaintToleration"),
         pytest.param("PodTopologySpread", "error reading", id="PodTopologySpread"),
         pytest.param("InterPodAffinity", "failed to read", id="InterPodAffinity"),
-        pytest.param("NodeAffinity", "", id="NodeAffinity works it out"),
-        pytest.param("NodeResourcesFit", "", id="NodeResourcesFit works it out"),
+        pytest.param("NodeAffinity", "", id="NodeAffinity scores without state"),
+        pytest.param("NodeResourcesFit", "", id="NodeResourcesFit scores without state"),
         pytest.param(
-            "NodeResourcesBalancedAllocation", "", id="NodeResourcesBalancedAllocation works it out"
+            "NodeResourcesBalancedAllocation", "", id="NodeResourcesBalancedAllocation scores without state"
         ),
     ],
 )
@@ -253,25 +253,25 @@ STORED = [node("a"), node("b"), WAIT, volume_claim("x"), volume("v")]
             disable(preFilter=("VolumeBinding",), filter=("VolumeBinding",)),
             [pod("p")],
             'running Reserve plugin "VolumeBinding": not found',
-            id="VolumeBinding's Reserve finds no state, with claims or without",
+            id="VolumeBinding Reserve fails without state",
         ),
         pytest.param(
             disable(preFilter=("VolumeBinding",), filter=("VolumeBinding",), reserve=("VolumeBinding",)),
             [pod("p")],
             'running PreBind plugin "VolumeBinding": not found',
-            id="nor does its PreBind",
+            id="VolumeBinding PreBind fails without state",
         ),
         pytest.param(
             disable(reserve=("VolumeBinding",)),
             [pod("p")],
             'running PreBind plugin "VolumeBinding": no pod volumes found for node',
-            id="without Reserve, VolumeBinding's PreBind waits for volumes of a pod that has none",
+            id="VolumeBinding PreBind fails without Reserve",
         ),
         pytest.param(
             disable(reserve=("VolumeBinding",)),
             [*STORED[2:], pod("p").claim("x")],
             'running PreBind plugin "VolumeBinding": binding volumes: context deadline exceeded',
-            id="and for bindings that were never assumed",
+            id="VolumeBinding PreBind times out without Reserve",
         ),
         pytest.param(
             disable(reserve=("VolumeBinding",)),
@@ -283,7 +283,7 @@ STORED = [node("a"), node("b"), WAIT, volume_claim("x"), volume("v")]
             disable(preFilter=("DynamicResources",), filter=("DynamicResources",)),
             [pod("p")],
             'running Reserve plugin "DynamicResources": not found',
-            id="DynamicResources' Reserve finds no state",
+            id="DynamicResources Reserve fails without state",
         ),
         pytest.param(
             disable(filter=("DynamicResources",)),
@@ -296,7 +296,7 @@ STORED = [node("a"), node("b"), WAIT, volume_claim("x"), volume("v")]
             [device_class(), claim("c", request("r")), user("p", "c")],
             'running PreBind plugin "DynamicResources": status.reservedFor: Forbidden: may not be specified '
             "when `allocated` is not set",
-            id="so does its PreBind",
+            id="DynamicResources PreBind fails without its filter",
         ),
         pytest.param(
             disable(
@@ -304,13 +304,13 @@ STORED = [node("a"), node("b"), WAIT, volume_claim("x"), volume("v")]
             ),
             [device_class(), claim("c", request("r")), user("p", "c")],
             "",
-            id="a pod whose claims are only looked up is bound",
+            id="pod is bound with only DynamicResources PreFilter",
         ),
         pytest.param(
             disable("DynamicResources"),
             [user("p", "c")],
             "",
-            id="without DynamicResources a claim that does not exist keeps nobody away",
+            id="missing claim is ignored without DynamicResources",
         ),
     ],
 )
@@ -326,13 +326,11 @@ def test_binding_fails_if_earlier_extension_point_is_disabled(configuration, obj
     "configuration, assumed",
     [
         pytest.param(profile(), True, id="by default"),
-        pytest.param(disable("VolumeBinding"), False, id="not where VolumeBinding is off"),
+        pytest.param(disable("VolumeBinding"), False, id="VolumeBinding disabled"),
+        pytest.param(disable(filter=("VolumeBinding",)), False, id="filter disabled"),
+        pytest.param(disable(preBind=("VolumeBinding",)), True, id="PreBind disabled"),
         pytest.param(
-            disable(filter=("VolumeBinding",)), False, id="not where its filter found nothing to assume"
-        ),
-        pytest.param(disable(preBind=("VolumeBinding",)), True, id="though it is never written down"),
-        pytest.param(
-            disable(reserve=("VolumeBinding",), preBind=("VolumeBinding",)), False, id="not without Reserve"
+            disable(reserve=("VolumeBinding",), preBind=("VolumeBinding",)), False, id="Reserve disabled"
         ),
     ],
 )
@@ -349,13 +347,13 @@ DEVICES = [node("a"), device_class(), slice_on("a", gpu("d0")), claim("c", reque
     "configuration, allocates",
     [
         pytest.param(profile(), True, id="by default"),
-        pytest.param(disable("DynamicResources"), False, id="not where DynamicResources is off"),
+        pytest.param(disable("DynamicResources"), False, id="DynamicResources disabled"),
         pytest.param(
             disable(
                 filter=("DynamicResources",), reserve=("DynamicResources",), preBind=("DynamicResources",)
             ),
             False,
-            id="not where it only looks claims up",
+            id="only PreFilter enabled",
         ),
     ],
 )
@@ -370,9 +368,9 @@ def test_claim_is_allocated_only_with_filter_and_reserve(configuration, allocate
     "configuration, helps",
     [
         pytest.param(profile(), True, id="by default"),
-        pytest.param(disable(postFilter=("DefaultPreemption",)), False, id="not without PostFilter"),
-        pytest.param(disable("DefaultPreemption"), False, id="not where DefaultPreemption is off"),
-        pytest.param(disable("DynamicResources"), True, id="whatever else is off"),
+        pytest.param(disable(postFilter=("DefaultPreemption",)), False, id="PostFilter disabled"),
+        pytest.param(disable("DefaultPreemption"), False, id="DefaultPreemption disabled"),
+        pytest.param(disable("DynamicResources"), True, id="unrelated plugin disabled"),
         pytest.param(
             disable(
                 preFilter=("DynamicResources",),
@@ -381,7 +379,7 @@ def test_claim_is_allocated_only_with_filter_and_reserve(configuration, allocate
                 preBind=("DynamicResources",),
             ),
             False,
-            id="not after a PostFilter that finds no state",
+            id="earlier PostFilter fails without state",
         ),
     ],
 )
@@ -397,13 +395,17 @@ def test_preemption_needs_working_post_filter(configuration, helps):
 @pytest.mark.parametrize(
     "points, refused",
     [
-        pytest.param({"preBind": ("DynamicResources",)}, "plugins.preBind", id="devices never written down"),
-        pytest.param({"reserve": ("DynamicResources",)}, "plugins.reserve", id="devices never assumed"),
-        pytest.param({"reserve": ("*",), "preBind": ("*",)}, "plugins.reserve", id="devices only looked for"),
+        pytest.param({"preBind": ("DynamicResources",)}, "plugins.preBind", id="allocation without PreBind"),
+        pytest.param({"reserve": ("DynamicResources",)}, "plugins.reserve", id="allocation without Reserve"),
+        pytest.param(
+            {"reserve": ("*",), "preBind": ("*",)},
+            "plugins.reserve",
+            id="allocation without any Reserve or PreBind",
+        ),
         pytest.param(
             {"filter": ("DynamicResources",), "preBind": ("DynamicResources",)},
             "",
-            id="devices not looked for",
+            id="no allocation without the filter",
         ),
     ],
 )
@@ -448,7 +450,7 @@ def test_each_pod_is_filtered_by_its_own_profile():
             [node("a"), NOW, volume_claim("x", storage="now"), pod("p").claim("x")],
             "VolumeZone",
             [],
-            id="a node that is no better than any other",
+            id="pod is rejected on every node alike",
         ),
     ],
 )

@@ -17,20 +17,18 @@ def four_nodes(image, size, *, on=("a",)):
         pytest.param(
             four_nodes("app:1", 300 * MIB), pod("p").image("app:1"), 5, id="300 MiB on one of four nodes"
         ),
-        pytest.param(
-            four_nodes("app:1", 90 * MIB), pod("p").image("app:1"), 0, id="below 23 MiB there are no points"
-        ),
+        pytest.param(four_nodes("app:1", 90 * MIB), pod("p").image("app:1"), 0, id="no points below 23 MiB"),
         pytest.param(
             four_nodes("app:1", 4000 * MIB),
             pod("p").image("app:1"),
             100,
-            id="1000 MiB for a container are enough",
+            id="1000 MiB per container gives the maximum",
         ),
         pytest.param(
             four_nodes("app:1", 300 * MIB, on="abcd"),
             pod("p").image("app:1"),
             28,
-            id="an image that all have counts in full",
+            id="image on all nodes counts in full",
         ),
         pytest.param(four_nodes("app:latest", 300 * MIB), pod("p").image("app"), 5, id="no tag means latest"),
         pytest.param(
@@ -42,7 +40,7 @@ def four_nodes(image, size, *, on=("a",)):
             .image("app:1")
             .changed(lambda d: d["spec"].update(initContainers=[{"name": "i", "image": "x"}])),
             6,
-            id="each container raises what is enough",
+            id="each container raises the maximum size",
         ),
     ],
 )
@@ -60,7 +58,7 @@ def test_image_size_comes_from_first_node():
     "image, name",
     [
         pytest.param("app", "app:latest", id="no tag"),
-        pytest.param("host:5000/app", "host:5000/app:latest", id="a port is no tag"),
+        pytest.param("host:5000/app", "host:5000/app:latest", id="registry port is not a tag"),
         pytest.param("host:5000/app:1", "host:5000/app:1", id="a tag"),
         pytest.param("app@sha256:ab", "app@sha256:ab", id="a digest"),
     ],

@@ -26,13 +26,13 @@ def rejected_except(nodes, text):
             [],
             P.affinity("zone"),
             rejected_except("abc", AFFINITY),
-            id="the first of its kind may go where the key is",
+            id="first self-matching pod fits any node with the key",
         ),
         pytest.param(
             [web_pod().on("a")],
             P.affinity("zone"),
             rejected_except("ab", AFFINITY),
-            id="the second only into the first one's domain",
+            id="second pod must join the first pod's domain",
         ),
         pytest.param(
             [],
@@ -44,7 +44,7 @@ def rejected_except(nodes, text):
             [web_pod().on("d")],
             P.affinity("zone"),
             rejected_except("abc", AFFINITY),
-            id="a match on a node without the key does not count, not even against being the first",
+            id="match on a node without the key is ignored",
         ),
         pytest.param(
             [web_pod().on("a").terminating()],
@@ -62,7 +62,7 @@ def rejected_except(nodes, text):
             [web_pod().label(tier="x").on("a")],
             pod("p").affinity("zone", WEB).affinity("hostname", {"tier": "x"}),
             rejected_except("a", AFFINITY),
-            id="one that matches both counts for both keys",
+            id="pod matching both terms counts for both keys",
         ),
         pytest.param(
             [web_pod(ns="other").on("a")],
@@ -86,7 +86,7 @@ def rejected_except(nodes, text):
             [web_pod(ns="other").on("a")],
             P.affinity("zone", namespace_selector={"matchLabels": {}}),
             rejected_except("ab", AFFINITY),
-            id="an empty namespace selector is everywhere",
+            id="empty namespace selector matches all namespaces",
         ),
         pytest.param(
             [web_pod(ns="other").on("a")],
@@ -100,13 +100,13 @@ def rejected_except(nodes, text):
                 "zone", namespace_selector={"matchExpressions": [{"key": "team", "operator": "DoesNotExist"}]}
             ),
             rejected_except("cd", ANTI),
-            id="as an incoming pod's, a namespace selector that takes no labels is everywhere",
+            id="incoming namespace selector matching no labels matches all namespaces",
         ),
         pytest.param(
             [web_pod().on("a")],
             P.anti("zone"),
             rejected_except("cd", ANTI),
-            id="anti-affinity closes the domain",
+            id="anti-affinity excludes the domain",
         ),
         pytest.param(
             [web_pod().on("a")],
@@ -115,13 +115,13 @@ def rejected_except(nodes, text):
             id="anti-affinity by hostname excludes the node",
         ),
         pytest.param(
-            [web_pod().on("d")], P.anti("zone"), {}, id="a node without the key is open to anti-affinity"
+            [web_pod().on("d")], P.anti("zone"), {}, id="anti-affinity allows a node without the key"
         ),
         pytest.param(
             [pod("v").anti("zone", WEB).on("a")],
             P,
             rejected_except("cd", EXISTING),
-            id="an existing pod keeps its domain free",
+            id="existing pod's anti-affinity excludes its domain",
         ),
         pytest.param(
             [pod("v").anti("zone", WEB).on("a")],
@@ -148,13 +148,13 @@ def rejected_except(nodes, text):
             ],
             P,
             {},
-            id="as an existing pod's, a namespace selector sees the labels of the incoming pod's namespace",
+            id="existing pod's namespace selector uses the incoming namespace's labels",
         ),
         pytest.param(
             [web_pod().anti("zone").on("a")],
             P.anti("zone"),
             rejected_except("cd", ANTI),
-            id="the pod's own anti-affinity is told before the others'",
+            id="own anti-affinity is reported before that of existing pods",
         ),
         pytest.param(
             [web_pod().anti("zone").on("a")],
@@ -203,9 +203,9 @@ def weight(hard, *, ignore=False):
 @pytest.mark.parametrize(
     "others, p, configuration, scores",
     [
-        pytest.param([web_pod().on("a")], P, None, None, id="no term at all is skipped"),
+        pytest.param([web_pod().on("a")], P, None, None, id="pod without terms is skipped"),
         pytest.param(
-            [], prefer(P, "podAffinity", (5, HOST, WEB)), None, None, id="a term that nobody meets is skipped"
+            [], prefer(P, "podAffinity", (5, HOST, WEB)), None, None, id="term without matches is skipped"
         ),
         pytest.param(
             [web_pod().on("a"), web_pod("w").on("a"), web_pod("x").on("b")],
@@ -219,7 +219,7 @@ def weight(hard, *, ignore=False):
             prefer(P, "podAntiAffinity", (5, HOST, WEB)),
             None,
             [0, 200, 200],
-            id="anti-affinity takes it away",
+            id="anti-affinity subtracts the weight",
         ),
         pytest.param(
             [web_pod().on("a"), web_pod("w").on("b"), web_pod("x").on("c")],

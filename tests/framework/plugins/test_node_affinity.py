@@ -36,17 +36,17 @@ def named(*names, operator="In"):
 @pytest.mark.parametrize(
     "p, fits",
     [
-        pytest.param(pod("p"), "abc", id="a pod that asks for nothing may go anywhere"),
+        pytest.param(pod("p"), "abc", id="pod without constraints fits every node"),
         pytest.param(pod("p").select(disk="ssd"), "a", id="the node selector names a value"),
         pytest.param(pod("p").select(disk="ssd", gen="4"), "", id="all pairs of the node selector must hold"),
         pytest.param(required(label("disk", "In", "ssd", "nvme")), "a", id="In takes any of its values"),
         pytest.param(
             required(label("disk", "NotIn", "ssd")), "bc", id="NotIn takes a node without the label"
         ),
-        pytest.param(required(label("disk", "Exists")), "ab", id="Exists asks for the label"),
-        pytest.param(required(label("disk", "DoesNotExist")), "c", id="DoesNotExist asks for its absence"),
+        pytest.param(required(label("disk", "Exists")), "ab", id="Exists requires the label"),
+        pytest.param(required(label("disk", "DoesNotExist")), "c", id="DoesNotExist requires its absence"),
         pytest.param(
-            required(label("gen", "Gt", "3")), "b", id="Gt compares numbers, and misses without a label"
+            required(label("gen", "Gt", "3")), "b", id="Gt compares numbers and fails without the label"
         ),
         pytest.param(required(label("gen", "Lt", "10")), "a", id="Lt compares numbers, not text"),
         pytest.param(required(label("disk", "Gt", "3")), "", id="a label that is no number is never greater"),
@@ -89,12 +89,12 @@ def test_filter_enforces_selector_and_required_terms(p, fits):
         pytest.param(
             required(named("b")),
             {"a": OUTSIDE, "c": OUTSIDE},
-            id="only nodes named in every term are looked at",
+            id="only the named node is considered",
         ),
         pytest.param(
             required(named("b"), named("c")),
             {"a": OUTSIDE},
-            id="the names of all terms together are looked at",
+            id="names of all terms are united",
         ),
         pytest.param(
             required({**named("a"), **label("disk", "In", "hdd")}),
@@ -104,16 +104,14 @@ def test_filter_enforces_selector_and_required_terms(p, fits):
         pytest.param(
             required(named("b"), label("disk", "Exists")),
             {"c": NO_MATCH},
-            id="one term without a name opens all nodes",
+            id="term without a name keeps all nodes",
         ),
         pytest.param(
             required({"matchFields": named("a")["matchFields"] + named("b")["matchFields"]}),
             dict.fromkeys("abc", CONFLICT),
-            id="terms that name no node together refuse the pod",
+            id="conflicting names reject the pod",
         ),
-        pytest.param(
-            required(named("gone")), dict.fromkeys("abc", OUTSIDE), id="a node that is not there helps nobody"
-        ),
+        pytest.param(required(named("gone")), dict.fromkeys("abc", OUTSIDE), id="named node does not exist"),
     ],
 )
 def test_pre_filter_restricts_to_named_nodes(p, rejected):
@@ -162,7 +160,7 @@ def test_added_affinity_is_checked_first():
             [200, 150, 0],
             id="the weights of matching terms add up, the best node gets 100",
         ),
-        pytest.param(preferred((10, {})), None, [0, 0, 0], id="an empty term is worth nothing"),
+        pytest.param(preferred((10, {})), None, [0, 0, 0], id="empty term scores nothing"),
         pytest.param(
             preferred((60, label("disk", "In", "ssd"))),
             ENFORCED,

@@ -29,7 +29,9 @@ IN_ITS_OWN_USERS = with_spec(hostNetwork=True, hostUsers=False)
         pytest.param(pod("p"), [], id="a plain pod needs nothing"),
         pytest.param(RESTARTING, [RESTART], id="a rule that restarts all containers"),
         pytest.param(
-            with_spec(initContainers=[{"name": "i", **RULE}]), [RESTART], id="in an init container as well"
+            with_spec(initContainers=[{"name": "i", **RULE}]),
+            [RESTART],
+            id="restart rule in an init container",
         ),
         pytest.param(
             pod("p").changed(
@@ -38,9 +40,9 @@ IN_ITS_OWN_USERS = with_spec(hostNetwork=True, hostUsers=False)
             [],
             id="a rule that restarts the container alone needs nothing",
         ),
-        pytest.param(IN_ITS_OWN_USERS, [USERS], id="the host's network without the host's users"),
-        pytest.param(with_spec(hostNetwork=True), [], id="the host's network with the host's users"),
-        pytest.param(with_spec(hostUsers=False), [], id="own users in a network of the pod's"),
+        pytest.param(IN_ITS_OWN_USERS, [USERS], id="host network with a user namespace"),
+        pytest.param(with_spec(hostNetwork=True), [], id="host network without a user namespace"),
+        pytest.param(with_spec(hostUsers=False), [], id="user namespace without host network"),
     ],
 )
 def test_node_must_declare_required_features(p, needed):
@@ -79,13 +81,19 @@ def test_optimal_plan_respects_declared_features():
 @pytest.mark.parametrize(
     "pending_pod, old, new, answer",
     [
-        pytest.param(RESTARTING, None, node("n"), "Queue", id="a node comes"),
-        pytest.param(RESTARTING, node("n"), node("n").declare(RESTART), "Queue", id="a node declares more"),
+        pytest.param(RESTARTING, None, node("n"), "Queue", id="node added"),
+        pytest.param(
+            RESTARTING, node("n"), node("n").declare(RESTART), "Queue", id="node declares more features"
+        ),
         pytest.param(
             RESTARTING, node("n"), node("n").label(a="b"), "QueueSkip", id="another change of a node"
         ),
         pytest.param(
-            RESTARTING, RESTARTING, RESTARTING.label(a="b"), "QueueSkip", id="the pod needs the same"
+            RESTARTING,
+            RESTARTING,
+            RESTARTING.label(a="b"),
+            "QueueSkip",
+            id="pod update with the same required features",
         ),
         pytest.param(RESTARTING, pod("q"), pod("q").label(a="b"), "QueueSkip", id="an update of another pod"),
     ],

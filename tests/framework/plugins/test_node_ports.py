@@ -14,8 +14,8 @@ def with_init(builder, *, restart):
 @pytest.mark.parametrize(
     "holder, p, rejected",
     [
-        pytest.param(pod("v").host_port(80), pod("p").host_port(80), TAKEN, id="a port is taken once"),
-        pytest.param(pod("v").host_port(80), pod("p"), {}, id="a pod without host ports is not concerned"),
+        pytest.param(pod("v").host_port(80), pod("p").host_port(80), TAKEN, id="same port conflicts"),
+        pytest.param(pod("v").host_port(80), pod("p"), {}, id="pod without host ports is skipped"),
         pytest.param(pod("v").host_port(80), pod("p").host_port(81), {}, id="another port is free"),
         pytest.param(
             pod("v").host_port(53, protocol="UDP"), pod("p").host_port(53), {}, id="another protocol is free"
@@ -30,13 +30,13 @@ def with_init(builder, *, restart):
             pod("v").host_port(80, ip="10.0.0.1"),
             pod("p").host_port(80),
             TAKEN,
-            id="all addresses are in conflict with one of them",
+            id="wildcard address conflicts with a specific one",
         ),
         pytest.param(
             pod("v").host_port(80),
             pod("p").host_port(80, ip="10.0.0.1"),
             TAKEN,
-            id="one address is in conflict with all of them",
+            id="specific address conflicts with the wildcard",
         ),
         pytest.param(
             with_init(pod("v"), restart=True), pod("p").host_port(80), TAKEN, id="a sidecar holds its port"

@@ -35,7 +35,7 @@ NAME = "NodeResourcesBalancedAllocation"
             pod("p").req(cpu="4"),
             50,
             50,
-            id="all of one and nothing of the other gets half",
+            id="one full and one unused resource scores half",
         ),
         pytest.param(
             None,
@@ -43,7 +43,7 @@ NAME = "NodeResourcesBalancedAllocation"
             pod("p").req(memory="8Gi"),
             100,
             100,
-            id="the pod evens out what was uneven",
+            id="pod improves the balance",
         ),
         pytest.param(
             None,
@@ -51,7 +51,7 @@ NAME = "NodeResourcesBalancedAllocation"
             pod("p").req(cpu="1", memory="2Gi"),
             75,
             75,
-            id="a node that stays as uneven as it was",
+            id="pod leaves the imbalance unchanged",
         ),
         pytest.param(None, [], pod("p"), None, None, id="a pod without requests is skipped"),
         pytest.param(
@@ -68,7 +68,7 @@ NAME = "NodeResourcesBalancedAllocation"
             pod("p").req(cpu="3", memory="8Gi"),
             100,
             94,
-            id="a share ends at 1",
+            id="share is capped at 1",
         ),
         pytest.param(
             None,
@@ -92,7 +92,7 @@ NAME = "NodeResourcesBalancedAllocation"
             pod("p").req({"cpu": "1", "memory": "1Gi"}),
             93,
             71,
-            id="an extended resource counts only if asked for",
+            id="extended resource counts only if requested",
         ),
     ],
 )

@@ -34,21 +34,21 @@ def resources(builder, *, init=(), overhead=None, pod_level=None):
     "target, running, p, rejected",
     [
         pytest.param(
-            node("a", cpu="2"), [], pod("p").req(cpu="2"), {}, id="a pod may take all that there is"
+            node("a", cpu="2"), [], pod("p").req(cpu="2"), {}, id="pod may use all allocatable capacity"
         ),
         pytest.param(
             node("a", cpu="2"),
             [pod("v").req(cpu="500m")],
             pod("p").req(cpu="2"),
             short("cpu"),
-            id="what runs is taken",
+            id="running pods use capacity",
         ),
         pytest.param(
             node("a", cpu="2"),
             [],
             pod("p").req(cpu="3"),
             short("cpu", code="UAU"),
-            id="more than the whole node is beyond preemption's help",
+            id="request above allocatable is unresolvable",
         ),
         pytest.param(
             node("a", cpu="2", memory="1Gi"),
@@ -62,7 +62,7 @@ def resources(builder, *, init=(), overhead=None, pod_level=None):
             [pod("v").req({GPU: "1"})],
             pod("p").req({GPU: "2"}),
             short(GPU),
-            id="extended resources are told by name",
+            id="extended resources are reported by name",
         ),
         pytest.param(
             node("a"),
@@ -90,7 +90,7 @@ def resources(builder, *, init=(), overhead=None, pod_level=None):
             [pod("v").req(cpu="1")],
             pod("p").req(cpu="2"),
             {"a": "U NodeResourcesFit: Too many pods; Insufficient cpu"},
-            id="slots are told first",
+            id="pod slots are reported first",
         ),
         pytest.param(
             node("a", cpu="1"),
@@ -132,17 +132,17 @@ def test_filter_reports_insufficient_resources(target, running, p, rejected):
         pytest.param(
             resources(pod("p").req(cpu="1"), init=[({"cpu": "500m"}, True), ({"cpu": "2"}, False)]),
             2500,
-            id="an init container runs beside the sidecars before it",
+            id="init container adds to earlier sidecars",
         ),
         pytest.param(
             resources(pod("p").req(cpu="1"), init=[({"cpu": "2"}, False), ({"cpu": "500m"}, True)]),
             2000,
-            id="a sidecar declared after it does not run yet",
+            id="later sidecar does not add to the init container",
         ),
         pytest.param(
             resources(pod("p").req(cpu="5"), overhead={"cpu": "100m"}, pod_level={"cpu": "1"}),
             1100,
-            id="overhead comes on top of what the pod asks for as a whole",
+            id="overhead adds to pod-level requests",
         ),
     ],
 )
@@ -158,7 +158,7 @@ def test_request_includes_init_containers_and_overhead(p, milli):
             "PodLevelResources",
             resources(pod("p").req(cpu="3"), pod_level={"cpu": "1"}),
             3000,
-            id="requests of the pod as a whole are ignored",
+            id="pod-level requests are ignored",
         ),
         pytest.param(
             "SidecarContainers",
@@ -205,16 +205,16 @@ UP = ((0, 0), (100, 10))
 @pytest.mark.parametrize(
     "configuration, running, p, score",
     [
-        pytest.param(None, [], pod("p"), 97, id="no request counts a tenth of a core and 200Mi"),
+        pytest.param(None, [], pod("p"), 97, id="missing requests default to 100m and 200Mi"),
         pytest.param(
-            None, [], pod("p").req(cpu="1", memory="2Gi"), 75, id="LeastAllocated likes what stays free"
+            None, [], pod("p").req(cpu="1", memory="2Gi"), 75, id="LeastAllocated prefers free capacity"
         ),
         pytest.param(
             None,
             [pod("v").req(cpu="3")],
             pod("p").req(cpu="2", memory="0"),
             48,
-            id="over-committed cpu is worth nothing",
+            id="over-committed cpu scores zero",
         ),
         pytest.param(
             strategy("LeastAllocated", weights=(3, 1)),
@@ -228,7 +228,7 @@ UP = ((0, 0), (100, 10))
             [],
             pod("p").req(cpu="1", memory="2Gi"),
             25,
-            id="MostAllocated likes what is taken",
+            id="MostAllocated prefers used capacity",
         ),
         pytest.param(
             strategy("MostAllocated"),
@@ -242,7 +242,7 @@ UP = ((0, 0), (100, 10))
             [pod("v").req(cpu="3", memory="0")],
             pod("p").req(cpu="2", memory="0"),
             100,
-            id="the shape takes over-commitment as utilisation 100, and a resource worth 0 does not count",
+            id="shape caps utilisation at 100 and skips zero scores",
         ),
         pytest.param(
             strategy("RequestedToCapacityRatio", shape=UP, weights=(1, 2)),
@@ -256,14 +256,14 @@ UP = ((0, 0), (100, 10))
             [],
             pod("p").req(cpu="1"),
             75,
-            id="an extended resource that nobody asks for does not count",
+            id="unrequested extended resource is ignored",
         ),
         pytest.param(
             strategy("LeastAllocated", names=("cpu", GPU)),
             [],
             pod("p").req({"cpu": "1", GPU: "1"}),
             62,
-            id="one that is asked for does",
+            id="requested extended resource counts",
         ),
     ],
 )
@@ -283,9 +283,9 @@ def test_a_node_without_any_of_the_resources_scores_zero():
 @pytest.mark.parametrize(
     "shape, used, score",
     [
-        pytest.param(((20, 2), (80, 9)), 0, 20, id="before the first point the score is the first one's"),
-        pytest.param(((20, 2), (80, 9)), 100, 90, id="after the last point it is the last one's"),
-        pytest.param(((20, 2), (80, 9)), 50, 55, id="between points it is linear"),
+        pytest.param(((20, 2), (80, 9)), 0, 20, id="below the first point"),
+        pytest.param(((20, 2), (80, 9)), 100, 90, id="above the last point"),
+        pytest.param(((20, 2), (80, 9)), 50, 55, id="linear between points"),
         pytest.param(((0, 10), (100, 0)), 33, 67, id="a falling line"),
         pytest.param(((0, 10), (3, 0)), 1, 67, id="a falling line truncates toward zero"),
     ],

@@ -8,11 +8,11 @@ CORDONED = "UAU NodeUnschedulable: node(s) were unschedulable"
 @pytest.mark.parametrize(
     "p, rejected",
     [
-        pytest.param(pod("p"), {"a": CORDONED}, id="a cordoned node takes nobody"),
+        pytest.param(pod("p"), {"a": CORDONED}, id="cordoned node rejects pods"),
         pytest.param(
             pod("p").tolerate("node.kubernetes.io/unschedulable"),
             {},
-            id="a toleration of its taint lets a pod in",
+            id="toleration of the cordon taint is accepted",
         ),
         pytest.param(
             pod("p").tolerate("node.kubernetes.io/unschedulable", effect="NoExecute"),

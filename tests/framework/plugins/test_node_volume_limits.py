@@ -30,26 +30,26 @@ def ebs_volume(name, volume_id):
         ),
         pytest.param([bound("x"), pod("p").claim("x")], {}, id="without a CSINode there is no limit"),
         pytest.param(
-            [csi_node("a", volumes=None), bound("x"), pod("p").claim("x")], {}, id="nor without a count"
+            [csi_node("a", volumes=None), bound("x"), pod("p").claim("x")], {}, id="no limit without a count"
         ),
         pytest.param(
             [csi_node("a", other=0), bound("x"), pod("p").claim("x")], {}, id="another driver's limit"
         ),
-        pytest.param([csi_node("a", volumes=0), pod("p").disk("d")], {}, id="a pod that brings nothing"),
+        pytest.param([csi_node("a", volumes=0), pod("p").disk("d")], {}, id="pod without CSI volumes"),
         pytest.param(
             [csi_node("a", volumes=1), bound("x"), bound("y"), pod("p").claim("x", "y")],
             {"a": FULL},
-            id="all that a pod brings counts",
+            id="all volumes of the pod count",
         ),
         pytest.param(
             [csi_node("a", volumes=1), bound("x"), pod("p").claim("x", "x")],
             {},
-            id="a volume used twice is one",
+            id="volume used twice counts once",
         ),
         pytest.param(
             [csi_node("a", volumes=1), bound("x"), pod("p").claim("x"), pod("v").claim("x").on("a")],
             {},
-            id="a volume that a pod there uses is attached already",
+            id="volume of a pod on the node is already attached",
         ),
         pytest.param(
             [
@@ -87,7 +87,7 @@ def ebs_volume(name, volume_id):
                 pod("v").claim("x").on("a"),
             ],
             {},
-            id="under its own name, once",
+            id="shared unbound claim counts once",
         ),
         pytest.param(
             [csi_node("a", volumes=1), bound("x"), bound("y"), pod("p").claim("x"), attachment("a", "y")],
@@ -109,7 +109,7 @@ def ebs_volume(name, volume_id):
         pytest.param(
             [csi_node("a", volumes=1), bound("x"), pod("p").claim("x"), attachment("a", "x")],
             {"a": FULL},
-            id="the attachment of a volume that comes counts on both sides",
+            id="attachment of an incoming volume counts twice",
         ),
         pytest.param(
             [
@@ -135,7 +135,7 @@ def ebs_volume(name, volume_id):
         pytest.param(
             [csi_node("a", **{"ebs.csi.aws.com": 0}), ebs_volume("x", "vol-1"), pod("p").claim("x")],
             {"a": FULL},
-            id="an in-tree volume counts for the driver that took over",
+            id="migrated in-tree volume counts for its CSI driver",
         ),
         pytest.param(
             [
@@ -146,7 +146,7 @@ def ebs_volume(name, volume_id):
                 pod("w").volume(awsElasticBlockStore={"volumeID": "vol-1"}).on("a"),
             ],
             {},
-            id="named in a pod or by a volume, in either spelling, it is the same",
+            id="inline and persistent forms of a volume count once",
         ),
         pytest.param(
             [
@@ -214,16 +214,24 @@ REQUIRED = csi_driver(required=True)
         pytest.param(
             [REQUIRED, csi_node("a", other=1), bound("x")], {"a": ABSENT}, id="a CSINode without the driver"
         ),
-        pytest.param([REQUIRED, csi_node("a", volumes=None), bound("x")], {}, id="the driver, no limit"),
-        pytest.param([REQUIRED, csi_node("a", volumes=0), bound("x")], {"a": FULL}, id="and a full node"),
-        pytest.param([csi_driver(), bound("x")], {}, id="a driver that does not ask for it"),
         pytest.param(
-            [REQUIRED, MAKE, claim("x", storage="make")], {"a": ABSENT}, id="a volume that is yet to be made"
+            [REQUIRED, csi_node("a", volumes=None), bound("x")], {}, id="driver installed without a limit"
+        ),
+        pytest.param(
+            [REQUIRED, csi_node("a", volumes=0), bound("x")],
+            {"a": FULL},
+            id="driver installed on a full node",
+        ),
+        pytest.param([csi_driver(), bound("x")], {}, id="driver does not require installation"),
+        pytest.param(
+            [REQUIRED, MAKE, claim("x", storage="make")],
+            {"a": ABSENT},
+            id="volume that is not provisioned yet",
         ),
         pytest.param(
             [REQUIRED, bound("x"), pod("v").claim("x").on("a")],
             {"a": ABSENT},
-            id="a volume that a pod there uses needs the driver, too",
+            id="already attached volume still needs the driver",
         ),
     ],
 )

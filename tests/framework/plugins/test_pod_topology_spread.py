@@ -31,10 +31,14 @@ def running(places, *, labels=WEB, namespace="default"):
     "nodes, others, p, rejected",
     [
         pytest.param(
-            zones("z1", "z2"), running("a"), P.spread("zone"), {"a": SKEWED}, id="the fuller domain is closed"
+            zones("z1", "z2"), running("a"), P.spread("zone"), {"a": SKEWED}, id="fuller domain is rejected"
         ),
         pytest.param(
-            zones("z1", "z2"), running("a"), P.spread("zone", max_skew=2), {}, id="a larger maxSkew opens it"
+            zones("z1", "z2"),
+            running("a"),
+            P.spread("zone", max_skew=2),
+            {},
+            id="larger maxSkew allows the fuller domain",
         ),
         pytest.param(
             zones("z1", "z2"),
@@ -55,14 +59,14 @@ def running(places, *, labels=WEB, namespace="default"):
             running("aaa"),
             pod("p").label(app="db").spread("zone", select=WEB, max_skew=2),
             {"a": SKEWED},
-            id="but it keeps away from what is too full already",
+            id="non-matching pod is rejected from an overfull domain",
         ),
         pytest.param(
             zones("z1", None),
             [],
             P.spread("zone"),
             {"b": UNLABELLED},
-            id="a node without the key is out for good",
+            id="node without the key is unresolvable",
         ),
         pytest.param(
             zones("z1", "z2"),
@@ -83,21 +87,21 @@ def running(places, *, labels=WEB, namespace="default"):
             running("aa"),
             P.spread("zone", select=None),
             {},
-            id="no selector counts nobody",
+            id="missing selector counts no pod",
         ),
         pytest.param(
             zones("z1", "z2"),
             running("aa"),
             P.spread("zone", select={}),
             {},
-            id="an empty selector counts nobody but the pod itself",
+            id="empty selector counts only the pod itself",
         ),
         pytest.param(
             [node("a", zone="z1"), node("b", zone="z2"), node("c").label(rack="r")],
             running("ac"),
             P.spread("zone").spread("hostname"),
             {"a": SKEWED, "c": UNLABELLED},
-            id="a node that lacks one key is out by it, and its pods count for no constraint",
+            id="node without one key is excluded from all constraints",
         ),
         pytest.param(
             [node("a", zone="z1"), node("b", zone="z1"), node("c", zone="z2")],
@@ -127,7 +131,7 @@ def test_filter_enforces_max_skew(nodes, others, p, rejected):
             "aabb",
             P.spread("zone", min_domains=3),
             "c",
-            id="the third domain ends that",
+            id="enough domains restore the minimum",
         ),
         pytest.param(
             zones("z1", "z2", "z3"),
@@ -166,25 +170,25 @@ def test_min_domains_holds_replicas_back_until_nodes_join():
             node("c", zone="z3").taint("x"),
             P.spread("zone", node_taints="Honor"),
             "ab",
-            id="honoured taints take the domain out of the count",
+            id="honoured taints exclude the domain",
         ),
         pytest.param(
             node("c", zone="z3").label(pool="other"),
             P.spread("zone").select(pool="mine"),
             "ab",
-            id="by default the pod's node affinity takes a domain out",
+            id="node affinity excludes a domain by default",
         ),
         pytest.param(
             node("c", zone="z3").label(pool="other"),
             P.spread("zone", node_affinity="Ignore").select(pool="mine"),
             "",
-            id="an ignored node affinity leaves it in",
+            id="ignored node affinity keeps the domain",
         ),
         pytest.param(
             node("c", zone="z3").cordoned(),
             P.spread("zone"),
             "",
-            id="a cordoned node without its taint takes part",
+            id="cordoned node without its taint counts",
         ),
     ],
 )
@@ -211,13 +215,13 @@ REVISION = P.label(rev="2").spread("zone", select=WEB, match_label_keys=("rev",)
             "MatchLabelKeysInPodTopologySpread=false",
             REVISION,
             {"a": SKEWED},
-            id="without the gate they are ignored",
+            id="matchLabelKeys are ignored without the gate",
         ),
         pytest.param(
             "",
             P.label(rev="2").spread("zone", select=None, match_label_keys=("rev",)),
             {},
-            id="a selector that is absent stays nobody's",
+            id="missing selector with matchLabelKeys counts no pod",
         ),
     ],
 )
@@ -241,7 +245,7 @@ def test_match_label_keys_narrow_selector(gates, p, rejected):
             P.spread("zone", node_taints="Honor"),
             "ab",
             "",
-            id="policies off: taints do not take a domain out",
+            id="policies off: taints do not exclude a domain",
         ),
     ],
 )
@@ -293,7 +297,7 @@ TIMEOUT = profile(args={"PodTopologySpread": {"nodeProvisioningTimeout": "300s",
             STOCKOUT.condition("NodeProvisioningInProgress", "True").unschedulable(60),
             TIMEOUT,
             False,
-            id="a node that is coming keeps it hard, timeout or not",
+            id="provisioning in progress prevents fallback despite the timeout",
         ),
         pytest.param(
             STOCKOUT.unschedulable(60), None, False, id="no condition and no timeout never falls back"
@@ -305,9 +309,7 @@ TIMEOUT = profile(args={"PodTopologySpread": {"nodeProvisioningTimeout": "300s",
             id="the timeout has passed since it became unschedulable",
         ),
         pytest.param(STOCKOUT.unschedulable(4), TIMEOUT, False, id="the timeout has not passed yet"),
-        pytest.param(
-            STOCKOUT.created(6), TIMEOUT, False, id="a pod that was not rejected yet waits for no node"
-        ),
+        pytest.param(STOCKOUT.created(6), TIMEOUT, False, id="timeout does not apply before a rejection"),
         pytest.param(BOTH.unschedulable(), None, False, id="all criteria must hold"),
         pytest.param(
             BOTH.unschedulable().condition("NodeProvisioningInProgress", "False"),
@@ -388,7 +390,7 @@ ANYWAY = {"when": "ScheduleAnyway"}
             "aab",
             P.spread("zone", select={}, **ANYWAY),
             [200, 200],
-            id="an empty selector counts nobody",
+            id="empty selector counts no pod",
         ),
     ],
 )
@@ -433,26 +435,24 @@ NO_DEFAULT = profile(args={"PodTopologySpread": {"defaultingType": "List", "defa
     "p, extra, configuration, rejected, scored",
     [
         pytest.param(P, [], None, {}, False, id="a bare pod without a service has no default"),
-        pytest.param(
-            P, [service(app="web")], None, {}, True, id="a service gives it the system's soft defaults"
-        ),
-        pytest.param(P, [service(app="db")], None, {}, False, id="a service that selects others does not"),
+        pytest.param(P, [service(app="web")], None, {}, True, id="service enables the system defaults"),
+        pytest.param(P, [service(app="db")], None, {}, False, id="service of other pods enables no defaults"),
         pytest.param(
             OWNED,
             [replica_set(app="web")],
             None,
             {},
             True,
-            id="a ReplicaSet gives it the system's soft defaults",
+            id="ReplicaSet enables the system defaults",
         ),
-        pytest.param(OWNED, [], None, {}, False, id="an owner that is not in the input gives nothing"),
+        pytest.param(OWNED, [], None, {}, False, id="missing owner enables no defaults"),
         pytest.param(
             P.spread("hostname", max_skew=9),
             [service(app="web")],
             None,
             {},
             False,
-            id="one constraint of its own switches the defaults off",
+            id="explicit constraint disables the defaults",
         ),
         pytest.param(
             P,
@@ -460,9 +460,9 @@ NO_DEFAULT = profile(args={"PodTopologySpread": {"defaultingType": "List", "defa
             HARD_DEFAULT,
             {"a": SKEWED},
             False,
-            id="a profile's list may hold a hard one",
+            id="profile defaults may be hard",
         ),
-        pytest.param(P, [service(app="web")], NO_DEFAULT, {}, False, id="an empty list is no default"),
+        pytest.param(P, [service(app="web")], NO_DEFAULT, {}, False, id="empty list disables the defaults"),
         pytest.param(
             OWNED.label(rev="2"),
             [service(app="web"), replica_set(rev="2")],

@@ -12,13 +12,13 @@ UNTOLERATED = {"a": "UAU TaintToleration: node(s) had untolerated taint(s)"}
     "tainted, p, rejected",
     [
         pytest.param(GPU, pod("p"), UNTOLERATED, id="a taint keeps pods away"),
-        pytest.param(node("a").taint("x"), pod("p"), UNTOLERATED, id="an empty value leaves the blank"),
+        pytest.param(node("a").taint("x"), pod("p"), UNTOLERATED, id="taint with an empty value"),
         pytest.param(GPU, pod("p").tolerate("dedicated", "gpu"), {}, id="an equal value tolerates"),
         pytest.param(
             GPU,
             pod("p").tolerate("dedicated", "cpu"),
             UNTOLERATED,
-            id="another value does not",
+            id="different value does not tolerate",
         ),
         pytest.param(GPU, pod("p").tolerate("dedicated"), {}, id="Exists tolerates any value"),
         pytest.param(GPU, pod("p").tolerate(), {}, id="Exists without a key tolerates everything"),
@@ -44,13 +44,13 @@ UNTOLERATED = {"a": "UAU TaintToleration: node(s) had untolerated taint(s)"}
             node("a").taint("soft", effect="PreferNoSchedule").taint("one").taint("two"),
             pod("p"),
             UNTOLERATED,
-            id="the first taint that counts is named",
+            id="first untolerated taint is reported",
         ),
         pytest.param(
             node("a").taint("one").taint("two"),
             pod("p").tolerate("one"),
             UNTOLERATED,
-            id="tolerated taints are passed over",
+            id="tolerated taints are skipped",
         ),
         pytest.param(
             GPU,
@@ -75,7 +75,7 @@ AGED = node("a").taint("age", "7")
         pytest.param("Lt", "6", False, id="Lt does not tolerate a larger value"),
         pytest.param("Gt", "6", True, id="Gt tolerates a larger value"),
         pytest.param("Gt", "7", False, id="Gt does not tolerate an equal value"),
-        pytest.param("Gt", "-9223372036854775808", True, id="down to the smallest number"),
+        pytest.param("Gt", "-9223372036854775808", True, id="smallest 64-bit integer"),
     ],
 )
 def test_lt_and_gt_tolerations_compare_numbers(operator, value, tolerated):
@@ -98,9 +98,9 @@ def test_comparison_tolerations_apply_to_soft_taints():
     "taints, text",
     [
         pytest.param([("dedicated", "gpu")], "dedicated: gpu", id="by key and value"),
-        pytest.param([("x", "")], "x: ", id="an empty value leaves the blank"),
-        pytest.param([("soft", ""), ("one", ""), ("two", "")], "one: ", id="the first one that counts"),
-        pytest.param([("kept", ""), ("two", "")], "two: ", id="tolerated ones are passed over"),
+        pytest.param([("x", "")], "x: ", id="taint with an empty value"),
+        pytest.param([("soft", ""), ("one", ""), ("two", "")], "one: ", id="first hard taint is named"),
+        pytest.param([("kept", ""), ("two", "")], "two: ", id="tolerated taints are not named"),
     ],
 )
 def test_1_34_names_the_taint(taints, text):
@@ -122,7 +122,7 @@ SOFT = {"effect": "PreferNoSchedule"}
             [node("a").taint("x", **SOFT), node("b").taint("x", **SOFT).taint("y", **SOFT), node("c")],
             pod("p"),
             [150, 0, 300],
-            id="each untolerated taint costs its share of the most",
+            id="score falls with the share of untolerated taints",
         ),
         pytest.param(
             [node("a").taint("x", **SOFT), node("b")],

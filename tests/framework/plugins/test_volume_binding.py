@@ -38,12 +38,12 @@ def rejected(*objects):
         pytest.param(
             [pod("p").ephemeral("data")],
             'waiting for ephemeral volume controller to create the persistentvolumeclaim "p-data"',
-            id="the claim of an ephemeral volume is not there yet",
+            id="ephemeral claim does not exist yet",
         ),
         pytest.param(
             [claim("p-data", owner="somebody"), pod("p").ephemeral("data")],
             "PVC default/p-data was not created for pod default/p (pod is not owner)",
-            id="the claim of an ephemeral volume is another pod's",
+            id="ephemeral claim belongs to another pod",
         ),
         pytest.param(
             [claim("x", to="v", phase="Lost"), pod("p").claim("x")],
@@ -53,12 +53,12 @@ def rejected(*objects):
         pytest.param(
             [claim("x", deleted=True), pod("p").claim("x")],
             'persistentvolumeclaim "x" is being deleted',
-            id="a claim goes",
+            id="claim is being deleted",
         ),
         pytest.param(
             [claim("x", storage="now"), pod("p").claim("x")],
             "pod has unbound immediate PersistentVolumeClaims",
-            id="a claim that is to be bound without a pod is not bound",
+            id="unbound claim with immediate binding",
         ),
         pytest.param(
             [claim("x", storage=""), pod("p").claim("x")],
@@ -73,7 +73,7 @@ def rejected(*objects):
         pytest.param(
             [claim("x", to="v", complete=False), volume("v"), pod("p").claim("x")],
             "pod has unbound immediate PersistentVolumeClaims",
-            id="a claim names a volume, but is not bound to it for good",
+            id="claim names a volume but binding is incomplete",
         ),
     ],
 )
@@ -84,13 +84,9 @@ def test_pre_filter_rejects_unusable_claim(objects, text):
 @pytest.mark.parametrize(
     "objects, expected",
     [
-        pytest.param(
-            [bound("x", on="a")], {"b": AFFINITY_CONFLICT}, id="the volume is within reach of some nodes"
-        ),
-        pytest.param([bound("x")], {}, id="or of all"),
-        pytest.param(
-            [claim("x"), volume("v", on="a")], {"b": NO_VOLUME}, id="there is a volume for the claim"
-        ),
+        pytest.param([bound("x", on="a")], {"b": AFFINITY_CONFLICT}, id="volume accessible from some nodes"),
+        pytest.param([bound("x")], {}, id="volume accessible from all nodes"),
+        pytest.param([claim("x"), volume("v", on="a")], {"b": NO_VOLUME}, id="matching volume exists"),
         pytest.param(
             [claim("x", 2), volume("v", 1, on="a"), volume("w", 2, on="b")],
             {"a": NO_VOLUME},
@@ -99,7 +95,7 @@ def test_pre_filter_rejects_unusable_claim(objects, text):
         pytest.param(
             [claim("x"), volume("v", on="a", phase="Released"), volume("w", on="b", phase=None)],
             {"a": NO_VOLUME},
-            id="available, as is one without a status",
+            id="volume is available or has no status",
         ),
         pytest.param(
             [claim("x"), volume("v", on="a", deleted=True), volume("w", on="b")],
@@ -109,7 +105,7 @@ def test_pre_filter_rejects_unusable_claim(objects, text):
         pytest.param(
             [claim("x"), volume("v", storage="make", on="a"), volume("w", on="b")],
             {"a": NO_VOLUME},
-            id="of its class",
+            id="volume must have the claim's class",
         ),
         pytest.param(
             [
@@ -118,12 +114,12 @@ def test_pre_filter_rejects_unusable_claim(objects, text):
                 volume("w", on="b", modes=("ReadWriteOnce", "ReadWriteMany")),
             ],
             {"a": NO_VOLUME},
-            id="with all its access modes",
+            id="volume must have all access modes",
         ),
         pytest.param(
             [claim("x", block=True), volume("v", on="a"), volume("w", on="b", block=True)],
             {"a": NO_VOLUME},
-            id="of its mode",
+            id="volume must have the claim's mode",
         ),
         pytest.param(
             [
@@ -132,12 +128,12 @@ def test_pre_filter_rejects_unusable_claim(objects, text):
                 volume("w", on="b", labels={"media": "ssd"}),
             ],
             {"a": NO_VOLUME},
-            id="with the labels that it selects",
+            id="volume must match the selector",
         ),
         pytest.param(
             [claim("x"), volume("v", on="a", to="default/y"), volume("w", on="b")],
             {"a": NO_VOLUME},
-            id="reserved for nobody else",
+            id="volume must not be reserved for another claim",
         ),
         pytest.param(
             [
@@ -145,7 +141,7 @@ def test_pre_filter_rejects_unusable_claim(objects, text):
                 volume("v", on="a", to="default/x", phase="Released"),
             ],
             {"b": NO_VOLUME},
-            id="one that is reserved for it will do, whatever its labels and modes",
+            id="volume reserved for the claim ignores labels and modes",
         ),
         pytest.param(
             [claim("x"), volume("v", on="a", to="default/x"), volume("w", on="b")],
@@ -157,11 +153,11 @@ def test_pre_filter_rejects_unusable_claim(objects, text):
             {"a": NO_VOLUME},
             id="a reserved volume that is too small is ignored",
         ),
-        pytest.param([claim("x", storage="make")], {}, id="a volume is made"),
+        pytest.param([claim("x", storage="make")], {}, id="volume is provisioned"),
         pytest.param(
             [storage_class("zoned", zones=["z1"]), claim("x", storage="zoned")],
             {"b": NO_VOLUME},
-            id="a volume is made in the class's zones",
+            id="volume is provisioned in the class's zones",
         ),
         pytest.param(
             [
@@ -170,20 +166,22 @@ def test_pre_filter_rejects_unusable_claim(objects, text):
                 volume("v", storage="zoned", on="b"),
             ],
             {},
-            id="or bound elsewhere",
+            id="existing volume is bound outside the class's zones",
         ),
         pytest.param(
             [claim("x", storage="make", selected="a")],
             {"b": NO_VOLUME},
-            id="a volume is being made for a node",
+            id="provisioning has selected a node",
         ),
         pytest.param(
             [claim("x", storage="make", selected="gone")],
             {"a": NO_VOLUME, "b": NO_VOLUME},
-            id="a volume is being made for a node that is gone",
+            id="provisioning has selected a deleted node",
         ),
         pytest.param(
-            [storage_class("d", default=True), claim("x", storage=None)], {}, id="the default class makes one"
+            [storage_class("d", default=True), claim("x", storage=None)],
+            {},
+            id="default class provisions a volume",
         ),
     ],
 )
@@ -202,14 +200,20 @@ def test_missing_volume_is_reported_by_volume_zone_first():
 @pytest.mark.parametrize(
     "reports, expected",
     [
-        pytest.param([], {"a": FULL, "b": FULL}, id="without a report there is none"),
+        pytest.param([], {"a": FULL, "b": FULL}, id="no capacity without a CSIStorageCapacity"),
         pytest.param([free(1, zone="z1")], {"a": FULL, "b": FULL}, id="too little"),
         pytest.param([free(2, zone="z1")], {"b": FULL}, id="enough in one zone"),
         pytest.param([free(1, zone="z1"), free(2, zone="z1")], {"b": FULL}, id="one report suffices"),
-        pytest.param([free(5, largest=1, zone="z1")], {"a": FULL, "b": FULL}, id="no volume may be so large"),
-        pytest.param([free(1, largest=2, zone="z1")], {"b": FULL}, id="the largest volume is what counts"),
-        pytest.param([free(5)], {"a": FULL, "b": FULL}, id="a report without a topology is for no node"),
-        pytest.param([free(5, storage="wait", zone="z1")], {"a": FULL, "b": FULL}, id="of another class"),
+        pytest.param(
+            [free(5, largest=1, zone="z1")], {"a": FULL, "b": FULL}, id="maximum volume size is too small"
+        ),
+        pytest.param(
+            [free(1, largest=2, zone="z1")], {"b": FULL}, id="maximum volume size overrides capacity"
+        ),
+        pytest.param([free(5)], {"a": FULL, "b": FULL}, id="capacity without a topology matches no node"),
+        pytest.param(
+            [free(5, storage="wait", zone="z1")], {"a": FULL, "b": FULL}, id="capacity of another class"
+        ),
     ],
 )
 def test_provisioning_needs_storage_capacity(reports, expected):
@@ -235,12 +239,14 @@ def test_filter_reports_all_reasons():
             [volume("v", 5, on="a")], {"a": NO_VOLUME, "b": NO_VOLUME}, id="two claims need two volumes"
         ),
         pytest.param(
-            [volume("v", 2, on="a"), volume("w", 5, on="a")], {"b": NO_VOLUME}, id="the smaller claim first"
+            [volume("v", 2, on="a"), volume("w", 5, on="a")],
+            {"b": NO_VOLUME},
+            id="smaller claim is matched first",
         ),
         pytest.param(
             [volume("v", 2, on="a"), volume("w", 5, on="b")],
             {"a": NO_VOLUME, "b": NO_VOLUME},
-            id="both on one node",
+            id="volumes on different nodes do not suffice",
         ),
     ],
 )
@@ -331,11 +337,11 @@ def in_tree(**fields):
 @pytest.mark.parametrize(
     "migrated, expected",
     [
-        pytest.param((), {"b": AFFINITY_CONFLICT}, id="the kubelet has it: the zone label counts"),
+        pytest.param((), {"b": AFFINITY_CONFLICT}, id="unmigrated volume uses the zone label"),
         pytest.param(
             ("kubernetes.io/aws-ebs",),
             {"a": AFFINITY_CONFLICT, "b": AFFINITY_CONFLICT},
-            id="the driver has it: its own label counts",
+            id="migrated volume uses the driver's label",
         ),
     ],
 )

@@ -25,27 +25,32 @@ def rbd(*monitors, image="i", pool="", read_only=False):
 @pytest.mark.parametrize(
     "pending_pod, running_pod, conflicts",
     [
-        pytest.param(pod("p").disk("d"), pod("v").disk("d"), True, id="a disk is taken once"),
+        pytest.param(pod("p").disk("d"), pod("v").disk("d"), True, id="same disk conflicts"),
         pytest.param(pod("p").disk("d"), pod("v").disk("e"), False, id="another disk is free"),
         pytest.param(
             pod("p").disk("d", read_only=True),
             pod("v").disk("d"),
             True,
-            id="reading does not go with writing",
+            id="read-only use conflicts with read-write use",
         ),
         pytest.param(
             pod("p").disk("d", read_only=True),
             pod("v").disk("d", read_only=True),
             False,
-            id="two may read",
+            id="two read-only uses do not conflict",
         ),
         pytest.param(
             pod("p").volume(**ebs("d")),
             pod("v").volume(**ebs("d")),
             True,
-            id="an EBS volume is taken once, even if only read",
+            id="EBS volume conflicts even if read-only",
         ),
-        pytest.param(pod("p").volume(**ebs("d")), pod("v").disk("d"), False, id="kinds of disks are apart"),
+        pytest.param(
+            pod("p").volume(**ebs("d")),
+            pod("v").disk("d"),
+            False,
+            id="different kinds of disks do not conflict",
+        ),
         pytest.param(
             pod("p").volume(**iscsi("q")), pod("v").volume(**iscsi("q", read_only=True)), True, id="one IQN"
         ),
@@ -63,7 +68,7 @@ def rbd(*monitors, image="i", pool="", read_only=False):
             pod("p").volume(**rbd("m", pool="rbd")),
             pod("v").volume(**rbd("m")),
             True,
-            id="the pool is rbd where none is named",
+            id="pool defaults to rbd",
         ),
         pytest.param(
             pod("p").volume(**rbd("m", image="i")),
@@ -81,21 +86,21 @@ def test_filter_rejects_conflicting_disk(pending_pod, running_pod, conflicts):
 @pytest.mark.parametrize(
     "objects, rejected",
     [
-        pytest.param([EXCLUSIVE, pod("p").claim("x")], {}, id="nobody uses it"),
+        pytest.param([EXCLUSIVE, pod("p").claim("x")], {}, id="claim has no user"),
         pytest.param(
             [EXCLUSIVE, pod("p").claim("x"), pod("v").claim("x").on("b")],
             {"a": IN_USE, "b": IN_USE},
-            id="one user anywhere is in the way everywhere",
+            id="one user blocks every node",
         ),
         pytest.param(
             [EXCLUSIVE, pod("p").claim("x"), pod("v").claim("x").on("b").terminating()],
             {"a": IN_USE, "b": IN_USE},
-            id="a terminating one, too",
+            id="terminating user blocks every node",
         ),
         pytest.param(
             [bound("x"), pod("p").claim("x"), pod("v").claim("x").on("b")],
             {},
-            id="other access modes are no concern of the scheduler",
+            id="other access modes are ignored",
         ),
         pytest.param(
             [
@@ -105,7 +110,7 @@ def test_filter_rejects_conflicting_disk(pending_pod, running_pod, conflicts):
                 pod("v", namespace="other").claim("x").on("b"),
             ],
             {},
-            id="a claim of the same name in another namespace is another",
+            id="same claim name in another namespace",
         ),
         pytest.param(
             [
@@ -115,7 +120,7 @@ def test_filter_rejects_conflicting_disk(pending_pod, running_pod, conflicts):
                 pod("w").disk("d").on("a"),
             ],
             {"a": DISK, "b": IN_USE},
-            id="disks are looked at first",
+            id="disks are checked first",
         ),
         pytest.param(
             [pod("p").claim("ghost")],

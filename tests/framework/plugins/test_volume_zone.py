@@ -12,15 +12,15 @@ ZONE, REGION = KEYS["zone"], KEYS["region"]
     "labels, allowed",
     [
         pytest.param({}, "abcd", id="a volume without labels"),
-        pytest.param({ZONE: "z1"}, "ad", id="a zone; a node without any such label takes every volume"),
+        pytest.param({ZONE: "z1"}, "ad", id="node without zone labels accepts any volume"),
         pytest.param({ZONE: "z1__z2"}, "abd", id="two zones"),
-        pytest.param({ZONE: " z1 __ z3"}, "ad", id="blanks do not count"),
-        pytest.param({ZONE: "z1__"}, "abcd", id="a label that makes no sense does not count"),
+        pytest.param({ZONE: " z1 __ z3"}, "ad", id="spaces are ignored"),
+        pytest.param({ZONE: "z1__"}, "abcd", id="malformed label is ignored"),
         pytest.param({REGION: "r1"}, "bd", id="a region, which other nodes lack"),
         pytest.param({ZONE: "z2", REGION: "r1"}, "bd", id="both"),
-        pytest.param({OLD_ZONE: "z1"}, "ad", id="an old label is compared with a new one"),
-        pytest.param({OLD_ZONE: "z3"}, "cd", id="or with an old one"),
-        pytest.param({ZONE: "z3"}, "d", id="but a new label never with an old one"),
+        pytest.param({OLD_ZONE: "z1"}, "ad", id="deprecated volume label matches a current node label"),
+        pytest.param({OLD_ZONE: "z3"}, "cd", id="deprecated volume label matches a deprecated node label"),
+        pytest.param({ZONE: "z3"}, "d", id="current volume label does not match a deprecated node label"),
     ],
 )
 def test_filter_matches_volume_zone_labels(labels, allowed):
@@ -48,9 +48,11 @@ ONLY_ZONES = {
 @pytest.mark.parametrize(
     "claimed, reason",
     [
-        pytest.param(claim("x"), "", id="a claim that is bound with its pod"),
+        pytest.param(claim("x"), "", id="unbound claim that waits for its first consumer"),
         pytest.param(
-            claim("x", storage="now"), "PersistentVolume had no name", id="a claim that waits for a volume"
+            claim("x", storage="now"),
+            "PersistentVolume had no name",
+            id="unbound claim with immediate binding",
         ),
         pytest.param(
             claim("x", storage=""),
@@ -62,10 +64,8 @@ ONLY_ZONES = {
             'storageclass.storage.k8s.io "unknown" not found',
             id="of an unknown class",
         ),
-        pytest.param(
-            claim("x", to="gone"), 'persistentvolume "gone" not found', id="a volume that is not there"
-        ),
-        pytest.param((), 'persistentvolumeclaim "x" not found', id="a claim that is not there"),
+        pytest.param(claim("x", to="gone"), 'persistentvolume "gone" not found', id="missing volume"),
+        pytest.param((), 'persistentvolumeclaim "x" not found', id="missing claim"),
     ],
 )
 def test_pre_filter_rejects_unresolvable_claim(claimed, reason):

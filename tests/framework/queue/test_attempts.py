@@ -68,9 +68,9 @@ class TestBackoff:
     @pytest.mark.parametrize(
         "failed, left",
         [
-            pytest.param(10.0, 12.0, id="failed on the second: one more"),
+            pytest.param(10.0, 12.0, id="failure on a whole second"),
             pytest.param(10.3, 12.0, id="failed early in a second"),
-            pytest.param(10.9, 12.0, id="failed late in it: the same window"),
+            pytest.param(10.9, 12.0, id="failure late in the same second"),
         ],
     )
     def test_backoff_ends_at_first_second_after_window(self, failed, left):

@@ -24,9 +24,9 @@ CONSTRAINTS = {
     "nothing": lambda p: p.label(app="web"),
     "a disk": lambda p: p.select(disk="ssd"),
     "spreading": lambda p: p.label(app="web").spread("zone"),
-    "spreading over what it tolerates": lambda p: p.label(app="web").spread("zone", node_taints="Honor"),
-    "to be alone": lambda p: p.label(alone="yes").anti("zone", {"alone": "yes"}),
-    "to be near": lambda p: p.label(app="front").affinity("zone", {"app": "web"}),
+    "spread that honours taints": lambda p: p.label(app="web").spread("zone", node_taints="Honor"),
+    "pod anti-affinity": lambda p: p.label(alone="yes").anti("zone", {"alone": "yes"}),
+    "pod affinity": lambda p: p.label(app="front").affinity("zone", {"app": "web"}),
     "a port": lambda p: p.host_port(80),
 }
 """Each pod has one constraint, so only one plugin can reject it."""

@@ -36,7 +36,7 @@ def test_unregistered_event_does_not_requeue_pod():
             pod("a").req(cpu="2"),
             [pod("x").req(cpu="3").on("n")],
             "unschedulable",
-            id="a node too full: pods on it count, unlike with hints",
+            id="pods on the node count, unlike with hints",
         ),
         pytest.param(pod("a").select(zone="z1"), [], "unschedulable", id="a selector that does not match"),
         pytest.param(

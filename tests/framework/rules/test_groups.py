@@ -157,7 +157,9 @@ def test_pod_group_reference_overrides_workload_reference():
     [
         pytest.param([pod("p").member("g")], MISSING, id="no PodGroup"),
         pytest.param(
-            [group("g", gang=1, namespace="other"), pod("p").member("g")], MISSING, id="of another namespace"
+            [group("g", gang=1, namespace="other"), pod("p").member("g")],
+            MISSING,
+            id="group in another namespace",
         ),
         pytest.param(
             [pod("p").replica("w", "half")],
@@ -173,7 +175,7 @@ def test_pod_group_reference_overrides_workload_reference():
         pytest.param(
             [group("g", gang=2), pod("p").member("g"), pod("q").member("g").gated()],
             None,
-            id="a gated pod is known",
+            id="gated pod counts",
         ),
         pytest.param(
             [group("g", gang=2), pod("p").member("g"), pod("q").member("g").on("a")],
@@ -313,7 +315,7 @@ def test_classes_do_not_mix_groups():
         pytest.param([], set(), id="no running member"),
         pytest.param(["a"], {"r1"}, id="one running member"),
         pytest.param(["a", "b"], {"r1", "r2"}, id="in two racks"),
-        pytest.param(["b", "c"], {"r2", None}, id="and on a node without the label"),
+        pytest.param(["b", "c"], {"r2", None}, id="with a member on a node without the label"),
     ],
 )
 def test_running_members_pin_domains(nodes, pinned):
@@ -375,7 +377,7 @@ def test_preemptor_nodes_cover_topmost_whole_composite():
         pytest.param(
             {"all": {}}, "", {"a1": "ab", "b1": "ab", "dying": "c", "alone": "b"}, id="v1beta1 spelling"
         ),
-        pytest.param("Pod", "", {"a1": "a", "b1": "b", "dying": "c", "alone": "b"}, id="pod by pod"),
+        pytest.param("Pod", "", {"a1": "a", "b1": "b", "dying": "c", "alone": "b"}, id="disruption mode Pod"),
         pytest.param(
             "PodGroup", "WorkloadAwarePreemption=false", {"a1": "a", "b1": "b"}, id="without the gate"
         ),

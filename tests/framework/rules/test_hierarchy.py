@@ -40,8 +40,8 @@ def test_diagnosis_names_incomplete_tree():
 @pytest.mark.parametrize(
     "options",
     [
-        pytest.param({"release": "1.36"}, id="in a release that serves none"),
-        pytest.param({"release": "1.34"}, id="in an older one"),
+        pytest.param({"release": "1.36"}, id="release 1.36"),
+        pytest.param({"release": "1.34"}, id="release 1.34"),
         pytest.param({"gates": "CompositePodGroup=false"}, id="with the gate off"),
     ],
 )

@@ -17,17 +17,17 @@ CASES = {
     "a StatefulSet's pod moves": (PLAIN.owned("StatefulSet/db"), None),
     "a pod without a controller stays": (pod("p").on("a"), "no-controller"),
     "a DaemonSet's pod stays": (PLAIN.owned("DaemonSet/log"), "daemon"),
-    "a pod of its node stays": (PLAIN.owned("Node/a"), "mirror"),
-    "a mirror stays": (PLAIN.annotate("kubernetes.io/config.mirror", "1"), "mirror"),
+    "pod owned by its node stays": (PLAIN.owned("Node/a"), "mirror"),
+    "mirror pod stays": (PLAIN.annotate("kubernetes.io/config.mirror", "1"), "mirror"),
     "a terminating pod stays": (PLAIN.terminating(), "terminating"),
     "a pod of another scheduler stays": (PLAIN.scheduler("theirs"), "other-scheduler"),
-    "an emptyDir holds a pod": (PLAIN.volume(emptyDir={}), "empty-dir"),
-    "a hostPath holds a pod": (PLAIN.volume(hostPath={"path": "/x"}), "host-path"),
-    "a config map holds no pod": (PLAIN.volume(configMap={"name": "c"}), None),
-    "safe-to-evict false holds a pod": (PLAIN.annotate(SAFE, "false"), "safe-to-evict"),
-    "safe-to-evict true does not": (PLAIN.annotate(SAFE, "true"), None),
-    "do-not-disrupt true holds a pod": (PLAIN.annotate(KEEP, "true"), "do-not-disrupt"),
-    "do-not-disrupt false does not": (PLAIN.annotate(KEEP, "false"), None),
+    "pod with emptyDir stays": (PLAIN.volume(emptyDir={}), "empty-dir"),
+    "pod with hostPath stays": (PLAIN.volume(hostPath={"path": "/x"}), "host-path"),
+    "pod with a config map moves": (PLAIN.volume(configMap={"name": "c"}), None),
+    "pod with safe-to-evict false stays": (PLAIN.annotate(SAFE, "false"), "safe-to-evict"),
+    "pod with safe-to-evict true moves": (PLAIN.annotate(SAFE, "true"), None),
+    "pod with do-not-disrupt true stays": (PLAIN.annotate(KEEP, "true"), "do-not-disrupt"),
+    "pod with do-not-disrupt false moves": (PLAIN.annotate(KEEP, "false"), None),
 }
 
 
@@ -49,20 +49,31 @@ def test_pod_spec_determines_movability(builder, reason):
     "builder, options, reason",
     [
         pytest.param(
-            PLAIN.volume(emptyDir={}), {"delete_emptydir_data": True}, None, id="data may be deleted"
+            PLAIN.volume(emptyDir={}), {"delete_emptydir_data": True}, None, id="emptyDir data may be deleted"
         ),
         pytest.param(
-            PLAIN.volume(hostPath={}), {"delete_emptydir_data": True}, "host-path", id="not that of the node"
+            PLAIN.volume(hostPath={}),
+            {"delete_emptydir_data": True},
+            "host-path",
+            id="deleting emptyDir data does not cover hostPath",
         ),
         pytest.param(
             PLAIN.volume(hostPath={}), {"ignore_host_path": True}, None, id="hostPath can be ignored"
         ),
-        pytest.param(PLAIN.annotate(SAFE, "false"), {"ignore_annotations": True}, None, id="told to ignore"),
         pytest.param(
-            PLAIN, {"never_move": (PodSelector.parse("app=web"),)}, "never-move", id="a selector keeps it"
+            PLAIN.annotate(SAFE, "false"), {"ignore_annotations": True}, None, id="annotations can be ignored"
         ),
         pytest.param(
-            PLAIN, {"never_move": (PodSelector.parse("app=db"),)}, None, id="another selector does not"
+            PLAIN,
+            {"never_move": (PodSelector.parse("app=web"),)},
+            "never-move",
+            id="never-move selector matches",
+        ),
+        pytest.param(
+            PLAIN,
+            {"never_move": (PodSelector.parse("app=db"),)},
+            None,
+            id="never-move selector does not match",
         ),
     ],
 )
@@ -79,7 +90,9 @@ def test_move_options_change_movability(builder, options, reason):
             [budget("one", allowed=1, app="web"), budget("all", {}, allowed=1)], "several-budgets", id="two"
         ),
         pytest.param(
-            [budget("one", allowed=1, app="web"), budget("db", allowed=1, app="db")], None, id="one of two"
+            [budget("one", allowed=1, app="web"), budget("db", allowed=1, app="db")],
+            None,
+            id="only one of two PDBs matches",
         ),
     ],
 )

@@ -22,11 +22,11 @@ DEVICE = spec(resourceClaims=[{"name": "gpu", "resourceClaimName": "c"}])
         pytest.param(pod("p"), id="a plain pod"),
         pytest.param(
             spec(volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "c"}}]),
-            id="volumes are built",
+            id="volumes are supported",
         ),
-        pytest.param(pod("p").member("g"), id="pod groups are built"),
-        pytest.param(pod("p").replica("w", "g"), id="so are groups of workloads"),
-        pytest.param(DEVICE, id="devices are built"),
+        pytest.param(pod("p").member("g"), id="pod groups are supported"),
+        pytest.param(pod("p").replica("w", "g"), id="Workload groups are supported"),
+        pytest.param(DEVICE, id="devices are supported"),
     ],
 )
 def test_default_profile_supports_pod_features(p):

@@ -44,30 +44,30 @@ ALL = 'device.attributes["gpu.example.com"].model == "whole"'
                 "lower-priority pods on n are guarded: only priority 1000 or higher may "
                 "evict them in violation of their budgets"
             ],
-            id="a guard that keeps the room is named",
+            id="blocking guard is named",
         ),
         pytest.param(
             [FULL, low("v").guard(1000), budget("k", allowed=1, app="low"), BIG],
             [],
-            id="a guard whose budget has something left keeps nothing",
+            id="guard with remaining allowance is not named",
         ),
         pytest.param(
             [FULL, low("v").priority(10).terminating(), BIG],
             ["n fits it once default/v, which is being deleted, is gone"],
-            id="a pod that is being deleted and holds the room is named",
+            id="blocking terminating pod is named",
         ),
         pytest.param(
             [FULL, low("v").priority(10).terminating(), low("w").priority(10), BIG],
             [],
-            id="a pod that is being deleted beside another one that is enough by itself is not",
+            id="terminating pod is not named if another pod also blocks",
         ),
         pytest.param(
-            [node("n"), low("v").priority(10).terminating(), BIG], [], id="a pod that fits has none"
+            [node("n"), low("v").priority(10).terminating(), BIG], [], id="pod that fits has no cause"
         ),
         pytest.param(
             [*card(claim("c", request("r", ALL)), *HELD), user("p", "c")],
             ["counter memory of cards has 20 of 40 left: too little"],
-            id="the counter that keeps a device from a claim is named",
+            id="exhausted device counter is named",
         ),
     ],
 )

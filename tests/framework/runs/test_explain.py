@@ -94,7 +94,7 @@ TWO_ZONES = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
         pytest.param(
             [BIG, P.req(memory="17123456789")],
             ["15.95Gi memory requested, 8Gi of 8Gi free: 7.95Gi short"],
-            id="rows of digits are rounded",
+            id="long numbers are rounded",
         ),
         pytest.param(
             [node("n", pods="1"), pod("v").on("n"), P.req(cpu="1")],
@@ -183,22 +183,22 @@ TWO_ZONES = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
         pytest.param(
             [*TWO_ZONES, P.affinity("zone", {"app": "db"})],
             ["no pod with app=db in topology.kubernetes.io/zone=z1"],
-            id="a pod to be beside",
+            id="pod affinity",
         ),
         pytest.param(
             [node("n", cpu="8"), P.affinity("zone", {"app": "db"})],
             ["the node has no label topology.kubernetes.io/zone"],
-            id="a pod to be beside, where the label is not",
+            id="pod affinity on a node without the label",
         ),
         pytest.param(
             [*TWO_ZONES, pod("v").label(app="db").times(6).on("n"), P.anti("zone", {"app": "db"})],
             ["default/v-0, default/v-1, default/v-2 and 3 more in topology.kubernetes.io/zone=z1"],
-            id="pods to stay away from",
+            id="pod anti-affinity",
         ),
         pytest.param(
             [BIG, pod("v").anti("hostname", {"app": "web"}).on("n"), P],
             ["default/v in kubernetes.io/hostname=n, whose anti-affinity rejects this pod"],
-            id="a pod that wants to be alone",
+            id="existing pod's anti-affinity",
         ),
         pytest.param(
             [BIG, pod("v").disk("d").on("n"), P.disk("d")],
@@ -208,7 +208,7 @@ TWO_ZONES = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
         pytest.param(
             [SMALL.cordoned(), P],
             ["the node is cordoned", "2 cpu requested, 1 of 1 free: 1 short"],
-            id="every filter is asked, not only the first that rejects",
+            id="all filters run, not only the first that rejects",
         ),
     ],
 )
@@ -238,10 +238,10 @@ USER = P.req(cpu="1").claim("c")
         pytest.param(
             [bound("c", modes=["ReadWriteOncePod"]), node("m"), pod("w").claim("c").on("m")],
             ["claim default/c is held by default/w"],
-            id="a claim for one pod",
+            id="ReadWriteOncePod claim",
         ),
         pytest.param(
-            [bound("c", zones=["z2"])], ["claim default/c is bound to a volume"], id="a volume out of reach"
+            [bound("c", zones=["z2"])], ["claim default/c is bound to a volume"], id="inaccessible volume"
         ),
         pytest.param(
             [claim("c"), volume("v", zones=["z2"])], ["claim default/c is not bound yet"], id="no volume"
@@ -310,7 +310,7 @@ def test_member_is_explained_after_earlier_members():
         pytest.param(
             [node("a", cpu="1").cordoned(), node("b", cpu="100m"), P],
             "b a",
-            id="one filter is nearer than two, however wide its gap",
+            id="one rejecting filter ranks before two",
         ),
         pytest.param(
             [
@@ -322,13 +322,11 @@ def test_member_is_explained_after_earlier_members():
             "b a",
             id="a resolvable rejection comes before an unresolvable one",
         ),
-        pytest.param(
-            [node("b", cpu="1"), node("a", cpu="1"), P], "a b", id="of equals the smaller name comes first"
-        ),
+        pytest.param([node("b", cpu="1"), node("a", cpu="1"), P], "a b", id="ties are ordered by name"),
         pytest.param(
             [node("a", cpu="1"), node("b", cpu="8"), node("c", cpu="4"), P],
             "b c a",
-            id="nodes that take it come first, the highest score before the others",
+            id="feasible nodes come first, by score",
         ),
     ],
 )
@@ -445,7 +443,7 @@ def test_shortfall_counts_nominated_pod():
             P.member("nobody"),
             "untried",
             'waiting for pod\'s pod group "nobody" to appear in scheduling queue',
-            id="a pod group that is not there",
+            id="missing pod group",
         ),
         pytest.param(
             P.member("pair"),
@@ -473,18 +471,18 @@ def test_cluster_without_nodes_has_no_rows():
         pytest.param(
             "default/q",
             "there is no pod 'default/q'; did you mean default/p or default/twin?",
-            id="a key nobody has",
+            id="unknown key",
         ),
         pytest.param(
-            "web-7", "there is no pod 'web-7'; did you mean web-0, web-1 or web-2?", id="a name nobody has"
+            "web-7", "there is no pod 'web-7'; did you mean web-0, web-1 or web-2?", id="unknown name"
         ),
-        pytest.param("xyz", "there is no pod 'xyz'", id="nothing like it"),
-        pytest.param("twin", "'twin' matches 2 pods: default/twin, other/twin", id="a name that two have"),
+        pytest.param("xyz", "there is no pod 'xyz'", id="no similar name"),
+        pytest.param("twin", "'twin' matches 2 pods: default/twin, other/twin", id="ambiguous name"),
         pytest.param("r", f"Pod default/r is already on node n{ONLY}", id="a running pod"),
         pytest.param(
             "lost",
             f"Pod default/lost is already on node gone, which is not in the input{ONLY}",
-            id="a pod on a node that is not there",
+            id="pod on a missing node",
         ),
         pytest.param("done", f"Pod default/done has finished (Succeeded){ONLY}", id="finished"),
         pytest.param("going", f"Pod default/going is being deleted{ONLY}", id="deleted"),

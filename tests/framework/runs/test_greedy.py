@@ -51,7 +51,7 @@ def victim(name="v", *, on="n", priority=0, cpu="2"):
     "objects, steps",
     [
         pytest.param([small_node(), BIG], ["bind p n"], id="a pod that fits is bound"),
-        pytest.param([small_node(cpu="1"), BIG], [], id="one that does not waits"),
+        pytest.param([small_node(cpu="1"), BIG], [], id="pod that does not fit stays pending"),
         pytest.param(
             [small_node(), victim(), BIG],
             ["mark v", "leave v", "bind p n"],
@@ -65,12 +65,12 @@ def victim(name="v", *, on="n", priority=0, cpu="2"):
         pytest.param(
             [small_node(cpu="3"), victim(cpu="3"), BIG, pod("q").req(cpu="1")],
             ["mark v", "leave v", "bind p n", "bind q n"],
-            id="what victims leave free is for the next pass",
+            id="freed capacity is used in the next pass",
         ),
         pytest.param(
             [small_node(), pod("q").req(cpu="2").priority(5).nominated("n"), victim(priority=3), BIG],
             ["mark v", "leave v", "bind p n"],
-            id="a preemptor takes the room of a lower nominated pod",
+            id="preemptor displaces a lower-priority nominated pod",
         ),
         pytest.param(
             [small_node(), victim().terminating(), BIG],
@@ -95,7 +95,7 @@ def victim(name="v", *, on="n", priority=0, cpu="2"):
                 pod("y").req(cpu="4").created(5),
             ],
             ["bind x b"],
-            id="a pod bound early may keep a later one out",
+            id="early binding may block a later pod",
         ),
     ],
 )
@@ -121,13 +121,13 @@ TERMINATING_VICTIM = (
             ],
             [],
             {"p": "n"},
-            id="for a victim of the scheduler, although a lesser pod stands elsewhere",
+            id="waits although another node has a cheaper victim",
         ),
         pytest.param(
             [small_node(), small_node("m"), TERMINATING_VICTIM, victim("w", on="m", priority=-5), BIG],
             ["mark w", "leave w", "bind p m"],
             {},
-            id="not without a nomination there",
+            id="does not wait without a nomination",
         ),
         pytest.param(
             [
@@ -139,7 +139,7 @@ TERMINATING_VICTIM = (
             ],
             ["mark w", "leave w", "bind p m"],
             {},
-            id="not for a pod that somebody else deletes",
+            id="does not wait for a pod deleted by others",
         ),
         pytest.param(
             [
@@ -151,13 +151,13 @@ TERMINATING_VICTIM = (
             ],
             ["mark w", "leave w", "bind p m"],
             {},
-            id="not for a pod that is no less important",
+            id="does not wait for a pod of equal priority",
         ),
         pytest.param(
             [small_node(), small_node("m"), TERMINATING_VICTIM, BIG.nominated("n")],
             ["bind p m"],
             {},
-            id="not where another node is free",
+            id="does not wait if another node is free",
         ),
         pytest.param(
             [
@@ -170,7 +170,7 @@ TERMINATING_VICTIM = (
             ],
             [],
             {"p": "n"},
-            id="and holds the room against lesser pods",
+            id="waits and reserves capacity against lower priorities",
         ),
         pytest.param(
             [
@@ -181,7 +181,7 @@ TERMINATING_VICTIM = (
             ],
             ["mark v", "leave v", "bind p n"],
             {},
-            id="for a victim that another pod makes in the same pass, whose room it takes",
+            id="waits for another pod's victim of the same pass",
         ),
         pytest.param(
             [
@@ -193,7 +193,7 @@ TERMINATING_VICTIM = (
             ],
             ["bind u n", "bind s n"],
             {},
-            id="not where the room will not be enough, since a more important pod took of it",
+            id="does not wait if a higher priority took the capacity",
         ),
     ],
 )
@@ -245,8 +245,8 @@ def test_an_eviction_may_be_wasted():
 @pytest.mark.parametrize(
     "allowed, placed",
     [
-        pytest.param(1, {"p": "a"}, id="the first pass's victim has used the only disruption"),
-        pytest.param(2, {"p": "a", "q": "b"}, id="there is one left"),
+        pytest.param(1, {"p": "a"}, id="first victim used the only disruption"),
+        pytest.param(2, {"p": "a", "q": "b"}, id="one disruption remains"),
     ],
 )
 def test_pdb_is_charged_for_victims_of_earlier_pass(allowed, placed):

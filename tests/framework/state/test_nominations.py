@@ -196,8 +196,8 @@ def test_renominated_pod_comes_last_on_new_node():
 @pytest.mark.parametrize(
     "priority, fits",
     [
-        pytest.param(0, False, id="it takes a slot from a pod of its own priority, which is 0"),
-        pytest.param(1, True, id="nothing from a more important one, whatever its own priority was"),
+        pytest.param(0, False, id="takes a slot from a pod of priority 0"),
+        pytest.param(1, True, id="takes no slot from a higher priority"),
     ],
 )
 def test_in_flight_pod_takes_only_a_slot(priority, fits):

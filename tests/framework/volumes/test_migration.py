@@ -81,7 +81,7 @@ def affine(*conditions, labels=(), plugin="awsElasticBlockStore"):
             id="old region is kept if zone label is current",
         ),
         pytest.param(
-            affine((ZONE, ["z1"]), labels={ZONE: "z2"}), {EBS_ZONE: ("z1",)}, id="the affinity decides"
+            affine((ZONE, ["z1"]), labels={ZONE: "z2"}), {EBS_ZONE: ("z1",)}, id="affinity overrides labels"
         ),
         pytest.param(
             affine(("disk", ["ssd"]), labels={ZONE: "z1__z2"}),

@@ -12,29 +12,35 @@ TWO = (pod("p").claim("x"), pod("q").claim("y"))
 @pytest.mark.parametrize(
     "objects, equivalent",
     [
-        pytest.param([claim("x"), claim("y"), TWO], True, id="claims that ask for the same"),
-        pytest.param([claim("x"), claim("y", 2), TWO], False, id="of different size"),
-        pytest.param([claim("x"), claim("y", storage="make"), TWO], False, id="of different classes"),
+        pytest.param([claim("x"), claim("y"), TWO], True, id="equal claims"),
+        pytest.param([claim("x"), claim("y", 2), TWO], False, id="different sizes"),
+        pytest.param([claim("x"), claim("y", storage="make"), TWO], False, id="different classes"),
         pytest.param(
             [claim("x"), claim("y", modes=("ReadWriteMany",)), TWO], False, id="with different access modes"
         ),
         pytest.param([claim("x"), claim("y", select={"a": "b"}), TWO], False, id="with different selectors"),
-        pytest.param([claim("x"), claim("y"), TWO, pod("r").claim("y")], False, id="one that is shared"),
+        pytest.param([claim("x"), claim("y"), TWO, pod("r").claim("y")], False, id="one claim is shared"),
         pytest.param(
             [claim("x"), pod("p").claim("x"), pod("q").claim("x")], True, id="a claim that both use"
         ),
         pytest.param(
-            [claim("x"), claim("y"), volume("v", to="default/y"), TWO], False, id="one with a volume reserved"
+            [claim("x"), claim("y"), volume("v", to="default/y"), TWO],
+            False,
+            id="one claim has a reserved volume",
         ),
-        pytest.param([claim("x"), claim("y", selected="a"), TWO], False, id="one that is being made"),
-        pytest.param([claim("x"), TWO], False, id="one that does not exist"),
+        pytest.param([claim("x"), claim("y", selected="a"), TWO], False, id="one claim is being provisioned"),
+        pytest.param([claim("x"), TWO], False, id="one claim is missing"),
         pytest.param(
             [claim(name, modes=("ReadWriteOncePod",)) for name in "xy"] + [TWO],
             False,
             id="ReadWriteOncePod claims, which hooks compare by name",
         ),
-        pytest.param([bound("x", on="a"), bound("y", on="a"), TWO], True, id="bound within the same reach"),
-        pytest.param([bound("x", on="a"), bound("y", on="b"), TWO], False, id="bound within another reach"),
+        pytest.param(
+            [bound("x", on="a"), bound("y", on="a"), TWO], True, id="bound volumes on the same node"
+        ),
+        pytest.param(
+            [bound("x", on="a"), bound("y", on="b"), TWO], False, id="bound volumes on different nodes"
+        ),
         pytest.param(
             [bound("x", labels={"topology.kubernetes.io/zone": "z"}), bound("y"), TWO],
             False,
@@ -48,10 +54,12 @@ TWO = (pod("p").claim("x"), pod("q").claim("y"))
         pytest.param(
             [csi_node("a", volumes=1), bound("x"), bound("y"), attachment("a", "y"), TWO],
             False,
-            id="one that is attached somewhere",
+            id="one volume is already attached",
         ),
         pytest.param(
-            [claim("x", storage="now"), claim("y", storage="now"), TWO], False, id="claims to refuse"
+            [claim("x", storage="now"), claim("y", storage="now"), TWO],
+            False,
+            id="unbound claims with immediate binding",
         ),
         pytest.param([pod("p").disk("d"), pod("q").disk("d")], True, id="the same disk"),
         pytest.param([pod("p").disk("d"), pod("q").disk("e")], False, id="different disks"),
@@ -61,7 +69,7 @@ TWO = (pod("p").claim("x"), pod("q").claim("y"))
                 pod("q").volume(name="token-xyz89", projected={"sources": []}),
             ],
             True,
-            id="volumes that no plugin looks at, whatever their names",
+            id="volumes that no plugin reads",
         ),
         pytest.param(
             [

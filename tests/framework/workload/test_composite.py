@@ -63,11 +63,11 @@ TREES = {
         (*STEP_BY_STEP, leaf("p", 5, "rack"), leaf("q", 5, "rack")),
         {"p": ["b1"] * 5, "q": ["b2"] * 5},
     ),
-    "a child takes the fullest rack that has room for it": (
+    "child takes the fullest rack that fits it": (
         (racks(a1=4, a2=5), composite("root", "block", gang=2), leaf("p", 4, "rack"), leaf("q", 5, "rack")),
         {"p": ["a1"] * 4, "q": ["a2"] * 5},
     ),
-    "a child without a key spreads over the racks that a later one needs, and is not moved again": (
+    "child without a key is not moved for a later sibling": (
         (
             racks(a1=4, a2=5),
             composite("root", "block", gang=2),
@@ -76,11 +76,11 @@ TREES = {
         ),
         {},
     ),
-    "an early child takes more than it needs": (
+    "early child exceeds its minCount and blocks its sibling": (
         (racks(a1=4), composite("root", gang=2), leaf("p", 4, min_count=2), leaf("q", 2)),
         {},
     ),
-    "which is no harm where its sibling is not needed": (
+    "early child exceeds its minCount and sibling is optional": (
         (racks(a1=4), composite("root", gang=1), leaf("p", 4, min_count=2), leaf("q", 2)),
         {"p": ["a1"] * 4},
     ),
@@ -88,7 +88,7 @@ TREES = {
         (racks(a1=4), composite("root"), leaf("p", 5), leaf("q", 2)),
         {"q": ["a1"] * 2},
     ),
-    "what is below a node that is not feasible is taken back": (
+    "descendants of an infeasible group are undone": (
         (
             racks(a1=4),
             composite("root", gang=1),
@@ -100,7 +100,7 @@ TREES = {
         ),
         {"r": ["a1"] * 4},
     ),
-    "placements nest: the racks of a child are those of the block that its parent is in": (
+    "child racks lie within the parent's block": (
         (
             racks(a1=2, b1=2, b2=2),
             composite("root", gang=2),
@@ -121,7 +121,7 @@ TREES = {
         ),
         {"p": ["a1"] * 2, "q": ["a1"] * 2},
     ),
-    "a child that runs counts, and needs no new member": (
+    "running child counts without new members": (
         (
             racks(a1=4),
             composite("root", gang=2),
@@ -141,7 +141,7 @@ def test_greedy_places_tree_children_in_order(name):
 
 
 def test_1_36_places_groups_without_parents():
-    objects, placed = TREES["an early child takes more than it needs"]
+    objects, placed = TREES["early child exceeds its minCount and blocks its sibling"]
     assert placed == {}
     assert TreeRound(*objects, release="1.36").placed == {"p": ["a1"] * 4}
 
@@ -159,11 +159,11 @@ def victim(name, cpu, on, priority=0):
 
 
 PREEMPTING = {
-    "the root makes room for all its children at once, then they bind": (
+    "root preempts for all children before binding": (
         (racks(a1=4), composite("root", gang=2), urgent("p", 2), urgent("q", 2), victim("v", 1, "a1")),
         ["mark v", "leave v", "bind p-0 a1", "bind p-1 a1", "bind q-0 a1", "bind q-1 a1"],
     ),
-    "in the block where the tree is placed without the victims": (
+    "preemption uses the block chosen without victims": (
         (
             racks(a1=4, b1=3),
             composite("root", "block", gang=2),
@@ -174,11 +174,11 @@ PREEMPTING = {
         ),
         ["mark v", "leave v", "bind p-0 a1", "bind p-1 a1", "bind q-0 a1", "bind q-1 a1"],
     ),
-    "nobody is evicted for a tree that would not fit all the same": (
+    "no eviction for a tree that would still not fit": (
         (racks(a1=4), composite("root", gang=2), urgent("p", 2), urgent("q", 3), victim("v", 1, "a1")),
         [],
     ),
-    "nor for one that lacks groups": (
+    "no eviction for a tree with missing groups": (
         (
             racks(a1=4),
             composite("root", gang=1),
@@ -206,11 +206,11 @@ NO_PLACEMENT = "0/1 placements are available, first placement status: minCount (
 
 # name -> (objects, the diagnosis of each group's first member)
 DIAGNOSES = {
-    "who fits nowhere is told so, the others whose quorum is out of reach": (
+    "unfit member and unreachable quorum have different messages": (
         (racks(a1=4), composite("root", gang=2), leaf("p", 4, min_count=2), leaf("q", 2)),
         {"p": (f"{NO_PLACEMENT}1 scheduled, 0 remaining", GROUP), "q": FIT},
     ),
-    "who was not tried is told by the group above": (
+    "untried member gets its parent's message": (
         (racks(a1=2), composite("root", gang=2), leaf("p", 3), leaf("q", 2)),
         {
             "p": (f"{NO_PLACEMENT.replace('(2)', '(3)')}2 scheduled, 0 remaining", GROUP),

@@ -46,9 +46,9 @@ ALL = {"x-0": "a1", "y-0": "a1", "y-1": "a2"}
 
 # name -> (objects, new pods with their nodes, victims, faults)
 ENDS = {
-    "a tree that gains nobody breaks no rule": ([*PAIR, *members(x="a1")], {}, (), []),
+    "tree without new members breaks no rule": ([*PAIR, *members(x="a1")], {}, (), []),
     "enough children in one block": ([*PAIR, *members()], ALL, (), []),
-    "a child that lacks members does not stand, nor does its parent": (
+    "child with too few members fails its parent": (
         [*PAIR, *members()],
         {"x-0": "a1", "y-0": "a1"},
         (),
@@ -63,8 +63,8 @@ ENDS = {
         (),
         ["composite pod group default/root has only 1 of 2 groups"],
     ),
-    "a child that runs stands": ([*PAIR, *members(x="a1")], {"y-0": "a1", "y-1": "a2"}, (), []),
-    "unless it has left": (
+    "running child counts": ([*PAIR, *members(x="a1")], {"y-0": "a1", "y-1": "a2"}, (), []),
+    "evicted child does not count": (
         [*PAIR, *members(x="a1")],
         {"y-0": "a1", "y-1": "a2"},
         ("x-runs",),
@@ -132,12 +132,12 @@ def test_a_composite_has_a_domain_of_its_own():
 
 # name -> (objects, where one more pod of x may join)
 JOINING = {
-    "nowhere, while a sibling is missing": ([*PAIR, *members()], ""),
-    "in the block of the sibling that stands": (
+    "no node while a sibling is missing": ([*PAIR, *members()], ""),
+    "block of the running sibling": (
         [*PAIR[:2], group("y", gang=1, parent="root"), *members(y="a1")],
         "a1 a2",
     ),
-    "anywhere, where one child is enough": ([composite("root"), *PAIR[1:], *members()], "a1 a2 b1 off"),
+    "any node if one child suffices": ([composite("root"), *PAIR[1:], *members()], "a1 a2 b1 off"),
 }
 
 

@@ -21,7 +21,7 @@ A4_B3 = [node("a", cpu="4"), node("b", cpu="3")]
     "nodes, placed",
     [
         pytest.param(A4_B3, {"p-0": "a", "p-1": "a", "p-2": "b"}, id="three of four start, the fourth waits"),
-        pytest.param([node("a", cpu="4"), node("b", cpu="1")], {}, id="two of four do not"),
+        pytest.param([node("a", cpu="4"), node("b", cpu="1")], {}, id="two of four do not start"),
     ],
 )
 def test_gang_starts_only_with_min_count_members(nodes, placed, configuration):
@@ -41,18 +41,20 @@ ONE_RACK_EACH = [*rack("r1", ("a", 6)), *rack("r2", ("b", 8))]
     "objects, placed",
     [
         pytest.param(
-            [ONE_RACK_EACH, group("g", "rack", gang=4), workers(4)], {"b": 4}, id="the rack that takes all"
+            [ONE_RACK_EACH, group("g", "rack", gang=4), workers(4)], {"b": 4}, id="one rack fits all members"
         ),
-        pytest.param([ONE_RACK_EACH, group("g", "rack", gang=5), workers(5)], {}, id="no rack takes all"),
+        pytest.param(
+            [ONE_RACK_EACH, group("g", "rack", gang=5), workers(5)], {}, id="no rack fits all members"
+        ),
         pytest.param(
             [ONE_RACK_EACH, group("g", "rack", gang=4), workers(5)],
             {"b": 4},
-            id="no rack takes all, one takes enough",
+            id="one rack fits minCount members",
         ),
         pytest.param(
             [rack("r1", ("a", 6)), rack("r2", ("b", 4)), group("g", "rack", gang=2), workers(3)],
             {"a": 3},
-            id="the rack that takes more members",
+            id="rack that fits more members wins",
         ),
         pytest.param(
             [
@@ -62,7 +64,7 @@ ONE_RACK_EACH = [*rack("r1", ("a", 6)), *rack("r2", ("b", 8))]
                 workers(2),
             ],
             {"a": 2},
-            id="where a member runs",
+            id="rack of the running member",
         ),
         pytest.param(
             [
@@ -72,7 +74,7 @@ ONE_RACK_EACH = [*rack("r1", ("a", 6)), *rack("r2", ("b", 8))]
                 workers(3),
             ],
             {},
-            id="where a member runs, and too few fit",
+            id="too few fit in the running member's rack",
         ),
         pytest.param(
             [
@@ -91,7 +93,7 @@ ONE_RACK_EACH = [*rack("r1", ("a", 6)), *rack("r2", ("b", 8))]
         pytest.param(
             [node("x", cpu="9"), rack("r1", ("a", 2)), group("g", "rack", gang=2), workers(2)],
             {},
-            id="nodes without the label are out",
+            id="nodes without the label are excluded",
         ),
         pytest.param([A4_B3, group("g", gang=3), workers(2)], {}, id="too few members"),
         pytest.param(
@@ -101,7 +103,7 @@ ONE_RACK_EACH = [*rack("r1", ("a", 6)), *rack("r2", ("b", 8))]
         pytest.param(
             [A4_B3, group("g", gang=2), pod("r").member("g").on("a"), workers(1).build()],
             {"a": 1},
-            id="a replacement joins a gang that runs",
+            id="replacement joins a running gang",
         ),
         pytest.param(
             [
@@ -247,7 +249,9 @@ R1_OR_R2 = [*rack("r1", ("a", 4), ("b", 4)), *rack("r2", ("c", 6))]
             profile(placementPlugins=["PlacementBinPackingPlugin"]), "c", id="bin packing: the tightest fit"
         ),
         pytest.param(
-            profile(placementPlugins=["PlacementPodCountScorerPlugin"]), "a", id="pod count: room for more"
+            profile(placementPlugins=["PlacementPodCountScorerPlugin"]),
+            "a",
+            id="pod count: most spare capacity",
         ),
         pytest.param(profile(placementPlugins=[]), "a", id="no scorer: the smallest name"),
     ],
@@ -274,18 +278,16 @@ def test_current_scorers_choose_placement():
 @pytest.mark.parametrize(
     "objects, gates, node_",
     [
-        pytest.param([group("g", "rack", desired=4)], "", "b", id="the rack with room for the pods to come"),
-        pytest.param([group("g", "rack")], "", "a", id="nothing is known of more pods: the tightest fit"),
+        pytest.param([group("g", "rack", desired=4)], "", "b", id="rack with capacity for future pods"),
+        pytest.param([group("g", "rack")], "", "a", id="tightest fit without desiredCount"),
         pytest.param(
             [group("g", "rack", desired=4)],
             "WorkloadBasicPolicyDesiredCount=false",
             "a",
             id="the gate is off",
         ),
-        pytest.param([group("g", "rack", desired=2)], "", "a", id="all are there"),
-        pytest.param(
-            [group("g", "rack", desired=9)], "", "b", id="no rack has room for all: the one with more"
-        ),
+        pytest.param([group("g", "rack", desired=2)], "", "a", id="desiredCount is already reached"),
+        pytest.param([group("g", "rack", desired=9)], "", "b", id="largest rack if none fits desiredCount"),
     ],
 )
 def test_desired_count_prefers_rack_with_spare_capacity(objects, gates, node_):
@@ -465,9 +467,9 @@ def test_proposal_does_not_preempt_despite_pdb_allowance():
 @pytest.mark.parametrize(
     "objects, result, statuses",
     [
-        pytest.param([workers(2)], "scheduled", ["Success"], id="a group that starts"),
-        pytest.param([workers(9)], "unschedulable", ["Unschedulable"], id="one that does not"),
-        pytest.param([workers(1)], None, [], id="one that waits for its members has none"),
+        pytest.param([workers(2)], "scheduled", ["Success"], id="scheduled group"),
+        pytest.param([workers(9)], "unschedulable", ["Unschedulable"], id="unschedulable group"),
+        pytest.param([workers(1)], None, [], id="incomplete group has no entry"),
     ],
 )
 @FORMS

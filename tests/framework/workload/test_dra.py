@@ -57,9 +57,9 @@ ALL_OF_F2 = name("f2", "g0", "g1", "g2", "g3")
     "objects, placements",
     [
         pytest.param(
-            [GANG, TWO, members("c")], {F1: ["a", "b"], F2: ["c", "d"]}, id="one for each set of devices"
+            [GANG, TWO, members("c")], {F1: ["a", "b"], F2: ["c", "d"]}, id="one placement per set of devices"
         ),
-        pytest.param([GANG, FOUR, members("c")], {ALL_OF_F2: ["c", "d"]}, id="only where there are enough"),
+        pytest.param([GANG, FOUR, members("c")], {ALL_OF_F2: ["c", "d"]}, id="only sets with enough devices"),
         pytest.param(
             [group("g", "rack", gang=2), TWO, members("c")],
             {f"r1/{F1}": ["a", "b"], f"r2/{F2}": ["c", "d"]},
@@ -74,7 +74,7 @@ ALL_OF_F2 = name("f2", "g0", "g1", "g2", "g3")
         pytest.param(
             [GANG, claim("c", request("r"), has=[("r", "f1", "g2")], at="everywhere"), members("c")],
             {"": list("abcd")},
-            id="an allocated claim needs none",
+            id="allocated claim does not restrict placements",
         ),
         pytest.param(
             [GANG, claim("c", request("r", count=5)), members("c")],
@@ -85,7 +85,7 @@ ALL_OF_F2 = name("f2", "g0", "g1", "g2", "g3")
         pytest.param(
             [GANG, claim("c", request("r")), claim("d", request("s")), members("c", "d")],
             {F1: ["a", "b"], F2: ["c", "d"]},
-            id="two claims share out different devices",
+            id="two claims use different devices",
         ),
         pytest.param(
             [
@@ -94,7 +94,7 @@ ALL_OF_F2 = name("f2", "g0", "g1", "g2", "g3")
                 members("c"),
             ],
             {F1: ["a", "b"], ALL_OF_F2: ["c", "d"]},
-            id="the first alternative that a node has",
+            id="first available alternative on each node",
         ),
     ],
 )

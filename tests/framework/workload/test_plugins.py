@@ -113,9 +113,7 @@ RACKS = (NODES, group("g", "rack", gang=3), TWO_CPU.times(3))
     "scorer, in_r1, in_r2",
     [
         pytest.param(PlacementBinPacking, 75, 100, id="bin packing prefers the rack it fills"),
-        pytest.param(
-            PlacementPodCountScorer, 4, 3, id="pod count prefers the rack with room for a fourth pod"
-        ),
+        pytest.param(PlacementPodCountScorer, 4, 3, id="pod count prefers the rack that fits a fourth pod"),
     ],
 )
 def test_proposal_scorers_match_worked_example(scorer, in_r1, in_r2):
@@ -168,7 +166,7 @@ def test_bin_packing_score_is_mean_utilisation(running, requests, share):
         pytest.param({}, TWO_CPU, 4, id="limited by cpu"),
         pytest.param({}, TWO_CPU.req(memory="7Gi"), 2, id="limited by scarcest resource"),
         pytest.param({"pods": "1"}, TWO_CPU, 2, id="limited by pod slots"),
-        pytest.param({}, TWO_CPU.select(rack="r2"), 1, id="only where a pod may go: the assignment counts"),
+        pytest.param({}, TWO_CPU.select(rack="r2"), 1, id="only eligible nodes count"),
     ],
 )
 def test_pod_count_score_counts_pods_that_fit(extra, pods, count):
@@ -187,7 +185,7 @@ def test_pod_count_score_extrapolates_largest_pod_set():
     [
         pytest.param([TWO_CPU.times(3)], 3, [], id="both racks fit"),
         pytest.param([TWO_CPU.times(4)], 4, ["r2"], id="one rack cannot fit four pods"),
-        pytest.param([TWO_CPU.times(4)], 0, [], id="nothing is needed"),
+        pytest.param([TWO_CPU.times(4)], 0, [], id="no member is required"),
         pytest.param(
             [TWO_CPU.req(cpu="3").times(3)], 3, ["r1", "r2"], id="node by node: 3 cpu fit once into 4"
         ),
@@ -201,9 +199,11 @@ def test_pod_count_score_extrapolates_largest_pod_set():
             id="only two of three pods are required",
         ),
         pytest.param(
-            [TWO_CPU.times(3), pod("x").req(cpu="1").on("c")], 3, ["r2"], id="running pods take room"
+            [TWO_CPU.times(3), pod("x").req(cpu="1").on("c")], 3, ["r2"], id="running pods use capacity"
         ),
-        pytest.param([TWO_CPU.select(hostname="c").times(2)], 2, ["r1"], id="only nodes where a pod may go"),
+        pytest.param(
+            [TWO_CPU.select(hostname="c").times(2)], 2, ["r1"], id="only eligible nodes add capacity"
+        ),
     ],
 )
 def test_prefilter_drops_placements_with_too_little_capacity(objects, needed, too_small):
@@ -238,12 +238,12 @@ def users(*claims):
     [
         pytest.param(users(["c0"], ["c1"]), 2, ["r2"], id="a device each: three are free, two in r1"),
         pytest.param(users(["c0"], ["c1"], ["c2"]), 3, ["r1", "r2"], id="no rack has three free devices"),
-        pytest.param(users(["two"]), 1, ["r1", "r2"], id="two on one node"),
+        pytest.param(users(["two"]), 1, ["r1", "r2"], id="two devices on one node"),
         pytest.param(users(["some"]), 1, ["r1", "r2"], id="smallest alternative counts"),
         pytest.param(users(["every"]), 1, [], id="mode All needs at least one device"),
         pytest.param(users(["watch"], ["watch"]), 2, [], id="adminAccess consumes no device"),
         pytest.param(users(["c0"], ["c0"]), 2, [], id="shared claim is not counted per member"),
-        pytest.param(users(["c0"], []), 2, [], id="one member needs none"),
+        pytest.param(users(["c0"], []), 2, [], id="one member needs no device"),
         pytest.param(users(["c0"], ["missing"]), 2, [], id="a claim is missing"),
         pytest.param(users(["busy"], ["c1"]), 2, [], id="one claim is already allocated"),
     ],

@@ -35,7 +35,7 @@ PAIR = member().times(2)
         pytest.param(
             [TWO, GANG, PAIR, BOTH[0]],
             ["mark v", "leave v", "bind p-0 a", "bind p-1 b"],
-            id="a member that needs no room waits for the other's victim",
+            id="member that fits waits for the other's victim",
         ),
         pytest.param(
             [TWO, GANG, PAIR, BOTH[0], running_pod("peer", "b", priority=10)],
@@ -74,7 +74,7 @@ PAIR = member().times(2)
                 running_pod("z", "a", cpu="1"),
             ],
             ["mark x", "mark y", "mark z", "leave x", "leave y", "leave z", "bind p-0 a", "bind p-1 a"],
-            id="all of a node",
+            id="all pods of a node are evicted",
         ),
         pytest.param(
             [
@@ -96,7 +96,7 @@ PAIR = member().times(2)
                 running_pod("y", "a", cpu="2", priority=1),
             ],
             ["mark y", "leave y", "bind p a"],
-            id="the more important one is tried first, and fits no more",
+            id="higher-priority pod is reprieved first but no longer fits",
         ),
         pytest.param(
             [
@@ -175,7 +175,7 @@ PAIR = member().times(2)
         pytest.param(
             [node("a", cpu="2"), GANG, PAIR, running_pod("v", "a").terminating()],
             [],
-            id="half a gang beside a terminating pod",
+            id="half a gang with a terminating pod",
         ),
         pytest.param(
             [node("a", cpu="4"), GANG, PAIR, running_pod("v", "a", cpu="4").terminating()],

@@ -43,10 +43,10 @@ def member(name="p", *, cpu="2", of="g"):
         pytest.param("1.34", CURRENT, V1_37, id="1.34 with Current uses 1.37"),
         pytest.param("1.36", None, V1_36, id="1.36"),
         pytest.param("1.36", CURRENT, V1_36, id="1.36 with Current uses 1.36"),
-        pytest.param("1.36", profile(workloadCycle="Proposal"), Proposal, id="the proposal in 1.36"),
+        pytest.param("1.36", profile(workloadCycle="Proposal"), Proposal, id="1.36 with Proposal"),
         pytest.param("1.37", None, V1_37, id="1.37"),
         pytest.param("1.37", CURRENT, V1_37, id="1.37 with Current uses 1.37"),
-        pytest.param("1.37", profile(workloadCycle="Proposal"), Proposal, id="the proposal in 1.37"),
+        pytest.param("1.37", profile(workloadCycle="Proposal"), Proposal, id="1.37 with Proposal"),
     ],
 )
 def test_release_and_profile_select_variant(release, configuration, variant):
@@ -206,12 +206,14 @@ def test_all_members_are_tried_even_if_min_count_is_unreachable():
 @pytest.mark.parametrize(
     "objects, permits",
     [
-        pytest.param([group("g", gang=2)], "Wait Success Success", id="a gang, once enough are assumed"),
-        pytest.param([group("g")], "Success Success Success", id="a basic group, always"),
+        pytest.param(
+            [group("g", gang=2)], "Wait Success Success", id="gang succeeds once enough are assumed"
+        ),
+        pytest.param([group("g")], "Success Success Success", id="basic group always succeeds"),
         pytest.param(
             [group("g", gang=2), member("r").on("a")],
             "Success Success Success",
-            id="a gang of which enough run already, with one more",
+            id="gang with enough running members",
         ),
         pytest.param(
             [group("g", gang=2), member("r").on("a").terminating()],

@@ -178,15 +178,17 @@ def pair(change=lambda member, k: member):
 @pytest.mark.parametrize(
     "objects, equivalent",
     [
-        pytest.param([*OWN, pair()], True, id="claims of their own that ask for the same"),
+        pytest.param([*OWN, pair()], True, id="separate claims with equal requests"),
         pytest.param(
-            [claim("c0"), claim("c1", request("r", count=2)), pair()], False, id="for different things"
+            [claim("c0"), claim("c1", request("r", count=2)), pair()],
+            False,
+            id="separate claims with different requests",
         ),
         pytest.param([claim("c"), user("p", "c").member("g").times(2)], False, id="one claim for all"),
         pytest.param(
             [claim("c0"), claim("c1", has=[("r", "a", "g0")], at="a"), pair()],
             False,
-            id="one has its devices",
+            id="one claim is already allocated",
         ),
         pytest.param([*OWN, pair(lambda m, k: m.label(number=str(k)))], True, id="labels that differ"),
         pytest.param(
@@ -196,11 +198,11 @@ def pair(change=lambda member, k: member):
                 pod("v").on("a").anti("hostname", {"number": "1"}),
             ],
             False,
-            id="labels that differ where a pod keeps away from one",
+            id="differing labels that an anti-affinity selects",
         ),
-        pytest.param([*OWN, pair(lambda m, k: m.select(disk=str(k)))], False, id="other nodes for each"),
+        pytest.param([*OWN, pair(lambda m, k: m.select(disk=str(k)))], False, id="different node selectors"),
         pytest.param(
-            [*OWN, pair(lambda m, k: m.volume(emptyDir={}))], True, id="volumes that nobody looks at"
+            [*OWN, pair(lambda m, k: m.volume(emptyDir={}))], True, id="volumes that no plugin reads"
         ),
         pytest.param([*OWN, pair(lambda m, k: m.disk(f"d{k}"))], False, id="disks"),
     ],
@@ -217,9 +219,9 @@ def test_only_equivalent_members_are_counted(objects, equivalent):
 @pytest.mark.parametrize(
     "more, count",
     [
-        pytest.param([], 2, id="a node by itself"),
-        pytest.param([slice_("wide", gpu("far"), allNodes=True)], None, id="devices that both nodes reach"),
-        pytest.param([pod("lone").req(cpu="1").nominated("a")], None, id="a pod that is expected there"),
+        pytest.param([], 2, id="only node-local devices"),
+        pytest.param([slice_("wide", gpu("far"), allNodes=True)], None, id="devices shared between nodes"),
+        pytest.param([pod("lone").req(cpu="1").nominated("a")], None, id="nominated pod on the node"),
     ],
 )
 def test_count_is_unknown_with_shared_devices_or_nominations(more, count):

@@ -99,7 +99,7 @@ WHOLE = group("h", disruptionMode="PodGroup")
                 ],
             ],
             "old",
-            id="a member of a group before a pod that started earlier",
+            id="group member is reprieved before an older pod",
         ),
         pytest.param(
             [
@@ -334,17 +334,17 @@ def test_a_unit_stops_at_its_first_pod_that_breaks_a_budget():
         pytest.param(
             [node("a", cpu="2"), group("g", priority=10), PAIR.priority(10), running_pod("v", "a")],
             ["mark v", "leave v", "bind p-0 a"],
-            id="a basic group starts with one",
+            id="basic group starts with one member",
         ),
         pytest.param(
             [node("a", cpu="2"), group("g", priority=10), PAIR],
             ["bind p-0 a", "mark p-0", "leave p-0", "bind p-1 a"],
-            id="members of lower priority than their group make way for each other",
+            id="members below their group's priority preempt each other",
         ),
         pytest.param(
             [node("a", cpu="4"), WHOLE, GANG, PAIR, running_pod("m", "a", of="h").times(2)],
             ["mark m-0", "mark m-1", "leave m-0", "leave m-1", "bind p-0 a", "bind p-1 a"],
-            id="a whole group leaves",
+            id="whole group is evicted",
         ),
     ],
 )
@@ -527,7 +527,7 @@ def test_only_equivalent_members_are_counted(members, equivalent):
     assert (counter is not None) == equivalent
 
 
-@pytest.mark.parametrize("gates", ["", PODWISE], ids=["as one", "one by one"])
+@pytest.mark.parametrize("gates", ["", PODWISE], ids=["group preemption", "pod preemption"])
 @pytest.mark.parametrize("seed", range(40))
 def test_greedy_terminates_and_plan_replays(seed, gates):
     """A replay of the steps would fail where one of them is not possible; nobody evicted comes back."""

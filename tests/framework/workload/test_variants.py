@@ -80,11 +80,11 @@ def test_invalid_variant_configuration_raises(fields, fault):
 @pytest.mark.parametrize(
     "global_percentage, profile_percentage, racks, nodes, enough",
     [
-        pytest.param(0, None, 10, 1, 10, id="by default all of a few nodes"),
-        pytest.param(0, None, 10, 500, 10, id="by default all of many nodes"),
+        pytest.param(0, None, 10, 1, 10, id="default scores all placements of a small cluster"),
+        pytest.param(0, None, 10, 500, 10, id="default scores all placements of a large cluster"),
         pytest.param(50, None, 10, 1, 5, id="as configured"),
-        pytest.param(50, 20, 10, 1, 2, id="for the profile"),
-        pytest.param(50, 0, 10, 250, 10, id="where the profile says 0, by default"),
+        pytest.param(50, 20, 10, 1, 2, id="profile overrides the percentage"),
+        pytest.param(50, 0, 10, 250, 10, id="profile value 0 selects the default"),
         pytest.param(3, None, 10, 1, 1, id="at least one"),
         pytest.param(100, None, 10, 250, 10, id="all"),
     ],

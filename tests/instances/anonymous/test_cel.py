@@ -12,7 +12,7 @@ def rewritten(expression):
 
 CASES = [
     pytest.param('device.driver == "d"', 'device.driver == "V:d"', id="A driver"),
-    pytest.param("'d' == device.driver", '"V:d" == device.driver', id="A driver, the other way round"),
+    pytest.param("'d' == device.driver", '"V:d" == device.driver', id="Driver on the right-hand side"),
     pytest.param(
         'device.attributes["d"].model == "a100"',
         'device.attributes["D:d"].model == "V:a100"',
@@ -23,16 +23,18 @@ CASES = [
         'device.attributes["D:d"]["model"] != "V:a100"',
         id="The name of an attribute stays",
     ),
-    pytest.param('"d" in device.attributes', '"D:d" in device.attributes', id="A domain that is there"),
+    pytest.param('"d" in device.attributes', '"D:d" in device.attributes', id="Domain presence test"),
     pytest.param(
-        '"model" in device.attributes["d"]', '"model" in device.attributes["D:d"]', id="A name that is there"
+        '"model" in device.attributes["d"]',
+        '"model" in device.attributes["D:d"]',
+        id="Attribute presence test",
     ),
     pytest.param(
         'device.attributes["d"].model in ["a", "b"]',
         'device.attributes["D:d"].model in ["V:a", "V:b"]',
         id="One of several values",
     ),
-    pytest.param('device.driver in ["a"]', 'device.driver in ["V:a"]', id="One of one value"),
+    pytest.param('device.driver in ["a"]', 'device.driver in ["V:a"]', id="List with one value"),
     pytest.param(
         '"a" in device.attributes["d"].models',
         '"V:a" in device.attributes["D:d"].models',
@@ -64,13 +66,13 @@ CASES = [
     pytest.param("device.attributes['d'].cores > 3", 'device.attributes["D:d"].cores > 3', id="A number"),
     pytest.param('device.driver.startsWith("a")', None, id="A prefix is opaque"),
     pytest.param('device.attributes["d"].model.matches("a.*")', None, id="A pattern is opaque"),
-    pytest.param('device.attributes["d"].model.lowerAscii() == "a"', None, id="Other letters are opaque"),
-    pytest.param('device.driver == "a" + "b"', None, id="A sum is opaque"),
-    pytest.param('device.driver < "b"', None, id="An order is opaque"),
-    pytest.param('device.driver == r"a"', None, id="A raw text is opaque"),
-    pytest.param('device.driver == """a"""', None, id="A long text is opaque"),
-    pytest.param('device.driver == "\\x61"', None, id="A text with escapes is opaque"),
-    pytest.param('(true ? "a" : "b") == device.driver', None, id="A choice is opaque"),
+    pytest.param('device.attributes["d"].model.lowerAscii() == "a"', None, id="Case conversion is opaque"),
+    pytest.param('device.driver == "a" + "b"', None, id="Concatenation is opaque"),
+    pytest.param('device.driver < "b"', None, id="Ordering comparison is opaque"),
+    pytest.param('device.driver == r"a"', None, id="Raw string is opaque"),
+    pytest.param('device.driver == """a"""', None, id="Triple-quoted string is opaque"),
+    pytest.param('device.driver == "\\x61"', None, id="String with escapes is opaque"),
+    pytest.param('(true ? "a" : "b") == device.driver', None, id="Conditional expression is opaque"),
     pytest.param('size(device.attributes["d"].model) == 3', None, id="A length is opaque"),
 ]
 

@@ -133,20 +133,16 @@ def test_only_discovery_and_list_requests_are_sent():
 
 
 RECOVERABLE = [
-    pytest.param(
-        [too_many_requests("7")], [7.0], "", id="A busy server is asked again after as long as it says"
-    ),
-    pytest.param(
-        [too_many_requests()], [0.2], "", id="A busy server that does not say how long is asked again soon"
-    ),
-    pytest.param([too_many_requests("86400")], [LONGEST_WAIT], "", id="No server makes us wait for a day"),
-    pytest.param([too_many_requests("soon")], [0.2], "", id="A time that is no number is none"),
-    pytest.param([cut_connection], [0.2], "", id="A first page that is cut off is asked for again"),
+    pytest.param([too_many_requests("7")], [7.0], "", id="Busy server is retried after Retry-After"),
+    pytest.param([too_many_requests()], [0.2], "", id="Busy server without Retry-After is retried soon"),
+    pytest.param([too_many_requests("86400")], [LONGEST_WAIT], "", id="Retry-After is capped"),
+    pytest.param([too_many_requests("soon")], [0.2], "", id="Non-numeric Retry-After is ignored"),
+    pytest.param([cut_connection], [0.2], "", id="Truncated first page is retried"),
     pytest.param(
         [no_fault, cut_connection, cut_connection],
         [0.2, 0.4],
         "",
-        id="A later page that is cut off twice, too",
+        id="Later page truncated twice is retried",
     ),
     pytest.param(
         [no_fault, expired("3:")],
@@ -226,7 +222,7 @@ UNRECOVERABLE = [
     pytest.param(
         [cut_connection] * MAX_ATTEMPTS,
         "does not answer .* the connection was lost",
-        id="A page is always cut off",
+        id="Page is always truncated",
     ),
     pytest.param([no_fault, *[expired()] * 5], "token expired 5 times", id="The token always expires"),
     pytest.param(
@@ -239,13 +235,13 @@ UNRECOVERABLE = [
         r"/pods: page 2: items\[1\] must be an object",
         id="An item of a later page is not an object",
     ),
-    pytest.param([sending("xyz")], "/pods: page 1: items must be a list", id="The items are no list"),
+    pytest.param([sending("xyz")], "/pods: page 1: items must be a list", id="Items are not a list"),
     pytest.param(
         [sending([{"metadata": {"name": f"p-{n}"}}], "7") for n in range(9)],
         "/pods: pagination loops: page 2 leads back",
         id="A server repeats a token",
     ),
-    pytest.param([endless_pages] * 500, "/pods: pagination loops", id="A server counts for ever"),
+    pytest.param([endless_pages] * 500, "/pods: pagination loops", id="Server returns new tokens endlessly"),
     pytest.param([invalid_json], "is not a JSON object; check the API", id="The response is not JSON"),
 ]
 
@@ -355,7 +351,7 @@ SECRET = "eyJhbGciOi.J9-_x/y+z="
     "message, redacted",
     [
         pytest.param(
-            f"bad token Bearer {SECRET} here", "bad token Bearer … here", id="A header in a sentence"
+            f"bad token Bearer {SECRET} here", "bad token Bearer … here", id="Bearer token within a message"
         ),
         pytest.param(f"authorization: bearer {SECRET}", "authorization: bearer …", id="In lower case"),
         pytest.param(
@@ -385,13 +381,17 @@ def test_credentials_in_server_error_are_redacted(message, redacted, status):
         pytest.param(
             "2026/11/28 23:28:12 httputil: ReverseProxy read error during body copy: unexpected EOF",
             True,
-            id="A copy that breaks off",
+            id="Proxy read error",
         ),
-        pytest.param("2026/11/28 23:28:12 http: proxy error: EOF", True, id="A server that is gone"),
-        pytest.param("E1128 23:28:12.000000   12 proxy.go:77] gone", True, id="A line of its log"),
+        pytest.param("2026/11/28 23:28:12 http: proxy error: EOF", True, id="Proxy connection error"),
+        pytest.param("E1128 23:28:12.000000   12 proxy.go:77] gone", True, id="klog line"),
         pytest.param("error: no such context", True, id="An error"),
-        pytest.param("2026/11/28 23:28:12 please look at your browser", False, id="A plugin that has a log"),
-        pytest.param("please look at your browser", False, id="A plugin that asks"),
+        pytest.param(
+            "2026/11/28 23:28:12 please look at your browser",
+            False,
+            id="Timestamped credential plugin output",
+        ),
+        pytest.param("please look at your browser", False, id="Credential plugin prompt"),
     ],
 )
 def test_kubectl_log_lines_are_recognised(line, from_kubectl):

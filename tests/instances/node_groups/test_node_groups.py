@@ -94,7 +94,9 @@ def test_bundled_groups_are_read_by_their_name(name):
             id="stock of another zone",
         ),
         pytest.param({"prize": 1}, "prize: unknown field", id="a misspelt field"),
-        pytest.param({"template": {}}, "template.allocatable: required", id="a template that offers nothing"),
+        pytest.param(
+            {"template": {}}, "template.allocatable: required", id="template without allocatable resources"
+        ),
         pytest.param(
             {"devices": [{"kind": "Pod"}]},
             "devices[0]: must be a ResourceSlice or CSINode",
@@ -103,7 +105,7 @@ def test_bundled_groups_are_read_by_their_name(name):
         pytest.param(
             {"template": {"zone": "a", **TEMPLATE}, "zones": ["b"]},
             "zones: requires a template without a zone",
-            id="zones and a zone",
+            id="both zones and a zone label",
         ),
     ],
 )

@@ -184,9 +184,9 @@ def test_syntax_error_names_likely_format(text, format_name):
         "[" * 900 + "]" * 900,
     ],
     ids=[
-        "a text that holds JSON",
+        "string that contains JSON",
         "a key that ends in a backslash",
-        "braces in texts",
+        "braces in strings",
         "deep, but not too deep",
     ],
 )
@@ -256,7 +256,9 @@ def test_utf8_is_validated_with_any_chunk_size(chunk_size, monkeypatch):
 
 @pytest.mark.parametrize("chunk_size", [1, 2, 3, 5, 1 << 20])
 @pytest.mark.parametrize(
-    "end", [b"\xff", b"\xc3", b"\xf0\x9f\x9a"], ids=["no letter", "half of one", "most of one"]
+    "end",
+    [b"\xff", b"\xc3", b"\xf0\x9f\x9a"],
+    ids=["invalid byte", "one of two bytes", "three of four bytes"],
 )
 def test_invalid_utf8_error_gives_byte_offset(end, chunk_size, monkeypatch):
     monkeypatch.setattr(documents_module, "_CHUNK", chunk_size)

@@ -37,28 +37,28 @@ CASES = [
     pytest.param(
         {**pod(), "metadata": {**META, "managedFields": [{"manager": "m"}], "finalizers": ["f"]}},
         {**pod(), "metadata": {**META, "resourceVersion": "0"}},
-        id="Managed fields and finalizers go",
+        id="Managed fields and finalizers are removed",
     ),
     pytest.param(
         pod(containers=[{"name": "c", "image": "i", "env": [{"name": "E", "value": "v"}], "command": ["c"]}]),
         pod(containers=[{"name": "c", "image": "i"}]),
-        id="Environments and commands go",
+        id="Environments and commands are removed",
     ),
     pytest.param(
         pod(volumes=[{"name": "v", "secret": {"secretName": "s"}, "hostPath": {"path": "/"}}]),
         pod(volumes=[{"name": "v", "secret": {}, "hostPath": {}}]),
-        id="Of sources of volumes that no plugin looks at the names stay",
+        id="Unread volume sources keep only their names",
     ),
     pytest.param(pod(toplogy=1), pod(toplogy=None), id="An unknown field keeps only its name"),
     pytest.param(
         {**pod(), "metadata": {**META, "annotations": {"a": "b", "volume.kubernetes.io/selected-node": "n"}}},
         {**pod(), "metadata": {**META, "annotations": {"volume.kubernetes.io/selected-node": "n"}}},
-        id="Annotations that no rule reads go",
+        id="Unread annotations are removed",
     ),
     pytest.param(
         {**pod(), "metadata": {**META, "annotations": {"kubernetes.io/config.mirror": "9f86d0", "a": "b"}}},
         {**pod(), "metadata": {**META, "annotations": {"kubernetes.io/config.mirror": "9f86d0"}}},
-        id="A mirror pod stays one",
+        id="Mirror annotation is kept",
     ),
     pytest.param(pod(containers=None, volumes="x"), pod(containers=None, volumes="x"), id="Faults stay"),
 ]

@@ -55,10 +55,10 @@ def test_listener_receives_object_count(monkeypatch):
 @pytest.mark.parametrize(
     "layout, several",
     [
-        pytest.param({"indent": 4}, True, id="four blanks a level"),
+        pytest.param({"indent": 4}, True, id="four-space indentation"),
         pytest.param({"indent": "\t"}, True, id="tabs"),
         pytest.param({}, True, id="default of json.dumps"),
-        pytest.param({"separators": (",", ":")}, True, id="no blanks at all"),
+        pytest.param({"separators": (",", ":")}, True, id="no whitespace"),
         pytest.param({"sort_keys": True, "indent": 1}, True, id="keys in order"),
         pytest.param({"separators": (" , ", " : "), "ensure_ascii": False}, False, id="blanks everywhere"),
     ],
@@ -73,24 +73,20 @@ def test_sliced_list_equals_original_in_any_layout(dump, layout, several):
 @pytest.mark.parametrize(
     "text",
     [
-        pytest.param('{"metadata": {"items": [{"a": 1}]}, "items": []}', id="items of a part of it"),
+        pytest.param('{"metadata": {"items": [{"a": 1}]}, "items": []}', id="nested items key"),
         pytest.param(
-            '{"kind": "List", "items": [{"a": 1}, {"a": 2}], "kind": "List"}', id="a key of it appears twice"
+            '{"kind": "List", "items": [{"a": 1}, {"a": 2}], "kind": "List"}', id="duplicate top-level key"
         ),
         pytest.param('{"items": [{"a": 1}], "items": [{"a": 2}]}', id="items appears twice"),
         pytest.param('{"items": [{"a": 1, "b": {"c": 1, "c": 2}}]}', id="a key of an item appears twice"),
-        pytest.param(
-            '{"items": [{"a": 1, "\\u0061": 2}]}', id="a key appears twice, once in another spelling"
-        ),
-        pytest.param(
-            '{"items": [{"a": 1, "a" : "\\u003a"}]}', id="a colon that is an escape makes up for a lost key"
-        ),
+        pytest.param('{"items": [{"a": 1, "\\u0061": 2}]}', id="duplicate key with different escaping"),
+        pytest.param('{"items": [{"a": 1, "a" : "\\u003a"}]}', id="escaped colon hides a duplicate key"),
         pytest.param('{"items": [{"a": 1} {"a": 2}]}', id="a comma is missing"),
         pytest.param('{"items": [{"a": 1}, ]}', id="a comma too many"),
-        pytest.param('{"items": [{"a": 1}]', id="it ends too early"),
+        pytest.param('{"items": [{"a": 1}]', id="truncated input"),
         pytest.param('{"items": [{"a": 1}]} {}', id="something follows"),
-        pytest.param('{"items": [{"a": NaN}]}', id="a word that is no number"),
-        pytest.param('{"items": {"a": [1]}}', id="items are no list"),
+        pytest.param('{"items": [{"a": NaN}]}', id="invalid bare word"),
+        pytest.param('{"items": {"a": [1]}}', id="items are not a list"),
         pytest.param('[{"a": 1}]', id="a bare list"),
     ],
 )

@@ -75,9 +75,9 @@ def test_null_sections_are_empty():
 
 BARE = {"metadata": {"name": "a"}, "spec": {}}
 REFUSED = {
-    "a field that is no list": (EXPORT | {"pods": {}}, "pods", "must be a list"),
+    "field is not a list": (EXPORT | {"pods": {}}, "pods", "must be a list"),
     "an object that would be refused": (EXPORT | {"pods": [BARE]}, "Pod default/a", "containers"),
-    "a field that no export has": (EXPORT | {"jobs": []}, "kind", "required"),
+    "unknown field": (EXPORT | {"jobs": []}, "kind", "required"),
     "nodes alone": ({"nodes": []}, "kind", "required"),
 }
 

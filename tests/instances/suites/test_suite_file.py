@@ -55,11 +55,11 @@ def test_the_suite_of_the_catalogue_has_every_bundled_instance():
 @pytest.mark.parametrize(
     "existing, argument, files",
     [
-        pytest.param("", "rounds", ("rounds/suite.yaml", "rounds/best-known.yaml"), id="a folder to be"),
-        pytest.param("", "r.yaml", ("r.yaml", "r.best-known.yaml"), id="a file to be"),
+        pytest.param("", "rounds", ("rounds/suite.yaml", "rounds/best-known.yaml"), id="new folder"),
+        pytest.param("", "r.yaml", ("r.yaml", "r.best-known.yaml"), id="new file"),
         pytest.param("x.d/suite.yaml", "x.d", ("x.d/suite.yaml", "x.d/best-known.yaml"), id="a folder"),
         pytest.param(
-            "x/suite.yaml", "x/suite.yaml", ("x/suite.yaml", "x/best-known.yaml"), id="a folder's file"
+            "x/suite.yaml", "x/suite.yaml", ("x/suite.yaml", "x/best-known.yaml"), id="suite.yaml in a folder"
         ),
         pytest.param(
             "catalogue/suite.yaml",

@@ -133,19 +133,19 @@ def test_optional_columns_may_be_absent(tmp_path):
         pytest.param("web,1,1,0,0", "row 3: name: 'web' already appears in row 2", id="a name twice"),
         pytest.param("a,1,1,0", "row 3: has 4 cells but the header has 5", id="a cell too few"),
         pytest.param(
-            "a,1,1,0,5", "row 3: gpu_milli: must be 0 if num_gpu is 0, not 5", id="a share of no GPU"
+            "a,1,1,0,5", "row 3: gpu_milli: must be 0 if num_gpu is 0, not 5", id="GPU share without a GPU"
         ),
         pytest.param(
             "a,1,1,1,1001",
             "row 3: gpu_milli: must be from 1 to 1000, a share of one GPU, not 1001",
-            id="more than one GPU in one",
+            id="share above one GPU",
         ),
         pytest.param(
             "a,1,1,2,500",
             "row 3: gpu_milli: must be 1000 if num_gpu is more than 1, not 500",
-            id="halves of two GPUs",
+            id="shares of two GPUs",
         ),
-        pytest.param('"a,1,1,0,5', "row 3: is not CSV: unexpected end of data", id="an open quotation"),
+        pytest.param('"a,1,1,0,5', "row 3: is not CSV: unexpected end of data", id="unclosed quote"),
     ],
 )
 def test_invalid_pod_row_is_named(row, message, tmp_path):

@@ -121,7 +121,7 @@ REFUSED = {
         "version",
         "not a trace without a version",
     ),
-    "time that runs back": (
+    "time decreases": (
         lambda path: write_simkube_trace(path, event(5), event(0)),
         "events[1].ts",
         "must not be",
@@ -131,12 +131,12 @@ REFUSED = {
         "events[0].ts",
         "a time in whole seconds",
     ),
-    "what is no object": (
+    "entry is not an object": (
         lambda path: write_simkube_trace(path, event(0, "a")),
         "events[0].applied_objs[0]",
         "is no",
     ),
-    "a pod of nothing": (
+    "pod without containers": (
         lambda path: write_simkube_trace(path, event(0, EMPTY)),
         "Pod shop/a",
         "spec.containers",
@@ -146,7 +146,7 @@ REFUSED = {
         "spec",
         "the limit is 150000",
     ),
-    "a file that ends too early": (write_truncated, "", "ends too early"),
+    "truncated file": (write_truncated, "", "ends too early"),
     "two traces in one file": (write_doubled, "", "it has trailing data"),
     "a text": (lambda path: path.write_text("kind: Scenario"), "", "is not MessagePack"),
     "a map as a key": (lambda path: path.write_bytes(NO_KEY), "", "is not MessagePack"),

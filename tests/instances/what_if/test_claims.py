@@ -31,11 +31,11 @@ def with_uid(item):
         pytest.param(
             "Job/j", device_claim("c", "p", owner="Pod/p"), (None, 0), id="its own claim is recreated"
         ),
-        pytest.param("", device_claim("c", "p", owner="Pod/p"), None, id="that of a lost pod goes with it"),
+        pytest.param("", device_claim("c", "p", owner="Pod/p"), None, id="claim of a lost pod is deleted"),
         pytest.param("Job/j", device_claim("c", "p"), (None, 0), id="the last user frees the devices"),
-        pytest.param("Job/j", device_claim("c", "p", "q"), ("x", 1), id="another user keeps them"),
-        pytest.param("Job/j", device_claim("c", "q"), ("x", 1), id="a claim of others is left alone"),
-        pytest.param("Job/j", device_claim("c"), ("x", 0), id="an idle claim is left alone"),
+        pytest.param("Job/j", device_claim("c", "p", "q"), ("x", 1), id="remaining user keeps the devices"),
+        pytest.param("Job/j", device_claim("c", "q"), ("x", 1), id="claim of other pods is unchanged"),
+        pytest.param("Job/j", device_claim("c"), ("x", 0), id="idle claim is unchanged"),
     ],
 )
 def test_node_removal_releases_resource_claims(owner, claim, expected):
@@ -73,8 +73,10 @@ VOLUME = {
     "owner, claim, claims, volumes",
     [
         pytest.param("Job/j", volume_claim("p-v", "Pod/p"), [None], 0, id="an ephemeral claim is recreated"),
-        pytest.param("", volume_claim("p-v", "Pod/p"), [], 0, id="that of a lost pod goes, with its volume"),
-        pytest.param("Job/j", volume_claim("data"), ["pv"], 1, id="any other keeps its volume"),
+        pytest.param(
+            "", volume_claim("p-v", "Pod/p"), [], 0, id="ephemeral claim and volume of a lost pod are deleted"
+        ),
+        pytest.param("Job/j", volume_claim("data"), ["pv"], 1, id="other claims keep their volumes"),
     ],
 )
 def test_node_removal_deletes_only_ephemeral_volumes(owner, claim, claims, volumes):

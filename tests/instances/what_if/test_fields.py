@@ -90,7 +90,7 @@ def set_to(target, field, value):
         pytest.param(
             set_to("pod/p", "spec.priorityClassName", "high"),
             lambda s: s.pods[0].priority == 9,
-            id="another class has its priority",
+            id="new class sets the priority",
         ),
         pytest.param(
             {"patch": "pod/p", "with": {"spec": {"priorityClassName": "high", "priority": 3}}},

@@ -21,15 +21,15 @@ ON_N1 = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms":
             pod("p", "n1", "Frob/web"), "recreated", id="a pod with an unknown controller is recreated"
         ),
         pytest.param(pod("p", "n1"), "lost", id="a pod without a controller is lost"),
-        pytest.param(pod("p", "n1", "DaemonSet/web"), "removed", id="a daemon goes with its node"),
+        pytest.param(pod("p", "n1", "DaemonSet/web"), "removed", id="daemon pod is removed with its node"),
         pytest.param(
             pod("p", owner="DaemonSet/web", affinity={"nodeAffinity": ON_N1}),
             "removed",
             id="a pending daemon pod is removed with its node",
         ),
-        pytest.param(pod("p", "n1", "Node/n1"), "removed", id="a mirror goes with its node"),
+        pytest.param(pod("p", "n1", "Node/n1"), "removed", id="mirror pod is removed with its node"),
         pytest.param(
-            pod("p", "n1", "Job/web", phase="Succeeded"), "removed", id="a finished pod goes without loss"
+            pod("p", "n1", "Job/web", phase="Succeeded"), "removed", id="finished pod is removed but not lost"
         ),
         pytest.param(
             pod("p", "n1", "ReplicaSet/web", terminating=True),
@@ -43,7 +43,7 @@ ON_N1 = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms":
         ),
         pytest.param(pod("p", "n2"), "stays", id="a pod elsewhere stays"),
         pytest.param(pod("p"), "stays", id="a pending pod stays"),
-        pytest.param(pod("p", owner="DaemonSet/web"), "stays", id="a daemon that means no node stays"),
+        pytest.param(pod("p", owner="DaemonSet/web"), "stays", id="daemon pod without a target node stays"),
     ],
 )
 @pytest.mark.parametrize("change", [{"remove": "n1"}, {"zoneDown": "a"}], ids=["removed", "zone down"])

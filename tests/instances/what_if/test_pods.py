@@ -15,7 +15,7 @@ from kubestow.models.errors import KubestowError
             pod("p", "n1", "ReplicaSet/web"), "recreated", id="a pod with a controller is recreated"
         ),
         pytest.param(
-            pod("p", "n1", terminating=True), "removed", id="one that is being deleted goes without loss"
+            pod("p", "n1", terminating=True), "removed", id="terminating pod is removed but not lost"
         ),
         pytest.param(
             pod("p", "n1", "StatefulSet/web", terminating=True),

@@ -27,25 +27,25 @@ def names(keys):
 @pytest.mark.parametrize(
     "objects, scale, replicas, created, removed",
     [
-        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 5, {"web-0", "web-1"}, set(), id="more are made"),
-        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 3, set(), set(), id="as many change nothing"),
+        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 5, {"web-0", "web-1"}, set(), id="scale up"),
+        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 3, set(), set(), id="same count changes nothing"),
         pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 2, set(), {"waits"}, id="pending first"),
         pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 1, set(), {"waits", "new"}, id="newest next"),
-        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 0, set(), {"waits", "new", "old"}, id="to none"),
+        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 0, set(), {"waits", "new", "old"}, id="to zero"),
         pytest.param(
-            [DEPLOYMENT[0], *THREE], "deploy/web", 1, set(), {"waits", "new"}, id="without ReplicaSets, too"
+            [DEPLOYMENT[0], *THREE], "deploy/web", 1, set(), {"waits", "new"}, id="no ReplicaSets"
         ),
         pytest.param(
             [workload("ReplicaSet", "web-1", replicas=3), *THREE], "rs/web-1", 4, {"web-1-0"}, set(),
-            id="a ReplicaSet of its own",
+            id="standalone ReplicaSet",
         ),
         pytest.param(
             [*DEPLOYMENT, *THREE, pod("web-0", "n1", "ReplicaSet/x")], "deploy/web", 4, {"web-1"}, set(),
-            id="a name that is taken is passed over",
+            id="existing pod name is skipped",
         ),
         pytest.param(
             [workload("StatefulSet", "db", replicas=2), pod("db-0", "n1", "StatefulSet/db")],
-            "sts/shop/db", 3, {"db-1", "db-2"}, set(), id="a StatefulSet fills its numbers",
+            "sts/shop/db", 3, {"db-1", "db-2"}, set(), id="StatefulSet fills its ordinals",
         ),
         pytest.param(
             [workload("StatefulSet", "db", replicas=3), *(pod(f"db-{k}", "n1", SET) for k in range(3))],
@@ -53,7 +53,7 @@ def names(keys):
         ),
         pytest.param(
             [workload("Job", "crunch", parallelism=1, completions=5), pod("crunch-0", "n1", "Job/crunch")],
-            "job/crunch", 3, {"crunch-1", "crunch-2"}, set(), id="a Job has that many at a time",
+            "job/crunch", 3, {"crunch-1", "crunch-2"}, set(), id="scaling a Job sets its parallelism",
         ),
         pytest.param(
             [workload("Job", "crunch", parallelism=1, completions=2), pod("crunch-0", "n1", "Job/crunch")],

@@ -97,8 +97,8 @@ def test_complete_pod_is_returned_unchanged():
 @pytest.mark.parametrize(
     "classes, spec, priority",
     [
-        pytest.param([], {}, None, id="none is stated: it has none"),
-        pytest.param([DEFAULT], {}, 7, id="none is stated: that of the default class"),
+        pytest.param([], {}, None, id="unset without a default class"),
+        pytest.param([DEFAULT], {}, 7, id="unset with a default class"),
         pytest.param([DEFAULT], {"priority": 0}, 0, id="0 is stated"),
     ],
 )

@@ -72,7 +72,7 @@ ROUNDS = {
         slice_on("a", gpu("g0"), gpu("g1")),
         pod("p").req({"example.com/gpu": "2"}),
     ),
-    "of two victims under a budget the second is refused": cluster(
+    "second victim of a budget is refused": cluster(
         node("a", cpu="2"),
         web.named("v").on("a"),
         web.named("w").on("a"),
@@ -86,7 +86,7 @@ ROUNDS = {
         budget("app", app="web", allowed=1),
         budget("tier", tier="front", allowed=1),
     ),
-    "the eviction API takes an empty selector for all pods": cluster(
+    "eviction API treats an empty selector as all pods": cluster(
         node("a", cpu="1"), web.on("a"), high.named("p").req(cpu="1"), budget("all", allowed=0)
     ),
     "an already disrupted pod still counts under both PDBs": cluster(
@@ -96,7 +96,7 @@ ROUNDS = {
         budget("app", app="web", allowed=0).disrupted("v"),
         budget("tier", tier="front", allowed=1),
     ),
-    "a pod that terminates already is only waited for": cluster(
+    "terminating pod is only awaited": cluster(
         node("a", cpu="1"), web.on("a").terminating(), high.named("p").req(cpu="1")
     ),
     "a terminating pod of higher priority is awaited": cluster(
@@ -181,7 +181,7 @@ def test_rounds_cover_every_action(tmp_path):
 @pytest.mark.parametrize(
     "name",
     [
-        "of two victims under a budget the second is refused",
+        "second victim of a budget is refused",
         "an existing volume and a provisioned volume",
         "a victim's devices are freed before reallocation",
         "an extended resource that devices serve",
@@ -226,7 +226,7 @@ def change(documents, kind, name, **fields):
                 item.setdefault(part, {}).update(values)
 
 
-BUDGET = "of two victims under a budget the second is refused"
+BUDGET = "second victim of a budget is refused"
 CHANGED = [
     pytest.param(BUDGET, "Pod", "v", {"metadata": {"uid": "other"}}, 0, id="a victim has another UID"),
     pytest.param(BUDGET, "Pod", "p", {"metadata": {"uid": "other"}}, 0, id="a pending pod has another UID"),
@@ -237,7 +237,7 @@ CHANGED = [
         "app",
         {"status": {"disruptionsAllowed": 0}},
         1,
-        id="a budget that honoured a victim refuses it",
+        id="budget refuses a planned eviction",
     ),
     pytest.param(
         "an existing volume and a provisioned volume",

@@ -72,7 +72,7 @@ REFUSED = [
     pytest.param(
         set_field(["objects", "pods"], []),
         "Pod default/p: steps[0]: is not among the objects of the plan",
-        id="a step about a pod that objects lack",
+        id="step names a pod missing from objects",
     ),
     pytest.param(
         set_field(["steps"], "none"),

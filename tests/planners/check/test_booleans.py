@@ -77,17 +77,17 @@ HELD = [claim("held", has=[("r", "n", "x")], at="n", users=("v",)), user("v", "h
     "objects, expected",
     [
         pytest.param([claim("c", request("r", mode="All"))], True, id="all devices are free"),
-        pytest.param([claim("c", request("r", mode="All")), *HELD], False, id="of all devices one is held"),
         pytest.param(
-            [claim("c", request("r", count=2)), *HELD], False, id="two are asked for and one is held"
+            [claim("c", request("r", mode="All")), *HELD], False, id="mode All with one device in use"
         ),
+        pytest.param([claim("c", request("r", count=2)), *HELD], False, id="two requested with one in use"),
         pytest.param(
             [claim("c", request("r", count=2, admin=True)), *HELD],
             True,
             id="admin access ignores other allocations",
         ),
         pytest.param(
-            [claim("c", request("r", mode="All"), match="model")], False, id="all devices differ in a model"
+            [claim("c", request("r", mode="All"), match="model")], False, id="mode All with different models"
         ),
         pytest.param(
             [claim("c", request("r", count=2), distinct="model")], True, id="two devices that differ"
@@ -102,10 +102,10 @@ HELD = [claim("held", has=[("r", "n", "x")], at="n", users=("v",)), user("v", "h
             False,
             id="no choice",
         ),
-        pytest.param([claim("c", request("r", of="none"))], False, id="a class that is not there"),
-        pytest.param([claim("c", has=[("r", "n", "x")], at="n")], True, id="a claim that has its device"),
+        pytest.param([claim("c", request("r", of="none"))], False, id="missing class"),
+        pytest.param([claim("c", has=[("r", "n", "x")], at="n")], True, id="claim is already allocated"),
         pytest.param(
-            [claim("c", has=[("r", "m", "x")], at="m")], True, id="a device elsewhere is given back"
+            [claim("c", has=[("r", "m", "x")], at="m")], True, id="allocation on another node is released"
         ),
         pytest.param(
             [claim("c", request("r", model("one"))), claim("d", request("r", model("one")))],

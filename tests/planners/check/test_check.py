@@ -119,18 +119,16 @@ def _set(path, value):
 @pytest.mark.parametrize(
     "objects, change",
     [
-        pytest.param(GUARDED, _set(["proof", "nodes", 0, "held"], "1"), id="an amount that is held"),
-        pytest.param(GUARDED, _set(["proof", "nodes", 0, "wanted"], "3"), id="the amount that is wanted"),
+        pytest.param(GUARDED, _set(["proof", "nodes", 0, "held"], "1"), id="held amount"),
+        pytest.param(GUARDED, _set(["proof", "nodes", 0, "wanted"], "3"), id="requested amount"),
         pytest.param(GUARDED, _set(["proof", "nodes", 0, "resource"], "memory"), id="the resource"),
-        pytest.param(
-            GUARDED, lambda answer: answer["core"].append(answer["core"][0]), id="a rule that is there twice"
-        ),
+        pytest.param(GUARDED, lambda answer: answer["core"].append(answer["core"][0]), id="duplicate rule"),
         pytest.param(GUARDED, _set(["proof", "staying"], []), id="the unevictable pods"),
-        pytest.param(GUARDED, lambda answer: answer["proof"]["nodes"].pop(), id="a node that is left out"),
+        pytest.param(GUARDED, lambda answer: answer["proof"]["nodes"].pop(), id="omitted node"),
         pytest.param(GUARDED, _set(["proof", "nodes", 1, "reason"], 0), id="a node under another rule"),
         pytest.param(GUARDED, _set(["pods", 0], "default/x"), id="the subject"),
         pytest.param(GUARDED, _set(["core", 0, "text"], "guard of 7"), id="the text of a rule"),
-        pytest.param(GUARDED, lambda answer: answer["core"].pop(), id="a rule that is left out"),
+        pytest.param(GUARDED, lambda answer: answer["core"].pop(), id="omitted rule"),
         pytest.param(
             GUARDED, lambda answer: answer["core"][-1]["without"]["steps"].pop(), id="the step that places it"
         ),
@@ -227,7 +225,7 @@ def test_a_plan_is_replayed_and_its_bounds_are_counted():
     "limits",
     [
         pytest.param(EvictionLimits(evictions=0), id="no evictions"),
-        pytest.param(EvictionLimits(never=(PodSelector.parse("default:"),)), id="a namespace is spared"),
+        pytest.param(EvictionLimits(never=(PodSelector.parse("default:"),)), id="namespace is never evicted"),
     ],
 )
 def test_a_plan_within_limits_holds(limits):
@@ -276,10 +274,14 @@ def test_missing_objects_are_reported_as_unchecked():
 @pytest.mark.parametrize(
     "change, claim",
     [
-        pytest.param(_set(["tiers", 0, "optimal"], 99), "the tier table", id="a value of the table"),
+        pytest.param(_set(["tiers", 0, "optimal"], 99), "the tier table", id="value in the tier table"),
         pytest.param(_set(["firstDifference"], "fallback"), "firstDifference", id="the first difference"),
         pytest.param(_set(["pods"], [MOVED]), "the pod table", id="a pod"),
-        pytest.param(_set(["withoutEvictions", "pods"], [RELIANT]), "the pods that rely", id="a reliant pod"),
+        pytest.param(
+            _set(["withoutEvictions", "pods"], [RELIANT]),
+            "the pods that rely",
+            id="pod that relies on evictions",
+        ),
     ],
 )
 def test_tampered_comparison_table_fails(change, claim):
@@ -352,9 +354,9 @@ def test_device_search_matches_oracle(seed):
     "objects",
     [
         pytest.param([claim("c", request("r", mode="All")), user("p", "c")], id="all devices"),
-        pytest.param([claim("c", request("r", admin=True)), user("p", "c")], id="for administration"),
+        pytest.param([claim("c", request("r", admin=True)), user("p", "c")], id="admin access"),
         pytest.param([claim("c"), user("p", "c"), user("q", "c")], id="a claim of two pods"),
-        pytest.param([claim("c", has=[("r", "n", "x")], at="n"), user("p", "c")], id="a claim with devices"),
+        pytest.param([claim("c", has=[("r", "n", "x")], at="n"), user("p", "c")], id="allocated claim"),
     ],
 )
 def test_unsupported_claims_are_not_searched(objects):

@@ -59,7 +59,7 @@ def test_a_drain_that_is_impossible_is_not_checked():
 @pytest.mark.parametrize(
     "command, change, claim",
     [
-        pytest.param(DRAIN, lambda d: d["steps"].pop(), REPLAY_CLAIM, id="a step that is left out"),
+        pytest.param(DRAIN, lambda d: d["steps"].pop(), REPLAY_CLAIM, id="omitted step"),
         pytest.param(DRAIN, lambda d: d["steps"].reverse(), REPLAY_CLAIM, id="steps in another order"),
         pytest.param(DRAIN, lambda d: d.update(moves=9), "moves and waits", id="the number of moves"),
         pytest.param(
@@ -68,9 +68,7 @@ def test_a_drain_that_is_impossible_is_not_checked():
             "the stages match the steps",
             id="a stage that is missing",
         ),
-        pytest.param(
-            ADMIT, lambda d: d["optimal"]["steps"].pop(0), REPLAY_CLAIM, id="a mark that is left out"
-        ),
+        pytest.param(ADMIT, lambda d: d["optimal"]["steps"].pop(0), REPLAY_CLAIM, id="omitted mark"),
         pytest.param(
             ADMIT,
             lambda d: d["optimal"]["moves"].pop(),
@@ -89,7 +87,7 @@ def test_a_drain_that_is_impossible_is_not_checked():
                 {"pod": d["optimal"]["moves"][0]["pod"], "node": "n", "reason": "said"}
             ),
             "pods listed as staying do not move",
-            id="a pod that stays and moves",
+            id="staying pod that moves",
         ),
         pytest.param(
             ADMIT,

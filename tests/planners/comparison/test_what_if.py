@@ -39,7 +39,7 @@ TAKES_ALL = pod("p", cpu="4", priority=5)
             [node("n1"), TAKES_ALL],
             {"cordon": "n1"},
             {"p": ("waits", "n1", None)},
-            id="a cordon keeps it out",
+            id="cordon keeps a pod pending",
         ),
         pytest.param(
             [node("n1"), node("n2"), pod("q", "n2", WEB, cpu="4", priority=3)],
@@ -69,7 +69,7 @@ TAKES_ALL = pod("p", cpu="4", priority=5)
             [node("n1"), LOW, TAKES_ALL],
             {"set": "pod/p", "field": "spec.priority", "value": 0},
             {"p": ("waits", "n1", None), "low": ("spared", None, "n1")},
-            id="a lower priority evicts nobody",
+            id="lower priority evicts no pod",
         ),
         pytest.param(
             [node("n1"), node("n2"), pod("q", "n2"), pod("d", "n2", "DaemonSet/agent")],
@@ -87,7 +87,7 @@ TAKES_ALL = pod("p", cpu="4", priority=5)
             [node("n1"), LOW, workload("ReplicaSet", "web", replicas=1)],
             {"scale": "rs/web", "replicas": 0},
             {"low": ("removed", "n1", None)},
-            id="a copy too many goes",
+            id="surplus replica is removed",
         ),
     ],
 )
@@ -213,10 +213,10 @@ def interrupted(monkeypatch, solve_number, *, within):
 @pytest.mark.parametrize(
     "solve_number, within, number",
     [
-        pytest.param(1, True, 0, id="in the first round: nothing else is solved"),
-        pytest.param(2, True, 1, id="in a scenario: its best plan stays"),
+        pytest.param(1, True, 0, id="first round: no scenario is solved"),
+        pytest.param(2, True, 1, id="scenario: its best plan is kept"),
         pytest.param(2, False, 0, id="before a scenario has a plan"),
-        pytest.param(3, False, 1, id="in the last one: the one before it stays"),
+        pytest.param(3, False, 1, id="last scenario: earlier ones are kept"),
     ],
 )
 def test_interrupt_keeps_solved_scenarios(monkeypatch, solve_number, within, number):

@@ -83,7 +83,7 @@ def test_interpreter_with_kubestow_is_accepted():
     [
         pytest.param("echo 'other, version 1'", id="another program"),
         pytest.param("exit 1", id="a program that fails"),
-        pytest.param("", id="a program that says nothing"),
+        pytest.param("", id="program without output"),
     ],
 )
 def test_other_programs_are_rejected(text, tmp_path):

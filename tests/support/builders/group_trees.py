@@ -30,13 +30,13 @@ TREES = {
         (composite("root", gang=1), *ONE_OF_TWO),
         None,
     ),
-    "a tree with too few ready children waits, the ready ones with it": ((TWO, *ONE_OF_TWO), quorum("root")),
+    "tree with too few ready children waits entirely": ((TWO, *ONE_OF_TWO), quorum("root")),
     "without a gang at the root one ready child is enough": ((composite("root"), *ONE_OF_TWO), None),
     "a group without a gang is always ready": (
         (TWO, group("x", gang=2, parent="root"), group("y", parent="root"), pods("x", 2)),
         None,
     ),
-    "a child that no pod names is not ready if it is a gang": (
+    "gang child without pods is not ready": (
         (TWO, group("x", gang=2, parent="root"), group("y", gang=1, parent="root"), pods("x", 2)),
         quorum("root"),
     ),
@@ -69,7 +69,7 @@ TREES = {
         (composite("root", parent="gone"), group("x", parent="root"), pods("x", 1)),
         quorum("gone"),
     ),
-    "parents in a circle are no tree": (
+    "parent cycle is invalid": (
         (
             composite("up", parent="down"),
             composite("down", parent="up"),
@@ -90,7 +90,7 @@ TREES = {
         ),
         invalid('composite pod group "a" has more than 4 levels'),
     ),
-    "groups of two workloads are no tree": (
+    "groups of two workloads are invalid": (
         (
             composite("root", workloadRef={"workloadName": "v", "templateName": "t"}),
             group("x", parent="root"),
@@ -98,7 +98,7 @@ TREES = {
         ),
         invalid('composite pod group "root" refers to several workloads: "v", "w"'),
     ),
-    "pods of two priorities are at odds across groups": (
+    "pod priorities must match across groups": (
         (
             composite("root"),
             group("x", parent="root"),
@@ -112,7 +112,7 @@ TREES = {
         (composite("root", priority=3), group("x", parent="root"), pods("x", 1).priority(1)),
         "all pods in a single pod group should match the priority of the pod group, got: 1 and 3",
     ),
-    "pods of two schedulers are at odds across groups": (
+    "scheduler names must match across groups": (
         (
             composite("root"),
             group("x", parent="root"),

@@ -56,17 +56,15 @@ CASES = [
         id="a missing field is null",
     ),
     pytest.param(
-        volume(**FREE, claimRef=CLAIM_REF), [expect("/spec/claimRef", None)], id="one that is there is not"
+        volume(**FREE, claimRef=CLAIM_REF), [expect("/spec/claimRef", None)], id="present field is not null"
     ),
-    pytest.param(
-        volume(**FREE, claimRef=CLAIM_REF), [expect("/spec/claimRef/name", "c")], id="a field of a field"
-    ),
+    pytest.param(volume(**FREE, claimRef=CLAIM_REF), [expect("/spec/claimRef/name", "c")], id="nested field"),
     pytest.param(
         claim(P), [expect("/status/reservedFor", [P]), REMOVE], id="a list is compared entry by entry"
     ),
-    pytest.param(claim(P, Q), [expect("/status/reservedFor", [P]), REMOVE], id="and as a whole"),
+    pytest.param(claim(P, Q), [expect("/status/reservedFor", [P]), REMOVE], id="list is compared as a whole"),
     pytest.param(claim(), [expect("/status/reservedFor", None)], id="a missing list is null, too"),
-    pytest.param(claim(), [REMOVE], id="what is not there cannot be removed"),
+    pytest.param(claim(), [REMOVE], id="missing field cannot be removed"),
     pytest.param(
         claim(P),
         {"metadata": {"finalizers": ["c/d"]}, "status": {"reservedFor": [Q], "allocation": {"devices": {}}}},
@@ -80,7 +78,7 @@ CASES = [
     pytest.param(
         POD,
         {"status": {"conditions": [{"type": "Ready", "status": "False"}]}},
-        id="one of the same type is replaced",
+        id="condition of the same type is replaced",
     ),
 ]
 

@@ -19,14 +19,22 @@ big, small = pod("big").req(cpu="3", memory="1Gi"), pod("small").req(cpu="1", me
 @pytest.mark.parametrize(
     "objects, expected",
     [
-        pytest.param([node("a", cpu="4"), big], 0, id="what fits everywhere leaves nothing unusable"),
-        pytest.param([node("a", cpu="2"), big], 1, id="what fits nowhere leaves everything"),
-        pytest.param([node("a", cpu="2"), node("b", cpu="6"), big], 1 / 4, id="free on the small node alone"),
-        pytest.param([node("a", cpu="2"), node("b", cpu="6"), big, small], 1 / 8, id="for half of the pods"),
+        pytest.param([node("a", cpu="4"), big], 0, id="pod that fits everywhere gives zero"),
+        pytest.param([node("a", cpu="2"), big], 1, id="pod that fits nowhere gives one"),
+        pytest.param(
+            [node("a", cpu="2"), node("b", cpu="6"), big],
+            1 / 4,
+            id="only the small node's capacity is unusable",
+        ),
+        pytest.param(
+            [node("a", cpu="2"), node("b", cpu="6"), big, small],
+            1 / 8,
+            id="small node is unusable for half of the pods",
+        ),
         pytest.param(
             [node("a", cpu="4"), node("b", cpu="4"), big.on("a")],
             1 / 5,
-            id="what a running pod takes is not free",
+            id="capacity of running pods is not free",
         ),
         pytest.param([node("a", cpu="2")], None, id="undefined without pods"),
         pytest.param([node("a", cpu="3"), big.on("a")], None, id="undefined without free capacity"),

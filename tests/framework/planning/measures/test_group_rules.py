@@ -139,7 +139,7 @@ QUORUM = "gang default/g has only {} of {} members"
             {"p0": "c"},
             ["dying"],
             [],
-            id="the room of a terminating member is no eviction",
+            id="terminating member is not an eviction",
         ),
         pytest.param(
             [WHOLE, *members(running=["a"]), pod("gone").member("g").on("nowhere")],
@@ -181,13 +181,13 @@ TREE = [
                 "composite pod group default/c must be evicted as a whole: default/r0 is evicted but "
                 "default/other is not"
             ],
-            id="one of its groups leaves",
+            id="only one child group is evicted",
         ),
         pytest.param(
             {"p0": "b"},
             ["r0", "other"],
             ["default/p0 is placed, and its composite pod group default/c is evicted"],
-            id="one of its groups gains a member",
+            id="child group gains a member",
         ),
     ],
 )
@@ -212,7 +212,7 @@ def test_composite_group_must_be_evicted_whole(placed, victims, faults):
             {"p0": "c"},
             (),
             [("default/g", "row", "1", 1), ("default/g", "rack", "r2", 1)],
-            id="a line for each key",
+            id="one entry per key",
         ),
         pytest.param([BOTH, *members(running=["a"])], {}, (), [], id="no new members"),
         pytest.param([RACK, *members()], {"p0": "a", "p1": "c"}, (), [], id="broken rules have no domain"),

@@ -72,9 +72,9 @@ def step_kinds(answer):
             [node("n", cpu="2"), pod("old").req(cpu="2").on("n").priority(10).terminating(minutes_ago=60), P],
             "terminating",
             2,
-            id="a pod that is being deleted is gone at once",
+            id="terminating pod is force-deleted",
         ),
-        pytest.param([*FULL, P], "addNode", 8, id="a node more, where nothing else makes room"),
+        pytest.param([*FULL, P], "addNode", 8, id="node is added if nothing else helps"),
         pytest.param(
             [node("n", cpu="4"), group("g", gang=3), MEMBER.times(3)], "minCount", 3, id="a smaller gang"
         ),
@@ -236,7 +236,7 @@ def test_step_kind_without_cost_is_not_offered():
         pytest.param(
             [node("n", cpu="2"), pod("old").req(cpu="2").on("n").priority(10).terminating(minutes_ago=60), P],
             "p",
-            id="a pod that is being deleted",
+            id="terminating pod",
         ),
         pytest.param([*FULL, P], "p", id="a node"),
     ],

@@ -42,7 +42,7 @@ def kinds(document):
 @pytest.mark.parametrize(
     "objects, expected, proof",
     [
-        pytest.param([SMALL, P], ["request"], "counting", id="a request that no node has room for"),
+        pytest.param([SMALL, P], ["request"], "counting", id="request exceeds every node"),
         pytest.param(
             [BIG.taint("dedicated", "gpu"), SMALL, P],
             ["taint", "request"],
@@ -53,15 +53,17 @@ def kinds(document):
             [BIG.taint("a"), node("b", cpu="8").taint("b"), P],
             ["taint", "taint"],
             "counting",
-            id="two taints on two nodes, of which one is enough",
+            id="two tainted nodes, either of which would fit",
         ),
         pytest.param([BIG.cordoned(), P], ["unschedulable"], "counting", id="a cordoned node"),
-        pytest.param([BIG, P.select(disk="ssd")], ["nodeSelector"], "counting", id="a selector of nothing"),
+        pytest.param(
+            [BIG, P.select(disk="ssd")], ["nodeSelector"], "counting", id="selector matches no node"
+        ),
         pytest.param(
             [BIG.label(disk="ssd"), P.select(disk="ssd", gpu="yes")],
             ["nodeSelector"],
             "counting",
-            id="of two terms of a selector the one that is not met",
+            id="one of two selector terms is unmet",
         ),
         pytest.param(
             [BIG, P.nodes("disk", "In", "ssd")], ["nodeAffinity"], "counting", id="a term of node affinity"
@@ -116,13 +118,13 @@ def kinds(document):
             [BIG, pod("v").label(app="v").on("big").priority(10), P.anti("hostname", {"app": "v"})],
             ["podAntiAffinity"],
             "counting",
-            id="an anti-affinity of the pod's own",
+            id="pod's own anti-affinity",
         ),
         pytest.param(
             [BIG, P.affinity("hostname", {"app": "q"}), P.named("q").label(app="q").select(disk="ssd")],
             ["podAffinity"],
             "search",
-            id="an affinity to a pod that has no place",
+            id="affinity to an unplaceable pod",
         ),
         pytest.param(
             [
@@ -134,7 +136,7 @@ def kinds(document):
             ],
             ["topologySpread", "request"],
             "search",
-            id="a spread constraint whose minimum others could raise if they had room",
+            id="spread minimum that unplaceable pods could raise",
         ),
         pytest.param(
             [BIG, P.affinity("zone", {"app": "none"})],
@@ -151,7 +153,7 @@ def kinds(document):
             ],
             ["topologySpread", "request"],
             "counting",
-            id="a spread constraint, and no room where the minimum is",
+            id="spread with no capacity in the minimum domain",
         ),
         pytest.param(
             [BIG, P.gated("example.com/quota")], ["schedulingGate"], "counting", id="a scheduling gate"
@@ -220,7 +222,7 @@ def test_core_names_device_taint():
         pytest.param(
             [*full("a", zone="a"), node("b", cpu="8", zone="b"), bound("c", zones=["a"])],
             ["volumeReach", "request"],
-            id="a volume that is reached from a full node only",
+            id="volume accessible only from a full node",
         ),
         pytest.param([BIG], ["volumeClaim"], id="a claim that does not exist"),
         pytest.param(
@@ -242,7 +244,7 @@ def test_core_names_volume_rules(objects, expected):
             [node("a", cpu="4"), group("g", gang=3), MEMBER.times(3)],
             ["request", "minCount"],
             {"(the whole cluster)": 1},
-            id="one place too few in the cluster",
+            id="cluster fits one member too few",
         ),
         pytest.param(
             [
@@ -253,7 +255,7 @@ def test_core_names_volume_rules(objects, expected):
             ],
             ["request", "topology", "minCount"],
             {"r1": 1, "r2": 2},
-            id="one place too few in the largest rack",
+            id="largest rack fits one member too few",
         ),
     ],
 )

@@ -29,17 +29,17 @@ def kinds(core):
         pytest.param(
             [node("n", cpu="1"), P.select(disk="ssd")],
             [["nodeSelector"], ["request"]],
-            id="two that have nothing to do with each other",
+            id="two disjoint cores",
         ),
         pytest.param(
             [node("n", cpu="1").cordoned(), P.select(disk="ssd").gated("example.com/quota")],
             [["nodeSelector"], ["request"], ["schedulingGate"], ["unschedulable"]],
-            id="four of one rule each",
+            id="four cores of one rule each",
         ),
         pytest.param(
             [node("a", cpu="8").taint("x"), node("b", cpu="1").label(disk="ssd"), P.select(disk="ssd")],
             [["nodeSelector", "request"], ["request", "taint"]],
-            id="two that share a rule",
+            id="two cores share a rule",
         ),
     ],
 )

@@ -38,18 +38,18 @@ HELD = pod("v").req(cpu="2").on("n").priority(20)
         pytest.param(
             [N, P.label(app="p").spread("zone"), Q.label(app="p"), Q.named("r")],
             {"q"},
-            id="one that its spread constraint counts",
+            id="pod that its spread constraint counts",
         ),
         pytest.param([N, HELD, P, Q.priority(30)], {"q"}, id="a preemptor of higher priority"),
-        pytest.param([N, HELD, P, Q.priority(30).never()], set(), id="one that evicts no pod"),
+        pytest.param([N, HELD, P, Q.priority(30).never()], set(), id="preemptor without victims"),
         pytest.param([N, HELD.priority(5), P, Q.priority(30)], set(), id="a victim that it can evict itself"),
         pytest.param(
             [N, HELD.priority(5).anti("zone", {"app": "p"}), P.label(app="p"), Q.priority(30)],
             {"q"},
-            id="a pod that keeps it from other nodes than its own",
+            id="pod that blocks it from other nodes",
         ),
         pytest.param(
-            [N, volume_claim("c"), P.claim("c"), Q.claim("c"), Q.named("r")], {"q"}, id="a claim of both"
+            [N, volume_claim("c"), P.claim("c"), Q.claim("c"), Q.named("r")], {"q"}, id="shared claim"
         ),
         pytest.param(
             [
@@ -60,7 +60,7 @@ HELD = pod("v").req(cpu="2").on("n").priority(20)
                 Q.named("r").member("g"),
             ],
             {"q", "r"},
-            id="groups come whole",
+            id="whole groups are included",
         ),
     ],
 )
@@ -73,7 +73,7 @@ def test_helpers_are_pods_that_can_affect_placement(objects, expected):
 @pytest.mark.parametrize(
     "objects, placed, evicted",
     [
-        pytest.param([N, P], {"p"}, set(), id="where it fits"),
+        pytest.param([N, P], {"p"}, set(), id="free capacity"),
         pytest.param([N, HELD.priority(5), P], {"p"}, {"v"}, id="after an eviction"),
         pytest.param(
             [N, P.affinity("zone", {"app": "q"}).req(cpu="1"), Q.label(app="q")],

@@ -46,7 +46,7 @@ def test_without_time_the_verdict_is_the_answer():
         pytest.param(
             EvictionLimits(never=(PodSelector.parse("default:"),)),
             "--never-evict",
-            id="a namespace is spared",
+            id="namespace is never evicted",
         ),
     ],
 )
@@ -64,10 +64,8 @@ def tier(value, bound, sense="max"):
     "above, pair, proven, certain",
     [
         pytest.param((5, 5), (tier(3, 3), tier(2, 2)), True, True, id="both are proven"),
-        pytest.param(
-            (5, 5), (tier(3, 4), tier(1, 2)), False, True, id="a bound behind the best plan's value"
-        ),
-        pytest.param((5, 5), (tier(3, 3), tier(1, 3)), False, False, id="a bound that reaches it"),
+        pytest.param((5, 5), (tier(3, 4), tier(1, 2)), False, True, id="bound is worse than the best plan"),
+        pytest.param((5, 5), (tier(3, 3), tier(1, 3)), False, False, id="bound equals the best plan"),
         pytest.param((5, 6), (tier(3, 3), tier(2, 2)), False, False, id="a tier above that is not proven"),
         pytest.param(
             (5, 5),

@@ -18,15 +18,15 @@ def pdb(**spec):
 
 
 CASES = {
-    "one replica that has to be there": ({"minAvailable": 1}, 1, 0, {"minAvailable": 0, "replicas": 2}),
-    "all of three": ({"minAvailable": 3}, 3, 0, {"minAvailable": 2, "replicas": 4}),
-    "all of three by percentage": ({"minAvailable": "100%"}, 3, 0, {"minAvailable": 2}),
-    "more than there are": ({"minAvailable": 5}, 3, 0, {"minAvailable": 2, "replicas": 6}),
-    "none may be away": ({"maxUnavailable": 0}, 3, 0, {"maxUnavailable": 1}),
-    "none may be away by percentage": ({"maxUnavailable": "0%"}, 3, 0, {"maxUnavailable": 1}),
-    "one is away already": ({"maxUnavailable": 1}, 2, 1, {"healthy": 1, "maxUnavailable": 2}),
+    "only replica is required": ({"minAvailable": 1}, 1, 0, {"minAvailable": 0, "replicas": 2}),
+    "all three replicas are required": ({"minAvailable": 3}, 3, 0, {"minAvailable": 2, "replicas": 4}),
+    "100 percent of three replicas are required": ({"minAvailable": "100%"}, 3, 0, {"minAvailable": 2}),
+    "minAvailable exceeds the replicas": ({"minAvailable": 5}, 3, 0, {"minAvailable": 2, "replicas": 6}),
+    "maxUnavailable 0": ({"maxUnavailable": 0}, 3, 0, {"maxUnavailable": 1}),
+    "maxUnavailable 0 percent": ({"maxUnavailable": "0%"}, 3, 0, {"maxUnavailable": 1}),
+    "one pod is already unavailable": ({"maxUnavailable": 1}, 2, 1, {"healthy": 1, "maxUnavailable": 2}),
     "too few are healthy": ({"minAvailable": 2}, 2, 1, {"healthy": 1, "minAvailable": 1}),
-    "one may be away": ({"maxUnavailable": 1}, 3, 0, {}),
+    "one disruption is allowed": ({"maxUnavailable": 1}, 3, 0, {}),
 }
 
 

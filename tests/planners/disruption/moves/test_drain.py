@@ -49,7 +49,7 @@ class DrainCase:
 CASES = {
     "an empty node is drained": DrainCase((node("a"), node("b")), "a", "possible", by_name=True),
     "two pods move together": DrainCase((node("a"), node("b"), V, W), "a", "possible", 2, by_name=True),
-    "a budget lets one move after the other": DrainCase(
+    "budget allows one move at a time": DrainCase(
         (node("a"), node("b"), V, W, ONE_WEB), "a", "possible", 2, by_name=True
     ),
     "a budget that allows nothing": DrainCase(
@@ -60,7 +60,7 @@ CASES = {
     "a pod without controller": DrainCase(
         (node("a"), node("b"), pod("p").on("a")), "a", "impossible", kind="unmovable"
     ),
-    "a pod without controller is left": DrainCase(
+    "pod without controller is left in place": DrainCase(
         (node("a"), node("b"), pod("p").on("a"), V),
         "a",
         "possible",
@@ -77,7 +77,7 @@ CASES = {
         "possible",
         2,
     ),
-    "two that have to change places cannot": DrainCase(
+    "swap is impossible": DrainCase(
         (
             *(node("a", zone="1"), node("b", zone="2"), node("c", zone="1"), node("d", zone="2")),
             DB.nodes("zone", "In", "2"),
@@ -88,7 +88,7 @@ CASES = {
         "impossible",
         kind="order",
     ),
-    "two that have to change places do so together": DrainCase(
+    "swap happens in one batch": DrainCase(
         (
             *(node("a", zone="1"), node("b", zone="2"), node("c", zone="1"), node("d", zone="2")),
             DB.nodes("zone", "In", "2"),
@@ -100,7 +100,7 @@ CASES = {
         2,
         by_name=True,
     ),
-    "large pods first, though not by name": DrainCase(
+    "large pods move first": DrainCase(
         (
             *(node("a"), node("b", cpu="2"), node("c", cpu="3")),
             pod("1").owned().req(cpu="2").on("a"),
@@ -111,10 +111,10 @@ CASES = {
         2,
         by_name=False,
     ),
-    "rolling through a cluster with one node's room": DrainCase(
+    "rolling with one node of spare capacity": DrainCase(
         (node("a"), node("b"), V, V.named("w").on("b")), "a b", "possible", 3, rolling=1, by_name=True
     ),
-    "rolling where a pod waits for its node": DrainCase(
+    "rolling with a pod that waits for its node": DrainCase(
         (node("a"), node("b"), V.req(cpu="3"), W.req(cpu="3").on("b")),
         "a b",
         "possible",
@@ -123,7 +123,7 @@ CASES = {
         rolling=1,
         by_name=True,
     ),
-    "rolling where only one may wait": DrainCase(
+    "rolling with only one pod allowed to wait": DrainCase(
         (
             *(node("a"), node("b"), ONE_WEB),
             *(V.named(f"v{k}").on(where) for k, where in enumerate("aabb")),
@@ -190,7 +190,7 @@ def test_drain_gives_expected_verdict_and_moves(case):
 
 
 def test_stages_and_batches_match_steps():
-    answer = run_drain(CASES["rolling through a cluster with one node's room"])
+    answer = run_drain(CASES["rolling with one node of spare capacity"])
     moves = [(move.pod, move.target) for s in answer.stages for b in s.batches for move in b.moves]
     bound = [(step.bind, step.node) for step in answer.steps if step.bind]
     assert [target for _, target in moves] == [node for _, node in bound]
@@ -198,7 +198,7 @@ def test_stages_and_batches_match_steps():
 
 
 def test_a_replacement_that_moves_again_keeps_its_name():
-    answer = run_drain(CASES["rolling through a cluster with one node's room"])
+    answer = run_drain(CASES["rolling with one node of spare capacity"])
     moved = [(move.pod, move.replacement) for s in answer.stages for b in s.batches for move in b.moves]
     assert ("default/v", "default/v-moved") in moved
     assert ("default/v-moved", "default/v-moved") in moved
@@ -231,8 +231,8 @@ def test_fragmented_capacity_is_proven_by_search():
 @pytest.mark.parametrize(
     "cpu, kinds, once_open",
     [
-        pytest.param("4", {"budget"}, "possible", id="only the budget is in the way"),
-        pytest.param("1", {"budget", "room"}, None, id="there is no room either"),
+        pytest.param("4", {"budget"}, "possible", id="only the budget blocks"),
+        pytest.param("1", {"budget", "room"}, None, id="capacity is also insufficient"),
     ],
 )
 def test_answer_gives_verdict_once_pdbs_allow_disruption(cpu, kinds, once_open):
@@ -274,7 +274,7 @@ def test_devices_are_reallocated_on_target(where, verdict):
 
 
 def test_search_at_effort_limit_is_undecided():
-    case = CASES["two that have to change places cannot"]
+    case = CASES["swap is impossible"]
     task = task_of(cluster(*case.objects), case.nodes.split(), DrainOptions(), ignore_progress)
     assert EveryOrder(task).run().verdict is Verdict.NONE_EXISTS
     assert EveryOrder(task, effort=1).run().verdict is Verdict.LIMIT_REACHED
@@ -288,16 +288,21 @@ TWO = (node("a"), node("b"), node("c"), V)
 @pytest.mark.parametrize(
     "rolling, steps, error",
     [
-        pytest.param(None, "", "a is not emptied", id="nothing was done"),
+        pytest.param(None, "", "a is not emptied", id="no steps"),
         pytest.param(None, "c0 m l b1", None, id="a drain"),
         pytest.param(
-            None, "m l b1", "evicts default/v from a node that is not cordoned", id="a node that is open"
+            None, "m l b1", "evicts default/v from a node that is not cordoned", id="node is not cordoned"
         ),
-        pytest.param(1, "c0 m l b1 u0", "b is not emptied", id="half of a rolling drain"),
+        pytest.param(1, "c0 m l b1 u0", "b is not emptied", id="incomplete rolling drain"),
         pytest.param(1, "c0 m l b2 u0 c1 u1", None, id="a rolling drain"),
-        pytest.param(1, "c0 c1 m l b2 u0 u1", "has more than 1 nodes drained at a time", id="two at a time"),
-        pytest.param(2, "c0 c1 m l b2 u0 u1", None, id="two where two may be"),
-        pytest.param(1, "c0 u0 c1 u1", "uncordons a before it is empty", id="back too early"),
+        pytest.param(
+            1,
+            "c0 c1 m l b2 u0 u1",
+            "has more than 1 nodes drained at a time",
+            id="two nodes at a time with limit one",
+        ),
+        pytest.param(2, "c0 c1 m l b2 u0 u1", None, id="two nodes at a time with limit two"),
+        pytest.param(1, "c0 u0 c1 u1", "uncordons a before it is empty", id="uncordoned before it is empty"),
         pytest.param(1, "c0 m l u0 b0 c1 u1", None, id="a pod waits for its node"),
     ],
 )

@@ -26,13 +26,13 @@ GOOD = {
     "nothing moves": "",
     "one pod moves": "mark v, leave v, bind v' b",
     "one after the other": "mark v, leave v, bind v' b, mark w, leave w, bind w' a",
-    "a replacement moves on": "mark v, leave v, bind v' b, mark v', leave v', bind v' c",
-    "a node that opens again takes pods": "cordon b, uncordon b, mark v, leave v, bind v' b",
+    "replacement moves again": "mark v, leave v, bind v' b, mark v', leave v', bind v' c",
+    "uncordoned node accepts pods": "cordon b, uncordon b, mark v, leave v, bind v' b",
 }
 
 BAD = {
     "a pod is lost": ("mark v, leave v", "default/v is evicted but never rescheduled"),
-    "a mark without an end": ("mark v", "default/v is marked for eviction but never removed"),
+    "marked but never removed": ("mark v", "default/v is marked for eviction but never removed"),
     "gone unmarked": ("leave v", "step 0 removes default/v before it is marked"),
     "marked twice": ("mark v, mark v", "step 1 marks default/v, which is already terminating"),
     "gone already": ("mark v, leave v, mark v", "step 2 marks default/v, which is not running"),
@@ -41,22 +41,25 @@ BAD = {
         "step 1 binds default/v-moved to b, which replaces no evicted pod",
     ),
     "bound twice": ("mark v, leave v, bind v' b, bind v' c", "step 3 binds default/v-moved to c, which repl"),
-    "back where it was": ("mark v, leave v, bind v' a", "step 2 binds default/v-moved to a, which default/v"),
+    "bound to its original node": (
+        "mark v, leave v, bind v' a",
+        "step 2 binds default/v-moved to a, which default/v",
+    ),
     "no room": (
         "mark v, leave v, bind v' c, mark w, leave w, bind w' c",
         "step 5 binds default/w-moved to c: NodeResourcesFit: Insufficient cpu",
     ),
-    "more than the budget": (
+    "budget exceeded": (
         "mark v, leave v, mark w, leave w, bind v' b, bind w' a",
         "step 2 marks default/w while budget default/web, which allows 1, has none left",
     ),
-    "a mark takes of the budget": ("mark v, mark w", "step 1 marks default/w while budget"),
+    "mark consumes the budget": ("mark v, mark w", "step 1 marks default/w while budget"),
     "a pod that may not move": ("mark alone", "step 0 marks default/alone, which may not move: it has no"),
     "a cordoned node": (
         "cordon b, mark v, leave v, bind v' b",
         "step 3 binds default/v-moved to b, which is not accepting",
     ),
-    "opened while open": ("uncordon b", "step 0 uncordons b, which is not cordoned"),
+    "uncordoning an uncordoned node": ("uncordon b", "step 0 uncordons b, which is not cordoned"),
     "unknown pod": ("mark z", "step 0 names an unknown pod or node"),
     "unknown node": ("mark v, leave v, bind v' z", "step 2 names an unknown pod or node"),
 }

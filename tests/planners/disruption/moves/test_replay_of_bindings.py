@@ -21,9 +21,9 @@ ROUND = (
 @pytest.mark.parametrize(
     "text",
     [
-        pytest.param("bind p b", id="a pod that waits, without any move"),
-        pytest.param("mark v, leave v, bind v' c, bind p a", id="after a pod that made room"),
-        pytest.param("bind m b, bind n b", id="a gang, whole in the end"),
+        pytest.param("bind p b", id="pending pod without any move"),
+        pytest.param("mark v, leave v, bind v' c, bind p a", id="after a move frees capacity"),
+        pytest.param("bind m b, bind n b", id="gang is complete at the end"),
     ],
 )
 def test_pending_pods_are_bound_with_admit(text):

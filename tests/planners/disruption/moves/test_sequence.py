@@ -36,14 +36,14 @@ def format_order(moving, ordering):
         pytest.param(
             2,
             "mark v, leave v, mark w, leave w, bind v-moved b, bind w-moved b",
-            id="all at once where the budget allows all",
+            id="one batch if the budget allows all",
         ),
         pytest.param(
             1,
             "mark v, leave v, bind v-moved b, mark w, leave w, bind w-moved b",
-            id="one after the other where it allows one",
+            id="one at a time if the budget allows one",
         ),
-        pytest.param(0, None, id="none where it allows none, and that is proven"),
+        pytest.param(0, None, id="proven impossible if the budget allows none"),
     ],
 )
 def test_batch_size_follows_pdb(allowed, order):
