@@ -1,8 +1,15 @@
-"""Build a snapshot's index: number its objects, then group equivalent pods.
+"""Build the index of a snapshot (`Cluster`): number its objects, then group equivalent pods.
 
-Each pod gets a count class (equal selected labels, affinity terms and host ports) and a class (also
-equivalent for every filter and score). Both depend on volume requirements, which are in a layer above
-the index.
+Plugins compute their results once per group instead of once per pod. Each pod gets these group numbers:
+
+- `label_cls`: pods that every selector in the cluster treats alike;
+- `unit`, the *count class*: pods that also have equal affinity terms and host ports, so that they have the
+  same effect on other pods' constraints;
+- `cls`, the *class*: pods that are also equivalent for every filter and score;
+- `but_claims`: the same as `cls`, except that the content of ResourceClaims is ignored.
+
+This step is outside the `index` package because classes depend on volume requirements, which are in a higher
+layer.
 """
 
 from typing import TYPE_CHECKING, Final
@@ -46,7 +53,7 @@ def build_cluster(
 
 
 def classify(cluster: Cluster, watch: ProgressListener = ignore_progress) -> None:
-    """Number the count classes and classes of a cluster's pods, and index the former."""
+    """Assign the group numbers of all pods, and index the count classes by their labels."""
     label_classes: dict[Hashable, int] = {}
     units: dict[Hashable, int] = {}
     # Pods of one workload share their labels and terms, which are slow to compare.
@@ -90,7 +97,10 @@ def classify(cluster: Cluster, watch: ProgressListener = ignore_progress) -> Non
 
 
 class _Signatures:
-    """Numbers signatures. A pod reused from another cluster keeps its number unless it uses storage."""
+    """Assigns a number to each distinct pod signature (`index.signature`).
+
+    A pod that is reused from another cluster keeps its number, unless it has volumes or ResourceClaims.
+    """
 
     def __init__(self, cluster: Cluster) -> None:
         self._table = cluster.readings.signatures
@@ -103,7 +113,7 @@ class _Signatures:
         }
 
     def of(self, info: PodInfo) -> tuple[int, int]:
-        """Return the id of a pod's signature, and of the one that records only whether it has claims."""
+        """Return the numbers of a pod's full signature and of its signature without the content of claims."""
         spec = info.pod.spec
         if info.signature >= 0 and not (spec.volumes or spec.resource_claims):
             return info.signature, info.signature

@@ -57,7 +57,7 @@ class Binding:
         )
 
     def _never_allocates(self, i: int) -> bool:
-        """Whether no plugin will choose devices for a claim that has none."""
+        """Whether pod i has an unallocated claim for which no plugin will choose devices."""
         index = device_index(self._cluster)
         if not (self._unchosen or self._unwritten) or index is None:
             return False
@@ -71,11 +71,11 @@ class Binding:
         )
 
     def error(self, state: "State", i: int) -> Status | None:
-        """Return the error in which binding pod i ends; None if it is bound."""
+        """Return the error with which binding pod i fails, or None if it succeeds."""
         return self._missing_state_error or self._volume_error(i) or self._claim_error(state, i)
 
     def _without_state(self) -> Status | None:
-        """Return the error of every pod: a plugin finds no state."""
+        """Return the error that every pod gets if a plugin runs without its PreFilter, or None."""
         for point in (RESERVE, PRE_BIND):
             for name in self._profile.points[point]:
                 if not self._profile.calls(name, PRE_FILTER):
@@ -83,7 +83,7 @@ class Binding:
         return None
 
     def _volume_error(self, i: int) -> Status | None:
-        """Return the error of claims that wait to be bound, although nothing was assumed for them."""
+        """Return the error if PreBind waits for volume bindings that Reserve never assumed, or None."""
         if not self._unassumed:
             return None
         claims = claims_of(self._cluster).of(i)
@@ -94,7 +94,7 @@ class Binding:
         return _failed(PRE_BIND, names.VOLUME_BINDING, NOT_ASSUMED) if claims.unbound else None
 
     def _claim_error(self, state: "State", i: int) -> Status | None:
-        """Return the error of resource claims for which nothing was chosen."""
+        """Return the error if no devices were chosen for one of the pod's ResourceClaims, or None."""
         if not (self._unchosen or self._unwritten) or state.claims is None:
             return None
         index = device_index(self._cluster)

@@ -1,11 +1,15 @@
-"""The remaining disruptions of each PodDisruptionBudget during a round.
+"""Track the remaining disruptions of each PodDisruptionBudget (PDB), and the eviction limits, in a round.
 
-Guarded victims (KEP-4664) are charged immediately, because they go through the Eviction API. Other victims
-are deleted, and are charged at the end of the pass.
+Evicting a pod *charges* its PDBs: each loses one allowed disruption. A victim whose priority class protects
+its PDBs (a *guarded* pod, KEP-4664) is charged immediately, because it goes through the Eviction API. Other
+victims are deleted, and are charged at the end of the pass over the queue.
 
-kube-scheduler has no eviction limits (`EvictionAllowance`), so greedy skips any preemption that would exceed
-one. A victim counts as violating if earlier victims exhausted one of its budgets. The others fit every
-budget, so this is an upper bound on the plan's violations. Source: docs/model.md, "Limits on evictions".
+The user may also limit the number of evictions and of PDB violations (`EvictionAllowance`). kube-scheduler
+has no such limits, so the greedy baseline skips any preemption that would exceed one. A victim counts as a
+violation if earlier victims have exhausted one of its PDBs. The other victims fit within every PDB, so this
+count is an upper bound on the plan's violations.
+
+Source: docs/model.md, "Limits on evictions".
 """
 
 from collections.abc import Iterable
@@ -26,7 +30,7 @@ _series = count(1)
 
 @dataclass(slots=True)
 class EvictionAllowance:
-    """The evictions that may still be made.
+    """The remainder of the user's limits on evictions and PDB violations.
 
     Attributes
     ----------
@@ -62,7 +66,7 @@ class EvictionAllowance:
         return all(number is None or number >= 0 for number in (later.evictions, later.violations))
 
     def spend(self, victims: Iterable[int]) -> None:
-        """Evict victims, each once."""
+        """Count victims against the limits, skipping those that are already counted or terminating."""
         for j in victims:
             if j in self.evicted or self.cluster.pods[j].terminating:
                 continue
@@ -100,7 +104,7 @@ class PdbTracker:
 
     @property
     def moment(self) -> tuple[int, int]:
-        """A key that changes with each charge and differs between ledgers."""
+        """A cache key that changes with each charge and differs between trackers."""
         return self._series, len(self._paid)
 
     @property
@@ -109,7 +113,10 @@ class PdbTracker:
         return frozenset(self._paid)
 
     def charges(self, i: int) -> list[int]:
-        """Return the PDBs that evicting pod i would charge; none if it was already charged. Shared."""
+        """Return the PDBs that evicting pod i would charge, or none if it is already charged.
+
+        The list is shared, so do not modify it.
+        """
         if i in self._paid:
             return []
         charged = self._charges.get(i)
@@ -134,7 +141,10 @@ class PdbTracker:
             self.allowance.spend(victims)
 
     def trial(self) -> "PdbTracker":
-        """Return the same budgets for a trial whose victims count against the limits only there."""
+        """Return a tracker for a trial run.
+
+        It shares the PDBs but has its own copy of the eviction limits.
+        """
         if self.allowance is None:
             return self
         other = copy(self)
@@ -144,5 +154,5 @@ class PdbTracker:
 
 @cached(Dependency.PODS)
 def _charges_by_pod(cluster: "Cluster") -> dict[int, list[int]]:
-    """Return the table of each pod's PDBs, which all ledgers of a cluster share and fill."""
+    """Return the table of each pod's PDBs, which all trackers of a cluster share and fill."""
     return {}

@@ -1,4 +1,6 @@
-"""A node where a pod could be placed after evictions, and their cost.
+"""Preemption candidates, and the cost by which the best one is chosen.
+
+A candidate is a node on which the preemptor would fit after some victims are evicted.
 
 Source: kube-scheduler 1.34.1 framework/preemption/preemption.go (pickOneNodeForPreemption).
 """
@@ -43,11 +45,11 @@ class CandidateCost(NamedTuple):
     highest : int
         The priority of the most important victim.
     sum : int
-        Over the victims' priorities, each with `OFFSET` added.
+        The sum of the victims' priorities, each with `OFFSET` added.
     victims : int
         The number of victims.
     start : int
-        When the first of the most important victims started, in microseconds, negative: later is better.
+        The earliest start of the highest-priority victims in microseconds, negated because later is better.
     name : int
         The rank of the node's name.
     """

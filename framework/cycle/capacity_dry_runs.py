@@ -1,8 +1,13 @@
-"""Capacity-only dry runs, cached across the attempts of preemptors with equal priority and requests.
+"""Preemption dry runs that depend only on capacity, vectorised over nodes and cached between preemptors.
 
-Few nodes change between two such attempts. The cache holds whether the preemptor fits with the nominated pods
-once all evictable pods are gone, and the victims' cost. It is recomputed lazily, for a node whose potential
-victims, nominations or forced victim (`dry_runs`) changed.
+A dry run removes the evictable pods of a node, and then puts back (*reprieves*) as many as possible while the
+preemptor still fits. Preemptors with equal priority and requests get the same result, and few nodes change
+between their attempts. For each node, the cache stores whether the preemptor can fit and the cost of the
+victims.
+
+An entry is recomputed on demand after the node's potential victims, its nominated pods or its *forced victim*
+have changed. A forced victim is a pod that must leave because of another filter, such as a host port conflict
+(see `dry_runs`).
 """
 
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -32,7 +37,7 @@ _LATEST: Final = np.iinfo(np.int64).max
 
 
 class Attempt(NamedTuple):
-    """One preemptor of a class in one state.
+    """The inputs of one preemption attempt.
 
     Attributes
     ----------
@@ -43,9 +48,9 @@ class Attempt(NamedTuple):
     requests : ResourceRequests
         The preemptor's requests.
     victims : PotentialVictims
-        Of its priority, in this state.
+        The pods of lower priority than the preemptor, in this state.
     capacities : tuple of NodeCapacity
-        Other filters that count as resources.
+        Limits of other filters that behave like resources (`FilterPlugin.as_capacity`).
     """
 
     state: "State"
@@ -62,11 +67,11 @@ class CapacityDryRuns:
     Attributes
     ----------
     fits : bool[N]
-        Nodes that have evictable pods and fit the preemptor without them.
+        The nodes that have evictable pods, and on which the preemptor fits once these are gone.
     evicts : bool[N]
-        Those of them where not all pods can stay.
+        The nodes in `fits` on which at least one pod must be evicted.
     costs : int64[6, N]
-        A row for each of `CandidateCost`, where `evicts`.
+        One row for each field of `CandidateCost`; valid for the nodes in `evicts`.
     """
 
     __slots__ = ("_forced", "_moment", "_versions", "costs", "evicts", "fits")
@@ -80,7 +85,7 @@ class CapacityDryRuns:
         self.costs: Ints = np.zeros((len(CandidateCost._fields), n_nodes), dtype=np.int64)
 
     def update(self, attempt: Attempt, nodes: Ints, forced: Ints) -> None:
-        """Compute the missing results for some nodes, given each one's forced victim or -1; int64[K] both."""
+        """Recompute the stale results of `nodes`; `forced` holds each node's forced victim, or -1."""
         log = attempt.state.nominations.dirty_nodes
         renominated = log.since(self._moment)
         self._versions[slice(None) if renominated is None else renominated] = 0
@@ -98,7 +103,7 @@ class CapacityDryRuns:
             self._record_costs(attempt.state.cluster, nodes, victims)
 
     def _record_costs(self, cluster: "Cluster", nodes: Ints, victims: VictimList) -> None:
-        """Record the costs of some nodes."""
+        """Compute and store the `CandidateCost` of each of `nodes` that has victims."""
         importance = importance_of(cluster)
         count = np.bincount(victims.positions)
         with_victims = count.nonzero()[0]
@@ -120,7 +125,7 @@ class CapacityDryRuns:
 
 
 class CapacityDryRunsByClass:
-    """The runs of the classes that have preempted last."""
+    """A least-recently-used cache of `CapacityDryRuns`, with one entry per kind of preemptor."""
 
     __slots__ = ("_cached",)
 
@@ -128,10 +133,11 @@ class CapacityDryRunsByClass:
         self._cached: dict[Hashable, CapacityDryRuns] = {}
 
     def of(self, attempt: Attempt, *, forcing: bool) -> CapacityDryRuns:
-        """Return the runs of equivalent preemptors; new ones if its own nomination does not count for it.
+        """Return the cached runs of preemptors with the same priority and requests.
 
-        A class that is `forcing` victims out has its own, so that it does not invalidate those of others. So
-        does one with other capacities than resources.
+        A preemptor that is itself nominated gets uncached runs, because it must ignore its own nomination. A
+        class with forced victims (`forcing`) or with extra capacities gets a separate entry, so that it does
+        not invalidate the results of other classes.
         """
         cluster, requests = attempt.state.cluster, attempt.requests
         if attempt.i in attempt.state.nominated:
@@ -156,9 +162,9 @@ def _dry_run(attempt: Attempt, nodes: Ints, forced: Ints) -> tuple[Bools, Victim
     Returns
     -------
     fits : bool[K]
-        As that of `CapacityDryRuns`.
+        See `CapacityDryRuns.fits`.
     victims : VictimList
-        Those of the nodes that fit.
+        The victims on the nodes where the preemptor fits.
     """
     requests, freed = attempt.requests, attempt.victims.evictable_usage
     listed = attempt.victims.on(nodes)
@@ -182,7 +188,7 @@ def _dry_run(attempt: Attempt, nodes: Ints, forced: Ints) -> tuple[Bools, Victim
 
 
 def spare_capacity(attempt: Attempt, freed: Ints, nodes: Ints, *, nominated: bool = True) -> Ints:
-    """Return the requested resources and the pod slots left beside the preemptor; int64[R + 1, K].
+    """Return the resources and pod slots that remain after placing the preemptor; int64[R + 1, K].
 
     Parameters
     ----------
@@ -191,7 +197,7 @@ def spare_capacity(attempt: Attempt, freed: Ints, nodes: Ints, *, nominated: boo
         The usage and number of the pods that leave.
     nodes : int64[K]
     nominated : bool
-        Whether the nominated pods take their share.
+        Whether to subtract the requests of nominated pods.
     """
     state, requests = attempt.state, attempt.requests
     free = block(state.cluster.allocatable, requests.row_index, nodes) - block(

@@ -1,7 +1,12 @@
-"""Per-node filter and score results of a pod class, cached across cycles.
+"""Per-node filter and score results of a pod class, cached across scheduling cycles.
 
-Identical pods are scheduled consecutively, and a cycle changes one node. Node-local plugins are therefore
-rerun only on changed nodes. Cluster-wide plugins run in every cycle, at the cost of a few array operations.
+A class is a set of pods that every plugin treats alike, and its *view* holds its results on every node. Such
+pods are usually scheduled consecutively, and each cycle changes only one node. Plugins whose result depends
+only on the node and its own pods are therefore rerun only on changed nodes. Plugins that depend on other
+nodes run in every cycle, at the cost of a few array operations.
+
+A node is *open* if it passes all node-local filters. Its *points* are the weighted sum of its node-local
+scores.
 """
 
 from collections.abc import Hashable, Iterable, Sequence
@@ -38,14 +43,14 @@ _MAX_RANKINGS: Final = 256
 
 
 class StaticRanking(NamedTuple):
-    """The results of the scorers in `Scope.NODE` for one pod.
+    """One pod's scores from the plugins that depend only on the pod and the node (`Scope.NODE`).
 
     Attributes
     ----------
     key : hashable
         Equal for pods with equal results.
     ranking : int64[N]
-        The weighted sum of their scores, times N, plus a term that grows towards the smallest name.
+        The weighted sum of the scores, times N, plus a tie-breaker that favours the smallest node name.
     relative : list of ScorePlugin
         The scorers that are left out, because their normalised scores depend on the feasible nodes.
     errors : dict
@@ -59,7 +64,7 @@ class StaticRanking(NamedTuple):
 
 
 class StaticScores:
-    """The static rankings of one framework; `nodes` are all nodes' numbers."""
+    """A cache of the `StaticRanking`s of one framework. `nodes` holds the indices of all nodes."""
 
     def __init__(self, scorers: Sequence[ScorePlugin], profile: "Profile", name_ranks: Ints) -> None:
         self.nodes: Ints = np.arange(len(name_ranks), dtype=np.int64)
@@ -69,7 +74,7 @@ class StaticScores:
         self._rankings: dict[Hashable, StaticRanking] = {}
 
     def of(self, i: int) -> StaticRanking:
-        """Return the ranking for pod i; shared."""
+        """Return the ranking for pod i. It is shared, so do not modify it."""
         key = tuple([plugin.score_key(i) for plugin in self._scorers])
         ranking = self._rankings.get(key)
         if ranking is None:
@@ -91,7 +96,7 @@ class StaticScores:
                 raw = plugin.score(data, unused, i, self.nodes)
                 if plugin.is_relative and (raw != raw[0]).any():
                     relative.append(plugin)
-                else:  # scores that are equal everywhere are so among any nodes
+                else:  # the normalised scores do not depend on which nodes are feasible
                     total += plugin.normalize(data, raw) * self._weights[plugin.name]
         return StaticRanking(key, total * len(self.nodes) + self._by_name, relative, errors)
 
@@ -175,7 +180,7 @@ class ClassView:
         return mask
 
     def _classify_scorer(self, plugin: ScorePlugin, weight: int, i: int, all_nodes: Ints) -> None:
-        """Classify a scorer that depends on pods."""
+        """File a scorer that depends on other pods under either `relative` or the node-local scorers."""
         if plugin.is_relative:
             if plugin.may_prefer(i):
                 self.relative.append(plugin)
@@ -187,7 +192,7 @@ class ClassView:
             self._local.append((plugin, data, weight))
 
     def _filter_static(self, cycle: "CycleState") -> None:
-        """Run the node-local filters."""
+        """Run the static filters, which ignore other pods, on all nodes."""
         passes = np.ones(len(self._static_mask), dtype=np.bool_)
         if cycle.outside is not None:
             passes = ~cycle.outside
@@ -217,7 +222,7 @@ class ClassView:
         state : State
             The state, which logs the nodes whose pods have changed.
         changed_nodes : DirtyNodes
-            Nodes that have changed themselves.
+            The log of nodes whose own fields, such as taints, have changed.
         loads : LoadCache
             Cache for results that depend only on a node's allocatable and requested resources.
         """
@@ -265,17 +270,17 @@ class ClassView:
             order[n] = _LAST if points is None else base[n] + points * size
 
     def points(self, nodes: Ints) -> Ints:
-        """Return the sum of some open nodes' weighted scores that do not depend on other nodes; int64[K]."""
+        """Return the points of the given open nodes; int64[K]."""
         totals: Ints = self.order[nodes] // self._n_nodes
         return totals
 
     def first(self) -> int | None:
-        """Return the first of the open nodes in `order`, None if there is none."""
+        """Return the open node that ranks highest in `order`, or None if no node is open."""
         n = int(self.order.argmax())
         return n if self._order_view[n] != _LAST else None
 
     def best(self, passed: Bools) -> int | None:
-        """Return the first of some nodes (bool[N]) in `order`, None if there is none."""
+        """Return the node in `passed` (bool[N]) that ranks highest in `order`, or None if there is none."""
         n = int(np.where(passed, self.order, _LAST).argmax())
         return n if passed[n] else None
 
@@ -317,7 +322,7 @@ class ClassViews:
         return len(self._views)
 
     def mark_changed(self, nodes: Ints) -> None:
-        """Update nodes whose own fields changed, not only their pods."""
+        """Record that the given nodes' own fields have changed, so that the views re-evaluate them."""
         for n in nodes.tolist():
             self._changed_nodes.note(n)
 

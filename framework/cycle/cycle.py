@@ -43,8 +43,8 @@ class Cycle:
     ----------
     pod : int
     result : FilterResult or None
-        The verdicts; None if the nominated node took the pod, or no verdict was reached, or the cycle is
-        brief.
+        The filter results. None if the pod fits on its nominated node, if filtering did not finish, or if
+        the cycle is `brief`.
     feasible : int64[K]
         The nodes that passed, in input order; empty if the cycle is brief.
     scores : dict of plugin to int64[K]
@@ -55,7 +55,7 @@ class Cycle:
     preemption : Preemption or None
         The result of PostFilter, if it ran.
     post_filter : tuple of str
-        PostFilter's messages before preemption's.
+        The messages of the PostFilter plugins that ran before preemption.
     error : str
         The text of an attempt that ended in an error.
     keeps_nomination : bool
@@ -67,7 +67,8 @@ class Cycle:
     deallocated : str
         The claim that PostFilter frees, empty for none.
     brief : bool
-        Whether per-node verdicts and scores were omitted; `complete` adds them.
+        Whether the node was chosen from cached results, without recording per-node verdicts and scores.
+        `complete` adds them.
     """
 
     pod: int
@@ -128,12 +129,12 @@ def schedule_one(framework: "Framework", state: "State", i: int, pdb_tracker: Pd
     Parameters
     ----------
     framework : Framework
-        Of the pod's profile.
+        The framework of the pod's profile.
     state : State
-        With the nominations that count.
+        The state, including the nominated pods to account for.
     i : int
     pdb_tracker : PdbTracker
-        The budgets at this moment.
+        The current state of the PDBs.
     """
     cycle = find_node(framework, state, i)
     if cycle.outcome != "bound" and not cycle.error:
@@ -147,9 +148,9 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
     Parameters
     ----------
     framework : Framework
-        Of the pod's profile.
+        The framework of the pod's profile.
     state : State
-        With the nominations that count.
+        The state, including the nominated pods to account for.
     i : int
     within : bool[N], optional
         The nodes to consider; plugins still see all nodes.
@@ -174,9 +175,8 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
     if chosen is not None:
         cycle.brief = True
     else:
-        totals = _filter_and_score(
-            framework, state, cycle, result
-        )  # if no node passes, all reasons are needed
+        # If no node passes, the pod's message needs the reason of every node.
+        totals = _filter_and_score(framework, state, cycle, result)
         if isinstance(totals, Status):
             chosen = totals
         elif len(cycle.feasible) and not cycle.error:
@@ -210,7 +210,10 @@ def _choose(framework: "Framework", view: "ClassView", state: "State", cycle: Cy
 def _filter_and_score(
     framework: "Framework", state: "State", cycle: Cycle, result: FilterResult | None = None
 ) -> Ints | Status | None:
-    """Filter and score, recording every verdict and score; return the totals if they matter."""
+    """Filter and score all nodes, and record the results in `cycle`.
+
+    Return the total scores, a `Status` if scoring fails, or None if there is no choice between nodes.
+    """
     i, within = cycle.pod, cycle.within
     result = result or framework.filter_all(state, i, nominated=True, within=within)
     error = result.error(within)
@@ -260,10 +263,10 @@ def run_post_filter(
     Parameters
     ----------
     framework : Framework
-        Of the pod's profile.
+        The framework of the pod's profile.
     state : State
     cycle : Cycle
-        Of a pod that fits nowhere; changed.
+        The cycle of a pod that fits nowhere; updated in place.
     pdb_tracker : PdbTracker
     ineligible : str
         Why individual pods may not preempt; empty if they may.
@@ -306,8 +309,9 @@ def _pre_filter_ran(framework: "Framework", rejection: Status | None, plugin: st
 def apply(state: "State", cycle: Cycle, pdb_tracker: PdbTracker) -> list[int]:
     """Apply a cycle's outcome: bind the pod, or nominate it and mark its victims as terminating.
 
-    Victims stay on their node; guarded ones are paid for. Pods of lower priority that were nominated to the
-    node lose their nomination, unless all victims were terminating before.
+    Victims stay on their node for now. Those with a PDB guard (KEP-4664) are charged to their PDBs at once.
+    Pods of lower priority that were nominated to the node lose their nomination, unless all victims were
+    already terminating.
 
     Returns
     -------

@@ -17,11 +17,11 @@ class CycleState:
     ----------
     pod : int
     rejected : Status or None
-        PreFilter's refusal: it holds for every node.
+        The status with which PreFilter rejected the pod, which applies to every node.
     entries : list of (plugin, data)
-        The filter plugins, in order, excluding skipped ones.
+        The filter plugins that did not skip the pod, in order, each with its PreFilter data.
     outside : bool[N] or None
-        Nodes that are excluded from filtering.
+        The nodes that are not filtered because the pod's node affinity names other nodes.
     in_turn : bool
         Whether any plugin runs only on nodes that passed the earlier ones.
     """

@@ -1,10 +1,14 @@
-"""Vectorised preemption dry runs for nodes on which reprieving is arithmetic.
+"""Preemption dry runs on many nodes at once, for the nodes where only capacity matters.
 
-A node is *plain* for a preemptor if at most one potential victim affects a filter other than
-NodeResourcesFit and those that count as resources (`FilterPlugin.as_capacity`). If the other filters reject
-the preemptor beside that one pod, it is a *forced* victim. Every other evictable pod is reprieved if the
-preemptor still fits. The result equals that of `preemption.dry_run`, which handles all other nodes except
-*hopeless* ones: those that reject the pod even without any potential victim.
+`preemption.dry_run` handles one node at a time, and reruns the filters for each pod that it tries to put back
+(*reprieve*). To avoid most of that work, `screen` divides the nodes into three kinds:
+
+- A *hopeless* node rejects the preemptor even without any lower-priority pod, so it needs no dry run.
+- On a *plain* node, at most one lower-priority pod affects a filter other than NodeResourcesFit and those
+  that behave like resources (`FilterPlugin.as_capacity`). If that pod makes a filter reject the preemptor, it
+  must leave, and is called the *forced* victim. The other pods are reprieved by arithmetic on their requests
+  (`capacity_dry_runs`), with the same result as `preemption.dry_run`.
+- All other nodes are *special*, and go through `preemption.dry_run`.
 """
 
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -31,13 +35,13 @@ _NONE: Final[Ints] = np.zeros(0, dtype=np.int64)
 
 
 class Screening(NamedTuple):
-    """The result of all filters on some nodes (K) once their lower-priority pods are gone.
+    """The classification of K nodes as hopeless, special or plain (neither of the two).
 
     Attributes
     ----------
     hopeless : bool[K]
     special : bool[K]
-        The nodes that are not plain, because of filters or whole groups.
+        The nodes that need an individual dry run, because of other filters or groups evicted as a whole.
     forced : int64[K]
         The forced victim of each node, -1 for none.
     capacities : tuple of NodeCapacity
@@ -50,7 +54,7 @@ class Screening(NamedTuple):
     capacities: tuple[NodeCapacity, ...] = ()
 
     def subset(self, places: Ints) -> "Screening":
-        """Return the part about some of the nodes."""
+        """Return the classification of the nodes at the given positions."""
         return Screening(self.hopeless[places], self.special[places], self.forced[places], self.capacities)
 
 
@@ -62,7 +66,7 @@ def screen(
     pdb_tracker: "PdbTracker",
     nodes: Ints,
 ) -> Screening:
-    """Sort some ascending nodes into hopeless, plain and special ones; arguments as for `DryRuns`."""
+    """Classify nodes as hopeless, plain or special; the arguments are those of `DryRuns`."""
     requests = requests_of(result)
     special = np.full(len(nodes), requests is None, dtype=np.bool_)
     screening = Screening(~special, special, np.full(len(nodes), -1, dtype=np.int64))
@@ -90,29 +94,29 @@ def screen(
 
 
 class DryRuns:
-    """The dry runs of one preemptor on the plain ones among some nodes.
+    """The dry runs of one preemptor on those of the given nodes that are plain.
 
     Parameters
     ----------
     framework : Framework
-        Of the preemptor's profile.
+        The framework of the preemptor's profile.
     state : State
     i : int
         The preemptor.
     result : FilterResult
-        Its verdicts in this state.
+        The preemptor's filter results in this state.
     pdb_tracker : PdbTracker
     nodes : int64[K]
-        Ascending, at least one; an eviction may help there.
+        The nodes on which an eviction may help, in ascending order; at least one.
     screening : Screening, optional
-        Of these nodes, if it is known.
+        The classification of these nodes, if it is already known.
 
     Attributes
     ----------
     decided : bool[K]
         The nodes that are plain or hopeless.
     helps : bool[K]
-        The plain nodes that are candidates.
+        The plain nodes on which evictions make the preemptor fit.
     violations : int64[K]
         How many of a candidate's victims break a budget.
     """
@@ -146,7 +150,7 @@ class DryRuns:
         runs.update(attempt, nodes[plain], forced[plain])
         fits = runs.fits[nodes] & plain
         self.helps = fits & runs.evicts[nodes]
-        # A pod that fits without a victim was rejected for no reason: the dry run of one node reports that.
+        # Fitting without a victim contradicts Filter. Leave such a node undecided, so `dry_run` reports it.
         self.decided = failed | (plain & ~fits) | self.helps
         self.violations = runs.costs[0].take(nodes) * self.helps
 
@@ -189,7 +193,7 @@ def _by_other_filters(
     nodes: Ints,
     without: tuple[str, ...],
 ) -> Screening:
-    """Filter some nodes by all filters but NodeResourcesFit and those named in `without`."""
+    """Classify nodes using all filters except NodeResourcesFit and those named in `without`."""
     cluster, relevant = state.cluster, framework.relevant_pods(result.cycle, without)
     pods, positions = relevant_victims(state, i, nodes, relevant)
     failed, exact = hopeless(result, state, i, nodes, relevant, pods, positions, without)
@@ -198,9 +202,8 @@ def _by_other_filters(
     has_atomic_group = nodes_with_atomic_groups(cluster, state)
     if has_atomic_group is not None:
         special |= has_atomic_group[nodes]
-        failed &= ~has_atomic_group[nodes] | (
-            n_relevant == 0
-        )  # a pod that satisfies an affinity may stay with its group
+        # A pod that satisfies an affinity may stay with its group.
+        failed &= ~has_atomic_group[nodes] | (n_relevant == 0)
     forced = np.full(len(nodes), -1, dtype=np.int64)
     single = ~(failed | special)[positions]
     if single.any():

@@ -1,6 +1,7 @@
-"""Groups of nodes whose preemption dry runs fail with the same status.
+"""Group the nodes whose preemption dry runs fail for the same reason.
 
-A pod's message counts the statuses of all nodes. One dry run for each group is enough for that.
+The message of an unschedulable pod counts the nodes by the reason why preemption does not help there. With
+these groups, one dry run per group is enough to write that message.
 """
 
 from typing import TYPE_CHECKING, Any
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
     from .runtime import Framework
 
 _MAX_RESOURCES = 30
-"""Shortages of more resources do not fit in a key."""
+"""The largest number of requested resources whose shortages fit in the bits of a key."""
 
 
 def failure_keys(
@@ -33,10 +34,11 @@ def failure_keys(
     pdb_tracker: "PdbTracker",
     nodes: Ints,
 ) -> Ints:
-    """Return a key for each of some ascending nodes whose dry runs fail; equal keys have equal statuses.
+    """Return a key for each failed node (in ascending order), such that equal keys mean equal statuses.
 
-    A dry run removes all lower-priority pods, and ends with the first filter that rejects the preemptor with
-    the nominated pods, or else without them. A node gets a key of its own if that is not known in bulk.
+    A dry run removes all lower-priority pods and runs the filters, first with the nominated pods and then
+    without them. Its status is that of the first filter that rejects the preemptor. If that filter cannot be
+    determined for all nodes at once, the node gets a unique key.
     """
     keys: Ints = ~nodes
     requests = requests_of(result)

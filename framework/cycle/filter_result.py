@@ -1,4 +1,8 @@
-"""The outcome of filtering one pod: a verdict for each node, and reasons only on demand."""
+"""The outcome of filtering one pod on all nodes.
+
+The result stores only which filter rejected each node, and that filter's *verdict*, a small integer that
+encodes the reason. The text of a node's status is built on demand.
+"""
 
 from collections import Counter
 from functools import cache
@@ -41,9 +45,9 @@ class FilterResult:
     codes : int8[N]
         `Code` by node.
     state : State
-        The one that was filtered.
+        The state in which the pod was filtered.
     pre_filter : Status or None
-        PreFilter's refusal, which then is every node's status.
+        The status with which PreFilter rejected the pod. It is then the status of every node.
     """
 
     __slots__ = ("_nominated_pods", "_overrides", "_rejected_by", "_verdicts", "codes", "cycle", "state")
@@ -73,7 +77,7 @@ class FilterResult:
 
     @property
     def pre_filter(self) -> Status | None:
-        """PreFilter's refusal, or None."""
+        """The status with which PreFilter rejected the pod, or None."""
         return self.cycle.rejected
 
     @property
@@ -82,12 +86,12 @@ class FilterResult:
         return np.flatnonzero(self.codes == Code.SUCCESS.value)
 
     def rejected(self, within: NDArray[np.bool_] | None = None) -> list[int]:
-        """Return the nodes that did not pass, in input order, of those in `within`; None for all."""
+        """Return the rejected nodes in input order, restricted to the mask `within` if it is given."""
         rejected = self.codes != Code.SUCCESS.value
         return np.flatnonzero(rejected if within is None else rejected & within).tolist()
 
     def override(self, n: int, status: Status) -> None:
-        """Replace a node's verdict (the pass with nominated pods)."""
+        """Replace node n's status with the result of filtering it with its nominated pods."""
         self._overrides[n] = status
         self._rejected_by[n] = _OVERRIDDEN
         self.codes[n] = status.code
@@ -119,7 +123,7 @@ class FilterResult:
         return sorted([*nodes, *(n for n, status in self._overrides.items() if status.plugin == name)])
 
     def error(self, within: NDArray[np.bool_] | None = None) -> str:
-        """Return the text of an attempt that ends in an error, the first node's; empty if none does.
+        """Return the message of the first node on which a plugin returned an error; empty if none did.
 
         Parameters
         ----------
@@ -139,7 +143,7 @@ class FilterResult:
         return f'running "{status.plugin}" filter plugin: {status.message}'
 
     def status_counts(self, within: NDArray[np.bool_] | None = None) -> Counter[Status]:
-        """Count the rejected nodes in `within` by status, asking about one node of each equivalent set."""
+        """Count the rejected nodes in `within` by status, building each distinct status only once."""
         rejected = self.codes != Code.SUCCESS.value
         nodes = np.flatnonzero(rejected if within is None else rejected & within)
         rejected_by = self._rejected_by[nodes]

@@ -1,9 +1,9 @@
-"""Groups that are evicted as a whole: from 1.37, one victim for both pod and group preemption.
+"""Pod groups that preemption evicts as a whole, which kube-scheduler supports from 1.37.
 
-The unit is a group with disruptionMode `all`, or the topmost composite group with that mode. Its priority is
-the maximum of its own and its pods'. Evicting it removes all its bound pods, even those that free no needed
-capacity; reprieving it restores its pods on the node together. For a pod preemptor, filters still see only
-the candidate node.
+A group with disruptionMode `all`, or the topmost composite group with that mode, is a single victim (a
+`VictimUnit`), whether the preemptor is a pod or a group. Its priority is the maximum of its own and its
+pods'. Evicting it removes all its bound pods, even those that free no needed capacity. Reprieving it puts all
+its pods on the node back together. If the preemptor is a pod, filters still see only the candidate node.
 
 Source: KEP-5710, "Workload-aware preemption"; KEP-6012, "Integration with workload-aware preemption".
 """
@@ -32,7 +32,7 @@ class VictimUnit:
     Attributes
     ----------
     pods : tuple of int
-        On any node.
+        The pods, which may be on different nodes.
     priority : int
     grouped : bool
         Whether the pods are those of a group.
@@ -63,7 +63,10 @@ def nodes_with_atomic_groups(cluster: "Cluster", state: "State") -> Bools | None
 
 
 def units_of(cluster: "Cluster", state: "State", pods: Iterable[int]) -> list[VictimUnit]:
-    """Return the units of some running pods, the most important first; a whole group's has all its pods."""
+    """Return the victim units of some running pods, the most important first.
+
+    The unit of a group that is evicted as a whole also contains its pods on other nodes.
+    """
     atomic_groups: dict[int, Group] = {}
     units: list[VictimUnit] = []
     for j in pods:

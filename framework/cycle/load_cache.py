@@ -1,7 +1,9 @@
-"""Cached results of pod classes, keyed by a node's allocatable and requested resources.
+"""A cache of node-local filter and score results, keyed by pod class and node load.
 
-With few kinds of pods, node loads recur often, so results that depend only on the load can be reused. A
-node's load is read once per change, for all classes.
+A node's *load* is its allocatable resources together with the requests and the number of its pods. With few
+kinds of pods the same loads recur often, so a result that depends only on the load can be reused. A result is
+the node's *points*, which are its weighted score, or None if the node fails a filter. A node's load is read
+once per change, for all classes.
 """
 
 from collections.abc import Callable, Sequence
@@ -19,7 +21,7 @@ _MAX_ENTRIES: Final = 2**15
 """The maximum number of cached results; beyond it, all are dropped."""
 
 NodeResults = tuple[Bools, Ints]
-"""For some nodes whether they pass, and their points; bool[K], int64[K]."""
+"""Whether each of some nodes passes, and its points; bool[K], int64[K]."""
 
 Points = int | None
 """A node's points, None if it does not pass."""
@@ -52,7 +54,7 @@ class LoadCache:
         state : State
         nodes : sequence of int
         evaluate : callable
-            Finds the answers for some of the nodes.
+            Computes the results of the nodes whose loads are not in the cache.
         """
         self._follow(state)
         of_node = self._of_node
@@ -79,6 +81,7 @@ class LoadCache:
         self._size = 0
 
     def _follow(self, state: "State") -> None:
+        """Forget the loads of the nodes that have changed since the last call."""
         log = state.dirty_nodes
         dirty = log.since(self._moment)
         if dirty is None:

@@ -1,8 +1,8 @@
-"""Repeated filtering of one node while pods are added and removed.
+"""Repeated filtering of one node while pods are added to it and removed from it.
 
-Preemption dry runs and the nominated-pod pass use this copy and leave the state unchanged. As upstream, it
-updates the node and, through AddPod and RemovePod, the plugins' counts. Like upstream's, these hooks check
-neither for terminating pods nor for empty spread selectors.
+Preemption dry runs and filtering with nominated pods need this. Each plugin works on a *fork*, a copy of its
+data for this node, so the state is unchanged. Adding and removing pods corresponds to upstream's AddPod and
+RemovePod hooks. Like those, it checks neither for terminating pods nor for empty spread selectors.
 """
 
 from typing import TYPE_CHECKING, Any

@@ -44,7 +44,7 @@ class RelevantPods(NamedTuple):
 
     @classmethod
     def of(cls, cycle: "CycleState", without: tuple[str, ...] = ()) -> "RelevantPods | None":
-        """Return those of a class, ignoring some filters; None if no other filter depends on pods."""
+        """Return the pods relevant to the filters not in `without`; None if none of them depends on pods."""
         concerned: dict[str, Ints] = {
             plugin.name: np.flatnonzero(pods) if pods.dtype == np.bool_ else pods.astype(np.int64, copy=False)
             for plugin, data in cycle.entries
@@ -65,7 +65,7 @@ class NodeVerdicts(NamedTuple):
     Attributes
     ----------
     rejected_by : int8[K]
-        The place of the filter that rejects each node, or `PASSED`.
+        The index in `CycleState.entries` of the filter that rejects each node, or `PASSED`.
     verdicts : uint8[K]
         That filter's verdict.
     """
@@ -83,7 +83,7 @@ class NominatedPods:
     i : int
         The pod that is filtered.
     cycle : CycleState
-        Of its class in this state.
+        The PreFilter results of the pod's class in this state.
     relevant : RelevantPods or None
         The pods that matter to a filter other than NodeResourcesFit; None for none.
 
@@ -139,18 +139,17 @@ class NominatedPods:
         ----------
         state : State
         rejected_by : int8[N]
-            The place of the filter that rejected each node, `PASSED` or `OUTSIDE`; changed.
+            The index of the filter that rejected each node, `PASSED` or `OUTSIDE`; updated in place.
         verdicts : uint8[N]
-            That filter's verdict; changed.
+            That filter's verdict; updated in place.
 
         Returns
         -------
         int64[K]
             The mixed nodes that still need individual checks.
         """
-        to_check = (rejected_by == PASSED) | (
-            rejected_by >= self._place
-        )  # an earlier filter gives the same verdict
+        # A rejection by a filter that comes before NodeResourcesFit stays the same.
+        to_check = (rejected_by == PASSED) | (rejected_by >= self._place)
         nodes = np.flatnonzero(self.capacity_only & to_check & (rejected_by != OUTSIDE))
         new_verdicts = self._fit_verdicts(state, nodes)
         full = new_verdicts != 0
@@ -201,7 +200,7 @@ class NominatedPods:
         Parameters
         ----------
         place : int
-            The filter's place among those of the cycle.
+            The filter's index in `CycleState.entries`.
         fork
         n : int
         """

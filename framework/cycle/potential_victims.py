@@ -28,12 +28,12 @@ _versions = count(1)
 
 @dataclass(frozen=True, slots=True, eq=False)
 class VictimList:
-    """Potential victims (M) on some nodes (K), by node and then in the order in which they are reprieved.
+    """A flat list of M potential victims on K nodes, sorted by node and then in reprieve order.
 
     Attributes
     ----------
     pods, positions : int64[M]
-        The pods, and the place of each one's node among the nodes.
+        The pods, and the position of each pod's node among the K nodes.
     violates : bool[M]
         Whether each eviction would violate a PDB if all these pods were evicted.
     """
@@ -44,7 +44,7 @@ class VictimList:
 
 
 class PotentialVictims:
-    """The pods below one priority; `follow` must be called before any query.
+    """The pods of each node that are below one priority. Call `follow` before any query.
 
     Attributes
     ----------
@@ -73,7 +73,7 @@ class PotentialVictims:
         self._n_violating: Ints = np.zeros(cluster.n_nodes, dtype=np.int64)
 
     def follow(self, state: "State", pdb_tracker: "PdbTracker") -> None:
-        """Catch up with the changes of the state and the PDBs."""
+        """Invalidate the nodes whose pods or PDBs have changed since the last call."""
         dirty = state.dirty_nodes.since(self._moment)
         self._moment = state.dirty_nodes.moment
         cluster = state.cluster
@@ -109,7 +109,7 @@ class PotentialVictims:
         table[-1, n] = len(pods)
 
     def prepare(self, state: "State", pdb_tracker: "PdbTracker", nodes: Ints) -> None:
-        """Compute the victim lists that some nodes lack."""
+        """Compute the victim lists of those of the given nodes that have no valid one."""
         cluster = state.cluster
         for n in nodes[self.versions[nodes] == 0].tolist():
             lower = sorted(self._lower(state, n), key=self.importance.ranks.item)
@@ -146,7 +146,7 @@ class PotentialVictims:
 
 
 class PotentialVictimsByPriority:
-    """The potential victims of the priorities that have preempted last."""
+    """A least-recently-used cache of `PotentialVictims`, keyed by the preemptor's priority."""
 
     __slots__ = ("_cached",)
 

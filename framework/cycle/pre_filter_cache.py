@@ -1,4 +1,8 @@
-"""Cached PreFilter results of a pod class that do not depend on the state."""
+"""A cache of the PreFilter results of a pod class that do not depend on where other pods are.
+
+Most plugins compute the same PreFilter data for a class in every cycle. Only the other, *stateful* plugins
+run again, and their data is merged into the cached list in plugin order.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
@@ -50,7 +54,7 @@ class CachedPreFilter:
         Parameters
         ----------
         variable_data : mapping
-            Data by plugin, of the `stateful` plugins that did not skip.
+            The PreFilter data of the `stateful` plugins that did not skip the pod, by plugin name.
         """
         names = tuple(variable_data)
         pattern = self._patterns.get(names)
@@ -65,7 +69,7 @@ class CachedPreFilter:
         return entries, in_turn
 
     def _pattern(self, names: tuple[str, ...]) -> tuple[Entries, list[int], bool]:
-        """Return the entries without their variable data, the positions of that data, and `with_data`."""
+        """Return the entries with placeholders for `names`, the placeholders' positions, and `in_turn`."""
         data_by_plugin = {**self._constant_data, **dict.fromkeys(names, _PLACEHOLDER)}
         entries = [
             (plugin, data_by_plugin[plugin.name]) for plugin in self._filters if plugin.name in data_by_plugin

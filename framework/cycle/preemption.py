@@ -44,7 +44,7 @@ NO_VICTIMS: Final = Status(
     Code.UNRESOLVABLE, names.DEFAULT_PREEMPTION, ("No preemption victims found for incoming pod",)
 )
 GUARDED: Final = "node(s) had pods guarded by allowDisruptionByPriorityGreaterThanOrEqual: {guard}"
-"""Why lower-priority pods cannot be evicted (KEP-4664), with the lowest guard that the preemptor misses."""
+"""The reason if the victims' PDBs may not be violated (KEP-4664); `guard` is the lowest priority that may."""
 NEVER: Final = "not eligible due to preemptionPolicy=Never."
 QUEUED: Final = "left to the pod's queueing system."
 WAITING: Final = "not eligible due to a terminating pod on the nominated node."
@@ -71,7 +71,7 @@ class Preemption:
     retry : callable
         Computes the status of such a node; valid until the state changes.
     keys : callable
-        Returns a key for each of some such nodes; those with equal keys have equal statuses.
+        Maps such nodes to keys, so that nodes with equal keys have equal statuses.
     """
 
     best: Candidate | None = None
@@ -85,7 +85,7 @@ class Preemption:
     def message(self, n_nodes: int) -> str:
         """Return why preemption cannot help this pod; empty if it can.
 
-        Ask before the state changes.
+        Call this before the state changes.
         """
         if self.best is not None:
             return ""
@@ -113,20 +113,20 @@ class Preemption:
 def preempt(
     framework: "Framework", state: "State", i: int, result: FilterResult, pdb_tracker: PdbTracker
 ) -> Preemption:
-    """Look for the node where pod i costs the least.
+    """Find the node on which preemption for pod i has the lowest cost.
 
     Parameters
     ----------
     framework : Framework
-        Of the pod's profile.
+        The framework of the pod's profile.
     state : State
         Not changed.
     i : int
         The preemptor.
     result : FilterResult
-        Its verdicts in this state.
+        The preemptor's filter results in this state.
     pdb_tracker : PdbTracker
-        The budgets; not changed.
+        The current state of the PDBs; not changed.
     """
     cluster = framework.cluster
     ineligible = _ineligible(cluster, state, i, result)
@@ -254,7 +254,7 @@ def _ineligible(cluster: "Cluster", state: "State", i: int, result: FilterResult
 def dry_run(
     framework: "Framework", state: "State", i: int, n: int, result: FilterResult, pdb_tracker: PdbTracker
 ) -> Candidate | Status:
-    """Find the victims on one node; a status if no eviction there helps."""
+    """Return the victims on node n, or a status if no eviction there helps."""
     has_atomic_group = nodes_with_atomic_groups(framework.cluster, state)
     if has_atomic_group is not None and has_atomic_group[n]:
         return _dry_run_of_units(framework, state, i, n, result, pdb_tracker)
@@ -335,7 +335,7 @@ def _dry_run_of_units(
 
 
 def guarded_by(cluster: "Cluster", protected_pods: Collection[int]) -> Status:
-    """Return why no eviction helps where pods that are guarded, or spared by a limit, have to stay."""
+    """Return the status of a node on which preemption fails because `protected_pods` may not be evicted."""
     guard = min((guard for j in protected_pods if (guard := cluster.pods[j].guard) is not None), default=None)
     if guard is None:
         return NOT_HELPFUL

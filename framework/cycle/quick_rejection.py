@@ -1,4 +1,4 @@
-"""Bulk detection of nodes on which preemption cannot help.
+"""Find the nodes on which preemption cannot help, for many nodes at once.
 
 Such a node rejects the preemptor, with or without nominated pods, even after all lower-priority pods are
 removed. Its dry run would end before any reprieve.
@@ -30,7 +30,7 @@ def hopeless(
     positions: Ints,
     without: tuple[str, ...] = (),
 ) -> tuple[Bools, bool]:
-    """Return where a filter other than NodeResourcesFit rejects pod i even after some pods have left.
+    """Return the nodes on which a filter other than NodeResourcesFit rejects pod i even after `pods` leave.
 
     Parameters
     ----------
@@ -44,7 +44,7 @@ def hopeless(
     relevant : RelevantPods or None
         The pods that matter to other filters than NodeResourcesFit.
     pods, positions : int64[M]
-        The pods that leave, and the place of each one's node among the nodes.
+        The pods that leave, and the position of each pod's node in `nodes`.
     without : tuple of str
         Further filters to ignore; `relevant` must ignore them too.
 
@@ -52,7 +52,8 @@ def hopeless(
     -------
     failed : bool[K]
     exact : bool
-        Whether the other nodes pass. If not, that is known only of those that no pod leaves.
+        Whether the nodes that are not in `failed` are certain to pass. If false, this is certain only for
+        the nodes from which no pod leaves.
     """
     changes = [(pods, positions, np.full(len(pods), -1, dtype=np.int64))]
     nominees, nominee_positions = relevant_nominees(state, i, nodes, relevant)
@@ -102,7 +103,7 @@ def relevant_nominees(
 
 
 def located(pods: Ints, pod_nodes: Ints, nodes: Ints) -> tuple[Ints, Ints]:
-    """Return the pods whose node (`pod_nodes`) is among some ascending nodes, and its position among them."""
+    """Return the `pods` whose node is in `nodes` (ascending), and each such node's position in `nodes`."""
     places = nodes.searchsorted(pod_nodes)
     is_included = nodes.take(places, mode="clip") == pod_nodes
     return pods[is_included], places[is_included]

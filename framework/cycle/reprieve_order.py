@@ -1,4 +1,11 @@
-"""How PDBs and guards divide a node's potential victims: protected, violating and other pods.
+"""Classify a node's potential victims by their PodDisruptionBudgets (PDBs).
+
+*Protected* pods may not be evicted at all. *Violating* pods may be evicted, but that would violate a PDB, so
+preemption tries to keep them first. A pod is *guarded* against a preemptor whose priority is below the pod's
+allowDisruptionByPriorityGreaterThanOrEqual; such a preemptor may not violate the pod's PDBs.
+
+In the functions below, `lower` lists the pods of lower priority than the preemptor, the most important first,
+and `priority` is the preemptor's.
 
 Sources: kube-scheduler 1.34.1 plugins/defaultpreemption/default_preemption.go (filterPodsWithPDBViolation);
 KEP-4664 for the guard.
@@ -30,7 +37,7 @@ def _guarded(cluster: "Cluster", state: "State", lower: Sequence[int], priority:
 def protected(
     cluster: "Cluster", state: "State", lower: Sequence[int], priority: int, pdb_tracker: "PdbTracker"
 ) -> frozenset[int]:
-    """Return the pods that must stay: guarded pods beyond their budgets, and pods spared by a limit.
+    """Return the pods that must stay: guarded pods whose PDBs are exhausted, and pods exempt from eviction.
 
     From the least important up, a guarded pod may be evicted only while each of its budgets has allowance
     left after the earlier potential victims. Pods that a queueing system may preempt are left to it.
@@ -57,7 +64,7 @@ def protected(
 def violating(
     cluster: "Cluster", state: "State", lower: Sequence[int], priority: int, pdb_tracker: "PdbTracker"
 ) -> frozenset[int]:
-    """Return the pods whose eviction would break a budget, were all of `lower` evicted, best first.
+    """Return the pods whose eviction would violate a PDB if all of `lower` were evicted in order.
 
     Guarded pods are charged first, because only unguarded pods may violate a budget.
     """

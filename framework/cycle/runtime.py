@@ -134,8 +134,8 @@ class Framework:
     def _cache_pre_filters(self, state: "State", i: int) -> CachedPreFilter | None:
         """Run the constant PreFilters, once for equivalent pods; None if they reject the pod.
 
-        A rejection is reported in plugin order, since another plugin's may come first. Claims are never
-        settled.
+        A rejection is not cached, because an earlier plugin may reject the pod first. The result for a pod's
+        ResourceClaims is never constant.
         """
         cls = self.cluster.pods[i].but_claims
         constant = [plugin for plugin in self._order if plugin.is_settled(i)]
@@ -161,8 +161,8 @@ class Framework:
         state : State
         i : int
         nominated : bool
-            Whether nodes to which pods of no lower priority are nominated must take the pod with and without
-            them.
+            Whether to account for nominated pods of equal or higher priority. The pod must then pass both
+            with and without them.
         within : bool[N], optional
             The nodes whose verdicts matter; per-node filters skip the others.
         """
@@ -268,16 +268,16 @@ class Framework:
         return self._views.of(self.cluster.pods[i].cls, self.pre_filter(state, i), state)
 
     def passing(self, view: ClassView, state: "State", i: int, within: Bools | None) -> Ints:
-        """Return the nodes that pass all filters, in input order; `passed` as numbers."""
+        """Return the indices of the nodes in the mask that `passed` returns."""
         return np.flatnonzero(self.passed(view, state, i, within))
 
     def passed(self, view: ClassView, state: "State", i: int, within: Bools | None) -> Bools:
-        """Return which nodes pass all filters, as `filter_all` with nominations has them; bool[N].
+        """Return the mask of nodes that pass all filters, including nominated pods; bool[N].
 
         Parameters
         ----------
         view : ClassView
-            Of pod i's class in this state.
+            The view of pod i's class in this state.
         state : State
         i : int
         within : bool[N] or None
@@ -317,12 +317,12 @@ class Framework:
         return n
 
     def totals(self, view: ClassView, state: "State", i: int, nodes: Ints) -> Ints | Status:
-        """Add up the scores of feasible nodes; int64[len(nodes)], as those of `score`.
+        """Return the total scores of feasible nodes (int64[K]), equal to the sum of the results of `score`.
 
         Parameters
         ----------
         view : ClassView
-            Of pod i's class in this state.
+            The view of pod i's class in this state.
         state : State
         i : int
         nodes : int64[K]
@@ -340,9 +340,9 @@ class Framework:
         return total
 
     def follow_taints(self, nodes: Ints) -> None:
-        """Update the results that depend on hard taints and cordons, for nodes where they changed.
+        """Update the cached results after the hard taints or cordons of the given nodes have changed.
 
-        Soft taints are the same as before, and no spread constraint counts nodes by their taints.
+        PreferNoSchedule taints must be unchanged, and no spread constraint may count nodes by their taints.
         """
         for plugin in self._of_taints:
             plugin.follow_taints(nodes)
@@ -397,13 +397,13 @@ class Framework:
 
 
 def framework_for(cluster: "Cluster", i: int) -> Framework:
-    """Return the framework of pod i's profile; `KeyError` where its schedulerName has none."""
+    """Return the framework of pod i's profile; raises `KeyError` if its schedulerName has no profile."""
     return _framework(cluster, cluster.pods[i].scheduler)
 
 
 @cached(Dependency.NODES)
 def _framework(cluster: "Cluster", scheduler: str) -> Framework:
-    """Build a profile's framework. It follows new pods and taints in place (`existing_frameworks`)."""
+    """Build a profile's framework. It is updated in place for new pods and taints (`existing_frameworks`)."""
     return Framework(cluster, cluster.profiles[scheduler])
 
 

@@ -1,4 +1,4 @@
-"""Node masks for the filters of a profile that do not depend on other pods."""
+"""For each pod, the nodes that pass the static filters: those that do not depend on other pods."""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, cast
@@ -24,7 +24,7 @@ class StaticMasks:
     cluster : Cluster
     binding : Binding
     order : sequence of FilterPlugin
-        All that prepare verdicts, in their order.
+        All plugins that run at PreFilter or Filter, in the order in which their data is prepared.
     filters, pre_filters : sequence of FilterPlugin
         The plugins that run at the two extension points.
     """
@@ -45,7 +45,7 @@ class StaticMasks:
         self._pool = ArrayPool()
 
     def of(self, i: int) -> Bools:
-        """Return where pod i passes; bool[N], shared."""
+        """Return the mask of nodes on which pod i passes; bool[N], shared."""
         info = self._cluster.pods[i]
         mask = self._masks.get(info.cls)
         if mask is None:

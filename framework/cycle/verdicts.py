@@ -1,7 +1,8 @@
-"""Special verdicts of a node, other than the index of a rejecting filter."""
+"""Special values of `rejected_by`, the array with the index of the filter that rejected each node."""
 
 from typing import Final
 
 PASSED: Final = -1
+"""The node passed every filter."""
 OUTSIDE: Final = -2
-"""Not considered: the pod names its nodes, and this is not one of them."""
+"""The node was not filtered, because the pod's node affinity names other nodes."""

@@ -1,4 +1,4 @@
-"""Domains: the values of one node label, and which node is in which of them."""
+"""Topology domains: the sets of nodes that have the same value of one label, such as a zone."""
 
 from array import array
 from collections.abc import Sequence
@@ -106,7 +106,7 @@ class Domains:
         return int(np.count_nonzero(occupied))
 
     def exists(self, where: Bools) -> Bools:
-        """Return which domains have at least one of the nodes; bool[size]."""
+        """Return which domains contain at least one node of the mask `where`; bool[size]."""
         occupied = np.zeros(self.size + 1, dtype=np.bool_)
         occupied[self._bins[where]] = True
         return occupied[: self.size]

@@ -29,7 +29,7 @@ NODE_DECLARED_FEATURES: Final = "NodeDeclaredFeatures"
 # Not kube-scheduler's: the quotas of job queues.
 QUEUE_QUOTA: Final = "QueueQuota"
 
-# Plugins of the workload cycle: of kube-scheduler 1.35 and later, and of KEP-5732's first text.
+# Plugins for pod groups, from kube-scheduler 1.35 and later and from the original proposal of KEP-5732.
 GANG_SCHEDULING: Final = "GangScheduling"
 TOPOLOGY_PLACEMENT_GENERATOR: Final = "TopologyPlacementGenerator"
 POD_GROUP_PODS_COUNT: Final = "PodGroupPodsCount"

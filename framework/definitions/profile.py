@@ -79,7 +79,7 @@ class Profile:
         return plugin in self.points[SCORE]
 
     def lost(self, late: str, early: str) -> frozenset[str]:
-        """Return the plugins that fail at one point because they are not called at an earlier one.
+        """Return the plugins that run at the point `late` but need `early`, at which they are disabled.
 
         They read state that the missing step would have written, so every attempt that reaches them ends in
         an error.
@@ -126,7 +126,11 @@ class Profile:
 
     @property
     def follows_claims(self) -> bool:
-        """Whether a pod can only be bound once its claims were allocated for other pods, on any node."""
+        """Whether the profile binds a pod only after its claims were allocated for other pods.
+
+        This is the case if DynamicResources runs at PreFilter and at Reserve or PreBind, but not at Filter.
+        It then allocates nothing itself and accepts any node.
+        """
         devices = names.DYNAMIC_RESOURCES
         bound = self.calls(devices, RESERVE) or self.calls(devices, PRE_BIND)
         return bound and self.calls(devices, PRE_FILTER) and not self.calls(devices, FILTER)
@@ -138,7 +142,7 @@ class Profile:
 
     @property
     def frees_claims(self) -> bool:
-        """Whether a claim that blocks a pod may be deallocated: PostFilter frees the claims Filter blamed."""
+        """Whether PostFilter may deallocate a claim because of which Filter rejected the pod."""
         return self.looks_at_devices and self.calls(names.DYNAMIC_RESOURCES, POST_FILTER)
 
     @property
@@ -147,7 +151,7 @@ class Profile:
         return tuple(dict.fromkeys((*self.points[FILTER], *self.points[PRE_FILTER])))
 
     def with_quotas(self) -> "Profile":
-        """Return the profile with the filter for the quotas of job queues, before that for node resources."""
+        """Return the profile with the QueueQuota filter inserted before NodeResourcesFit."""
         name, filters = names.QUEUE_QUOTA, list(self.points[FILTER])
         fit = names.NODE_RESOURCES_FIT
         filters.insert(filters.index(fit) if fit in filters else len(filters), name)

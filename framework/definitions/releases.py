@@ -52,9 +52,9 @@ class Release:
     balanced_allocation : BalancedAllocation
     image_volumes : ImageVolumes
     whole_pools : bool
-        Whether a device pool is validated using the slices of all nodes; missing slices and faults then make
-        its devices unavailable. Otherwise each node uses the slices it sees, and an attempt that reaches a
-        fault ends.
+        Whether a device pool is validated using the slices of all nodes, so that an incomplete or invalid
+        pool is unavailable. Otherwise each node uses the slices that it can access, and an attempt that
+        reaches an invalid pool ends with an error.
     repeated_shares : bool
         Whether one request may be given several shares of the same device.
     lost_counters : bool
@@ -81,8 +81,8 @@ class Release:
     absent_points : mapping
         Plugin to the extension points that it gained in later releases.
     gates : mapping
-        Upstream's defaults of its gates. They have no effect here, since every gate whose fields an input
-        uses is on.
+        The default values of upstream's feature gates. They have no effect here, because a gate is enabled
+        whenever the input uses its fields.
     """
 
     version: KubeVersion

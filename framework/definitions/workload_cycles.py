@@ -1,7 +1,9 @@
-"""Pod group rules of each workload cycle variant that apply outside the cycle itself.
+"""The rules for pod groups that differ between the variants of the workload cycle.
 
-The variants are KEP-5732 as first proposed, kube-scheduler 1.36, and its successor. This module defines queue
-membership, counting and member rules; `framework/workload` implements placement.
+The workload cycle schedules all pods of a group together.
+
+Its variants are KEP-5732 as first proposed, kube-scheduler 1.36 and kube-scheduler 1.37. This module holds
+the differences that matter outside the cycle, such as in the queue. `framework/workload` has the cycles.
 
 Sources: KEP-5732; kube-scheduler 1.36.2 plugins/gangscheduling, eventhandlers.go, schedule_one_podgroup.go.
 """

@@ -1,4 +1,4 @@
-"""Dynamic resource allocation: which devices serve which claim.
+"""Dynamic resource allocation (DRA): choosing devices for ResourceClaims.
 
 The modules are `inventory` (slices, pools, node access), `cel` and `selection` (device selectors), `claims`
 (requests), `search` (the allocator), `state` (current usage), `allocation` (results), and `checker`, which

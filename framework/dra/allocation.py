@@ -1,4 +1,6 @@
-"""An allocation: the devices of a claim, and the nodes from which they can be reached.
+"""The result of allocating a claim: its devices, and the nodes that can access them.
+
+This module also converts allocations from and to the API's objects and the trace document.
 
 Source: k8s.io/dynamic-resource-allocation/structured (createNodeSelector).
 """
@@ -31,14 +33,14 @@ class Pick(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class DeviceResult:
-    """A device that serves a request.
+    """One device that is allocated for a request.
 
     Attributes
     ----------
     request : str
         `request` or `request/alternative`.
     share : str
-        The id of its share of a device that several allocations hold; empty for a device of its own.
+        The share ID if the device allows multiple allocations; empty if it is allocated exclusively.
     consumed : tuple of (str, Fraction)
         The amount consumed of each of the device's capacities, by full name.
     """
@@ -58,9 +60,9 @@ class Allocation:
     ----------
     results : tuple of DeviceResult
     selector : NodeSelector or None
-        The nodes from which they are reached; None for all.
+        The nodes that can access the devices; None for all.
     failed : bool
-        Whether binding failed or took too long: then they are reached from nowhere (`binding_conditions`).
+        Whether binding failed or timed out, so that no node can access the devices (`binding_conditions`).
     """
 
     results: tuple[DeviceResult, ...]
@@ -69,7 +71,7 @@ class Allocation:
 
     @property
     def node(self) -> str | None:
-        """The one node from which the devices are reached, if there is only one by name."""
+        """The name of the only node that can access the devices; None unless the selector names one node."""
         if self.selector is None:
             return None
         terms = self.selector.node_selector_terms
@@ -125,7 +127,7 @@ def write(claim: str, picks: Iterable[Pick], node: str) -> Allocation:
     Parameters
     ----------
     claim : str
-        Its key.
+        The claim's key.
     picks : iterable of Pick
     node : str
         The node for which they were chosen.
@@ -136,7 +138,7 @@ def write(claim: str, picks: Iterable[Pick], node: str) -> Allocation:
             request=pick.alternative.result,
             id=pick.device.id,
             admin=pick.alternative.admin,
-            # Upstream draws a random id; this one is the same whenever the same is decided.
+            # Upstream draws a random ID. This one is derived from the decision, so that runs repeat.
             share="" if pick.consumed is None else str(uuid.uuid5(_SHARES, f"{claim} {k} {pick.device.id}")),
             consumed=tuple((pick.consumed or {}).items()),
         )
@@ -148,13 +150,13 @@ def write(claim: str, picks: Iterable[Pick], node: str) -> Allocation:
 def reread(
     document: Iterable[Mapping[str, Any]], device_of: Callable[[DeviceId], Device], node: str
 ) -> Allocation:
-    """Read devices back that `Allocation.document` wrote.
+    """Rebuild an allocation from the output of `Allocation.document`.
 
     Parameters
     ----------
     document : iterable of mapping
     device_of : callable
-        The device of an id; `KeyError` for one that does not exist.
+        Returns the device with an ID, or raises `KeyError`.
     node : str
         The node for which they were chosen.
     """
@@ -182,9 +184,10 @@ def _single_node_selector(node: str) -> NodeSelector:
 
 
 def node_selector_for(devices: Iterable[Device], node: str) -> NodeSelector | None:
-    """Return from which nodes devices are reached: the node of a local one, else all of their own conditions.
+    """Return the selector of the nodes that can access all the devices; None for all nodes.
 
-    `node` is the name of the one for which they were chosen.
+    If any device is node-local, the selector names `node`, the node for which the devices were chosen.
+    Otherwise it combines the requirements of the devices' own selectors.
     """
     fields: dict[NodeSelectorRequirement, None] = {}
     labels: dict[NodeSelectorRequirement, None] = {}

@@ -1,7 +1,8 @@
-"""Per-node allocator results, cached for equivalent claims of any pod.
+"""A cache of the allocator's result on each node, shared by all pods with equivalent claims.
 
-A result depends on the node's accessible devices and their usage. Each change to a pool gets a new stamp, so
-the newest stamp among a node's pools shows whether the result is still valid.
+A result depends only on the devices that the node can access and on their usage. Each change to a pool's
+usage gives the pool a new, higher version (`ClaimState.stamps`). A cached result is therefore valid as long
+as the highest version among the node's pools is unchanged.
 """
 
 from collections.abc import Sequence
@@ -27,8 +28,10 @@ NO_FIT: Final = 1
 TIMEOUT: Final = 3
 ERROR: Final = 4
 FAULTY: Final = 5
+"""No allocation was found, and some of the node's pools are invalid."""
 
 NEVER: Final = -1
+"""The version of a node for which nothing is cached."""
 
 
 class AllocatorResult(NamedTuple):
@@ -41,7 +44,7 @@ class AllocatorResult(NamedTuple):
     picks : tuple of tuple of Pick
         The devices of each claim, if they fit.
     claim : int
-        The place of the claim that an error is about.
+        The index of the claim that caused the error.
     error : AllocatorError or None
         The error.
     """
@@ -74,7 +77,10 @@ class AllocationCache:
 
     @property
     def permitted(self) -> "AllocationCache":
-        """The result under the rules alone; the same if the release's search loses no counters."""
+        """The cache for the documented rules, without the counter leak of some releases.
+
+        It is this cache itself if the release does not leak counters (see `partial_allocation`).
+        """
         if not self._options.lost_counters:
             return self
         if self._permitted is None:
@@ -83,7 +89,7 @@ class AllocationCache:
         return self._permitted
 
     def on_node(self, claims: "ClaimState", n: int) -> AllocatorResult:
-        """Return the answer on node n."""
+        """Return the allocator's result on node n, from the cache if it is still valid."""
         moment = int(claims.stamps[self._inventory.pools_of_nodes[n]].max())
         result = self._results[n]
         if result is None or self._moments[n] != moment:
@@ -100,7 +106,10 @@ class AllocationCache:
         return self._verdicts
 
     def exhausted(self, claims: "ClaimState", n: int) -> list[tuple[str, Fraction, Fraction]]:
-        """Return the counters that alone exclude node n for the claims: label, value, remainder."""
+        """Return the counters each of which alone keeps the claims from fitting on node n.
+
+        Each entry holds the counter's label, its total value and the amount that is still free.
+        """
         inventory = self._inventory
         view, counters = inventory.view(n), inventory.counters
         exhausted = []

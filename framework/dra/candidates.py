@@ -1,4 +1,4 @@
-"""The devices of a view that match a selection, in order and cached.
+"""The devices of a node that match a request's selectors, in the order in which the search tries them.
 
 Selectors are evaluated on all devices at once, but errors are deferred: as upstream, one counts only if the
 search reaches that device.
@@ -12,9 +12,9 @@ from .selection import AllocatorError, Selection
 
 
 class DeviceCandidate(NamedTuple):
-    """A matching device, or an error that ends a search which reaches it.
+    """A matching device, or an error that ends the search if the search gets this far.
 
-    An error is skipped if its `device` is in use. A pool's error has no device.
+    A selector's error is skipped if its `device` is in use. The error of an invalid pool has no device.
     """
 
     device: Device | None

@@ -3,8 +3,8 @@
 For each capacity of the device, a request consumes the requested amount, rounded up according to the
 capacity's policy. Without a requested amount it consumes the policy's default, or else the whole capacity.
 
-    range:  max(min, min + step * ceil((asked - min) / step)), at most max
-    values: the smallest listed value that is not below
+    range:  max(min, min + step * ceil((requested - min) / step)), at most max
+    values: the smallest listed value that is at least the requested amount
 
 Source: k8s.io/dynamic-resource-allocation/structured (consumable_capacity.go).
 """
@@ -16,7 +16,7 @@ from ...models.kubernetes import resource_api as api
 from .devices import qualified
 
 Amounts = dict[str, Fraction]
-"""By fully qualified name of the capacity."""
+"""Amounts by the fully qualified name of their capacity."""
 
 
 def rounded(requested: Fraction | None, capacity: api.DeviceCapacity) -> Fraction | None:

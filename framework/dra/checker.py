@@ -30,7 +30,7 @@ class NewAllocation:
     Attributes
     ----------
     key : str
-        The claim's.
+        The claim's key.
     claim : DeviceClaim
         The claim's requests.
     allocation : Allocation
@@ -46,7 +46,7 @@ class NewAllocation:
 def faults(
     snapshot: "Snapshot", new: Sequence[NewAllocation], existing: Mapping[str, Allocation] | None = None
 ) -> Iterator[str]:
-    """Find the faults of allocations; see `Checker.faults`."""
+    """Yield a message for each violation in new allocations; see `Checker.faults`."""
     return Checker(snapshot).faults(new, existing)
 
 
@@ -66,7 +66,7 @@ class Checker:
     def faults(
         self, new: Sequence[NewAllocation], existing: Mapping[str, Allocation] | None = None
     ) -> Iterator[str]:
-        """Find the faults of allocations.
+        """Yield a message for each violation in new allocations.
 
         Parameters
         ----------
@@ -100,7 +100,7 @@ class _ClaimCheck:
         self._reached = devices.reached(nodes[item.node])
 
     def faults(self) -> Iterator[str]:
-        """Find the faults."""
+        """Yield a message for each violation in this allocation."""
         results = self._item.allocation.results
         if len(results) > _MAX_RESULTS:
             yield f"{self._where}: has {len(results)} devices, more than {_MAX_RESULTS}"
@@ -129,7 +129,7 @@ class _ClaimCheck:
         yield from self._check_nodes([served for _, _, served in allocated])
 
     def _alternatives(self) -> Iterator[tuple[str, tuple[str, AnyRequest]]]:
-        """Iterate over the requests and subrequests that may be served, with their names."""
+        """Iterate over the requests and subrequests that results may refer to, with their names."""
         for request in self._item.claim.requests:
             if request.exactly is not None:
                 yield request.name, (request.name, request.exactly)
@@ -167,7 +167,7 @@ class _ClaimCheck:
     def _check_all_devices(
         self, where: str, device_request: AnyRequest, results: Sequence[DeviceResult]
     ) -> Iterator[str]:
-        """Find devices that a request for all devices lacks; one that may be shared may be full."""
+        """Report the devices that a request for all devices lacks, except shared ones, which may be full."""
         chosen = {result.id for result in results}
         for id_, served in self._reached.items():
             matching = self._devices.matches(device_request, served) and checker_capacity.can_give(
@@ -206,7 +206,7 @@ class _ClaimCheck:
             yield f"{self._where}: devices have the same {name}"
 
     def _check_nodes(self, allocated: Sequence[PublishedDevice]) -> Iterator[str]:
-        """Find a node that the allocation claims can reach its devices, but that cannot reach one."""
+        """Check that every node that the allocation's selector matches can access all its devices."""
         node_name = self._item.node
         selected_nodes = self._reach.selected(self._item.allocation.selector)
         if node_name not in selected_nodes:
@@ -218,6 +218,6 @@ class _ClaimCheck:
                     yield f"{self._where}: node {name} is selected but cannot access {'/'.join(served.id)}"
 
     def _accessible_from(self, served: PublishedDevice) -> frozenset[str]:
-        """Return the nodes from which a device is reached once it is allocated here."""
+        """Return the nodes that can access a device once it is allocated for this node."""
         nodes = self._reach.serving(served)
         return nodes & {self._item.node} if served.device.binds_to_node else nodes

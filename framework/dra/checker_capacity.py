@@ -24,7 +24,7 @@ def can_give(request: AnyRequest, served: PublishedDevice) -> bool:
 def of_result(
     where: str, request: AnyRequest, served: PublishedDevice, result: DeviceResult, *, shared: bool
 ) -> Iterator[str]:
-    """Find the faults in one result's consumption of its device's capacities."""
+    """Yield the violations in one result's consumption of its device's capacities."""
     if not can_give(request, served):
         yield f"{where} has {result.id}, which lacks a requested capacity"
     if shared != bool(result.share):
@@ -67,13 +67,13 @@ def _default_amount(capacity: api.DeviceCapacity) -> Fraction:
 def faults(
     devices: ServedDevices, allocations: Mapping[str, Allocation], new: Sequence[str]
 ) -> Iterator[str]:
-    """Find devices, capacities and counters of which more is allocated than there is.
+    """Yield a message for each device, capacity and counter that is over-allocated.
 
     Parameters
     ----------
     devices : ServedDevices
     allocations : mapping
-        Claim key to allocation: all that hold.
+        All allocations in effect, by claim key.
     new : sequence of str
         The claims that may be blamed. Overcommitment that existed before them is not reported.
     """

@@ -25,9 +25,9 @@ class ServedPool(NamedTuple):
     name : tuple of (str, str)
         Driver and pool.
     slices : list of ResourceSlice
-        Those of the newest generation with devices that the node may have.
+        The slices of the newest generation whose devices the node may use.
     complete : bool
-        Whether every slice is there.
+        Whether all slices of the pool are published.
     """
 
     name: tuple[str, str]
@@ -41,7 +41,7 @@ class ServedPools:
     Parameters
     ----------
     enabled : sequence of ResourceSlice
-        Without those that need a gate which is off.
+        The slices that need no disabled feature gate.
     all_slices : sequence of ResourceSlice
     release : Release
     partitions : bool
@@ -60,7 +60,7 @@ class ServedPools:
         self._partitions = partitions
         self._pools = _by_pool(enabled)
         self._all_pools = _by_pool(all_slices)
-        # By name of the node that alone sees them; pools that more may see are under "".
+        # Node-local pools by node name. Pools that several nodes may see are under "".
         self._numbered: dict[str, list[tuple[int, tuple[str, str]]]] = {}
         for number, (name, slices) in enumerate(self._pools.items()):
             node_names = {_only_node(item) for item in slices}

@@ -1,4 +1,8 @@
-"""The checker's view of devices: node access, and eligibility for a request."""
+"""The checker's own model of devices: which nodes can access them, and which requests they satisfy.
+
+It is written independently of the allocator's `inventory` and `selection`, so that `checker` can catch their
+errors.
+"""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -21,7 +25,7 @@ Id = tuple[str, str, str]
 AnyRequest = api.ExactDeviceRequest | api.DeviceSubRequest
 
 _Place = api.ResourceSliceSpec | api.Device
-"""The object that defines which nodes reach devices: a slice, or each of its devices."""
+"""The object that defines which nodes can access a device: its slice, or the device itself."""
 
 _NAME: Final = "metadata.name"
 
@@ -34,7 +38,7 @@ class PublishedDevice(NamedTuple):
 
     @property
     def driver(self) -> str:
-        """The driver, in whose domain short names are."""
+        """The driver's name, which is the default domain of attributes and capacities."""
         return self.slice_.spec.driver
 
     @property
@@ -43,7 +47,7 @@ class PublishedDevice(NamedTuple):
         return self.driver, self.slice_.spec.pool.name, self.device.name
 
     def reached_from(self, node: "Node") -> bool:
-        """Whether the device is served on a node."""
+        """Whether a node can access the device."""
         if self.slice_.spec.per_device_node_selection:
             return _names(self.device, node)
         return _names(self.slice_.spec, node)
@@ -55,7 +59,7 @@ class ServedDevices:
     Attributes
     ----------
     slices : list of ResourceSlice
-        Those that take part.
+        The slices that need no disabled feature gate.
     release : Release
     """
 
@@ -85,7 +89,7 @@ class ServedDevices:
         return self._pools.of(node, _sees)
 
     def reached(self, node: "Node") -> Mapping[Id, PublishedDevice]:
-        """Return the devices that a node reaches."""
+        """Return the devices that a node can access."""
         accessible = self._reached.get(node.name)
         if accessible is None:
             published = (
@@ -103,7 +107,7 @@ class ServedDevices:
         return self.sharing and device.allow_multiple_allocations
 
     def matches(self, request: AnyRequest, served: PublishedDevice) -> bool:
-        """Whether the selectors of a request and its class take a device."""
+        """Whether a device matches the selectors of a request and of its class."""
         if served.device.binding_conditions and not self._binding:
             return False
         class_ = self._classes.get(request.device_class_name)
@@ -197,7 +201,7 @@ class NodeAccess:
         self._serving: dict[int, tuple[_Place, frozenset[str]]] = {}
 
     def selected(self, selector: "NodeSelector | None") -> frozenset[str]:
-        """Return the names of the nodes that a node selector takes."""
+        """Return the names of the nodes that match a node selector."""
         if selector is None:
             return self._all_nodes
         nodes = self._selected.get(selector)
@@ -208,10 +212,10 @@ class NodeAccess:
         return nodes
 
     def serving(self, served: PublishedDevice) -> frozenset[str]:
-        """Return the names of the nodes from which a device is reached."""
+        """Return the names of the nodes that can access a device."""
         spec = served.slice_.spec
         place: _Place = served.device if spec.per_device_node_selection else spec
-        entry = self._serving.get(id(place))  # the object is kept beside it, so its id stays its own
+        entry = self._serving.get(id(place))  # the entry keeps `place` alive, so its id is not reused
         if entry is None:
             candidates = {place.node_name} & self._all_nodes if place.node_name else self._all_nodes
             entry = place, frozenset(name for name in candidates if _names(place, self._nodes[name]))
@@ -238,7 +242,7 @@ def _selects(selector: "NodeSelector", node: "Node") -> bool:
 
 
 def _names(item: _Place, node: "Node") -> bool:
-    """Whether a slice or a device names a node."""
+    """Whether the node selection of a slice or a device includes a node."""
     if item.node_name:
         return item.node_name == node.name
     return bool(item.all_nodes) or (item.node_selector is not None and _selects(item.node_selector, node))

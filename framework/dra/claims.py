@@ -1,6 +1,6 @@
 """Claim requests in the allocator's representation.
 
-Claims with equal `spec.devices` share one `ClaimSpec`, which contains names only in messages.
+Claims with equal `spec.devices` share one `ClaimSpec`, so it does not contain the claim's name.
 
 Source: resource.k8s.io/v1; k8s.io/dynamic-resource-allocation/structured (validateDeviceRequest).
 """
@@ -17,7 +17,7 @@ from .devices import Device
 from .selection import AllocatorError, Selection, Selections
 
 MAX_RESULTS: Final = 32
-"""Devices that one claim can hold."""
+"""The largest number of devices that one claim can hold."""
 
 
 @dataclass(slots=True, eq=False)
@@ -38,7 +38,7 @@ class Alternative:
     all_devices : bool
         Whether it requests every device that matches.
     count : int
-        How many otherwise.
+        The number of devices requested, unless `all_devices` is set.
     admin : bool
     tolerations : tuple of DeviceToleration
     capacity_requests : dict
@@ -66,7 +66,7 @@ class Alternative:
         return frozenset((self.request, self.result))
 
     def consumption(self, device: Device) -> Amounts | None:
-        """Return its consumption of a device's capacities; None if the device cannot serve it."""
+        """Return the amounts that it consumes of a device's capacities; None if they do not suffice."""
         if device.stock not in self._consumption:
             self._consumption[device.stock] = consumption(
                 device.spec, device.id.driver, self.capacity_requests
@@ -126,7 +126,7 @@ class ClaimSpec:
 
 
 class ClaimSpecs:
-    """Reads claims."""
+    """Converts claims to `ClaimSpec`s, with one shared object for equal claims."""
 
     def __init__(self, gates: FeatureGates, selections: Selections) -> None:
         self._gates = gates
@@ -134,7 +134,7 @@ class ClaimSpecs:
         self._specs: dict[str, ClaimSpec] = {}
 
     def of(self, claim: api.DeviceClaim) -> ClaimSpec:
-        """Return the form of a claim's `spec.devices`."""
+        """Return the `ClaimSpec` of a claim's `spec.devices`."""
         key = claim.model_dump_json()
         spec = self._specs.get(key)
         if spec is None:

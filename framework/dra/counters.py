@@ -14,13 +14,13 @@ from ...models.kubernetes import resource_api as api
 
 
 class Counters:
-    """All counters of a cluster by number.
+    """All counters of a cluster, in lists indexed by counter number.
 
     Attributes
     ----------
     values : list of Fraction
     consumers : list of dict
-        For each counter, device identity to amount.
+        For each counter, the amount that each device (by `Device.identity`) consumes when it is allocated.
     labels : list of str
         For each counter, its name and that of its set.
     """
@@ -41,7 +41,7 @@ class Counters:
         return index
 
     def without_limit(self, number: int) -> "Counters":
-        """Return the same counters, one of them with enough for all its takers."""
+        """Return a copy in which one counter is large enough for all devices that consume it."""
         freed = copy(self)
         freed.values = list(self.values)
         freed.values[number] += 2 * sum(self.consumers[number].values(), Fraction(0))
@@ -49,7 +49,7 @@ class Counters:
 
 
 class CounterScope:
-    """The counter sets that the devices of a slice may take from.
+    """The counter sets from which the devices of one slice may consume.
 
     Parameters
     ----------

@@ -1,4 +1,4 @@
-"""Devices and their containers: slices as served, and pools as a node sees them.
+"""The allocator's representation of devices, ResourceSlices and pools.
 
 Source: resource.k8s.io/v1; k8s.io/dynamic-resource-allocation/structured (pools_experimental.go).
 """
@@ -55,11 +55,11 @@ class Slice:
     Attributes
     ----------
     number : int
-        Its place in the order of pools and object names.
+        The slice's index, in order of pool and object name.
     nodes : bool[N] or None
         The nodes that it matches; None for all.
     scope : CounterScope
-        The counters that its devices may take from.
+        The counters that its devices may consume.
     """
 
     number: int
@@ -81,7 +81,7 @@ class Slice:
 
     @property
     def per_device(self) -> bool:
-        """Whether each device has nodes of its own."""
+        """Whether node access is defined for each device instead of for the slice."""
         return bool(self.spec.per_device_node_selection)
 
 
@@ -92,18 +92,18 @@ class Device:
     Attributes
     ----------
     number : int
-        Its place among all devices, in the order in which the allocator meets them.
+        The device's index, in the order in which the allocator tries devices.
     identity : int
         Equal for devices of equal id, in whichever slice or generation.
     content : int
         Equal for devices that no selector can distinguish.
     stock : int
-        Equal for devices of one driver with the same capacities and policies: a request takes as much of
-        each of them.
+        Equal for devices of one driver with the same capacities and request policies, so that a request
+        consumes the same amounts of each.
     attributes : dict
         By fully qualified name.
     nodes : bool[N] or None
-        The nodes that reach it, of those that match its slice; None for all of these.
+        The nodes that can access it, among those that match its slice; None for all of these.
     shared : bool
         Whether several allocations may hold it at once (and the gate is on).
     counters : tuple of (int, Fraction)
@@ -111,9 +111,9 @@ class Device:
     barred : bool
         Whether it needs a disabled gate. It still counts in a request for all devices.
     hidden : bool
-        Whether it binds under conditions, and that gate is off: no request takes it.
+        Whether it has binding conditions although their gate is off. No request matches such a device.
     taints : tuple of DeviceTaint
-        Those that keep claims away: its own and those of rules.
+        Its NoSchedule and NoExecute taints, including those from DeviceTaintRules.
     """
 
     number: int
@@ -132,7 +132,7 @@ class Device:
     taints: tuple[api.DeviceTaint, ...] = ()
 
     def reached_from(self, n: int) -> bool:
-        """Whether node n, which matches the slice, reaches it."""
+        """Whether node n can access the device, given that n matches its slice."""
         return self.nodes is None or bool(self.nodes[n])
 
 
@@ -165,7 +165,7 @@ class Pool:
 
 @dataclass(slots=True, eq=False)
 class View:
-    """The pools that a node reaches, in order; one object for all nodes that see the same.
+    """The pools that a node can access, in order. Nodes that see the same pools share one view.
 
     Attributes
     ----------

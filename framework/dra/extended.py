@@ -1,10 +1,11 @@
-"""Extended resources that devices serve (KEP-5004).
+"""Extended resources that are backed by DRA devices (KEP-5004).
 
-A resource belongs to a device class where the class names it (`extendedResourceName`), or by the name
-`deviceclass.resource.kubernetes.io/<class>`. A node whose allocatable names the resource offers it itself:
-its device plugin is there, and NodeResourcesFit decides. Whether 0 is an offer depends on the release. On any
-other node the pod gets a claim of its own, made up in memory, with one request for each container and
-resource.
+An extended resource maps to a DeviceClass if the class names it in `extendedResourceName`, or if the resource
+is called `deviceclass.resource.kubernetes.io/<class>`.
+
+A node whose allocatable lists the resource *offers* it through a device plugin, and NodeResourcesFit checks
+it as usual. Whether an allocatable of 0 counts as an offer depends on the release. On any other node, the
+scheduler creates an in-memory ResourceClaim for the pod, with one request per container and resource.
 
 Source: plugins/dynamicresources (extendeddynamicresources.go), plugins/noderesources/fit.go.
 """
@@ -29,7 +30,7 @@ IN_MEMORY: Final = "<extended-resources>"
 
 
 def class_by_resource(classes: Iterable[DeviceClass]) -> dict[str, str]:
-    """Return the device class of each resource; of classes that name the same one the newest has it."""
+    """Return the DeviceClass of each resource; if several name the same resource, the newest wins."""
     listed = sorted(classes, key=lambda item: item.name, reverse=True)
     listed.sort(key=lambda item: item.metadata.creation_timestamp or EARLIEST)
     classes_by_resource = {f"{PREFIX}{item.name}": item.name for item in listed}
@@ -41,7 +42,7 @@ def class_by_resource(classes: Iterable[DeviceClass]) -> dict[str, str]:
 
 @cached(Dependency.INPUT)
 def mapped_resources(cluster: "Cluster") -> Mapping[str, str]:
-    """Return the resources that devices serve, with their classes; empty if the gate is off."""
+    """Return the DeviceClass of each resource that maps to one; empty if the gate is off."""
     gates = cluster.gates
     if not (gates.enabled("DynamicResourceAllocation") and gates.enabled("DRAExtendedResource")):
         return {}
@@ -50,7 +51,7 @@ def mapped_resources(cluster: "Cluster") -> Mapping[str, str]:
 
 
 def requested(cluster: "Cluster", i: int) -> tuple[str, ...]:
-    """Return the resources that pod i requests and that devices serve."""
+    """Return the extended resources of pod i that map to a DeviceClass."""
     mapped = mapped_resources(cluster)
     if not mapped:
         return ()
@@ -67,13 +68,13 @@ def offered(cluster: "Cluster", resource: str) -> Bools:
 
 
 def served_resources(cluster: "Cluster", i: int, n: int) -> dict[str, str]:
-    """Return the resources that devices have to serve for pod i on node n, with their device classes."""
+    """Return pod i's resources that need DRA devices on node n, each with its DeviceClass."""
     classes = mapped_resources(cluster)
     return {r: classes[r] for r in requested(cluster, i) if not offered(cluster, r)[n]}
 
 
 def claim_for(pod: Pod, resources: Mapping[str, str]) -> DeviceClaim:
-    """Return the claim that serves resources of a pod.
+    """Return the in-memory claim for the given extended resources of a pod.
 
     Parameters
     ----------

@@ -76,19 +76,19 @@ class DeviceIndex:
 
     @cached_property
     def queued(self) -> frozenset[int]:
-        """The pods of the active queue, those of other parts of the round among them."""
+        """The pods of the active queue, including those that other parts of the round schedule."""
         elsewhere = frozenset((*self.cluster.gated, *self.cluster.untried, *self.cluster.bound))
         pods = self.cluster.pods
         return frozenset(i.index for i in pods if i.index not in elsewhere and not i.terminating)
 
     @cached_property
     def inventory(self) -> Inventory:
-        """The devices."""
+        """The devices of the cluster."""
         return Inventory(self.cluster)
 
     @cached_property
     def selections(self) -> Selections:
-        """The selectors; every one of the input is compiled.
+        """The device selections. The first access compiles every selector in the input.
 
         Raises
         ------
@@ -165,7 +165,7 @@ class DeviceIndex:
         return self.requests_devices(i) and (profile is None or profile.looks_at_devices)
 
     def follows(self, i: int) -> bool:
-        """Whether pod i can only be bound while its claims have devices, without asking for any."""
+        """Whether pod i's claims must be allocated already, because its profile allocates none."""
         profile = self._profile(i)
         has_claims = bool(self.cluster.pods[i].pod.spec.resource_claims)
         return has_claims and profile is not None and profile.follows_claims
@@ -186,9 +186,10 @@ class DeviceIndex:
 
     @cached_property
     def never_deallocated(self) -> frozenset[str]:
-        """The claims that no PostFilter would free: none runs for a pod of the queue that names the claim.
+        """The claims that PostFilter never deallocates.
 
-        For a claim that no such pod names it is enough that some profile frees claims.
+        A claim that queued pods use can be deallocated only if the profile of one of them does so. Any other
+        claim can be deallocated if any profile does so.
         """
         freed: dict[str, bool] = {}
         for i in self.queued:
@@ -211,7 +212,7 @@ class DeviceIndex:
         return _consumer_name(namespace, reference)
 
     def is_vacant(self, claim: api.ResourceClaim) -> bool:
-        """Whether a claim is reserved for a pod group alone of which no pod is on a node.
+        """Whether a claim is reserved only for a pod group that has no pod on a node.
 
         PostFilter deallocates it like a claim without reservations.
         """
@@ -250,7 +251,7 @@ class DeviceIndex:
         return list(consumers.items())
 
     def accessible_nodes(self, allocation: Allocation) -> Bools | None:
-        """Return from which nodes an allocation's devices are reached; bool[N], None for all."""
+        """Return the nodes that can access an allocation's devices; bool[N], None for all."""
         if allocation.failed:
             return np.zeros(self.cluster.n_nodes, dtype=np.bool_)
         if allocation.selector is None:
@@ -296,5 +297,5 @@ def _device_index(cluster: "Cluster") -> DeviceIndex:
 
 @cached(Dependency.INPUT)
 def claim_keys(cluster: "Cluster") -> tuple[str, ...]:
-    """Return the keys of the cluster's ResourceClaims in input order: steps name claims by their place."""
+    """Return the keys of the ResourceClaims in input order. Plan steps refer to claims by this index."""
     return tuple(c.key for c in cluster.snapshot.resource_claims)

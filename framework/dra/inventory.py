@@ -1,9 +1,8 @@
-"""All devices of a cluster, and the subset that each node can reach.
+"""All devices of a cluster, and the subset that each node can access.
 
-Order is fixed where upstream's is random: pools by driver and name, slices by object name, devices as listed.
-So the allocator's first answer is always the same one.
-
-Which of a pool's slices a node sees, and how the pool is judged, is in `pools`.
+Upstream tries devices in a random order. Here pools are sorted by driver and name, slices by object name, and
+devices stay as listed, so the allocator is deterministic. `pools` decides which slices of a pool a node sees
+and whether the pool is valid.
 
 Source: k8s.io/dynamic-resource-allocation/structured (pools_experimental.go).
 """
@@ -34,12 +33,12 @@ class Inventory:
     devices : tuple of Device
         In order.
     contents : list of Device
-        One device of each content.
+        One representative for each value of `Device.content`.
     counters : Counters
     ids : dict
-        Device id to identity, also of devices that only an allocation names.
+        The `Device.identity` of each ID, including devices that appear only in an allocation.
     n_pools : int
-        How many pools the slices make.
+        The number of pools that have slices.
     pool_of : list of int
         Pool number by identity; at least `n_pools` for a pool that only an allocation names.
     error : str
@@ -174,7 +173,7 @@ class Inventory:
         return self._pool_numbers.setdefault(pool, len(self._pool_numbers))
 
     def identify(self, id_: DeviceId) -> int:
-        """Return the number of a device's id."""
+        """Return the `Device.identity` of a device ID, assigning a new one if necessary."""
         identity = self.ids.setdefault(id_, len(self.pool_of))
         if identity == len(self.pool_of):
             self.pool_of.append(self._pool_number((id_.driver, id_.pool)))
@@ -182,7 +181,7 @@ class Inventory:
 
     @cached_property
     def pools_of_nodes(self) -> Ints:
-        """The numbers of the pools that each node reaches, filled up with -1; int64[N, K]."""
+        """The numbers of the pools that each node can access, padded with -1; int64[N, K]."""
         pools = [[pool.number for pool in self.view(n).pools] for n in range(self._cluster.n_nodes)]
         width = max((len(numbers) for numbers in pools), default=0) or 1
         filled = [numbers + [-1] * (width - len(numbers)) for numbers in pools]
@@ -216,7 +215,7 @@ def _attributes(spec: api.Device, driver: str, *, lists: bool) -> dict[str, Attr
 
 
 def _typed(attribute: api.DeviceAttribute, *, lists: bool) -> Attribute:
-    """Return kind and value; a list that is not read has neither."""
+    """Return an attribute's kind and value, or an empty kind for a list if `lists` is false."""
     for kind in ("int", "bool", "string", "version"):
         value, several = getattr(attribute, f"{kind}_value"), getattr(attribute, f"{kind}s")
         if value is not None:

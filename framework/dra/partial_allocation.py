@@ -1,20 +1,19 @@
-"""The partial allocation of one search, on top of other claims' usage, with undo.
+"""The devices that one allocator search has chosen so far, with undo for backtracking.
 
-An exclusive device belongs to one claim; `adminAccess` ignores other claims but not its own. A shared device
-is available while total consumption is within each capacity. Every choice consumes counters, a shared device
-only once.
+`PartialAllocation` adds the search's choices to the usage of other claims, and enforces these rules:
 
-Some releases leak counters (`losses`): a device that passes the counter check but fails a taint or constraint
-keeps them for the rest of the search. `PartialAllocation` reproduces this.
+- An exclusive device belongs to one claim. `adminAccess` ignores other claims, but not its own.
+- A shared device is available while the total consumption stays within each of its capacities.
+- Each chosen device consumes its counters, and a shared device does so only once.
+- The claim's constraints hold (`ClaimConstraints`). An attribute may have several values (KEP-5491): devices
+  match if all share a value, and are distinct if no two do. `distinctAttribute` has the meaning that the API
+  documents, namely that all values differ pairwise.
 
-Source: k8s.io/dynamic-resource-allocation/structured at 1.34.1 (allocateDevice, checkAvailableCounters).
+Some releases leak counters: a device that passes the counter check but fails a taint or a constraint keeps
+its counters consumed for the rest of the search. `PartialAllocation` reproduces this if `loses` is set.
 
-`ClaimConstraints` checks a claim's constraints incrementally during backtracking.
-An attribute may have several values (KEP-5491): devices match if all share a value, and are distinct if no
-two do.
-
-Source: k8s.io/dynamic-resource-allocation/structured (matchAttributeConstraint). `distinctAttribute` has the
-meaning that the API documents: all values differ pairwise.
+Source: k8s.io/dynamic-resource-allocation/structured at 1.34.1 (allocateDevice, checkAvailableCounters,
+matchAttributeConstraint).
 """
 
 from collections.abc import Hashable, Sequence
@@ -117,7 +116,7 @@ class PartialAllocation:
     picks : list of list of Pick
         By claim.
     losses : int
-        How often counters were lost.
+        The number of times that counters have leaked.
     """
 
     def __init__(

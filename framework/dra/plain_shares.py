@@ -32,13 +32,13 @@ class Share(NamedTuple):
     Attributes
     ----------
     place : int
-        The device's among all that the node reaches.
+        The device's index among all that the node can access.
     capacity : str
         The full name of its one capacity.
     consumed : dict
-        The amount already consumed.
+        The amount that the request consumes.
     others : Fraction
-        The largest amount that other claims may consume.
+        The largest amount that other claims may have consumed for the request to still fit.
     """
 
     place: int
@@ -91,7 +91,10 @@ def plain_shares(view: "View", specs: "Sequence[ClaimSpec]", *, repeated: bool) 
 
 
 class _Devices(NamedTuple):
-    """The devices of a view, and a key that is equal where claims find like ones; None for other devices."""
+    """The devices of a view, in order.
+
+    `shape` is equal for views with equivalent devices, and None if the fast path does not apply to the view.
+    """
 
     devices: "tuple[Device, ...]"
     shape: "Hashable"
@@ -108,7 +111,7 @@ class _Devices(NamedTuple):
 
 
 def _is_plain(device: "Device") -> bool:
-    """Whether a device is shared by one capacity, and reached from every node that its slice matches."""
+    """Whether a device is shared, has one capacity and no counters, and has no node selection of its own."""
     plain = device.shared and not device.counters and device.nodes is None
     return plain and len(device.spec.capacity) == 1
 

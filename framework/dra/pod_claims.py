@@ -1,4 +1,6 @@
-"""A pod's claims and why it may have to wait for them: the first check of PreEnqueue and PreFilter.
+"""Resolve a pod's ResourceClaims, or find why it must wait for them.
+
+This is the first check of DynamicResources at PreEnqueue and PreFilter.
 
 Source: k8s.io/dynamic-resource-allocation/resourceclaim/claim.go; plugins/dynamicresources
 (foreachPodResourceClaim); KEP-5729 for the claims of a pod group.
@@ -92,7 +94,7 @@ class PodClaims:
 
 
 def owns(pod: Pod, claim: ResourceClaim) -> bool:
-    """Whether a claim was made for a pod; if a manifest has no uids, the name must do."""
+    """Whether a claim was created for a pod. Names are compared if the manifests have no UIDs."""
     owner = claim.metadata.controller
     if owner is None or claim.namespace != pod.namespace:
         return False

@@ -1,4 +1,4 @@
-"""The tier `firstAvailable`: how far down their lists of alternatives requests had to go (KEP-4816)."""
+"""The objective tier `firstAvailable`, which prefers earlier alternatives of a device request (KEP-4816)."""
 
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
@@ -11,9 +11,9 @@ if TYPE_CHECKING:
 
 
 def first_available_ranks(cluster: "Cluster", allocations: Mapping[str, "Allocation"]) -> int:
-    """Sum over the requests of new allocations of the rank of the alternative taken, 0 for the first.
+    """Return the sum of the chosen alternatives' ranks over all requests; the first has rank 0.
 
-    Claims made up for extended resources have no alternatives.
+    The in-memory claims for extended resources have no alternatives, and are skipped.
     """
     index = device_index(cluster)
     if index is None:

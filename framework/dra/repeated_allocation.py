@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from .state import ClaimState
 
 _SERVED: Final = "served"
-"""The placeholder for all claims in a copy, where only the set of used devices matters."""
+"""The key of all trial claims in a scratch state, where only the set of used devices matters."""
 
 
 class RepeatedAllocation:
@@ -41,16 +41,16 @@ class RepeatedAllocation:
         self._ended = [False] * n_nodes
 
     def count(self, claims: "ClaimState", nodes: Ints, limits: Ints, max_pods: int) -> int | None:
-        """Count pods on some nodes.
+        """Return how many such pods the given nodes can hold in total.
 
         Parameters
         ----------
         claims : ClaimState
         nodes : int64[K]
         limits : int64[K]
-            How many pods each node takes at most.
+            An upper limit for each node.
         max_pods : int
-            The count ends there.
+            An upper limit for the total, at which counting stops.
 
         Returns
         -------
@@ -76,7 +76,7 @@ class RepeatedAllocation:
         return total
 
     def _allocate_more(self, claims: "ClaimState", scratch: "ClaimState", n: int, target: int) -> bool:
-        """Serve more pods on a node, in a copy of the claims; whether that goes without an error."""
+        """Allocate on node n in `scratch` until `target` pods fit; return False after an allocator error."""
         served = self._served[n]
         for allocation in served:
             scratch.allocate(_SERVED, allocation)

@@ -57,7 +57,7 @@ class _Retracer:
         return frozenset(device.id for device in devices if self._partial.has_capacity(alternative, device))
 
     def walk(self, allocations: Sequence[Allocation]) -> str:
-        """Follow the answer."""
+        """Replay the given allocations; return the first violation, or an empty string."""
         devices = self._devices()
         for c, (spec, allocation) in enumerate(zip(self._specs, allocations, strict=True)):
             if len(allocation.results) > MAX_RESULTS:

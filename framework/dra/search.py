@@ -7,7 +7,7 @@ Two symmetric branches are pruned without changing the result: permutations of o
 devices equivalent to one that already failed.
 
 Releases differ in two points (`AllocatorOptions`): whether a request may have several shares of one device,
-and whether counters are lost on the way (`partial_allocation`).
+and whether the search leaks counters (`partial_allocation`).
 
 Source: k8s.io/dynamic-resource-allocation/structured at 1.34.1 (allocator_experimental.go) and 1.36.2
 (allocator_incubating.go).
@@ -43,7 +43,7 @@ class SearchTimeout(Exception):
 
 
 class InvalidPoolsError(Exception):
-    """A search without an answer on a node of which some pools are invalid."""
+    """The search found no allocation on a node that has invalid pools."""
 
 
 class AllocatorOptions(NamedTuple):
@@ -87,7 +87,7 @@ def allocate(
     Returns
     -------
     list of list of Pick, or None
-        For each claim, in the order of its requests; None if there is no answer.
+        For each claim, in the order of its requests; None if no allocation exists.
 
     Raises
     ------
@@ -96,7 +96,7 @@ def allocate(
     SearchTimeout
         If the search takes too long.
     InvalidPoolsError
-        If there is no answer, and invalid pools were passed over.
+        If no allocation was found and invalid pools were skipped.
     """
     plain = plain_shares(view, specs, repeated=options.repeated_shares)
     picks = (
@@ -135,7 +135,7 @@ class _DeviceSearch:
         self._steps = 0
 
     def run(self) -> list[list[Pick]] | None:
-        """Search."""
+        """Return the first complete allocation, or None if there is none."""
         if not self._specs:
             return []
         self._look_ahead()

@@ -17,7 +17,7 @@ from .devices import Device, qualified
 
 
 class AllocatorError(NamedTuple):
-    """An error that ends the attempt; `of_claim` says that the claim's key comes before the text."""
+    """An error that ends the scheduling attempt. If `of_claim`, the message starts with the claim's key."""
 
     text: str
     of_claim: bool = False
@@ -28,7 +28,7 @@ class AllocatorError(NamedTuple):
 
 
 Match = bool | AllocatorError
-"""Whether a device is taken, or the error that its selectors end in."""
+"""Whether a device matches, or the error with which a selector failed on it."""
 
 
 class Selection:
@@ -37,7 +37,7 @@ class Selection:
     Attributes
     ----------
     number : int
-        Its place among all selections.
+        The index of the selection in its cluster.
     """
 
     __slots__ = ("_class_name", "_class_programs", "_matches", "_request_programs", "_values", "number")
@@ -58,7 +58,7 @@ class Selection:
         self._matches: dict[int, Match] = {}
 
     def match(self, device: Device) -> Match:
-        """Whether a device is taken."""
+        """Return whether a device matches, or the error of a selector."""
         match = self._matches.get(device.content)
         if match is None:
             match = self._matches[device.content] = self._evaluate(self._values.of(device))

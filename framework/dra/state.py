@@ -120,7 +120,7 @@ class ClaimState:
         self._added_by_pod.pop(i, None)
 
     def take_back(self, i: int) -> None:
-        """Undo the `place` of pod i; of several, the last one first."""
+        """Undo `place` for pod i. Several placements must be undone in reverse order."""
         allocated, reserved = self._added_by_pod.pop(i, ((), ()))
         for key, consumer in reserved:
             self._release(key, consumer)

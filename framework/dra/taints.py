@@ -16,7 +16,7 @@ _REPELLING: Final = ("NoSchedule", "NoExecute")
 
 
 def repels(taint: api.DeviceTaint) -> bool:
-    """Whether a taint keeps claims away (`None` only informs)."""
+    """Whether a taint excludes requests that do not tolerate it; the effect `None` is only informational."""
     return taint.effect in _REPELLING
 
 
@@ -46,7 +46,7 @@ def apply_taints(
 
 
 def _selects(rule: api.DeviceTaintRuleSpec, device: "Device", selections: "Selections") -> bool:
-    """Whether a rule is about a device; one whose selector fails on a device is not."""
+    """Whether a rule selects a device. A selector that fails on the device does not select it."""
     selector = rule.device_selector
     assert selector is not None
     id_ = device.id

@@ -1,1 +1,1 @@
-"""Cluster events and the objects that change."""
+"""Cluster events, which make the scheduling queue retry pods, and the store of objects that they refer to."""

@@ -231,9 +231,9 @@ _POD_CHANGES: Final[tuple[tuple[Callable[[Pod, Pod], bool], Action], ...]] = (
 
 
 def schedulable_change(old: Pod, new: Pod) -> bool:
-    """Whether an update could help a pod, judged without hints.
+    """Whether an update of a pending pod could make it schedulable, if queueing hints are off.
 
-    Its status does not count, apart from the claims made for it. (Gate SchedulerQueueingHints off.)
+    Changes to the pod's status are ignored, except for the claims that were created for it.
     """
     return (
         old.spec != new.spec

@@ -1,4 +1,4 @@
-"""The time event of KEP-3990."""
+"""The event that time has passed, which lets a pod fall back to a weaker spread constraint (KEP-3990)."""
 
 from datetime import datetime
 from typing import ClassVar, Final

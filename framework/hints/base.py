@@ -31,7 +31,7 @@ class HintError(Exception):
 
 
 HintFunction = Callable[[Pod, Any, Any], QueueingHint]
-"""(waiting pod, old object or None, new object or None) to an answer; may raise `HintError`."""
+"""Maps a pending pod and the old and new object (or None) to a hint; may raise `HintError`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +57,7 @@ class Registration:
 
 
 class HintPlugin:
-    """The queue's side of a plugin.
+    """The part of a plugin that the scheduling queue calls.
 
     Parameters
     ----------

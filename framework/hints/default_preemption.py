@@ -1,6 +1,7 @@
 """DefaultPreemption: holds a pod back while the victims of its preemption are being deleted.
 
-It registers deletions only so that its PreEnqueue runs again; the plugin that rejected the pod decides.
+It registers pod deletions only so that its PreEnqueue runs again. Whether the pod is retried is decided by
+the hints of the plugin that rejected it.
 
 Source: kube-scheduler 1.34.1 plugins/defaultpreemption.
 """

@@ -1,4 +1,4 @@
-"""GangScheduling: hints for a pod subject group or fellow members do not exist yet.
+"""Queueing hints of GangScheduling, for a pod that waits for its group or for more members of it.
 
 Members of a group hierarchy wait together, so any addition to it may unblock all of them.
 

@@ -1,4 +1,7 @@
-"""Group trees in a changing cluster: the tree of each pod, and why that tree waits.
+"""Look up trees of pod groups in a changing cluster: which tree a pod is in, and why a tree must wait.
+
+A tree is a hierarchy of CompositePodGroups with PodGroups as leaves, and is scheduled as one unit. A
+*translated* group is one that kubestow created from another scheduler's objects.
 
 Source: KEP-6012; kube-scheduler 1.37 plugins/gangscheduling (PreEnqueue, and which groups are of one tree).
 """
@@ -39,14 +42,14 @@ class GroupTrees:
         return None if name is None else self.unit_of(name)
 
     def unit_of(self, name: GroupName) -> UnitName:
-        """Return the tree of a group; the group itself if it is in none, or in one without a root."""
+        """Return the tree of a group, or the group itself if it has no tree or the tree's root is missing."""
         if not self.is_part(name):
             return name
         path = self._parents.path(name.key)
         return self._tree(path) if path and self._parents.complete(path) else name
 
     def tree_of(self, item: PodGroup | CompositePodGroup) -> TreeName | None:
-        """Return the tree that an object is part of; None for none, and if a parent is missing."""
+        """Return the tree that an object is part of; None if it has none or an ancestor is missing."""
         if not (self.known or item.spec.translated_from):
             return None
         if isinstance(item, PodGroup):
@@ -65,7 +68,7 @@ class GroupTrees:
         return group is not None and bool((self.known or group.spec.translated_from) and parent_of(group))
 
     def waits(self, name: GroupName) -> str:
-        """Return why a group's tree waits; empty if it does not."""
+        """Return why a group's tree cannot be scheduled yet; empty if it can."""
         path = self._parents.path(name.key)
         if not self._parents.complete(path):
             return self._parents.waits(name.key, {}) or ""

@@ -31,7 +31,7 @@ class NodeVolumeLimits(HintPlugin):
         )
 
     def traits(self, pod: Pod) -> Hashable:
-        """Return the pod's namespace and volumes; claims of ephemeral volumes bear its name."""
+        """Return the pod's namespace and volumes; an ephemeral volume is given by its claim's name."""
         return (pod.namespace, *volume_traits(pod))
 
     def _after_deletion(self, pod: Pod, old: Pod, new: None) -> QueueingHint:

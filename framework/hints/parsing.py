@@ -1,4 +1,4 @@
-"""Selectors that upstream cannot parse, and that make a hint fail.
+"""Selector checks for hint functions, which fail on the same invalid selectors as upstream's.
 
 Source: k8s.io/apimachinery pkg/labels/selector.go (NewRequirement), component-helpers
 scheduling/corev1/nodeaffinity.

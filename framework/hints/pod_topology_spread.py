@@ -36,7 +36,7 @@ class _Constraint:
 class PodTopologySpread(HintPlugin):
     """Requeues a pod when a matching pod is added or deleted, or an eligible node changes.
 
-    A pod without hard constraints counts every node and no pod.
+    For a pod without hard constraints, every node is eligible and no pod matches.
     """
 
     name: ClassVar[str] = names.POD_TOPOLOGY_SPREAD

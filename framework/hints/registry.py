@@ -1,4 +1,4 @@
-"""All hints of one profile: the plugins registered for an event, and their results.
+"""The registry of queueing hints, and the map from each event to the plugins that registered it.
 
 Source: kube-scheduler 1.34.1 scheduler.go (buildQueueingHintMap).
 """
@@ -56,7 +56,7 @@ HINT_PLUGINS: Final[dict[str, type[HintPlugin]]] = by_name(
 
 
 GROUP_HINTS: Final[dict[str, type[HintPlugin]]] = by_name("GROUP_HINTS", (GangScheduling,))
-"""Plugins of pod groups, which are in every profile as long as the gates GenericWorkload and theirs are on.
+"""Pod group plugins, which every profile has if GenericWorkload and the plugin's own gate are on.
 
 TopologyPlacementGenerator registers no events, so every event requeues the pods it rejects.
 """

@@ -1,4 +1,4 @@
-"""Determine whether one change requeues one pending pod, and which plugins decide so."""
+"""Evaluate a hint case: whether one change to the cluster requeues a pod that one plugin rejected."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -77,14 +77,14 @@ NOT_REGISTERED = QueueingHint(False, "the plugin is not registered for this even
 def judge(
     case: HintCase, gates: FeatureGates | None = None, version: KubeVersion = DEFAULT_KUBE_VERSION
 ) -> Verdict:
-    """Whether a change wakes a pod.
+    """Return the verdict on each event of a change, and so whether the pod is requeued.
 
     If the pod itself changed, the hint is evaluated for its new version.
 
     Parameters
     ----------
     case : HintCase
-        Its plugin is one of the pod's profile.
+        The pod, the change and the rejecting plugin, which must be in the pod's profile.
     gates : FeatureGates, optional
         All on by default.
     version : KubeVersion

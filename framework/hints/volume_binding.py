@@ -1,4 +1,4 @@
-"""VolumeBinding: a pod waits for volumes, or for nodes from which they can be reached.
+"""VolumeBinding: a pod waits for volumes, or for nodes that can access them.
 
 Source: kube-scheduler 1.34.1 plugins/volumebinding.
 """
@@ -41,7 +41,7 @@ class VolumeBinding(HintPlugin):
         )
 
     def traits(self, pod: Pod) -> Hashable:
-        """Return the pod's namespace and volumes; claims of ephemeral volumes bear its name."""
+        """Return the pod's namespace and volumes; an ephemeral volume is given by its claim's name."""
         return (pod.namespace, *volume_traits(pod))
 
     def _after_class(self, pod: Pod, old: StorageClass | None, new: StorageClass) -> QueueingHint:

@@ -1,1 +1,1 @@
-"""The immutable index of a snapshot: nodes, pods, classes, parsed rules of pods."""
+"""The immutable index of a snapshot (`cluster.Cluster`): numbered nodes and pods, and their parsed rules."""

@@ -30,13 +30,13 @@ class AffinityTerm:
     topology_key : str
         The node label whose domains count.
     selector : CompiledSelector or None
-        Which pods; None matches none.
+        The label selector of the pods; None matches no pod.
     namespaces : frozenset of str or None
-        Where, as an incoming pod's term: listed and selected ones together; None is everywhere.
+        The listed and selected namespaces, used if this is the incoming pod's term; None for all.
     listed : frozenset of str
         The namespaces that the term covers on an existing pod, besides those `namespace_selector` accepts.
     namespace_selector : CompiledSelector or None
-        Asked about the labels of the incoming pod's namespace.
+        Matched against the labels of the incoming pod's namespace, if this is an existing pod's term.
     weight : int
         1 to 100 for a preferred term, 0 for a required one.
     """

@@ -1,6 +1,8 @@
-"""The immutable index of a snapshot: nodes, pods, resources and domains by number.
+"""`Cluster`, the immutable index of a snapshot, in which nodes, pods, resources and domains have numbers.
 
-Everything that does not depend on where pods are is computed here once, or on demand (`caches`).
+Everything that does not depend on where pods are placed is computed here once, either up front or on demand
+(`caches`). Placement is recorded separately, in a `State`. Create a cluster with
+`framework.build.build_cluster`, which also assigns the pods to classes.
 """
 
 from collections import Counter
@@ -60,16 +62,16 @@ _PODS_PER_REPORT: Final = 1024
 
 
 class Cluster:
-    """A snapshot by number. Nodes and pods keep the order of the input.
+    """A snapshot with numbered nodes and pods, both in input order.
 
-    Pods that another cluster has read already (`like`) are not read again.
+    If `like` is the cluster of a similar snapshot, the pods that it has parsed are reused.
 
     Attributes
     ----------
     snapshot : Snapshot
     gates : FeatureGates
     release : Release
-        The rules of the kube-scheduler that is rebuilt.
+        The kube-scheduler release whose behaviour is reproduced.
     nodes : tuple of Node
     node_names : tuple of str
     node_index : dict
@@ -85,7 +87,7 @@ class Cluster:
     pending : tuple of int
         The active queue in its order: priority descending, creation ascending, input order.
     round : tuple of int
-        The queue of the whole round, where `pending` is that of a part (`with_queue`).
+        The queue of the whole round. It equals `pending`, unless this is a part made by `with_queue`.
     asked : frozenset of int
         The pods that `Snapshot.asked` names.
     kept : frozenset of int
@@ -103,7 +105,8 @@ class Cluster:
         cpu and memory of each pod on a node, with the scorer's defaults.
     allowed_pods : int64[N]
     units : MatcherIndex
-        Counting by selector, over count classes.
+        Finds the count classes that match a selector. Pods of one count class (a *unit*) have equal relevant
+        labels, affinity terms and host ports.
     unit_of : int64[P]
         The count class of each pod.
     unit_pods : list of int
@@ -335,8 +338,8 @@ class Cluster:
     def with_queue(self, pods: Iterable[int]) -> "Cluster":
         """Return the same cluster with only some pods in the queue: a part of the round.
 
-        Other pending pods are excluded. Numbers, `round`, `levels` and `priorities` stay the round's, so that
-        every part has the same tiers, and they mean the same in each.
+        Other pending pods are excluded. Indices, `round`, `levels` and `priorities` stay those of the whole
+        round, so that all parts have the same objective tiers.
         """
         queued = frozenset(pods)
         part = copy(self)
@@ -351,11 +354,11 @@ class Cluster:
         return _array_pool(self)
 
     def matched_pods(self, matcher: Matcher) -> Ints:
-        """Return the pods that count for a matcher, on a node or not; int64[K], by count class."""
+        """Return the pods that a matcher counts, whether bound or not; int64[K], sorted by count class."""
         return _unit_members(self).of(matcher)[0]
 
     def domains(self, key: str) -> Domains:
-        """Return the nodes divided by a label."""
+        """Return the topology domains of a node label."""
         domains = self._domains.get(key)
         if domains is None:
             domains = self._domains[key] = Domains(key, self.nodes)
@@ -367,7 +370,7 @@ class Cluster:
 
     @cached_attribute(Dependency.PODS)
     def guards(self) -> Ints:
-        """Each pod's guard (KEP-4664), below every priority if nothing guards it; int64[P]."""
+        """Each pod's `PodInfo.guard`, or a value below every priority if it has none; int64[P]."""
         unguarded = np.iinfo(np.int64).min
         return np.array([unguarded if i.guard is None else i.guard for i in self.pods], dtype=np.int64)
 
@@ -378,7 +381,7 @@ class Cluster:
 
     @cached_attribute(Dependency.NODES)
     def name_ranks(self) -> Ints:
-        """The place of each node's name among all names in order; int64[N]."""
+        """The rank of each node's name in alphabetical order; int64[N]."""
         ranks: Ints = np.empty(self.n_nodes, dtype=np.int64)
         ranks[sorted(range(self.n_nodes), key=self.node_names.__getitem__)] = np.arange(self.n_nodes)
         return ranks

@@ -1,8 +1,8 @@
 """Features that nodes declare, and those that a pod needs of its node (KEP-5328).
 
-Of the features that upstream's library knows at 1.36 two are needed for scheduling: rules that restart all
-containers of the pod (KEP-5532), and user namespaces in the host's network (KEP-5607).  The others decide
-about updates of running pods.
+Two of the features in upstream's library at 1.36 affect scheduling: rules that restart all containers of a
+pod (KEP-5532), and user namespaces with the host's network (KEP-5607). The others affect only updates of
+running pods. Release 1.37 adds bind mount options.
 
 Source: k8s.io/component-helpers/nodedeclaredfeatures (features/registry.go and the features it lists).
 """

@@ -1,6 +1,7 @@
-"""KEP-3990: which fallback criteria hold for a pod, evaluated once on the statuses in the input.
+"""Evaluate the `fallbackCriteria` of topology spread constraints (KEP-3990).
 
-A `DoNotSchedule` constraint all of whose `fallbackCriteria` hold is soft in this round.
+A `DoNotSchedule` constraint becomes soft for this round if all of its criteria hold. They are evaluated once,
+on the pod statuses in the input:
 
 - `PreemptionFailed`: condition PodScheduled is False with reason Unschedulable, and no node is nominated. (A
   gated pod's PodScheduled is False too, with reason SchedulingGated: nothing was tried for it yet.)

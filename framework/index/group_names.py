@@ -1,6 +1,7 @@
-"""A pod's reference to its group: a PodGroup, or a replica of a Workload's group (v1alpha1).
+"""Identifiers of pod groups, and of the trees that groups can form.
 
-A group names its parent in the same way.
+A pod refers either to a PodGroup, or to one replica of a group in a Workload (v1alpha1). A group can refer to
+a CompositePodGroup as its parent.
 
 Sources: KEP-4671, KEP-5832, KEP-6012.
 """

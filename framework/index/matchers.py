@@ -1,9 +1,14 @@
-"""The pods that count for a rule: one weight for each class of pods that rules treat equally.
+"""Matchers, which say how much each pod counts towards a constraint.
 
-PodTopologySpread, InterPodAffinity and NodePorts all count matching pods per node. A `Matcher` gives each
-pod's weight, by *count class*: pods with equal namespace, selected labels, affinity terms and host ports.
-It lists only the classes that count. `framework.state.state.State` keeps the sums per node up to date for the
-matchers in use.
+PodTopologySpread, InterPodAffinity and NodePorts all count matching pods per node. To avoid evaluating
+selectors on every pod, pods are grouped in two steps:
+
+- a *label class* holds the pods of one namespace that match the same selectors;
+- a *count class*, called `unit` in the code, holds those that also have equal affinity terms and host ports.
+
+A `Matcher` stores a weight for each count class that matches, usually 1. `framework.state.state.State` keeps
+the per-node sums of these weights up to date for the matchers in use. In array shapes, U is the number of
+count classes and L the number of label classes.
 """
 
 from collections import Counter
@@ -30,7 +35,7 @@ class Matcher:
     Attributes
     ----------
     number : int
-        The matcher's place in its index.
+        The matcher's number in its `MatcherIndex`.
     by_unit : mapping
         The positive weight of each count class that counts.
     units, amounts : int64[K]
@@ -87,7 +92,7 @@ class MatcherIndex:
         self._index: LabelIndex | None = None
 
     def get(self, key: Hashable, weigh: Callable[[], Mapping[int, int]]) -> Matcher:
-        """Return the matcher of a query, made from `weigh()` (as `Matcher.by_unit`) the first time."""
+        """Return the matcher cached under `key`; on first use, `weigh()` provides its `by_unit`."""
         matcher = self._matchers.get(key)
         if matcher is None:
             by_unit = weigh()

@@ -1,4 +1,4 @@
-"""Node selectors over all nodes at once: each condition is judged once per value of its label.
+"""Evaluate node selectors on all nodes at once, checking each requirement once per label value.
 
 Sources: component-helpers scheduling/corev1/nodeaffinity, kube-scheduler 1.34.1 plugins/nodeaffinity.
 """
@@ -73,7 +73,7 @@ def required_mask(cluster: "Cluster", wanted: Mapping[str, str], selector: NodeS
     wanted : mapping
         The pod's `nodeSelector`: every pair must be a label of the node.
     selector : NodeSelector or None
-        The required node affinity; None asks for nothing, one without terms matches no node.
+        The required node affinity; None matches all nodes, and a selector without terms matches none.
 
     Returns
     -------

@@ -1,4 +1,4 @@
-"""The selector that default spreading constraints get: from a pod's services and its controller.
+"""The label selector of a pod's default spread constraints, derived from its Services and its controller.
 
 Source: kube-scheduler 1.34.1 plugins/helper/spread.go.
 """
@@ -21,9 +21,9 @@ _CONTROLLERS: Final = {
 class DefaultSelectors:
     """Looks up the services and the controller of a pod.
 
-    The selectors of all services that select the pod, and the one of its controlling ReplicationController,
-    ReplicaSet or StatefulSet, together. Pods of a Job and bare pods without a service get an empty selector,
-    and with that no default constraint.
+    The result combines the selectors of all Services that select the pod with that of its controlling
+    ReplicationController, ReplicaSet or StatefulSet. A Job's pod or a bare pod that no Service selects gets
+    an empty selector, and therefore no default constraint.
     """
 
     def __init__(self, snapshot: Snapshot) -> None:

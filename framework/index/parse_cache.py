@@ -1,4 +1,8 @@
-"""Parsed pods and nodes, cached by object identity for reuse by derived clusters."""
+"""A cache of parsed pods and nodes that one `Cluster` passes on to the next.
+
+Planners build many clusters from snapshots that share most of their objects. Entries are keyed by object
+identity, so each shared pod or node is parsed only once.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +31,7 @@ class ParseCache:
     ----------
     gates : FeatureGates
     before : ParseCache, optional
-        Of the other cluster.
+        The cache of the earlier cluster.
 
     Attributes
     ----------
@@ -35,8 +39,8 @@ class ParseCache:
         The parsed values, by object identity.
     requests : RequestsIndex
     signatures : dict
-        Pods' signatures (`index.signature`), numbered. A number means the same to all clusters that share the
-        table, which have the same resources.
+        The number of each pod signature (`index.signature`). Clusters share this table only if they have the
+        same resources.
     """
 
     def __init__(self, gates: FeatureGates, before: ParseCache | None) -> None:
@@ -75,7 +79,7 @@ class ParseCache:
         return forgotten
 
     def end(self) -> None:
-        """Stop reusing earlier readings, and drop tables that are too large to pass on."""
+        """Release the earlier cluster's entries, and drop tables that are too large to pass on."""
         self._pods_before, self._nodes_before = {}, {}
         if len(self.signatures) > _MAX_ENTRIES:
             self.signatures, self.resources = {}, ()

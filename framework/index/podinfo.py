@@ -1,4 +1,4 @@
-"""The state-independent scheduling data of a pod."""
+"""`PodInfo`: the parsed scheduling data of a pod, which does not depend on where pods are placed."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
@@ -28,7 +28,7 @@ class PodInfo:
     Attributes
     ----------
     index : int
-        Its place in `Cluster.pods`.
+        Its index in `Cluster.pods`.
     key : str
         `namespace/name`.
     preempts : bool
@@ -37,11 +37,12 @@ class PodInfo:
         KEP-4664: only a preemptor of at least this priority may break this pod's budgets; None if nothing
         guards it, or if the gate is off.
     request, usage : tuple of int
-        By `Cluster.resources`: as a pod to be placed, and as a pod on a node (in-place resize).
+        The amounts of `Cluster.resources` that it needs to be placed, and that it holds on a node. They
+        differ during an in-place resize.
     score_request : tuple of int
-        As a pod to be placed, with the scorer's defaults for cpu and memory.
+        Like `request`, but with the scorer's defaults for missing cpu and memory requests.
     nonzero : (int, int)
-        cpu and memory as a pod on a node, with the scorer's defaults.
+        The cpu and memory that it holds on a node, with the same defaults.
     ports : frozenset of HostPort
     terms : PodTerms
         Inter-pod affinity.
@@ -54,13 +55,13 @@ class PodInfo:
     unit : int
         The count class: equal for pods with equal `label_cls`, affinity terms and host ports.
     signature : int
-        Equal for pods that differ in nothing but `unit` to any filter and score (`ParseCache.signatures`).
+        Equal for pods that filters and scores can distinguish only by `unit` (`ParseCache.signatures`).
     terminating, preempted : bool
-        In the input: being deleted; and that because of preemption.
+        Whether it is being deleted in the input, and whether preemption is the cause.
     start : datetime
         Its start time, or the time of the round if it has not started.
     created : datetime
-        Its place in the queue among equal priorities.
+        Its creation time, which orders pods of equal priority in the queue.
     initial_node : int
         The node it is on in the input, -1 for none.
     nominated : str
@@ -110,7 +111,11 @@ _VALUES: Final = attrgetter(*(item.name for item in fields(PodInfo)))
 
 @dataclass(frozen=True, slots=True)
 class Requests:
-    """A pod's requests by resource name, from each of the four points of view."""
+    """A pod's requests by resource name, in four variants.
+
+    `request` is needed to place the pod, and `usage` is held on a node. The `score_` variants add the
+    scorer's defaults for missing cpu and memory requests.
+    """
 
     request: Mapping[str, int]
     usage: Mapping[str, int]

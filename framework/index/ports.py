@@ -45,7 +45,7 @@ def host_ports(pod: Pod, *, sidecars: bool = True) -> frozenset[HostPort]:
 
 
 def conflict(requested: Iterable[HostPort], used: Iterable[HostPort]) -> bool:
-    """Whether a wanted port is taken: same protocol and port, same address or one of them is all."""
+    """Whether a requested port is in use: protocol and port are equal, and the addresses overlap."""
     used_ports = list(used)
     return any(
         a.port == b.port and a.protocol == b.protocol and (a.ip == b.ip or ANY_ADDRESS in (a.ip, b.ip))

@@ -1,4 +1,8 @@
-"""The quota that a pod takes on each node (`models.quota_tree`)."""
+"""The amounts of queue quota that a pod is charged on each node (see `models.quota_tree`).
+
+The charge can depend on the node's labels. Each entry of a pod's `queueing.charges` is a list of
+alternatives, of which the first that matches the node applies.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +30,7 @@ def is_charged(cluster: Cluster, i: int) -> bool:
 
 
 def charges_on(cluster: Cluster, i: int, n: int) -> Amounts:
-    """Return what pod i takes on node n."""
+    """Return the amounts that pod i is charged on node n."""
     queueing, labels = cluster.pods[i].pod.spec.queueing, cluster.nodes[n].metadata.labels.items()
     amounts: Amounts = ()
     for choice in queueing.charges if queueing else ():
@@ -35,7 +39,7 @@ def charges_on(cluster: Cluster, i: int, n: int) -> Amounts:
 
 
 def charges_by_nodes(cluster: Cluster, i: int) -> list[tuple[Bools, Amounts]]:
-    """Return the charges of a pod that `is_charged`, each with the nodes on which it is paid."""
+    """Return each charge of a pod that `is_charged`, with the mask of the nodes on which it applies."""
     queueing = cluster.pods[i].pod.spec.queueing
     assert queueing is not None
     return [
@@ -47,6 +51,7 @@ def charges_by_nodes(cluster: Cluster, i: int) -> list[tuple[Bools, Amounts]]:
 
 @cached(Dependency.NODES, key=lambda _cluster, choice: tuple(charge.node_labels for charge in choice))
 def _nodes_of(cluster: Cluster, choice: tuple[Charge, ...]) -> list[Bools]:
+    """Return, for each alternative, the mask of nodes on which it is the first to match."""
     selectors = tuple(charge.node_labels for charge in choice)
     masks, remaining = [], np.ones(cluster.n_nodes, dtype=np.bool_)
     for selector in selectors:

@@ -1,4 +1,4 @@
-"""The shortfall of a node for a pod, as a message and as numbers.
+"""Describe what a node lacks for a pod, as a message and as numbers.
 
 Upstream reports only "Insufficient cpu"; users also need the amount to fix the pod or the node.
 """
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from .cluster import Cluster
 
 _SHOWN: Final = 3
-"""The most blocking pods that are named; the rest are counted."""
+"""The number of blocking pods that a message names; it only counts the rest."""
 
 
 @dataclass(frozen=True, slots=True)

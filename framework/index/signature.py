@@ -26,13 +26,16 @@ def _spread(constraint: TopologySpreadConstraint) -> Hashable:
 
 
 def claims_as_written(info: PodInfo, consumers: Collection[str]) -> Hashable:
-    """Return a pod's claims: one made from a template is the pod's alone, others may be reserved for it.
+    """Return the part of a pod's signature that describes its ResourceClaims.
+
+    It includes the pod's own key if a claim is made from a template or is reserved for the pod, because no
+    other pod is then equivalent.
 
     Parameters
     ----------
     info : PodInfo
     consumers : collection of str
-        The pods for which resource claims are reserved.
+        The keys of the pods for which ResourceClaims are reserved.
     """
     entries = info.pod.spec.resource_claims
     if not entries:
@@ -42,7 +45,7 @@ def claims_as_written(info: PodInfo, consumers: Collection[str]) -> Hashable:
 
 
 def _extended(container: Container) -> tuple[Hashable, ...]:
-    """Return a container's requests that devices may serve; each is served separately."""
+    """Return a container's extended resource requests, because DRA allocates them per container."""
     return tuple(
         (name, q.as_integer_ratio()) for name, q in container.resources.requests.items() if "/" in name
     )
@@ -57,7 +60,7 @@ def signature(info: PodInfo, volumes: Hashable, claims: Hashable) -> tuple[Hasha
     volumes : hashable
         The key of its volumes (`framework.volumes.signature`).
     claims : hashable
-        The key of its resource claims: as written for filters and scores, which name them one by one.
+        The key of its ResourceClaims, or a placeholder if their content is ignored.
     """
     spec = info.pod.spec
     node_affinity = spec.affinity.node_affinity if spec.affinity else None

@@ -89,7 +89,7 @@ class TaintClasses:
         self._set(dict(enumerate(per_node)))
 
     def exchanged(self, changed: Mapping[int, tuple[Taint, ...]]) -> "TaintClasses":
-        """Return the classes with other lists on some nodes; a list that no node has any more may stay."""
+        """Return a copy with new taints on some nodes. Lists that no node uses any more may remain."""
         other = copy(self)
         other._set(changed)  # noqa: SLF001 (another of this class)
         return other

@@ -1,1 +1,4 @@
-"""Planning code that uses the rebuilt kube-scheduler but has no counterpart in it: moves and measures."""
+"""Planning code that builds on the scheduler port but has no counterpart in kube-scheduler.
+
+`moves` holds the rules for moving running pods, and `measures` evaluates the final state of a plan.
+"""

@@ -201,7 +201,7 @@ class _NodeEmptier:
         for i in (i for pods in movable.by_node.values() for i in pods):
             for budget in budgets_of(cluster, i):
                 self._allowed[budget.index] = budget.allowed
-        # nodes that cannot be emptied take first, then those that would be emptied last
+        # Prefer target nodes that cannot be emptied, then those that would be emptied last.
         last = {node: -k for k, node in enumerate(movable.candidates())}
         self._rank = np.array([last.get(n, -cluster.n_nodes) for n in range(cluster.n_nodes)])
 

@@ -51,11 +51,11 @@ class NodeCapacity(NamedTuple):
     Attributes
     ----------
     nodes : bool[N]
-        The nodes on which that is so, whichever pods leave.
+        The nodes on which the filter behaves like this, whichever pods are removed.
     usage : int64[P]
         How much each pod takes; not negative.
     spare : int64[N]
-        How much is left beside the incoming pod and the nominated pods; negative if it does not fit.
+        The amount left after adding the incoming pod and the nominated pods; negative if they do not fit.
     """
 
     nodes: Bools

@@ -44,16 +44,16 @@ NOTHING_HELPS: Final = "still not schedulable"
 DEALLOCATED: Final = "deallocation of ResourceClaim completed"
 DELETED: Final = "deletion of ResourceClaim completed"
 NO_STATE: Final = "not found"
-"""The error in which PostFilter ends where another plugin refused the pod before this one's PreFilter."""
+"""PostFilter's error if another plugin rejected the pod before this plugin's PreFilter ran."""
 
 MAX_ALTERNATIVES: Final = 8
-"""The most subrequests of a `firstAvailable` (FirstAvailableDeviceRequestMaxSize); the first one's score."""
+"""The most subrequests in a `firstAvailable` list, which is also the score of the first one."""
 
 MAX_CONSUMERS: Final = 256
-"""Pods and pod groups for which a claim can be reserved."""
+"""The most pods and pod groups for which a claim can be reserved."""
 
 _ELSEWHERE: Final = 2
-"""The one verdict that is not the allocator's."""
+"""The verdict if the node cannot access an allocated claim. All other verdicts are the allocator's."""
 
 
 _REASONS: Final = {
@@ -73,14 +73,14 @@ class _PodClaimsState:
     free : tuple of str
         The claims that are to be allocated, in the pod's order.
     bound : list of (str, bool[N])
-        The allocated claims, with the nodes from which their devices are reached.
+        The allocated claims, each with the nodes that can access its devices.
     extended : tuple of str
-        The resources that devices serve where a node does not offer them.
+        The pod's extended resources that need DRA devices on nodes without a device plugin for them.
     stale : str
-        The claim that an earlier attempt left for these; empty for none.
+        The claim that an earlier attempt created for the extended resources; empty for none.
     caches : list of (bool[N], AllocationCache or None)
-        The nodes, grouped by which of these they offer themselves, with the allocator's results for each
-        group; None if there is nothing to allocate.
+        The nodes, grouped by which extended resources they offer through device plugins, with the
+        allocator's results for each group; None if there is nothing to allocate.
     """
 
     pod: int
@@ -134,7 +134,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         self._repeats: dict[AllocationCache, RepeatedAllocation] = {}
         self._all_nodes = np.ones(cluster.n_nodes, dtype=np.bool_)
 
-    # -- before the nodes --
+    # -- PreFilter --
 
     def is_settled(self, i: int) -> bool:
         """Whether the pod has no claims, and requests no resource that devices may serve."""
@@ -211,7 +211,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         left = extended_claim(self.cluster.pods[i].pod, self._index.claims)
         return left.key if left is not None and left.key in claims.left_over else ""
 
-    # -- the nodes --
+    # -- Filter --
 
     def filter_all(self, data: _PodClaimsState, state: "State", i: int) -> Verdicts:
         """Return every node's verdict."""
@@ -284,7 +284,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             yield Missing("counter", text, facts=facts)
 
     def _unreachable(self, data: _PodClaimsState, n: int) -> list[str]:
-        """Return the allocated claims whose devices node n does not reach."""
+        """Return the allocated claims whose devices node n cannot access."""
         return [key for key, nodes in data.bound if nodes is not None and not nodes[n]]
 
     def _result(
@@ -340,7 +340,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return cache
 
     def repeats(self, data: _PodClaimsState) -> RepeatedAllocation | None:
-        """Return how many copies of the pod's claims find devices; None unless all its claims are free."""
+        """Return a counter of how often the pod's claims fit on nodes; None unless all are unallocated."""
         allocation_cache = data.caches[0][1]
         if data.bound or data.extended or allocation_cache is None or self._index is None:
             return None
@@ -351,7 +351,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             )
         return repeated
 
-    # -- the nodes that passed --
+    # -- Score --
 
     def may_prefer(self, i: int) -> bool:
         """Whether the pod has claims, or requests a resource that devices may serve."""
@@ -388,13 +388,13 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         """Scale so that the best node has 100."""
         return default_normalize(scores)
 
-    # -- afterwards --
+    # -- Reserve and PostFilter --
 
     def reserve(self, data: _PodClaimsState, state: "State", i: int, n: int) -> dict[str, Allocation]:
-        """Return the allocations that pod i brings along to node n, by claim.
+        """Return the allocations for placing pod i on node n, by claim key.
 
-        If the search finds none, as for a node that no cycle chose, these are the devices that the rules
-        permit.
+        If the release's search finds none, which can happen on a node that a planner chose, return an
+        allocation that the documented rules permit.
         """
         result = self._result(data, state, n)
         if result.verdict:
@@ -408,7 +408,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
     ) -> FreedClaim:
         """Find a claim to reallocate: one that blocks pod i and has no other consumer.
 
-        Of several the first in the pod's order; upstream takes any.
+        If there are several, take the first in the pod's order. Upstream takes an arbitrary one.
 
         Parameters
         ----------

@@ -24,7 +24,7 @@ _MAX_BYTES_PER_CONTAINER: Final = 1000 * _MIB
 
 
 class ImageLocality(ScorePlugin):
-    """Scores the size of the images that are there, each scaled by the share of nodes that have it."""
+    """Scores the size of the pod's images on a node, each scaled by the share of nodes that have it."""
 
     name: ClassVar[str] = names.IMAGE_LOCALITY
     scope: ClassVar[Scope] = Scope.NODE
@@ -42,7 +42,7 @@ class ImageLocality(ScorePlugin):
         return tuple(image for image in images if image in scaled), count
 
     def score(self, data: Any, state: "State", i: int, nodes: Ints) -> Ints:
-        """Score between 23 MiB and 1000 MiB for each container."""
+        """Map the total size to 0..100, from 23 MiB up to 1000 MiB per container."""
         images, count = self.score_key(i)
         total: Ints = np.zeros(self.cluster.n_nodes, dtype=np.int64)
         for image in images:

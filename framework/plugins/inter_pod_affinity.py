@@ -1,6 +1,6 @@
 """InterPodAffinity: pods that must, or must not, share a domain with others.
 
-Three counts decide, each by domain of a topology key:
+The filter uses three counts, each per domain of a topology key:
 
 - (a) pods whose required anti-affinity matches the incoming pod;
 - (b) pods that match every required affinity term of the incoming pod;
@@ -42,7 +42,7 @@ _EXISTING: Final = 3
 
 @dataclass(slots=True, eq=False)
 class _Rule:
-    """One of the counts: over which domains, and how much a pod of each count class adds to it."""
+    """The definition of one count: its domains, and the matcher of the pods that it counts."""
 
     domains: Domains
     matcher: Matcher
@@ -50,7 +50,7 @@ class _Rule:
 
 @dataclass(slots=True, eq=False)
 class _Rules:
-    """The three counts of one class of pods, wherever pods are.
+    """The definitions of counts (a) to (c) for one class of pods, which do not depend on the state.
 
     `keys` are the domains of the required affinity terms, term by term; the same pods count for all of them.
     """
@@ -64,7 +64,7 @@ class _Rules:
 
 @dataclass(slots=True, eq=False)
 class _Counts:
-    """The three counts of the moment, by domain; `found` is all that (b) counts in the cluster."""
+    """The current values of the three counts, by domain. `total_matches` is the cluster-wide sum of (b)."""
 
     rules: _Rules
     existing: list[Ints]
@@ -75,7 +75,7 @@ class _Counts:
 
 @dataclass(slots=True, eq=False)
 class _Fork:
-    """One node, and by how much hooks changed the counts in its domains."""
+    """One node, and the changes that added and removed pods made to the counts of its domains."""
 
     counts: _Counts
     node: int
@@ -161,7 +161,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         return _Fork(data, n, [0] * len(data.existing), [0] * len(data.anti_affinity))
 
     def concerned(self, data: _Counts) -> Ints:
-        """Return which pods one of the counts is about."""
+        """Return the pods that contribute to any of the counts."""
         rules = data.rules
         all_rules = [
             *rules.existing,
@@ -189,7 +189,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
             fork.affinity += by * rules.affinity.matcher.by_unit.get(unit, 0)
 
     def check(self, fork: _Fork) -> int:
-        """Filter the node in the same order."""
+        """Return the node's verdict, with the same precedence as `_verdicts`."""
         counts, rules, n = fork.counts, fork.counts.rules, fork.node
         if rules.keys:
             has_match = True
@@ -198,7 +198,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
                 domain = int(domains.ids[n])
                 if domain < 0:
                     return _AFFINITY
-                # Two terms with one key share its pairs; whether they are above zero is the same.
+                # Upstream adds up terms with the same key, which does not change whether a count is zero.
                 has_match &= int(per_domain[domain]) + fork.affinity > 0
                 n_matches += fork.affinity
             if not has_match and not (n_matches == 0 and rules.self_match):

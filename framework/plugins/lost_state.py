@@ -1,7 +1,8 @@
-"""Plugins that are disabled at one extension point and called at a later one.
+"""Substitutes for plugins that a profile enables at Filter or Score, but disables at PreFilter or PreScore.
 
-Most fail to read their cycle state, so the attempt ends in an error at the first node or score that reaches
-them. Those that recompute it reject each node, whereas their PreFilter would reject the pod.
+Most such plugins cannot find their cycle state, so the attempt ends in an error as soon as they are called
+(`LostFilter`, `LostScore`). The others recompute the state. They then reject each node in cases where their
+PreFilter would have rejected the pod (`NodeByNode`).
 
 Source: kube-scheduler 1.34.1 plugins/*, and framework/runtime/framework.go for the texts around the errors.
 """

@@ -52,7 +52,7 @@ class NodeAffinity(StaticFilter, ScorePlugin):
         return self._added.required if self._added else None
 
     def verdicts(self, i: int) -> Verdicts | Status | None:
-        """Filter every node; skips a pod that asks for nothing, rejects one whose terms contradict."""
+        """Filter every node; skip a pod without requirements, and reject one whose terms conflict."""
         spec = self.cluster.pods[i].pod.spec
         required, added = self._required(i), self._added_required()
         if not spec.node_selector and required is None and self._added is None:
@@ -70,7 +70,7 @@ class NodeAffinity(StaticFilter, ScorePlugin):
         return (REASON_ADDED if verdict == _ADDED else REASON,)
 
     def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
-        """List the conditions that the node fails: of the selector, and of the term that is nearest to it."""
+        """List the requirements that the node fails, in the nodeSelector and in the closest affinity term."""
         spec, name = self.cluster.pods[i].pod.spec, self.cluster.node_names[n]
         labels = {**self.cluster.nodes[n].metadata.labels, _NAME: name}
         failed: list[Requirement] = []
@@ -144,7 +144,7 @@ def _node_affinity(cluster: "Cluster", i: int) -> NodeAffinitySpec | None:
 
 
 def _nearest(terms: Sequence[CompiledTerm], labels: Mapping[str, str]) -> list[Requirement]:
-    """Return the failing conditions of the term that has the fewest, the first of them."""
+    """Return the failing requirements of the first term that has the fewest of them."""
     readable = [(*term.labels, *term.fields) for term in terms if not term.unparsable]
     failing = [[item for item in term if not item.matches(labels)] for term in readable]
     return min(failing, key=len, default=[])

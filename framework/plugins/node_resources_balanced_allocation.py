@@ -1,9 +1,11 @@
-"""NodeResourcesBalancedAllocation: prefers nodes where the resources would be used to like shares.
+"""NodeResourcesBalancedAllocation: prefers nodes on which all resources would be similarly utilised.
+
+A resource's *share* is its requested amount divided by the node's allocatable. A node's balance is
 
     S = trunc((1 - standard deviation of the shares) * 100)
 
-1.34 scores S with the pod there; 1.36 scores 50 + (50 + S with the pod - S without it) / 2, so that a node
-that stays as uneven as it was gets 75.
+Release 1.34 scores S with the pod on the node. Release 1.36 scores 50 + (50 + S with the pod - S without it)
+/ 2, so a node whose balance does not change gets 75.
 
 Source: kube-scheduler plugins/noderesources/balanced_allocation.go.
 """
@@ -54,7 +56,7 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
         return True
 
     def score(self, data: ScoredResources, state: "State", i: int, nodes: Ints) -> Ints:
-        """Score the deviation of the resources' shares from their mean; of those that the node has."""
+        """Score how much the shares deviate from their mean, ignoring resources that the node lacks."""
         has, allocatable, requested = data.on(self.cluster, state, nodes)
         if self.cluster.release.balanced_allocation is BalancedAllocation.SHARES:
             return _evenness(has, allocatable, requested)

@@ -39,9 +39,10 @@ _NEVER: Final = 2
 
 @dataclass(slots=True, eq=False)
 class ResourceRequests:
-    """A pod's requested resources: rows, amounts, and whether devices may provide each.
+    """The resources that a pod requests, as parallel lists.
 
-    `row_index` and `demand` (int[R, 1]) are the rows and amounts for vectorised checks.
+    `rows` holds each resource's index in `Cluster.resources`, and `served` whether DRA devices may provide
+    it. `row_index` and `demand` (int[R, 1]) are the same rows and amounts in a form for vectorised checks.
     """
 
     rows: list[int]
@@ -105,7 +106,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         return ResourceRequests(rows, amounts, served, rows_of(rows), demand)
 
     def by_load(self, data: ResourceRequests | ScoredResources) -> bool:
-        """Whether no device can serve a resource that a node lacks."""
+        """Whether the result depends only on the node's load, which fails if DRA may provide a resource."""
         return isinstance(data, ScoredResources) or not any(data.served)
 
     def judge(self, data: ResourceRequests, state: "State", i: int, nodes: Nodes) -> Verdicts:
@@ -189,7 +190,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         fork.slots -= count
 
     def check(self, fork: _Fork) -> int:
-        """Filter the node: more than all that it has is never possible."""
+        """Filter the node. A request above its whole allocatable cannot be resolved by preemption."""
         verdict = _SHORT if fork.slots < 1 else 0
         for k, amount in enumerate(fork.wanted.amounts):
             if amount > fork.free[k]:
@@ -248,7 +249,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         total: Ints = np.add.reduce(points * weights, axis=0)
         divisor = np.maximum(np.add.reduce(weights, axis=0), 1)
         if self._strategy.type == "RequestedToCapacityRatio":
-            # Halves are rounded up; in integers, so that no float is in the way.
+            # Round halves up, using integer arithmetic to stay exact.
             total, divisor = 2 * total + divisor, 2 * divisor
         average: Ints = total // divisor
         return average

@@ -35,7 +35,7 @@ class NodeUnschedulable(StaticFilter):
 
     @cached_property
     def _closed(self) -> Verdicts:
-        """The verdicts for all pods that do not tolerate it."""
+        """The verdicts for pods that do not tolerate cordons."""
         return self.cluster.cordoned.astype(np.uint8)
 
     def follow_taints(self, nodes: Ints) -> None:
@@ -47,5 +47,5 @@ class NodeUnschedulable(StaticFilter):
         return (REASON,)
 
     def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
-        """Return which field it is."""
+        """Report that `spec.unschedulable` is set."""
         return (Missing("spec.unschedulable", "the node is cordoned"),)

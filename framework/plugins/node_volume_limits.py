@@ -1,11 +1,13 @@
 """NodeVolumeLimits: limit the volumes of each CSI driver attached to a node.
 
-A node passes when, for each driver of which the pod brings a volume that no pod there uses yet,
+A node passes if the following holds for each driver of which the pod adds a volume that the node's pods do
+not use yet:
 
     volumes attached + volumes that the pod brings <= limit
 
 Each volume counts once, and one named by a VolumeAttachment counts as attached. As upstream, it counts in
-both terms if the pod needs it and no pod on the node uses it.
+both terms if the pod needs it and no pod on the node uses it. The code calls a volume *exclusive* if only one
+pod uses it and no VolumeAttachment names it, and *shared* otherwise.
 
 A driver with `preventPodSchedulingIfMissing` must be installed on the node (KEP-5030). If several are
 missing, the first by name is reported.
@@ -160,9 +162,9 @@ class NodeVolumeLimits(FilterPlugin):
         return NodeCapacity(slack | regular, usage, headroom - arriving(usage))
 
     def _headroom(self, data: _Incoming) -> "Ints":
-        """Return how many more volumes each node can attach beside the pod's; negative if it may fail.
+        """Return how many more volumes each node can attach after the pod's; negative if they may not fit.
 
-        All of the pod's volumes count as new, since a shared one is new once its user has left.
+        All of the pod's volumes count as new, because a shared one becomes new once its other user has left.
         """
         assert data.state.volumes is not None
         limits, counts = attachments_of(self.cluster).limits, data.state.volumes.counts
@@ -176,7 +178,10 @@ class NodeVolumeLimits(FilterPlugin):
         return headroom
 
     def judge_after(self, data: _Incoming, nodes: "Ints", pods: "Ints", at: "Ints", by: "Ints") -> Verdicts:
-        """Filter nodes after a change; one by one if near their limit and a volume is not exclusive."""
+        """Filter nodes after adding and removing pods.
+
+        A node is checked individually if it is near its limit and a volume that is not exclusive is involved.
+        """
         state, attachments = data.state, attachments_of(self.cluster)
         assert state.volumes is not None
         exclusive, irregular = attachments.exclusive_volumes

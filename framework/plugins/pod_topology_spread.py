@@ -48,7 +48,11 @@ _FEW_DOMAINS: Final = 32
 
 @dataclass(slots=True, eq=False)
 class _Rule:
-    """The placement-independent part of a hard constraint, for one class of pods."""
+    """The placement-independent part of a hard constraint, for one class of pods.
+
+    `exists` marks the domains that have an eligible node. `matcher` selects the pods that PreFilter counts,
+    and `hooked` those that AddPod and RemovePod count. The two differ for an empty selector, as upstream.
+    """
 
     domains: Domains
     eligible: Bools
@@ -118,7 +122,7 @@ class _Count:
         return self._others
 
     def verdicts_after(self, nodes: Ints, deltas: Ints) -> Verdicts:
-        """Filter some nodes after their domains' counts have changed by so much; uint8[len(nodes)]."""
+        """Filter some nodes after their domains' counts have changed by `deltas`; uint8[len(nodes)]."""
         rule, domain_ids = self.rule, self.rule.domains.ids[nodes]
         matching = rule.domains.to_nodes(self.counts)[nodes] + deltas
         minimum: Ints | int = 0
@@ -131,14 +135,14 @@ class _Count:
         return verdicts
 
     def limit(self) -> int:
-        """The largest count of a domain that still takes the pod."""
+        """Return the largest count at which a domain still accepts the pod."""
         minimum = 0 if self.rule.below_min_domains else self.min_count
         return self.rule.max_skew + minimum - self.rule.self_match
 
 
 @dataclass(slots=True, eq=False)
 class _Fork:
-    """One node: `deltas` is by how much hooks changed each constraint's count in the node's domain."""
+    """One node; `deltas` holds the change that added and removed pods made to each constraint's count."""
 
     counts: list[_Count]
     node: int

@@ -89,7 +89,7 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         return claims_of(self.cluster).of(i) is None
 
     def pre_filter(self, state: "State", i: int) -> BindingRequest | Status | None:
-        """Sort the pod's claims; skips a pod without any, refuses one whose claims cannot be bound."""
+        """Classify the pod's claims; skip a pod without any, and reject one whose claims cannot be bound."""
         claims = claims_of(self.cluster).of(i)
         if claims is None:
             return None
@@ -121,7 +121,7 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         return binder_of(self.cluster).verdict(fork.claims, fork.node)
 
     def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
-        """Name the claims that may be meant: bound ones out of reach, unbound ones that find no volume."""
+        """Name the claims that may have caused the verdict: inaccessible bound ones, or unbound ones."""
         claims = claims_of(self.cluster).of(i)
         assert claims is not None
         unbound = {claim.key for claim in claims.unbound}

@@ -1,7 +1,7 @@
 """VolumeRestrictions: disk conflicts on a node, and ReadWriteOncePod claims.
 
-As upstream, a ReadWriteOncePod claim in use counts once however many pods use it, and the hooks compare claim
-names without namespaces.
+As upstream, a ReadWriteOncePod claim in use counts once however many pods use it, and AddPod and RemovePod
+compare claim names without their namespaces.
 
 Source: kube-scheduler 1.34.1 plugins/volumerestrictions.
 """

@@ -1,7 +1,7 @@
-"""VolumeZone: a volume that carries zone or region labels is used in these zones and regions.
+"""VolumeZone: a volume with zone or region labels can only be used on nodes in those zones and regions.
 
-Nodes without any such label take every volume.  A label in the old spelling is compared with the node's label
-in the old spelling, or if the node lacks it in the new one; never the other way round.
+A node without any such label accepts every volume. A volume's deprecated beta label is compared with the
+node's beta label, or with its current label if the node has no beta label. The reverse does not apply.
 
 Source: kube-scheduler 1.34.1 plugins/volumezone.
 """

@@ -1,1 +1,1 @@
-"""The scheduling queue: which pods are tried next, which back off, and which wait for something to happen."""
+"""kube-scheduler's scheduling queue: which pods are tried next, which back off, and which wait for events."""

@@ -50,7 +50,7 @@ class EventHandlers:
         if not emitted:
             return ()
         if not self._queue.trees.known and isinstance(new or old, CompositePodGroup):
-            return ()  # such a scheduler does not watch them
+            return ()  # a scheduler without group trees does not watch them
         updated = False
         for occurrence in emitted:
             event, audience = occurrence.event, occurrence.audience
@@ -69,7 +69,7 @@ class EventHandlers:
     # Shortcuts of `change` for callers that already know the kind of pod change.
 
     def came(self, pod: Pod) -> None:
-        """Handle the addition of a pod that waits."""
+        """Handle the addition of a pending pod."""
         queue = self._queue
         queue.objects.put_pod(pod)
         if queue.responsible_for(pod):
@@ -78,7 +78,7 @@ class EventHandlers:
             self._notify(events.POD_ADD, None, pod)
 
     def bound(self, old: Pod, new: Pod) -> None:
-        """Handle the binding of a pod that waited."""
+        """Handle the binding of a pending pod."""
         queue = self._queue
         queue.objects.put_pod(new)
         self._notify(events.ASSIGNED_POD_ADD, None, new)

@@ -1,4 +1,4 @@
-"""A heap of pods from which any pod can be taken by its key."""
+"""A heap of queued pods that also supports lookup and removal by pod key."""
 
 import heapq
 from collections.abc import Callable

@@ -36,7 +36,7 @@ class QueuedPod:
     expiration : int or None
         The cached end of its backoff.
     traits : dict
-        The cached fields of `traits_of` that each plugin's hints read.
+        For each plugin, the cached pod fields that its hints read (`HintPlugin.traits`).
     traits_of : Pod or None
         The version of the pod that `traits` describe.
     key : str

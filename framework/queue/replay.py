@@ -1,4 +1,7 @@
-"""Run a script through the queue and record its contents after every step."""
+"""Replay a script of events and scheduling attempts (a `Timeline`) through the scheduling queue.
+
+The output records the queue's contents after every step, for comparison with kube-scheduler's.
+"""
 
 from collections.abc import Callable, Iterator
 from typing import Any, Final
@@ -76,7 +79,7 @@ class _Replay:
             version=version,
             start=timeline.start,
         )
-        # The proposal's cycle applies only to groups with a topology, and a script has no cycles.
+        # The `Proposal` variant pops only groups with a topology together, which a script does not cover.
         cycle = RELEASES[version].workload_cycle
         self._pops_whole_groups = gates.enabled("GenericWorkload") and cycle is not PROPOSAL
         self._handlers = EventHandlers(self._queue)

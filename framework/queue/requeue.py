@@ -1,4 +1,4 @@
-"""The pods that an event requeues.
+"""Decide which unschedulable pods an event requeues, by evaluating the plugins' queueing hints.
 
 Source: kube-scheduler 1.34.1 backend/queue/scheduling_queue.go (isPodWorthRequeuing), KEP-4247.
 """
@@ -118,7 +118,10 @@ class HintEvaluator:
 
 
 class _EventEvaluation:
-    """The evaluation of one event, group by group. A settled pod is not evaluated again."""
+    """The evaluation of one event on groups of equivalent pods.
+
+    A pod is *settled* once no further hint can change how it is requeued, and is then not evaluated again.
+    """
 
     def __init__(self, evaluator: HintEvaluator, waiting: UnschedulablePods, occurrence: Occurrence) -> None:
         self.strategies: dict[QueuedPod, Strategy] = {}

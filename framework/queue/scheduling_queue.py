@@ -179,7 +179,7 @@ class SchedulingQueue:
                 return
 
     def delete(self, pod: Pod) -> None:
-        """Forget a pod that is gone or bound by another component; one in flight stays so until done."""
+        """Remove a pod that was deleted or bound by another component; one in flight stays until `done`."""
         self.nominator.delete(pod)
         self._transitions.remove(pod.key)
 
@@ -319,11 +319,11 @@ class SchedulingQueue:
     # -- events ------------------------------------------------------------
 
     def is_of_interest(self, event: ClusterEvent) -> bool:
-        """Whether any plugin waits for an event; any other moves no pod."""
+        """Whether any plugin is registered for an event. Other events requeue no pod."""
         return self._evaluator.of_interest(event)
 
     def heeds(self, event: ClusterEvent) -> bool:
-        """Whether an event is offered to a pod now, or kept for one in flight; any other changes nothing."""
+        """Whether an event can have an effect now, on an unschedulable pod or on one in flight."""
         if not self.hints_enabled:
             return True  # the cycle of the latest event must be recorded
         concerned = self._in_flight.pods_by_uid or self._transitions.unschedulable.by_key

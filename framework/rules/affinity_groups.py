@@ -1,7 +1,7 @@
 """Equal affinity terms of all pods, grouped so that a cycle evaluates each distinct term once.
 
-An incoming pod meets the terms of the pods that are already there. Pods made from one template carry equal
-terms: a `TermGroup` is one such term, with a matcher that counts how many pods on each node carry it.
+An incoming pod must be checked against the terms of the existing pods. Pods made from one template have
+(*carry*) equal terms. A `TermGroup` is one such term, with a matcher that counts its carriers on each node.
 """
 
 from dataclasses import dataclass
@@ -45,7 +45,7 @@ def term_groups(cluster: "Cluster", kind: TermKind) -> tuple[TermGroup, ...]:
 
 @cached(Dependency.NODES, key=lambda cluster, kind, i: (kind, cluster.pods[i].label_cls))
 def matching_term_groups(cluster: "Cluster", kind: TermKind, i: int) -> tuple[TermGroup, ...]:
-    """Return the terms of one kind, carried by pods that may be there, that match incoming pod i."""
+    """Return the distinct terms of one kind, over all pods of the cluster, that match incoming pod i."""
     if not term_groups(cluster, kind):
         return ()
     info = cluster.pods[i]

@@ -1,8 +1,7 @@
-"""Disruption budgets, resolved to the pods they cover.
+"""PodDisruptionBudgets as preemption sees them, and the pods that each covers.
 
-Which pods a budget covers is preemption's own rule: same namespace, at least one label, and a selector that
-is neither absent nor empty. (The eviction API takes an empty selector for all pods; preemption ignores such
-a budget.)
+For preemption, a budget covers a pod if both are in the same namespace, the pod has at least one label, and
+the selector matches and is not empty. The Eviction API differs: there, an empty selector matches all pods.
 
 Source: kube-scheduler 1.34.1 plugins/defaultpreemption/default_preemption.go (filterPodsWithPDBViolation).
 """
@@ -25,13 +24,13 @@ class Budget:
     Attributes
     ----------
     index : int
-        Its place among the budgets of the input.
+        Its index in the result of `budgets`.
     key : str
         `namespace/name`.
     allowed : int
         How many more disruptions its status allows; 0 or more.
     disrupted : frozenset of str
-        Names of pods whose disruption is already paid for.
+        The names of pods whose disruption is already counted (`status.disruptedPods`).
     """
 
     index: int
@@ -47,7 +46,7 @@ class Budget:
         return info.namespace == self.namespace and bool(info.labels) and self.selector.matches(info.labels)
 
     def charges(self, cluster: "Cluster", i: int) -> bool:
-        """Whether evicting pod i uses one of the budget: it covers the pod, which is not paid for yet."""
+        """Whether evicting pod i uses up a disruption: the budget covers it, and has not counted it yet."""
         return self.matches(cluster, i) and cluster.pods[i].pod.name not in self.disrupted
 
 
@@ -74,7 +73,7 @@ def budgets(cluster: "Cluster") -> tuple[Budget, ...]:
 
 @cached(Dependency.PODS, key=lambda cluster, i: cluster.pods[i].label_cls)
 def budgets_of(cluster: "Cluster", i: int) -> tuple[Budget, ...]:
-    """Return the budgets that cover pod i, paid for or not, in input order."""
+    """Return the budgets that cover pod i, in input order, even if they list it as disrupted."""
     info = cluster.pods[i]
     if not info.labels:
         return ()

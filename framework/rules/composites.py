@@ -1,8 +1,8 @@
-"""Groups of groups: the CompositePodGroups of the trees whose pods are in the round.
+"""Trees of pod groups: the CompositePodGroups that have pods in this round.
 
-A tree's root is tried as one, like a PodGroup without a parent. A CompositePodGroup is a `Group` itself: its
-members are those of all PodGroups below it, its topology constraint holds for all of them together, and its
-policy counts children instead of pods.
+A tree is scheduled as one unit, like a PodGroup without a parent. A CompositePodGroup is a `Group` itself:
+its members are those of all PodGroups below it, its topology constraint holds for all of them together, and
+its policy counts children instead of pods.
 
 Sources: KEP-6012; docs/reference/groups.md.
 """
@@ -55,7 +55,7 @@ class Composite(Group):
 
 
 def leaves_of(group: Group) -> Iterator[Group]:
-    """Yield the PodGroups below a CompositePodGroup; a PodGroup itself."""
+    """Yield the PodGroups below a CompositePodGroup, or the group itself if it is a PodGroup."""
     if isinstance(group, Composite):
         yield from group.leaves()
     else:
@@ -64,7 +64,7 @@ def leaves_of(group: Group) -> Iterator[Group]:
 
 @cached(Dependency.STRUCTURE)
 def composites(cluster: "Cluster") -> tuple[Composite, ...]:
-    """Return the roots of all trees with members; of those only whose layout is valid."""
+    """Return the roots of all valid trees that have members."""
     return _read(cluster)
 
 
@@ -79,7 +79,7 @@ def above(cluster: "Cluster", group: Group) -> tuple[Composite, ...]:
 
 
 def gang_of(cluster: "Cluster", i: int) -> int | None:
-    """Return the number of the gang that starts with pod i, the topmost above it; None outside gangs."""
+    """Return the index of the topmost gang that contains pod i; None if it is in no gang."""
     group = group_of(cluster, i)
     if group is None:
         return None
@@ -112,7 +112,7 @@ def _read(cluster: "Cluster") -> tuple[Composite, ...]:
     roots: dict[str, None] = {}
     for group in groups(cluster):
         path = trees.path(group.key) if group.parent else []
-        # The groups of a tree that is too deep wait, each by itself.
+        # A tree that is too deep is not built. Its groups stay separate, and are blocked.
         if path and trees.complete(path) and not trees.is_too_deep(path[-1]):
             roots.setdefault(path[-1])
     return tuple(builder.composite(root) for root in roots)

@@ -61,7 +61,7 @@ class EvictionBudget:
         return not disruptions_allowed(self.source, gained) and self.charges(cluster, i, gained)
 
     def charges(self, cluster: Cluster, i: int, gained: int = 0) -> bool:
-        """Whether evicting pod i, which the budget covers, takes one of it."""
+        """Whether evicting pod i, which the budget covers, uses up one of its disruptions."""
         pod = cluster.pods[i].pod  # one without a node is a replacement, which is healthy once it is bound
         return not pod.spec.node_name or needs_disruption(pod, self.source, cluster.snapshot.now, gained)
 
@@ -89,7 +89,7 @@ def covering(cluster: Cluster, i: int) -> tuple[EvictionBudget, ...]:
 
 
 def charged(cluster: Cluster, i: int) -> tuple[EvictionBudget, ...]:
-    """Return the budgets of which the eviction of pod i takes one."""
+    """Return the budgets that lose a disruption if pod i is evicted."""
     return tuple(budget for budget in covering(cluster, i) if budget.charges(cluster, i))
 
 

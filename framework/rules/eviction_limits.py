@@ -1,4 +1,4 @@
-"""Limits on evictions as both schedulers and the replay read them (`models.eviction_limits`).
+"""The user's limits on evictions (`models.eviction_limits`), as greedy, the solver and the replay apply them.
 
 Source: docs/model.md, "Limits on evictions".
 """
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 @cached(Dependency.STRUCTURE)
 def never_evict_mask(cluster: Cluster) -> Bools | None:
-    """Return which pods no plan evicts, bool[P]; None if no limit spares any.
+    """Return which pods may never be evicted, bool[P]; None if nothing exempts any pod.
 
     A pod that terminates in the input leaves in any case, so it is not among them.
     """

@@ -1,4 +1,4 @@
-"""Eviction units: running pods that are evicted together, and the nodes of their preemptors.
+"""Eviction units: running pods that are evicted together, and the nodes on which their preemptor may be.
 
 By default each pod is its own unit. The bound, non-terminating members of a group with disruptionMode `all`
 (`PodGroup` in v1alpha2) form one unit. So do all members below the topmost CompositePodGroup with that mode,

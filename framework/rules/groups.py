@@ -42,7 +42,7 @@ class Group:
     Attributes
     ----------
     index : int
-        Its place in `groups`.
+        Its index in `groups`.
     key : str
         `namespace/name` of the PodGroup; in v1alpha1 `namespace/workload/podGroup`, with `/replicaKey` if
         there is one.
@@ -68,11 +68,12 @@ class Group:
     topology_keys : tuple of str
         Node labels: all members, running ones included, are in one domain of each.
     preferred_keys : tuple of str
-        The same as a soft constraint.
+        Node labels for which a single domain is preferred but not required.
     waits : str or None
         Upstream's message, if no member can be placed in any cluster state.
     enqueued : bool
-        Whether PreEnqueue lets the members into the active queue; with `waits` their cycle ends in an error.
+        Whether PreEnqueue admits the members to the active queue. If `waits` is also set, their cycle ends in
+        an error.
     evicted_whole : bool
         Whether running members may only be evicted all together (disruptionMode `all`).
     unit : tuple of int
@@ -85,7 +86,7 @@ class Group:
         The variant that schedules it.
     parent : str
         Name of the CompositePodGroup that the group is a child of; empty for none, and if the scheduler
-        overlooks such parents.
+        does not support such parents.
     """
 
     index: int
@@ -112,7 +113,7 @@ class Group:
 
     @property
     def quorum(self) -> int:
-        """How many members must be placed for the group to hold: `min_count`, 1 without a gang."""
+        """The number of members that must be placed for any to be: `min_count`, or 1 without a gang."""
         return self.min_count or 1
 
     @property
@@ -143,8 +144,8 @@ def group_of(cluster: "Cluster", i: int) -> Group | None:
 def pinned_domains(cluster: "Cluster", state: "State", group: Group, key: str) -> frozenset[int]:
     """Return the domains of a key that members occupy, with `OFF_KEY` for nodes without the label.
 
-    Empty: nothing is decided.  One domain: all further members go there.  More than one, or `OFF_KEY`: no
-    further member is placed.
+    If the set is empty, the domain is still open. If it has one domain, all further members must go there.
+    If it has several, or `OFF_KEY`, no further member can be placed.
     """
     ids = cluster.domains(key).ids
     return frozenset(int(ids[n]) for n in (state.node_of[i] for i in group.members) if n >= 0)
@@ -279,7 +280,7 @@ def _keys(topology: Sequence[TopologyConstraint], mode: Literal["Required", "Pre
 
 
 class _Trees:
-    """Data shared by the members of trees."""
+    """Answers why a group's tree is blocked, with the results cached for all groups of the tree."""
 
     def __init__(self, cluster: "Cluster", members: Mapping[GroupName, Sequence[int]]) -> None:
         self._hierarchy = hierarchy(cluster)

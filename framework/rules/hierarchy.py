@@ -58,15 +58,15 @@ class Hierarchy:
     children: Mapping[str, tuple[Child, ...]]
 
     def path(self, key: str) -> list[str]:
-        """Return the CompositePodGroups above a PodGroup, the root last; up to one that is there already.
+        """Return the CompositePodGroups above a PodGroup, the root last.
 
-        A parent that does not exist ends the path, itself on it.
+        The path stops before a group would repeat. If a parent does not exist, its key is the last entry.
         """
         group = self.pod_groups.get(key)
         return self.path_from(parent_of(group)) if group is not None else []
 
     def path_from(self, above: str) -> list[str]:
-        """Return a CompositePodGroup and those above it, as `path` does; nothing for no name."""
+        """Return a CompositePodGroup and its ancestors, as `path` does; empty if the name is empty."""
         ancestors: list[str] = []
         while above and above not in ancestors:
             ancestors.append(above)
@@ -145,18 +145,22 @@ def groups_needed(spec: PodGroupSpec) -> int:
 
 
 def knows_trees(gates: FeatureGates) -> bool:
-    """Whether a scheduler with the gates of its release knows trees."""
+    """Whether a scheduler with these feature gates supports CompositePodGroups."""
     return all(gates.enabled(gate) for gate in (_GATE, "GangScheduling"))
 
 
 @cached(Dependency.STRUCTURE)
 def hierarchy(cluster: "Cluster") -> Hierarchy | None:
-    """Return the trees of a cluster. A scheduler without trees has only the translated ones, or None."""
+    """Return the group trees of a cluster.
+
+    If the scheduler does not support trees, these are only the trees that kubestow translated from other
+    schedulers' objects, or None if there are none.
+    """
     return _read(cluster)
 
 
 def overlooked_parents(snapshot: Snapshot) -> list[str]:
-    """Return a line where PodGroups name parents that the release does not serve."""
+    """Return a warning if PodGroups name parents although the release does not support that."""
     parts = sum(bool(parent_of(item)) for item in snapshot.pod_groups if not item.spec.translated_from)
     if not parts or FeatureGates().known_to(snapshot.kube_version).enabled(_GATE):
         return []

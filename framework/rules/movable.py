@@ -62,7 +62,7 @@ UnmovableReason = Literal[
 WITH_NODE: Final[frozenset[UnmovableReason]] = frozenset(
     {"daemon", "mirror", "terminating", "stops-with-node"}
 )
-"""Reasons that keep no node from being emptied."""
+"""The reasons of pods that go away with their node, and so do not prevent emptying it."""
 
 DESCRIPTIONS: Final[Mapping[UnmovableReason, str]] = {
     "daemon": "it is a DaemonSet pod",
@@ -163,7 +163,11 @@ def movable(
 
 
 def atomic_units(cluster: Cluster) -> list[tuple[int, ...]]:
-    """Return the pods that move all or none. A queue's gang is such a unit only in its own preemption."""
+    """Return the sets of pods that must move together or not at all.
+
+    Gangs translated from a queueing system are omitted, because only that system's preemption evicts them
+    whole.
+    """
     snapshot = cluster.snapshot
     translated = {group.key for group in snapshot.pod_groups if group.spec.translated_from}
     translated |= {group.key for group in snapshot.composite_pod_groups if group.spec.translated_from}

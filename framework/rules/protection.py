@@ -1,4 +1,4 @@
-"""Pods and nodes that autoscalers leave alone.
+"""Pods and nodes that Karpenter and cluster-autoscaler would not disrupt, so that kubestow does not either.
 
 Sources: karpenter pkg/utils/pod/scheduling.go, pkg/controllers/state/statenode.go; cluster-autoscaler's FAQ.
 """

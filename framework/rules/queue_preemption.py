@@ -1,4 +1,8 @@
-"""Preemption rules of job queues, in addition to priorities (`models.kubernetes.queueing`)."""
+"""Preemption rules of queueing systems such as Kueue, which apply in addition to pod priorities.
+
+A running pod with a *victim class* can be evicted only by its queueing system, for a pod whose
+`queueing.preempts` lists that class. See `models.kubernetes.queueing`.
+"""
 
 from __future__ import annotations
 

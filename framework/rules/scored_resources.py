@@ -26,18 +26,18 @@ _WITH_DEFAULTS: Final = (CPU, MEMORY)
 
 @dataclass(frozen=True, slots=True, eq=False)
 class ScoredResources:
-    """The resources that count for one class of pods, a row for each (R of them).
+    """The R resources that a scorer considers for one class of pods, with one row for each.
 
     Attributes
     ----------
     rows : rows
-        Their numbers.
+        Their indices in `Cluster.resources`; `numbers` holds the same as an array.
     request : int[R, 1]
         The amounts that the pod adds.
     weights : int64[R, 1]
     defaulted : rows
-        Which of the R count with the scorer's defaults for containers that request nothing: cpu and memory
-        are the first rows of `State.nonzero` as well.
+        Which of the R rows use the scorer's defaults for missing requests. These are cpu and memory, which
+        have the same row indices in `State.nonzero`.
     """
 
     rows: Rows
@@ -84,10 +84,10 @@ class ScoredResources:
         -------
         has : bool[R, K]
             Whether the node has any of the resource.
-        offered : int[R, K]
+        allocatable : int[R, K]
             The node's allocatable amount, with 1 in place of 0 so that it can be a divisor.
-        taken : int[R, K]
-            How much is taken with the pod there.
+        requested : int[R, K]
+            The amount requested on the node, including this pod.
         """
         allocatable = block(cluster.allocatable, self.rows, nodes)
         if len(self.defaulted) == len(self.numbers):

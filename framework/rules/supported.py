@@ -1,6 +1,7 @@
-"""Unsupported requirements of pending pods: such an instance is rejected, never partly solved.
+"""Reject inputs whose pending pods need a feature that kubestow does not support.
 
-Running pods may have them, because the resources involved do not affect other pods.
+Such an input is never solved in part. Running pods may use these features, because that does not affect the
+placement of other pods.
 """
 
 from collections.abc import Iterator

@@ -1,9 +1,14 @@
-"""The priority level to which a victim's eviction is charged.
+"""Assign each eviction to a priority level of the objective.
 
-Levels are the priorities of the queued pods. A victim is charged to the lowest level above its own priority.
-A guarded victim that violates its budget is charged to the lowest that also reaches its guard (KEP-4664). A
-level therefore evicts only if it or a higher level gains, and a pod that reaches the guard but needs no
-eviction does not lift the guard for a lower-priority pod. Source: docs/model.md, "The objective".
+The objective has one *level* for each priority among the queued pods, and optimises higher levels first. An
+eviction is charged to the lowest level above the victim's priority. If the victim is guarded (KEP-4664) and
+its eviction violates a PodDisruptionBudget, it is charged to the lowest such level that also reaches the
+guard.
+
+An eviction therefore happens only if its level or a higher one gains from it. In particular, a pod that
+reaches the guard but needs no eviction does not lift the guard for a pod of lower priority.
+
+Source: docs/model.md, "The objective".
 """
 
 from __future__ import annotations
@@ -27,10 +32,11 @@ def charged_level(levels: Sequence[int], priority: int, guard: int | None = None
 
 @cached(Dependency.STRUCTURE)
 def victim_priorities(cluster: Cluster) -> dict[int, list[int]]:
-    """Priority level -> victim priorities that may belong to it, from the highest down; shared.
+    """Return, for each level, the victim priorities that can be charged to it, highest first; shared.
 
-    A pod of the round counts as well: greedy may evict what it bound. Guarded pods under a budget may belong
-    to two levels; all of the input count, so that every part of a round has the same tiers.
+    The priorities of pending pods count too, because greedy may evict a pod that it has bound. A guarded pod
+    with a budget can be charged to either of two levels. All pods of the input are considered, so that every
+    part of a round has the same tiers.
     """
     levels = cluster.levels
     pairs = {(charged_level(levels, priority), priority) for priority in cluster.priorities}

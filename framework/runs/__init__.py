@@ -1,1 +1,1 @@
-"""Whole runs of the baseline: one pass, passes to quiescence, explanations."""
+"""Complete runs of the scheduler port: the greedy baseline, a trace of one pass, and explanations of pods."""

@@ -1,6 +1,7 @@
-"""Causes of rejections that upstream's messages hide: guards, terminating pods and counters.
+"""Find causes of a rejection that kube-scheduler's own messages do not mention.
 
-Node details include them, but if one keeps a pod pending it also belongs in the headline.
+These are PDB guards (KEP-4664), pods that are still terminating, and exhausted DRA counters. `explain` lists
+them for each node, and this module collects them for the summary.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

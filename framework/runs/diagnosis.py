@@ -50,8 +50,8 @@ def diagnose(cluster: "Cluster", state: "State", i: int) -> Diagnosis:
     ----------
     cluster : Cluster
     state : State
-        As it is in the end, with the nominations that count.  Pods of the input that are gone from it have
-        used their budgets.
+        The final state, with its nominations. Running pods of the input that are missing from it count as
+        evicted, and are charged to their budgets.
     i : int
         A pending, gated or untried pod that is on no node.
     """
@@ -87,7 +87,7 @@ def _moment(state: "State") -> _Moment:
 
 
 def _reasons(cluster: "Cluster", state: "State", group: Group) -> dict[int, Reason]:
-    """Return why a group's members are not placed, judged once for each state."""
+    """Return why a group's members are not placed, computed once per state."""
     latest = _latest_group_reasons(cluster)
     moment, reasons = latest.get(group.index, (None, {}))
     if moment != _moment(state):
@@ -113,7 +113,7 @@ def _diagnose(cluster: "Cluster", state: "State", i: int) -> "tuple[Hashable, Di
     """Diagnose pod i; also return the key shared by all pods with the same diagnosis."""
     framework = framework_for(cluster, i)
     result = framework.filter_all(state, i, nominated=True)
-    # errors and PreFilter's refusals name the pod's claims
+    # Errors and PreFilter rejections name the pod's claims, so only pods of its class can share them.
     named = result.pre_filter is not None or bool(result.error())
     kind = cluster.pods[i].cls if named else kind_of(cluster, state, i)
     return kind, _diagnosis_of(framework, state, i, result)
@@ -128,7 +128,7 @@ def _diagnosis_of(framework: "Framework", state: "State", i: int, result: "Filte
     if len(result.feasible) and failed is not None:
         return Diagnosis(failed.message, (*blocked_by, failed.plugin))
     if len(result.feasible) and not result.error():
-        # Some node would take the pod now: the round ended before it was its turn there.
+        # The pod fits on some node in the final state, so the message starts with their number instead of 0.
         text = fit_error(cluster.n_nodes, result.status_counts())
         return Diagnosis(f"{len(result.feasible)}{text[1:]}", blocked_by)
     if result.error() or i in state.nominated:

@@ -98,8 +98,8 @@ def explain(
     Returns
     -------
     dict
-        A JSON value: `pod`, `priority`, `place` in the `queue`, `result`, `node`, `message`, and `nodes`, the
-        ones that take it first, the best of them first, then the others, the nearest miss first.
+        A JSON value with `pod`, `priority`, `place` in the `queue`, `result`, `node`, `message` and `nodes`.
+        `nodes` lists the feasible nodes by descending score, then the others with the nearest miss first.
 
     Raises
     ------
@@ -282,7 +282,7 @@ def _nodes(cluster: Cluster, turn: _Turn) -> list[dict[str, Any]]:
 
 
 def _distance(rejections: Sequence[Rejection]) -> tuple[float, float, float]:
-    """Measure how far a node is from taking the pod: filters that fail, whether for good, the widest gap."""
+    """Return a sort key for near misses: failed filters, whether any is unresolvable, the largest gap."""
     final = any(rejection.status.code is Code.UNRESOLVABLE for rejection in rejections)
     gaps = [item.gap for rejection in rejections for item in rejection.missing]
     return float(len(rejections)), float(final), max(gaps, default=1.0)
@@ -304,9 +304,9 @@ def _rejections(
     result: FilterResult,
     nominations: Mapping[int, Sequence[int]],
 ) -> Iterator[tuple[int, list[Rejection]]]:
-    """Ask every filter about every node, upstream's own answer first.
+    """Run every filter on every node. The first rejection of each node is the one upstream reports.
 
-    A filter that runs last reports only on nodes that pass the others.
+    An expensive filter (`FilterPlugin.in_turn`) reports only on nodes that pass the others.
     """
     i = cycle.pod
     rejection = result.pre_filter
@@ -320,16 +320,15 @@ def _rejections(
         else:
             rejections = _filter_node(result, state, i, n, nominations.get(n, ()))
             if not rejections and n in nominations:
-                rejections = _filter_node(
-                    result, state, i, n, ()
-                )  # a result must not depend on a nominated pod
+                # The pod must also pass without the nominated pods.
+                rejections = _filter_node(result, state, i, n, ())
             yield n, rejections
 
 
 def _filter_node(
     result: FilterResult, state: State, i: int, n: int, nominees: Sequence[int]
 ) -> list[Rejection]:
-    """Ask the filters about one node, with some nominated pods on it."""
+    """Run all filters on node n, with the given nominated pods added to it."""
     rejections: list[Rejection] = []
     for plugin, data in result.cycle.entries:
         if plugin.in_turn and rejections:

@@ -1,10 +1,10 @@
-"""The greedy baseline, run until nothing changes.
+"""The greedy baseline: kube-scheduler's algorithm, repeated over the pending pods until nothing changes.
 
-Each pass is that of `trace`. Afterwards its victims leave and are charged to their budgets. Nominated pods
-then bind in queue order if they still fit their node, and otherwise lose the nomination. A group's nominated
-pods bind together if enough fit, or in the group's next cycle if the variant requires one. A pod that may not
-preempt because of a terminating pod on its nominated node keeps the nomination and waits
-(default_preemption.go, PodEligibleToPreemptOthers).
+A *pass* tries each pending pod once, in queue order, as `trace` does. Afterwards its victims leave and are
+charged to their budgets. Nominated pods then bind in queue order if they still fit their node, and otherwise
+lose the nomination. A group's nominated pods bind together if enough fit, or in the group's next cycle if the
+variant requires one. A pod that may not preempt because of a terminating pod on its nominated node keeps the
+nomination and waits (default_preemption.go, PodEligibleToPreemptOthers).
 
 The loop terminates: a pod binds or leaves at most once, each nomination removes a pod, and a pass that
 repeats an earlier result with no binding or removal in between is the last.
@@ -54,7 +54,7 @@ class GreedyOutcome:
     state : State
         The final state. Pods still nominated in it wait for a terminating pod.
     passes : int
-        How many passes it took, the last one that changed nothing among them.
+        The number of passes, including the last one, which changed nothing.
     """
 
     state: State
@@ -235,7 +235,7 @@ class _GreedyRun:
         state, waiting = self._state, 0
         bound: list[tuple[int, int]] = []
         nodes = {i: state.nominated[i] for i in pods}
-        if group is not None:  # in flight together: none holds a node against another
+        if group is not None:  # members are in flight together, so they ignore each other's nominations
             for i in pods:
                 state.withdraw(i)
         for i, node in nodes.items():

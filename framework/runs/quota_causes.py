@@ -1,4 +1,8 @@
-"""The quotas that a pod exceeds together with the rest of its gang."""
+"""Explain which queue quotas keep a pod pending, taking the rest of its gang into account.
+
+A *flavor* is a set of nodes with its own quotas, such as a Kueue ResourceFlavor. A gang can start only if the
+quotas of one flavor suffice for its minimum number of pods.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,7 @@ if TYPE_CHECKING:
 
 
 def starting_with(cluster: Cluster, i: int) -> list[int]:
-    """Return the fewest pending pods of each group of pod i's gang, or the pod if it has no gang."""
+    """Return the fewest pending pods that must start for pod i's gang to start; `[i]` without a gang."""
     if (gang := gang_of(cluster, i)) is None:
         return [i]
     return list(_gang_minima(cluster).get(gang) or [i])

@@ -42,7 +42,7 @@ def trace(snapshot: Snapshot, watch: ProgressListener = ignore_progress) -> dict
 
 
 def trace_cluster(cluster: Cluster, watch: ProgressListener = ignore_progress) -> dict[str, Any]:
-    """Return the contract's document for one pass over a cluster."""
+    """Return the trace document for one pass over a cluster."""
     state, pdb_tracker = initial_state(cluster), PdbTracker(cluster)
     cycles: list[dict[str, Any]] = []
     of_groups: list[dict[str, Any]] = []

@@ -1,1 +1,1 @@
-"""The state of a round: which pod is where, and the sums over it."""
+"""The mutable state of a round (`state.State`): the node of each pod, and totals per node and domain."""

@@ -92,7 +92,7 @@ class Counters:
         return counts
 
     def change(self, unit: int, n: int, by: int, *, alive: bool) -> None:
-        """Count one pod of a count class more (or less) on node n.
+        """Add a pod of count class `unit` to the counters of node n, or remove it.
 
         Parameters
         ----------
@@ -100,7 +100,7 @@ class Counters:
         by : int
             1 or -1.
         alive : bool
-            Which counters: those that leave terminating pods out, or those that count them all.
+            Whether to update the counters that exclude terminating pods, or those that include them.
         """
         concerned = self._concerned.get((unit, alive))
         if concerned is None:

@@ -1,4 +1,8 @@
-"""Nodes that have changed since some moment, for caches by node."""
+"""A log of changed nodes, with which per-node caches find their stale entries.
+
+A cache remembers the log's position (a `Moment`) at its last update, and later asks which nodes have changed
+`since` then.
+"""
 
 from itertools import count
 from typing import Final, NamedTuple

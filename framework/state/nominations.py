@@ -3,8 +3,8 @@
 A pod must leave capacity for nominated pods of equal or higher priority. Their usage is cached by node for
 each queried priority, so neither updates nor queries scan all nominated pods.
 
-Pods in flight are no longer in the queue: the others see each of them as an empty pod of priority 0, which
-takes a slot and nothing else.
+A pod that is being scheduled (*in flight*) is no longer in the queue. Other pods then see its nomination as
+an *empty* pod of priority 0, which takes a pod slot but no resources.
 
 Sources: kube-scheduler 1.34.1 backend/queue/nominator.go, schedule_one.go (addGENominatedPods); 1.36.2
 backend/queue/scheduling_queue.go (nominatedPodToInfo) for pods in flight.
@@ -129,11 +129,11 @@ class Nominations:
         return tuple(j for j in nominees if j not in self.in_flight) if self.in_flight else nominees
 
     def beside(self, i: int, n: int) -> Nominees:
-        """Return the pods that pod i must allow for on node n: other nominees of no lower priority."""
+        """Return the nominated pods on node n that pod i must respect: others of equal or higher priority."""
         return self._beside(i, self._on.get(n, ()), self.in_flight)
 
     def beside_now(self, i: int, nodes: Iterable[int]) -> Callable[[int], Nominees]:
-        """Return a frozen version of `beside`, for some nodes only."""
+        """Return `beside` as a function of the node, frozen at the current nominations of `nodes`."""
         on, in_flight = {n: self._on[n] for n in nodes}, self.in_flight
         return lambda n: self._beside(i, on.get(n, ()), in_flight)
 
@@ -148,7 +148,7 @@ class Nominations:
         return {n: pods for n in sorted(self._on) if (pods := self.beside(i, n).pods)}
 
     def among(self, i: int, pods: Ints) -> tuple[Ints, Ints]:
-        """Return which of some pods are among those of `beside`, and the node of each; int64[K] both."""
+        """Return those of `pods` whose nominations pod i must respect, and their nodes; int64[K] both."""
         named = pods[self._node_array[pods] >= 0]
         named = named[(self._priorities[named] >= self._pods[i].priority) & (named != i)]
         if self.in_flight:
@@ -156,7 +156,7 @@ class Nominations:
         return named, self._node_array[named].astype(np.int64)
 
     def expected(self, i: int) -> NominatedUsage:
-        """Return the current total usage of the pods of `beside`; read-only."""
+        """Return the total usage, by node, of the nominated pods that pod i must respect; read-only."""
         min_priority = self._pods[i].priority
         total = self._expected.pop(min_priority, None)
         if total is None:

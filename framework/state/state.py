@@ -76,7 +76,7 @@ class State:
     node_of : int32[P]
         Each pod's node, -1 for none.
     terminating : bool[P]
-        A terminating pod holds everything, but no longer counts for topology spread.
+        A terminating pod keeps its resources, but no longer counts for topology spread.
     requested : int[R, N], nonzero : int[2, N], pod_count : int64[N]
         Sums over the pods of each node; dtype as in `Cluster.allocatable`.
     volumes : VolumeState or None
@@ -90,8 +90,8 @@ class State:
     dirty_nodes : DirtyNodes
         Which nodes' pods have changed, in order.
     version, nominations_version : int
-        Change with every change of where pods are, and of the nominations. States of equal version are equal
-        in that.
+        Numbers that change whenever the placements or the nominations change, respectively. Equal numbers
+        imply equal placements or nominations.
     """
 
     __slots__ = (
@@ -204,8 +204,7 @@ class State:
         ----------
         i : int
         devices : bool
-            Whether resource claims that no other pod needs give their devices back: preemption's dry runs do
-            not see that they would.
+            Whether to deallocate the ResourceClaims that no other pod needs. Preemption's dry runs do not.
         """
         n = self._leave(i)
         if devices and self.claims is not None:
@@ -214,7 +213,7 @@ class State:
             self.volumes.remove(i, n)
 
     def take_back(self, i: int) -> None:
-        """Undo the last `place`, which was of pod i: as `remove`, but its claims are as they were before."""
+        """Undo the last `place`, which must be of pod i. Unlike `remove`, this also restores its claims."""
         n = self._leave(i)
         if self.volumes is not None:
             self.volumes.take_back(i, n)
@@ -266,7 +265,7 @@ class State:
         self._set_terminating(i, terminating=True)
 
     def unmark(self, i: int) -> None:
-        """Take a mark back."""
+        """Undo `mark`."""
         self._set_terminating(i, terminating=False)
 
     def _set_terminating(self, i: int, *, terminating: bool) -> None:

@@ -1,4 +1,8 @@
-"""The volume bindings assumed during a round, and the volumes that remain free."""
+"""The volume bindings assumed during a round, and the volumes that remain free.
+
+As in kube-scheduler, a binding is *assumed* when the scheduler has decided on it, before it is written to the
+API. Volumes are divided into *groups* with equal node affinity (see `unbound_volumes`).
+"""
 
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
@@ -21,7 +25,7 @@ class FreeVolumes:
     groups : dict
         The free volumes of each group, in order of preference; empty groups are omitted.
     accessible_groups : int32[N]
-        How many groups with a free volume each node reaches.
+        The number of groups with a free volume that each node can access.
     """
 
     __slots__ = ("_group_of", "_unbound", "accessible_groups", "groups")
@@ -70,7 +74,7 @@ class AssumedBindings:
     claim_of : dict
         Volume to the claim that takes it.
     node_of : dict
-        Claim's key to the node for which its volume is made.
+        Claim's key to the node for which its volume is provisioned.
     """
 
     __slots__ = ("_cluster", "_free_volumes", "claim_of", "node_of", "volume_of")
@@ -106,7 +110,7 @@ class AssumedBindings:
             free.restore(v)
 
     def copy(self, cluster: "Cluster | None" = None) -> "AssumedBindings":
-        """Return an independent copy, for another cluster if one is given: its volumes are the same."""
+        """Return an independent copy, optionally for another cluster with the same volumes."""
         other = type(self)(cluster or self._cluster)
         other.volume_of = dict(self.volume_of)
         other.claim_of = dict(self.claim_of)

@@ -1,4 +1,4 @@
-"""How many volumes of a CSI driver a node may attach, and which volumes a pod brings.
+"""The volume attachment limits of nodes by CSI driver, and the volumes that each pod needs attached.
 
 A volume is identified by its driver and handle. An unbound claim counts for its class's provisioner, under
 its own name. Volumes of migrated in-tree plugins count for the CSI driver that replaced them.
@@ -35,7 +35,7 @@ class Attached(NamedTuple):
     driver : str
     handle : str
     plugin : str
-        The in-tree plugin behind it, empty for none: it only counts on nodes where the driver took over.
+        Its in-tree plugin, or empty. Such a volume counts only on nodes that have migrated to the driver.
     """
 
     driver: str
@@ -138,9 +138,10 @@ class Attachments:
 
     @cached_property
     def exclusive_volumes(self) -> tuple[dict[str, Ints], Ints]:
-        """Each pod's own CSI volumes by driver, and the number of its other kinds of volumes; int64[P] all.
+        """Each pod's number of exclusive CSI volumes by driver, and its number of other volumes; int64[P].
 
-        Only the former always add to a node's count when the pod arrives, and subtract when it leaves.
+        Only the former always add to a node's count when the pod arrives, and subtract from it when the pod
+        leaves.
         """
         size = len(self._cluster.pods)
         exclusive = {driver: np.zeros(size, dtype=np.int64) for driver in self.limits}
@@ -153,7 +154,7 @@ class Attachments:
         return exclusive, others
 
     def already_held(self, driver: str) -> Ints:
-        """Return how many of a driver's volumes VolumeAttachments name by node; int64[N], the caller's."""
+        """Return, by node, how many of a driver's volumes have a VolumeAttachment; a new int64[N]."""
         counts = np.zeros(self._cluster.n_nodes, dtype=np.int64)
         for n, handles in self.held.get(driver, {}).items():
             counts[n] = len(handles)
@@ -195,7 +196,7 @@ class Attachments:
         )
 
     def missing_drivers(self, pod_volumes: PodAttachments, n: int) -> list[str]:
-        """Return the drivers that a pod with these volumes must find on node n and does not, by name."""
+        """Return the sorted drivers that these volumes require but that node n lacks."""
         plugins = {(driver, plugin) for driver, plugin, _ in pod_volumes.exclusive}
         plugins |= {(volume.driver, volume.plugin) for volume in pod_volumes.shared}
         missing = {d for d, p in plugins if d in self.absent and self.absent[d][n] and self.counts_on(p, n)}
@@ -226,7 +227,7 @@ class Attachments:
         storage_class = self._storage.classes.get(self._storage.class_of(claim))
         if storage_class is None:
             return Attached("", "")
-        # No driver's handle begins so: a claim that gets bound meanwhile counts as another volume.
+        # A made-up handle that matches no real one. If the claim is bound later, it counts as another volume.
         handle = f"claim {claim.key}"
         if storage_class.provisioner in PLUGINS:
             return Attached(PLUGINS[storage_class.provisioner].driver, handle, storage_class.provisioner)

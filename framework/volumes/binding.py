@@ -1,7 +1,7 @@
 """The volume that each of a pod's claims would bind or provision on a node.
 
-Claims are served smallest first. Each takes its reserved volume, or else the smallest matching one, or else
-needs provisioning.
+The smallest claim is handled first. Each claim takes the volume reserved for it, or else the smallest
+matching free volume, or else needs provisioning. A node's verdict is the sum of the failure flags below.
 
 Source: kube-scheduler 1.34.1 plugins/volumebinding/binder.go (FindPodVolumes).
 """
@@ -24,8 +24,9 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 OUT_OF_REACH: Final = 1
+"""The node cannot access a bound volume."""
 NO_VOLUME: Final = NOWHERE
-"""2: no volume can be bound or provisioned."""
+"""No volume can be bound or provisioned. The value is 2, and that of `NO_SPACE` is 4."""
 GONE: Final = 8
 """A claim's volume does not exist."""
 ALL: Final = OUT_OF_REACH | NO_VOLUME | NO_SPACE | GONE
@@ -46,15 +47,15 @@ class BindingRequest:
     Attributes
     ----------
     bound_verdicts : uint8[N]
-        The bound claims' verdict on each node: 0, `OUT_OF_REACH` or `GONE`.
+        The bound claims' verdict on each node: 0, `INACCESSIBLE` or `VOLUME_MISSING`.
     pinned : tuple of Unbound
-        Claims whose volume is being made for `node`.
+        Claims whose volume is already being provisioned for `node`.
     node : int
-        `ANY_NODE` if nothing is being made.
+        The node that they are provisioned for; `ANY_NODE` if there are none.
     split : bool
-        Whether volumes are being made for different nodes: no node will do.
+        Whether they are provisioned for different nodes, so that every node fails.
     open : tuple of (Unbound, FreeVolumes)
-        Claims that look for a volume, the smallest first, with the free volumes that suit.
+        The remaining claims, smallest first, each with the free volumes that match it.
     """
 
     bound_verdicts: NDArray[np.uint8]
@@ -147,13 +148,13 @@ class Binder:
         return mask
 
     def _nodes_with_volume(self, claim: Unbound, free_volumes: FreeVolumes) -> NDArray[np.bool_]:
-        """Return which nodes have a volume for a claim by itself; bool[N]."""
+        """Return the nodes that have a volume for a claim, ignoring the pod's other claims; bool[N]."""
         if claim.reserved is not None:
             return self._claims.storage.nodes_of(claim.reserved)
         return free_volumes.accessible_groups > 0
 
     def _bound_verdicts(self, bound: Sequence[int], assumed_volumes: Sequence[int] = ()) -> NDArray[np.uint8]:
-        """Filter every node by bound claims, and those bound in the round: the first in the way counts."""
+        """Filter every node by the bound and assumed volumes; the first failing volume gives the verdict."""
         verdicts = np.zeros(self._cluster.n_nodes, dtype=np.uint8)
         masks = [None if v == MISSING else self._claims.accessible_nodes(v) for v in bound]
         for accessible in (*masks, *(self._claims.storage.nodes_of(v) for v in assumed_volumes)):
@@ -167,7 +168,7 @@ class Binder:
         return self._bind(request, n)
 
     def _bind(self, request: BindingRequest, n: int) -> tuple[int, Bindings]:
-        """Serve the claims on a node for which the pinned ones are made."""
+        """Return the verdict and the bindings on node n, which must be the node of any pinned claims."""
         bound: list[tuple[str, int]] = []
         to_provision = list(request.pinned)
         chosen: set[int] = set()

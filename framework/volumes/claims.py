@@ -1,4 +1,6 @@
-"""Each pod's claims as VolumeBinding sees them: bound, to be bound with the pod, or a rejection.
+"""Classify each pod's PersistentVolumeClaims for VolumeBinding.
+
+A claim is already bound, or will be bound when the pod is placed, or makes the pod unschedulable.
 
 Source: kube-scheduler 1.34.1 plugins/volumebinding: podHasPVCs and GetPodVolumeClaims.
 """
@@ -23,10 +25,11 @@ if TYPE_CHECKING:
     from ..index.podinfo import PodInfo
 
 MISSING: Final = -1
-"""In place of a volume that does not exist."""
+"""The volume number of a volume that does not exist."""
 ANY_NODE: Final = -1
+"""The selected node of a claim for which no node was selected."""
 NO_NODE: Final = -2
-"""In place of a selected node: none was selected; one was that does not exist."""
+"""The selected node of a claim whose selected node does not exist."""
 
 IMMEDIATE: Final = "pod has unbound immediate PersistentVolumeClaims"
 
@@ -40,7 +43,7 @@ class Unbound:
     key : str
     requirements : VolumeRequirements
     selected : int
-        The node for which its volume is being made, `ANY_NODE` or `NO_NODE`.
+        The node for which its volume is being provisioned, `ANY_NODE` or `NO_NODE`.
     reserved : int or None
         The volume that is reserved for it.
     shared : bool
@@ -94,9 +97,9 @@ class Claims:
         return self._of_pod[i]
 
     def accessible_nodes(self, v: int) -> Bools:
-        """Return from which nodes the volume of a bound claim is reached; bool[N], shared.
+        """Return the nodes that can access the volume of a bound claim; bool[N], shared.
 
-        On nodes that announce the migration of its in-tree plugin its affinity counts as translated.
+        Nodes that have migrated the volume's in-tree plugin to CSI use the translated node affinity.
         """
         mask = self._accessible.get(v)
         if mask is None:

@@ -1,4 +1,7 @@
-"""Disks that a pod names itself: two pods of one node may not have the same one, unless both only read it.
+"""Conflicts between disks that pods mount directly, without a claim.
+
+Two pods on one node may not use the same GCE, EBS, iSCSI or RBD disk. Except for EBS, they may share it if
+both mount it read-only.
 
 Source: kube-scheduler 1.34.1 plugins/volumerestrictions/volume_restrictions.go.
 """
@@ -19,7 +22,7 @@ class Disk(NamedTuple):
     identity : tuple of str
         Equal for the same disk; without the monitors.
     monitors : frozenset of str
-        Of a Ceph block device: one in common makes it the same device.
+        The monitors of a Ceph block device. Two devices are the same only if they share a monitor.
     shareable : bool
         Whether it is read-only, and so compatible with other read-only users.
     """

@@ -26,7 +26,7 @@ REGION: Final = "topology.kubernetes.io/region"
 OLD_ZONE: Final = "failure-domain.beta.kubernetes.io/zone"
 OLD_REGION: Final = "failure-domain.beta.kubernetes.io/region"
 SEVERAL: Final = "__"
-"""Between the zones of a volume that is in several."""
+"""The separator between the zones of a multi-zone volume."""
 
 _UNKNOWN: Final = "UNSPECIFIED"
 _EBS_ID: Final = re.compile(r"vol-[^/]*")
@@ -63,7 +63,7 @@ PLUGINS: Final[dict[str, Migrated]] = {
 
 
 def plugin_of(source: InTreeSources) -> str:
-    """Return the name of the in-tree plugin behind a volume, empty if no driver took over."""
+    """Return the name of a volume's in-tree plugin, or an empty string if it has no migrated plugin."""
     sources = (
         (source.aws_elastic_block_store, "kubernetes.io/aws-ebs"),
         (source.gce_persistent_disk, "kubernetes.io/gce-pd"),
@@ -94,7 +94,7 @@ def handle_of(source: InTreeSources, labels: dict[str, str] | None) -> str:
     ----------
     source : InTreeSources
     labels : dict or None
-        Of the persistent volume; None for a volume that a pod names itself.
+        The labels of the PersistentVolume; None for an inline volume of a pod.
     """
     if source.aws_elastic_block_store is not None:
         return _ebs_id(source.aws_elastic_block_store.volume_id)
@@ -126,7 +126,7 @@ def _gce_place(labels: dict[str, str]) -> str:
 
 
 def translated_affinity(volume: PersistentVolume) -> CompiledNodeSelector | None:
-    """Return a volume's node affinity in the terms of the driver that took over; None takes every node.
+    """Return a volume's node affinity with the labels of its CSI driver; None matches every node.
 
     The zone label becomes the driver's; a volume whose affinity names no zone gets that of its labels.
     """

@@ -31,7 +31,7 @@ class ClaimUse(NamedTuple):
 
 
 class InlineVolume(NamedTuple):
-    """An in-tree volume that a pod names itself, counted for the driver that took over."""
+    """An in-tree volume defined in the pod's spec, which counts towards the limit of its CSI driver."""
 
     plugin: str
     handle: str

@@ -27,7 +27,7 @@ class VolumeState:
     disks : dict
         Pod with disks to its node.
     attached : dict
-        Driver and handle of an attached volume to node to how many pods there use it.
+        For each attached volume (driver and handle), the number of pods that use it on each node.
     counts : dict
         Driver to int64[N]: how many volumes are attached, for pods or by a VolumeAttachment.
     assumed : AssumedBindings
@@ -53,7 +53,7 @@ class VolumeState:
         return cls(cluster) if uses_of(cluster).pods else None
 
     def place(self, i: int, n: int) -> None:
-        """Add pod i on node n; a pod that waited binds its claims (Reserve)."""
+        """Add pod i on node n. If it was pending in the input, also bind its claims (Reserve)."""
         uses = uses_of(self._cluster).pods.get(i)
         if uses is None:
             return
@@ -67,7 +67,7 @@ class VolumeState:
             self._attach(volume, n)
 
     def remove(self, i: int, n: int) -> None:
-        """Remove pod i from node n; claims that its placing bound stay bound."""
+        """Remove pod i from node n. Claims that were bound when it was placed stay bound."""
         uses = uses_of(self._cluster).pods.get(i)
         if uses is None:
             return
@@ -110,7 +110,7 @@ class VolumeState:
         return other
 
     def extended(self, cluster: "Cluster") -> "VolumeState":
-        """Return a copy for a cluster that has the same pods, and more nodes behind those of this one."""
+        """Return a copy for a cluster with the same pods and with more nodes appended."""
         other = self.copy()
         other._cluster = cluster  # noqa: SLF001 (another of this class)
         other.assumed = self.assumed.copy(cluster)

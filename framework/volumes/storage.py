@@ -84,7 +84,7 @@ class Storage:
         return storage_class is not None and storage_class.volume_binding_mode == "WaitForFirstConsumer"
 
     def nodes_of(self, v: int) -> Bools:
-        """Return from which nodes volume number v is reached; bool[N], shared between equal affinities."""
+        """Return the nodes that can access volume number v; bool[N], shared between equal affinities."""
         mask = self._nodes.get(v)
         if mask is None:
             affinity = self.volumes[v].spec.node_affinity
@@ -121,7 +121,7 @@ def capacity_of(volume: PersistentVolume) -> Quantity:
 
 @cached(Dependency.NODES)
 def reachable(cluster: "Cluster", selector: "CompiledNodeSelector | None") -> Bools:
-    """Return which nodes a volume's node affinity takes; bool[N], shared between equal affinities.
+    """Return the nodes that match a volume's node affinity; bool[N], shared between equal affinities.
 
     Only labels are compared: upstream passes a node without a name, which ignores conditions on fields.
     """

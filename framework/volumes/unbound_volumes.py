@@ -37,7 +37,7 @@ class VolumeRequirements(NamedTuple):
     selector: CompiledSelector | None
 
     def accepts_reserved(self, volume: PersistentVolume) -> bool:
-        """Whether a volume reserved for the claim will do: large enough, of the same class and mode."""
+        """Whether a volume reserved for the claim matches: large enough, with the same class and mode."""
         spec = volume.spec
         return (
             class_of_volume(volume) == self.storage_class
@@ -48,7 +48,7 @@ class VolumeRequirements(NamedTuple):
         )
 
     def accepts(self, volume: PersistentVolume) -> bool:
-        """Whether a volume that is not reserved will do."""
+        """Whether a volume that is not reserved matches the claim."""
         return (
             self.accepts_reserved(volume)
             and self.access_modes <= set(volume.spec.access_modes)
@@ -76,7 +76,7 @@ class UnboundVolumes:
     Attributes
     ----------
     masks : list of bool[N]
-        By group: from where its volumes can be reached.
+        For each group, the nodes that can access its volumes.
     reserved : dict
         Claim's key to the volumes that are reserved for it (`claimRef`), in order of name.
     rank : list of int
@@ -128,7 +128,7 @@ class UnboundVolumes:
         return by_group
 
     def groups_on(self, n: int) -> list[int]:
-        """Return the groups that node n reaches."""
+        """Return the groups whose volumes node n can access."""
         if self._on is None:
             self._on = [[] for _ in range(self.n_nodes)]
             for g, mask in enumerate(self.masks):
@@ -137,7 +137,7 @@ class UnboundVolumes:
         return self._on[n]
 
     def reserved_for(self, claim: PersistentVolumeClaim, requirements: VolumeRequirements) -> int | None:
-        """Return the volume that is reserved for a claim and will do; None if there is none."""
+        """Return the matching volume that is reserved for a claim; None if there is none."""
         volumes = self._storage.volumes
         for v in self.reserved.get(claim.key, ()):
             reference = volumes[v].spec.claim_ref

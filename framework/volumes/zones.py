@@ -12,7 +12,7 @@ from .migration import OLD_REGION, OLD_ZONE, REGION, SEVERAL
 LABELS: Final[tuple[str, ...]] = (OLD_ZONE, OLD_REGION, ZONE, REGION)
 
 Zones = tuple[str, frozenset[str]]
-"""A label and the places that it names."""
+"""A zone or region label, and its values."""
 
 
 def zones_of(volume: PersistentVolume) -> tuple[Zones, ...]:

@@ -1,4 +1,4 @@
-"""One attempt of a group in one placement: pod by pod, without backtracking.
+"""Try a group in one placement (a candidate set of nodes), pod by pod and without backtracking.
 
 Source: KEP-5732, "Pod-Level Filtering and Feasibility Check"; kube-scheduler schedule_one_podgroup.go
 (podGroupSchedulingDefaultAlgorithm).
@@ -41,7 +41,7 @@ class PlacementAttempt:
 
     @property
     def assignment(self) -> dict[int, int]:
-        """The members that the placement takes, with their nodes."""
+        """The node of each member that fits in the placement."""
         return {cycle.pod: cycle.node for cycle in self.cycles if cycle.outcome == "bound"}
 
 
@@ -54,8 +54,8 @@ def walk(
 ) -> Iterator[Cycle]:
     """Try the members one after another, and bind those that find a node in the placement.
 
-    Each cycle is given before it is applied, so that its reasons can be read from the state.  The walk ends
-    early when the rest can no longer be enough.
+    Each cycle is yielded before it is applied, so that its reasons can still be read from the state. The loop
+    ends early once the remaining members cannot reach the required number.
     """
     cluster = variant.cluster
     scheduled, remaining = len(info.scheduled), len(info.pods)
@@ -111,7 +111,7 @@ def attempt(
 
 
 def _with_devices(cycles: Iterable[Cycle], placement: Placement) -> tuple[Cycle, ...]:
-    """Let the first member that is bound bring the placement's devices: later ones find them allocated."""
+    """Attach the placement's device allocations to the first bound member; later ones share them."""
     done = list(cycles)
     first = next((k for k, cycle in enumerate(done) if cycle.outcome == "bound"), None)
     if first is not None and placement.allocations:
@@ -120,7 +120,7 @@ def _with_devices(cycles: Iterable[Cycle], placement: Placement) -> tuple[Cycle,
 
 
 def assume(variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, placement: Placement) -> str:
-    """Let the state plugins assume a placement; return why it cannot be, empty if it can."""
+    """Call `assume_placement` on the state plugins; return the failure message, or an empty string."""
     for k, plugin in enumerate(variant.states):
         status = plugin.assume_placement(state, info, placement)
         if not status.ok:

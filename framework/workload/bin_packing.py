@@ -1,9 +1,11 @@
-"""PlacementBinPacking: prefers the placement that the group fills best.
+"""PlacementBinPacking: prefers the placement that is fullest with the group in it.
 
-    score = mean over the resources that the group asks for of 100 * taken / allocatable
+    score = mean, over the resources that the group requests, of 100 * requested / allocatable
 
-Both are sums over the nodes of the placement, taken with the group on them.  The proposal gives neither a
-scale nor weights.  Source: KEP-5732, "Scheduler Plugins".
+Both amounts are sums over the nodes of the placement, and `requested` includes the group. The KEP specifies
+neither a scale nor weights.
+
+Source: KEP-5732, "Scheduler Plugins".
 """
 
 from typing import TYPE_CHECKING, ClassVar
@@ -24,7 +26,7 @@ class PlacementBinPacking(PlacementScorer):
     def score_placement(
         self, state: "State", info: PodGroupInfo, placement: Placement, assignment: Assignment
     ) -> float:
-        """Average the shares of the placement that are taken."""
+        """Return the placement's mean utilisation in percent."""
         cluster, nodes = self.cluster, placement.nodes
         shares: list[float] = []
         for r in range(len(cluster.resources)):
@@ -38,5 +40,5 @@ class PlacementBinPacking(PlacementScorer):
         return sum(shares) / len(shares) if shares else 0.0
 
     def highest_score(self, state: "State", info: PodGroupInfo, placement: Placement) -> float:
-        """Score all members: which nodes they are on does not matter."""
+        """Return the score with all members placed, which does not depend on their nodes."""
         return self.score_placement(state, info, placement, dict.fromkeys(info.pods, -1))

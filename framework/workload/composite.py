@@ -36,7 +36,7 @@ class SubtreeOutcome:
     ----------
     info : PodGroupInfo
     placement : Placement or None
-        The one chosen; the first one if none is feasible, None if there is none.
+        The chosen placement, or the first one if none is feasible; None if there are no placements.
     cycles : tuple of Cycle
         Of a PodGroup: the members that were tried in that placement, in order.
     children : tuple of SubtreeOutcome
@@ -58,7 +58,7 @@ class SubtreeOutcome:
     hopeless: bool = False
 
     def accepted_cycles(self) -> Iterator[Cycle]:
-        """Yield the cycles of PodGroups that are feasible with all that is above them, up to this node."""
+        """Yield the member cycles of the PodGroups that are feasible along with all ancestors up to here."""
         if not self.rejection_reason:
             yield from self.cycles
             for child in self.children:
@@ -66,19 +66,19 @@ class SubtreeOutcome:
 
     @property
     def assignment(self) -> dict[int, int]:
-        """The members that the node takes, with their nodes."""
+        """The node of each member that this subtree places."""
         return {cycle.pod: cycle.node for cycle in self.accepted_cycles() if cycle.outcome == "bound"}
 
 
 class TreeWalk:
-    """Tries nodes of a tree; changes nothing.
+    """Tries to place the subtrees of a group hierarchy, without changing the state.
 
     Parameters
     ----------
     variant : WorkloadCycleVariant
-        Of the profile of the tree's pods.
+        The variant of the profile of the tree's pods.
     pdb_tracker : PdbTracker
-        The budgets at this moment.
+        The current state of the PDBs.
     evicted : collection of int
         Members that were placed and evicted.
     """
@@ -91,7 +91,7 @@ class TreeWalk:
         self._evicted = evicted
 
     def attempt(self, state: "State", group: Group, within: Placement) -> SubtreeOutcome:
-        """Try a node within the placement that its parent is tried in."""
+        """Try a group or composite group within the placement in which its parent is being tried."""
         info = info_of(self._variant.cluster, state, group, self._evicted)
         if not isinstance(group, Composite) and not info.pods:
             rejection_reason = infeasible(self._variant.needed(info), len(info.scheduled), 0)

@@ -125,14 +125,14 @@ def _is_in_other_domain(
 
 
 class _MemberOutcomes:
-    """Walks through a trial again and reports each member's outcome."""
+    """Replays a tree's attempt in order to report each member's outcome with its reasons."""
 
     def __init__(self, cycle: TreeCycle, pdb_tracker: "PdbTracker") -> None:
         self._cycle = cycle
         self._pdb_tracker = pdb_tracker
 
     def below(self, state: "State", node: SubtreeOutcome, above: str) -> Iterator[Member]:
-        """Report the members below a node and place them in `state`; `above` is its parents' refusal."""
+        """Yield the members of a subtree and place them in `state`; `above` is why an ancestor failed."""
         rejection_reason = node.rejection_reason or above
         if isinstance(node.info.group, Composite):
             yield from self._children(state.copy(), node, rejection_reason)

@@ -117,10 +117,10 @@ def nodes_in_domains(cluster: "Cluster", state: "State", group: Group) -> Bools:
 
 
 def nodes_above(cluster: "Cluster", state: "State", group: Group) -> Bools:
-    """Return the nodes where one more member may join a PodGroup with no rule of its tree broken; bool[N].
+    """Return the nodes on which one more member can join a PodGroup under its ancestors' rules; bool[N].
 
-    The group itself has its quorum with that member. No node qualifies if a group above it would have too few
-    children.
+    The group itself is assumed to have its quorum with that member. No node qualifies if a group above it
+    would have too few children.
     """
     mask = np.ones(cluster.n_nodes, dtype=np.bool_)
     joined = {group.index}

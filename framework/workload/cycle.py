@@ -34,18 +34,18 @@ def schedule_group(
     ----------
     cluster : Cluster
     state : State
-        With the nominations that count.
+        The state, including the nominated pods to account for.
     group : Group
-        One that is in the active queue; of a tree the root.
+        A group in the active queue, or the root of a tree.
     pdb_tracker : PdbTracker
-        The budgets at this moment.
+        The current state of the PDBs.
     evicted : collection of int
         Pods that were evicted in this round; they are not scheduled again.
 
     Returns
     -------
     GroupCycle or None
-        None if no member is left to be placed, or if too many left for the rest to be in the queue.
+        None if no member is left to be placed, or if evictions left too few members for PreEnqueue.
     """
     if isinstance(group, Composite):
         return schedule_tree(cluster, state, group, pdb_tracker, evicted)

@@ -1,9 +1,9 @@
-"""DRATestPlugin: placements from the devices that satisfy the claims that all pods of a group share.
+"""DRATestPlugin: generates placements from the possible allocations of the claims that a group shares.
 
-For each node of the parent the allocator is asked for all shared claims that have no devices yet, together;
-answers that are equal on several nodes are one placement, on the nodes from which the devices are reached.
-Assuming a placement allocates the claims, so that the pods find them allocated.  The proposal has it for
-tests only: it is off unless a profile names it.
+On each node of the parent placement, the allocator runs once for all shared claims that are not allocated.
+Each distinct result becomes a placement, whose nodes are those that can access its devices. Assuming the
+placement allocates the claims, so that the pods find them allocated. The KEP intends this plugin only for
+tests, so it is off unless a profile names it.
 
 Source: KEP-5732, "Scheduler Plugins" (DRATestPlugin).
 """
@@ -83,7 +83,7 @@ class DRATestPlugin(PlacementGenerator, PlacementState):
         return SUCCESS
 
     def revert_placement(self, state: "State", info: PodGroupInfo, placement: Placement) -> Status:
-        """Take the devices back."""
+        """Deallocate the placement's claims."""
         for key in placement.allocations:
             state.deallocate(key)
         return SUCCESS

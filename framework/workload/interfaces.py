@@ -1,7 +1,9 @@
 """The extension points of a workload cycle.
 
-Source: KEP-5732, "New Plugin Interfaces"; the current form has the first and the last of them, as
-PlacementGeneratePlugin and PlacementScorePlugin.
+Plugins generate placements (candidate sets of nodes for a group), assume one in the state, or score them.
+kube-scheduler implements only the first and the last, as PlacementGeneratePlugin and PlacementScorePlugin.
+
+Source: KEP-5732, "New Plugin Interfaces".
 """
 
 from abc import ABC, abstractmethod
@@ -18,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class PlacementPlugin(ABC):
-    """A plugin of a workload cycle; made once for each profile, it keeps nothing about a cycle."""
+    """A plugin of the workload cycle. It is created once per profile and keeps no cycle state."""
 
     name: ClassVar[str]
 
@@ -49,7 +51,7 @@ class PlacementState(PlacementPlugin):
 
 
 class PlacementScorer(PlacementPlugin):
-    """Ranks the placements that take the group."""
+    """Scores the feasible placements of a group."""
 
     weight: ClassVar[int] = 1
 
@@ -57,7 +59,7 @@ class PlacementScorer(PlacementPlugin):
     def score_placement(
         self, state: "State", info: PodGroupInfo, placement: Placement, assignment: Assignment
     ) -> float:
-        """Score one placement; the state is as before the group, higher is better."""
+        """Score one placement, higher being better. `state` does not contain the new members yet."""
 
     def highest_score(self, state: "State", info: PodGroupInfo, placement: Placement) -> float:
         """Return a score that no assignment in a placement can beat, before normalisation."""

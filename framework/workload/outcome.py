@@ -26,9 +26,9 @@ class Member(NamedTuple):
     group : str
         Key of its PodGroup.
     placement : str
-        Name of the placement that its own cycle was in; empty for the whole cluster, and for none.
+        The name of the placement in which it was tried; empty for the whole cluster, or if there was none.
     of_group : bool
-        Whether the text is the group's, not its own.
+        Whether `message` is the group's message instead of the pod's own.
     """
 
     cycle: Cycle
@@ -80,7 +80,8 @@ class GroupCycle(ABC):
     def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
         """Yield the outcome for each pod, in the order in which they were tried.
 
-        Each is given while its reasons can be read; `state` is that of the cycle, and is not changed.
+        A member's reasons can be read only until the next is yielded. `state` is the state in which the cycle
+        ran, and is not changed.
         """
 
     def member_outcome(self, member_cycle: Cycle, message: str, *, of_group: bool = False) -> Member:

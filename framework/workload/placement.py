@@ -1,4 +1,4 @@
-"""The data of workload cycle plugins: a group's pods, placements and assignments.
+"""The data types of the workload cycle: a group's pods, placements and assignments.
 
 Source: KEP-5732, "Data Structures".
 """
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ..state.state import State
 
 Assignment = Mapping[int, int]
-"""Pod to node, for the members that a placement takes (upstream's PodGroupAssignment)."""
+"""The node of each member that fits in a placement (upstream's PodGroupAssignment)."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -27,7 +27,7 @@ class Placement:
     Attributes
     ----------
     name : str
-        The domain; several are joined by `/`, and the whole cluster has none.
+        The name of its topology domain, or several joined by `/`; empty for the whole cluster.
     nodes : bool[N]
         The nodes of the placement, which represent both the proposal's node selector and kube-scheduler's
         node list.
@@ -52,9 +52,9 @@ class PodGroupInfo:
     scheduled : tuple of int
         The members that are on nodes.
     pod_sets : tuple of tuple of int
-        `pods` by class and labels, the first set first: its pods are the same to every filter and score.
+        `pods` grouped by class and labels, in order. Every filter and score treats the pods of a set alike.
     enough_known : bool
-        Whether enough members are left to be in the queue.
+        Whether enough members remain after evictions for PreEnqueue to admit the group.
     """
 
     group: Group

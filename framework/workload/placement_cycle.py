@@ -1,4 +1,4 @@
-"""The cycle of the proposal and 1.37: try the placements that can win, and bind in the best.
+"""The group cycle of the `Proposal` and 1.37 variants: try the promising placements, and bind in the best.
 
 Either enough members fit in one placement, or none is placed.
 
@@ -37,8 +37,8 @@ class PlacedCycle(GroupCycle):
 
     Attributes
     ----------
-    attempt : SimulatedOutcome or None
-        In the chosen placement; if no placement is feasible, in the first one.  None if there was none.
+    attempt : PlacementAttempt or None
+        The attempt in the chosen placement, or in the first if none is feasible; None without placements.
     preemption : GroupPreemption or None
         The preemption for the group, if any.
     """
@@ -52,7 +52,7 @@ class PlacedCycle(GroupCycle):
         return None if self.attempt is None else self.attempt.placement.name
 
     def departures(self) -> Iterator[tuple[int, int]]:
-        """Return the victims on a member's node with that member, those elsewhere with the first one."""
+        """Yield each victim with its preemptor: the member on its node, or else the first member."""
         for i, victims in self.preemption.victims_of.items() if self.preemption is not None else ():
             yield from ((j, i) for j in victims)
 
@@ -152,11 +152,11 @@ def place_group(
     ----------
     variant : WorkloadCycleVariant
     state : State
-        With the nominations that count.
+        The state, including the nominated pods to account for.
     info : PodGroupInfo
         At least one member is to be placed.
     pdb_tracker : PdbTracker
-        The budgets at this moment.
+        The current state of the PDBs.
     """
     if not variant.cluster.n_nodes:
         return PlacedCycle(variant, info, NO_NODES, error=True)

@@ -66,10 +66,11 @@ def pods_fitting(
 
 
 def max_fitting(cluster: "Cluster", state: "State", info: PodGroupInfo, placement: Placement) -> int:
-    """Return an upper bound of `pods_fitting`.
+    """Return an upper bound on `pods_fitting` for any assignment.
 
-    A pod that requests at least as much as the counted ones, and can use no other nodes, takes at least one
-    of the free places. Any other pod may be additional.
+    Free capacity is counted in pods of the group's largest pod set. A member that requests at least as much
+    as those, and can use no other nodes, uses up at least one of these places. Any other member may fit in
+    addition.
     """
     template = max(info.pod_sets, key=len)[0]
     eligible = framework_for(cluster, template).static_mask(template)

@@ -1,4 +1,4 @@
-"""Preemption for a group in 1.37: the whole cluster is one domain, the group one preemptor.
+"""Preemption for a pod group in 1.37, which considers victims in the whole cluster at once.
 
 If the group fits without all lower-priority pods, its assignment is fixed and as many pods as possible are
 reprieved: first those whose eviction would violate a budget, then the others, each by descending importance.
@@ -84,12 +84,12 @@ def find_victims(
 
     Parameters
     ----------
-    variant, state, info, ledger
+    variant, state, info, pdb_tracker
         As for `placement_cycle.place_group`.
     place : callable
-        From a state without the possible victims, the members that find a node there, with their nodes.
+        Given a state without the potential victims, returns the node of each member that fits.
     in_other_domain : callable
-        Whether a running pod would keep a group that gains these members out of one domain, if it stayed.
+        Whether a running pod must leave because it is in another domain than its group's new members.
     """
     cluster, pods = variant.cluster, variant.cluster.pods
     if not has_plugin(variant, info):

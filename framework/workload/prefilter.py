@@ -3,9 +3,9 @@
 Two bounds use the members' minimum requests: total free capacity, and the number of such pods that each node
 fits by resources, slots and devices.
 
-Source: KEP-5732, "Pod-Level Filtering and Feasibility Check" (Potential Optimization).
+Only exclusive devices are counted, so devices give no bound if any of them may be shared.
 
-Only exclusive devices are counted. There is no bound if any device may be shared.
+Source: KEP-5732, "Pod-Level Filtering and Feasibility Check" (Potential Optimization).
 """
 
 from collections import Counter
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 
 def devices_needed(cluster: "Cluster", state: "State", info: PodGroupInfo) -> int:
-    """Return how many devices every member takes at least: of claims that are its own and not allocated."""
+    """Return the fewest devices that any member needs for its own unallocated claims."""
     index = device_index(cluster)
     if index is None or state.claims is None or not any(index.needs_devices(i) for i in info.pods):
         return 0
@@ -58,7 +58,7 @@ def _min_request_devices(request: Request) -> int:
 
 
 def free_devices(cluster: "Cluster", state: "State") -> Ints | None:
-    """Return how many devices each node could take from, those of its own and all that several nodes reach.
+    """Return the number of free devices for each node: its local ones plus all that are not node-local.
 
     Returns
     -------

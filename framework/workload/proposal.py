@@ -1,4 +1,4 @@
-"""KEP-5732 as first proposed."""
+"""The workload cycle variant `Proposal`, which follows KEP-5732 as it was first proposed."""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar
@@ -23,15 +23,15 @@ class Proposal(WorkloadCycleVariant):
     preempts: ClassVar[bool] = False
 
     def applies(self, group: Group) -> bool:
-        """Only gangs and groups with a topology constraint."""
+        """Whether the group is a gang or has a topology constraint."""
         return group.constrained
 
     def needed(self, info: PodGroupInfo) -> int:
-        """`minCount`; without a gang any failing pod rejects the placement."""
+        """Return `minCount`, or the number of all members if the group is no gang."""
         return info.group.min_count or len(info.scheduled) + len(info.pods)
 
     def enough(self, placements: Sequence[Placement]) -> int:
-        """Every placement is scored."""
+        """Return the number of placements, because all are scored."""
         return len(placements)
 
     def progress(self, info: PodGroupInfo, scheduled: int, remaining: int) -> str:
@@ -41,7 +41,7 @@ class Proposal(WorkloadCycleVariant):
         return super().progress(info, scheduled, remaining)
 
     def choose(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> Candidate:
-        """Most members, most of the desired ones, highest score, smallest name."""
+        """Choose by most members, then most desired members, then highest score, then smallest name."""
         ranks = [self.rank(state, info, candidate) for candidate in candidates]
         return candidates[ranks.index(max(ranks))]
 
@@ -56,7 +56,7 @@ class Proposal(WorkloadCycleVariant):
         return len(info.pods), desired_met, total
 
     def rank(self, state: "State", info: PodGroupInfo, candidate: Candidate) -> Rank:
-        """Rank by the members taken, the desired ones held, and the sum of scores."""
+        """Rank by the members placed, the desired members that fit, and the total score."""
         placement, assignment = candidate.placement, candidate.assignment
         desired_met = 0
         if info.group.desired_count is not None:

@@ -1,4 +1,4 @@
-"""Why members of a group are unscheduled in a given state."""
+"""Explain why the members of a pod group are unscheduled in a given state."""
 
 from typing import TYPE_CHECKING
 
@@ -20,16 +20,16 @@ Reason = tuple[str, tuple[str, ...]]
 def reasons_of_group(
     cluster: "Cluster", state: "State", group: Group, pdb_tracker: "PdbTracker"
 ) -> dict[int, Reason]:
-    """Return the reason of each queued member that is on no node and would get none in a cycle of its group.
+    """Run the group's cycle, and return the reason of each pending member that it does not bind.
 
     Parameters
     ----------
     cluster, state : Cluster, State
         Nominations in the state count.
     group : Group
-        One with a cycle of its own, or one that waits.
+        A group that is scheduled as a unit, or that is blocked.
     pdb_tracker : PdbTracker
-        The budgets at this moment.
+        The current state of the PDBs.
     """
     if not group.enqueued:
         return {i: (group.waits or "", (names.GANG_SCHEDULING,)) for i in group.pending}

@@ -48,7 +48,7 @@ class NodeResourcesFitOfPlacement(PlacementScorer):
 
 
 class PodGroupPodsCount(PlacementScorer):
-    """Scores by how many members a placement holds, those that ran before among them."""
+    """Scores a placement by the number of members in it, including running ones."""
 
     name: ClassVar[str] = names.POD_GROUP_PODS_COUNT
 
@@ -59,6 +59,6 @@ class PodGroupPodsCount(PlacementScorer):
         return len(info.scheduled) + len(assignment)
 
     def normalize_scores(self, scores: Sequence[float]) -> Sequence[float]:
-        """Let the highest count be 100."""
+        """Scale the counts so that the highest is 100."""
         highest = int(max(scores))
         return [int(score) * MAX_NODE_SCORE // highest for score in scores]

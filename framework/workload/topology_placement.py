@@ -1,7 +1,7 @@
 """TopologyPlacement: one placement for each domain of the keys that constrain a group.
 
-Several keys may nest or cross: a placement is then a non-empty meeting of their domains.  Members that are on
-nodes pin their domain, as in kube-scheduler; the proposal says nothing about them.
+With several keys, each non-empty intersection of their domains is a placement. As in kube-scheduler, members
+that are already on nodes restrict the group to their domain. The KEP does not specify that case.
 
 Sources: KEP-5732, "Candidate Placement Generation"; kube-scheduler plugins/topologyaware.
 """
@@ -65,7 +65,7 @@ class TopologyPlacement(PlacementGenerator):
 
 
 class TopologyPlacementGenerator(TopologyPlacement):
-    """The same under the name that it has in kube-scheduler."""
+    """The same generator under its name in kube-scheduler."""
 
     name: ClassVar[str] = names.TOPOLOGY_PLACEMENT_GENERATOR
 

@@ -1,4 +1,8 @@
-"""Queue entries: a pod, or a group or hierarchy at the position of its first member."""
+"""The order in which pending pods and pod groups are scheduled.
+
+A *scheduling unit* is a single pod, a group or a tree of groups. A group or tree takes the queue position of
+its first member.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING

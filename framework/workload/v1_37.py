@@ -1,4 +1,4 @@
-"""The workload cycle of kube-scheduler 1.37."""
+"""The workload cycle variant of kube-scheduler 1.37. Its algorithm is in `placement_cycle`."""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar
@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 class V1_37(WorkloadCycleVariant):
     """kube-scheduler 1.37.
 
-    A placement is feasible with `minCount` members, without a gang with one; the highest total wins, the
-    smallest name among equals.
+    A placement is feasible if it fits `minCount` members, or one member if the group is no gang. The highest
+    total score wins, and ties go to the smallest name.
     """
 
     preempts: ClassVar[bool] = True
@@ -28,11 +28,11 @@ class V1_37(WorkloadCycleVariant):
         self._percentage = percentage
 
     def applies(self, group: Group) -> bool:
-        """Every group."""
+        """Return True: every group has its own cycle."""
         return True
 
     def needed(self, info: PodGroupInfo) -> int:
-        """`minCount`, 1 without a gang."""
+        """Return `minCount`, or 1 if the group is no gang."""
         return info.group.quorum
 
     def enough(self, placements: Sequence[Placement]) -> int:
@@ -40,7 +40,7 @@ class V1_37(WorkloadCycleVariant):
         return max(1, len(placements) * min(self._percentage or 100, 100) // 100)
 
     def counts_placements(self, info: PodGroupInfo) -> bool:
-        """Report it even for an unconstrained group, whose one placement is the whole cluster."""
+        """Whether rejections report the number of placements, even for a group without constraints."""
         return self.cluster.gates.enabled("TopologyAwareWorkloadScheduling")
 
     def choose(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> Candidate:

@@ -27,14 +27,14 @@ NONE_SCHEDULABLE = "no pods were schedulable"
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Candidate:
-    """A feasible placement, with the nodes of the members that it takes."""
+    """A feasible placement, with the node of each member that fits in it."""
 
     placement: Placement
     assignment: Assignment
 
 
 Rank = tuple[float, ...]
-"""Higher is better; among equals the smallest name."""
+"""A placement's sort key. Higher is better, and ties go to the smallest name."""
 
 
 class WorkloadCycleVariant(ABC):

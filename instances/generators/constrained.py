@@ -14,7 +14,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     Constraint = Callable[[list[Manifest]], None]
-    from .base_round import Manifest
 
 
 def placement(seed: int, *, tainted: float, density: float, **sizes: Any) -> list[Manifest]:

@@ -1,4 +1,4 @@
-"""CEL selectors: compiled and run by the C++ runtime's Python binding, with Kubernetes' libraries beside it.
+"""CEL device selectors, run by the Python binding of the C++ CEL runtime with Kubernetes' libraries added.
 
 The binding is imported when the first selector is compiled, never before.
 

@@ -33,7 +33,10 @@ _QUIETLY.log_errors = False  # an invalid pattern raises an exception
 
 
 class Function(NamedTuple):
-    """One overload: `member` functions are called on their first parameter; types by their short names."""
+    """One overload of a CEL function. Types are given by short names, such as `quantity`.
+
+    A `member` function is called as a method of its first parameter.
+    """
 
     name: str
     returns: str
@@ -207,12 +210,12 @@ def _network() -> list[Function]:
 
 
 def _includes(values: Any, value: Any) -> bool:
-    """Whether a list has a value, or is it: a version travels as a list."""
+    """Whether a list contains a value or equals it, since a single version is also encoded as a list."""
     return bool(values == value or value in values)
 
 
 def _attributes() -> list[Function]:
-    """One function for attributes with one value and with several (KEP-5491)."""
+    """Return the overloads of `includes`, for both single-valued and list attributes (KEP-5491)."""
     single = ("bool", "int", "string")
     return [
         *(Function("includes", "bool", ("list", kind), True, _includes) for kind in (*single, "semver")),

@@ -1,4 +1,4 @@
-"""Addresses, networks and URLs in CEL.
+"""The implementation of Kubernetes' CEL functions for IP addresses, CIDR ranges and URLs.
 
 Source: k8s.io/apiserver/pkg/cel/library (ip.go, cidr.go, urls.go).
 """

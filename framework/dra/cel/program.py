@@ -1,4 +1,4 @@
-"""Compile a selector and evaluate it on a device."""
+"""Compile a CEL device selector and evaluate it on a device, with upstream's error messages."""
 
 import re
 from collections.abc import Mapping
@@ -43,7 +43,7 @@ def device_values(
     ----------
     driver : str
     attributes, capacity : mapping
-        Domain to name to value: bool, int, text, a packed version; a packed quantity (`values`).
+        The values by domain and then by name. Versions and quantities are encoded as in `values`.
     shared : bool
         Whether the device allows multiple allocations.
     """
@@ -119,7 +119,7 @@ _PLACE: Final = re.compile(r"^(?:[A-Z_]+: )?ERROR: <input>:\d+:(\d+):")
 
 
 def _compile_text(error: Exception) -> str:
-    """Take the first complaint out of the runtime's listing."""
+    """Return the first error in the runtime's compile output, without its error code."""
     first = str(error).split("\n", 1)[0]
     deep = _TOO_DEEP.search(first)
     if deep is not None:
@@ -128,7 +128,10 @@ def _compile_text(error: Exception) -> str:
 
 
 def _as_written(environment: Any, expression: str, otherwise: Exception) -> Exception:
-    """Return the complaint about an expression before it was rewritten, so that its columns are right."""
+    """Return the compile error of the original expression, whose column numbers match the user's text.
+
+    If the original compiles, return `otherwise`, the error of the rewritten expression.
+    """
     try:
         environment.compile(expression)
     except RuntimeError as error:
@@ -163,7 +166,7 @@ class Program:
             raise CompileError(f"must evaluate to bool or the unknown type, not {result.lower()}")
 
     def matches(self, device: DeviceValues) -> bool:
-        """Whether the selector takes a device.
+        """Whether the selector matches a device.
 
         Raises
         ------

@@ -1,13 +1,13 @@
-"""A domain that a device lacks reads as an empty map.
+"""Rewrite CEL selectors so that an attribute domain that a device lacks evaluates to an empty map.
 
-Upstream hands CEL a map with that default; the runtime here only takes plain maps. So a look-up of a domain
-is rewritten before it is compiled:
+Upstream passes CEL a custom map type with that default, but the runtime used here accepts only plain maps.
+Each lookup of a domain, on the left, is therefore replaced by the form on the right before compiling:
 
     device.attributes["d"]    device.attributes[?"d"].orValue({})
     device.attributes.d       device.attributes[?"d"].orValue({})
     device.attributes[?"d"]   optional.of(device.attributes[?"d"].orValue({}))
 
-`in`, `size` and the loops over all domains see the domains that are there, upstream as here. `has()` of a
+As upstream, `in`, `size` and loops over all domains see only the domains that exist. `has()` of a
 field of `device`, or of a domain written as a field, is always true.
 """
 

@@ -1,7 +1,8 @@
-"""Kubernetes types in CEL: quantities, addresses and URLs are maps, and versions are lists.
+"""The encoding of Kubernetes' CEL types as plain CEL values (*packing*).
 
-The runtime chooses an overload by the kind of the argument (map, list, text ...), so types that share a
-function's name must differ in kind: `compareTo` is one function on maps and another on lists.
+Quantities, IP addresses, CIDR ranges and URLs are encoded as maps, and versions as lists. The runtime chooses
+an overload only by the kind of its argument (map, list, string, ...). Types that share a function name must
+therefore have different encodings: `compareTo` has one overload for maps and another for lists.
 
 Every function raises `ValueError` in the cases where upstream returns an error.
 """
@@ -25,12 +26,12 @@ def _exact(text: str) -> Fraction:
 
 
 def pack_quantity(value: Fraction) -> Packed:
-    """Return a quantity as CEL carries it; equal quantities are equal maps."""
+    """Encode a quantity as a CEL map; equal quantities give equal maps."""
     return {_QUANTITY: f"{value.numerator}/{value.denominator}"}
 
 
 def unpack_quantity(value: Packed) -> Fraction:
-    """Return the quantity that a map carries."""
+    """Decode a quantity from a CEL map."""
     text = value.get(_QUANTITY) if isinstance(value, dict) else None
     if text is None:
         raise ValueError("no such overload")
@@ -38,7 +39,7 @@ def unpack_quantity(value: Packed) -> Fraction:
 
 
 def read_quantity(text: str) -> Packed:
-    """Read a quantity from its spelling."""
+    """Parse a string into an encoded quantity."""
     return pack_quantity(parse_quantity(text))
 
 
@@ -52,19 +53,19 @@ def is_quantity(text: str) -> bool:
 
 
 def pack_version(value: Version) -> PackedVersion:
-    """Return a version as CEL carries it; equal versions are equal lists."""
+    """Encode a version as a CEL list; equal versions give equal lists."""
     return [str(value)]
 
 
 def unpack_version(value: PackedVersion) -> Version:
-    """Return the version that a list carries."""
+    """Decode a version from a CEL list."""
     if len(value) != 1 or not isinstance(value[0], str):
         raise ValueError("no such overload")
     return parse_version(value[0])
 
 
 def read_version(text: str, normalize: bool = False) -> PackedVersion:
-    """Read a version from its spelling."""
+    """Parse a string into an encoded version."""
     return pack_version(parse_version(text, normalize=normalize))
 
 

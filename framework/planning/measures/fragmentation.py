@@ -1,7 +1,8 @@
 """Fragmentation: free capacity on nodes that pods do not fit.
 
-The measure is that of "Beware of Fragmentation" (USENIX ATC 2023): the free amount on nodes on which a pod
-drawn at random from the workload does not fit, expected over the workload. Only amounts of resources count.
+The measure comes from "Beware of Fragmentation" (USENIX ATC 2023). Draw a pod at random from the workload,
+and sum the free capacity of the nodes on which it does not fit. Fragmentation is the expected value of that
+sum. Only resource amounts are considered, not other constraints.
 """
 
 from __future__ import annotations

@@ -1,8 +1,10 @@
-"""Preferences of pod groups that a round may miss: the tiers `desiredCount` and `preferredTopology`.
+"""The objective tiers `desiredCount` and `preferredTopology`, which measure the preferences of pod groups.
 
-Both are judged on the end state and only for groups that gain a member. Source: KEP-5732 (desiredCount of
-the basic policy: prefer a domain that can also hold the members that are still to come; preferred topology
-keys).
+Both are evaluated on the final state, and only for groups that gain a member. `desiredCount` prefers a domain
+that can also hold the members that are still to come. `preferredTopology` prefers to keep a group in one
+domain of each preferred key.
+
+Source: KEP-5732.
 """
 
 from __future__ import annotations
@@ -60,7 +62,7 @@ def preferred_topology_excess(cluster: Cluster, end: State, placed: Mapping[int,
 
 
 def gaining(cluster: Cluster, placed: Mapping[int, int]) -> Iterator[tuple[Group, list[int]]]:
-    """Yield the groups that gain members, with these."""
+    """Yield each group that gains members, together with its new members."""
     for group in groups(cluster):
         new = [i for i in group.members if i in placed]
         if new:

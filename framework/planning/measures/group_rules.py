@@ -43,7 +43,7 @@ class DomainOfGroup(NamedTuple):
 def faults_of_groups(
     cluster: "Cluster", placed: Mapping[int, int], victims: Collection[int]
 ) -> Iterator[str]:
-    """Yield where the end of a round breaks a rule of a group.
+    """Yield a message for each rule of a pod group that the final state violates.
 
     Parameters
     ----------
@@ -65,14 +65,14 @@ def faults_of_groups(
 
 
 def broken_groups(cluster: "Cluster", placed: Mapping[int, int], victims: Collection[int]) -> list[Group]:
-    """Return the groups that gain members against a rule; arguments as for `faults_of_groups`."""
+    """Return the groups that gain members but violate a rule; arguments as for `faults_of_groups`."""
     evicted = frozenset(victims)
     gaining = _gaining(cluster, placed)
     return [g for g, new in gaining if any(True for _ in _faults(cluster, g, new, placed, evicted))]
 
 
 def _gaining(cluster: "Cluster", placed: Mapping[int, int]) -> Iterator[tuple[Group, list[int]]]:
-    """Yield the groups that gain members, groups of groups after all others, with these."""
+    """Yield each group that gains members, with its new members; composite groups come last."""
     trees = (item for root in composites(cluster) for item in root.inner())
     for group in (*groups(cluster), *trees):
         new = [i for i in group.members if i in placed]
@@ -87,10 +87,10 @@ def partly_evicted(cluster: "Cluster", victims: Collection[int]) -> list[Group]:
 
 
 def nodes_for_member(cluster: "Cluster", state: "State", i: int) -> Bools:
-    """Return the nodes where one more member may join its group by itself, with no rule broken; bool[N].
+    """Return the nodes on which pod i alone can be placed without violating a group rule; bool[N].
 
-    All nodes for a pod without a group; none while the group waits or would still be short of its quorum, or
-    after it was evicted whole.
+    These are all nodes if the pod has no group. There are none if the group is blocked, would still be below
+    its quorum, or was evicted as a whole.
     """
     group = group_of(cluster, i)
     if group is None:

@@ -41,7 +41,7 @@ def _pods_by_node(cluster: Cluster, end: State) -> np.ndarray[tuple[int], np.dty
 def soft_points(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
     """Sum the soft-constraint scores of newly scheduled pods in the final state (``--prefer scores``).
 
-    Each criterion in points of 0 to 100, times the weight that the pod's profile gives the plugin:
+    Each criterion yields 0 to 100 points, times the weight that the pod's profile gives the plugin:
 
     - NodeAffinity: the weights of the preferred terms that the node matches;
     - ImageLocality: kube-scheduler's own score of the node;
@@ -49,9 +49,9 @@ def soft_points(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
     - InterPodAffinity: the weight of each preferred term that another pod in the domain matches, minus that
       of each preferred anti-affinity term that one matches;
     - PodTopologySpread: minus 100 for each pod beyond the maxSkew of a ScheduleAnyway constraint, in domains
-      that received one that carries it (`skew.excess`).
+      that received a new pod with that constraint (`skew.excess`).
 
-    None of it depends on an order.
+    The result does not depend on the order in which the pods were placed.
     """
     total = 0
     presence: dict[tuple[AffinityTerm, int], int] = {}
@@ -85,7 +85,7 @@ def max_points(cluster: Cluster) -> int:
 
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].but_claims)
 def static_points(cluster: Cluster, i: int) -> Ints:
-    """Points of the criteria that look at nodes alone: int64[N], shared."""
+    """Return pod i's points on each node from the criteria that ignore other pods; int64[N], shared."""
     framework = framework_for(cluster, i)
     all_nodes = np.arange(cluster.n_nodes, dtype=np.int64)
     points = np.zeros(cluster.n_nodes, dtype=np.int64)
@@ -102,7 +102,7 @@ def plugin_weight(cluster: Cluster, i: int, plugin: str) -> int:
 
 
 def preferred_terms(cluster: Cluster, i: int) -> Iterator[tuple[AffinityTerm, int]]:
-    """Yield the pod's preferred terms with their sign: 1 towards, -1 away."""
+    """Yield the pod's preferred terms with a sign: 1 for affinity, -1 for anti-affinity."""
     for term in preferred_affinity(cluster, i):
         yield term, 1
     for term in preferred_anti_affinity(cluster, i):

@@ -1,7 +1,9 @@
-"""Skew of a topology spread constraint in a state: counts by domain and their minimum.
+"""Measure the skew of topology spread constraints in a state.
 
-Pods that terminate do not count; domains are those of the nodes that take part in the count. Source:
-kube-scheduler 1.34.1 podtopologyspread/filtering.go; KEP-3022 for minDomains.
+A domain's skew is its number of matching pods minus the minimum over all domains. Terminating pods are not
+counted, and only domains with an eligible node are considered.
+
+Source: kube-scheduler 1.34.1 podtopologyspread/filtering.go; KEP-3022 for minDomains.
 """
 
 from __future__ import annotations
@@ -31,7 +33,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class DomainCounts:
-    """Matching pods of each domain (index into the key's values) and the minimum that maxSkew refers to."""
+    """The matching pods in each domain, the minimum that maxSkew refers to, and each node's domain."""
 
     counts: dict[int, int]
     minimum: int
@@ -64,9 +66,9 @@ def excess(
 ) -> int:
     """Sum the excess over maxSkew in the final domains of newly scheduled pods, for some constraints.
 
-    For each group of carriers with one constraint and each domain that received one:
-    ``max(0, all matching pods there − minimum − maxSkew)``; for each carrier on a node without the key
-    `price_without_key`.
+    The new pods that have the same constraint (its *carriers*) are taken together. Each domain that received
+    a carrier adds ``max(0, matching pods in the domain − minimum − maxSkew)``. Each carrier on a node without
+    the topology key adds `price_without_key`.
 
     Parameters
     ----------
@@ -75,7 +77,7 @@ def excess(
     placed : mapping
         The node of each newly scheduled pod.
     constraints_of : callable
-        Which constraints of a pod are judged.
+        Returns the constraints of a pod that are to be measured.
     """
     groups: dict[Hashable, tuple[list[int], SpreadConstraint]] = {}
     for i in placed:

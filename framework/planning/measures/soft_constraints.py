@@ -61,6 +61,7 @@ def _own_spread(cluster: Cluster, pod: int) -> tuple[SpreadConstraint, ...]:
 
 
 def _missed_terms(cluster: Cluster, end: State, pod: int, nodes: Ints, sign: int) -> int:
+    """Count the pods on `nodes` that miss a preferred affinity (`sign` 1) or anti-affinity (-1) term."""
     missed = np.zeros(len(nodes), dtype=np.bool_)
     for term, own_sign in preferred_terms(cluster, pod):
         if own_sign == sign and (matcher := term_matcher(cluster, term)) is not None:

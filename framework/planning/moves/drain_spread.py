@@ -1,8 +1,9 @@
 """Hard spread constraints whose meaning changes during a drain.
 
 With `nodeTaintsPolicy: Honor` a cordoned node does not count as a domain (KEP-3094), and a constraint with
-`fallbackCriteria` is relaxed once the pod fits nowhere (KEP-3990). The filters see fixed nodes and pod
-statuses, so such a pod's hard constraints are hidden from the filters and checked here.
+`fallbackCriteria` is relaxed once the pod fits nowhere (KEP-3990). The filters assume that
+nodes and pod statuses are fixed. The hard constraints of such a pod are therefore made soft for the filters
+(`DrainSpread.softened`), and are checked here instead.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ class _Constraint(NamedTuple):
 
 
 class DrainSpread:
-    """The changing constraints of some replacements.
+    """The hard spread constraints of those replacement pods for which a drain changes their meaning.
 
     Attributes
     ----------

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from .rules import MoveRules
 
 Choose = Callable[[State, int, Bools], int]
-"""Picks a node that passes the filters for a replacement, among the allowed nodes; -1 for none."""
+"""Picks one of the allowed nodes that passes the filters for a replacement pod, or returns -1."""
 
 
 def place_replacements(
@@ -27,7 +27,11 @@ def place_replacements(
     choose: Choose,
     uncordoned: Bools | None = None,
 ) -> list[Bind]:
-    """Bind as many replacements as possible in `state`, none on its node in `initial_nodes`."""
+    """Bind as many replacement pods as possible in `state`, and return the bindings.
+
+    `initial_nodes` maps each replacement to the node that it must avoid. Pods that belong together (a
+    *cohort*, see `MoveRules.cohort`) are tried in one topology domain after another.
+    """
     numbers = np.arange(rules.cluster.n_nodes)
 
     def attempt(pods: Iterable[int], untried: Bools) -> list[Bind]:

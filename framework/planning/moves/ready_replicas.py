@@ -1,4 +1,7 @@
-"""Workloads that moves can leave without a ready replica, with or without a PodDisruptionBudget."""
+"""Detect and avoid outages: moments at which moves leave a workload without any ready replica.
+
+This applies whether or not the workload has a PodDisruptionBudget.
+"""
 
 from __future__ import annotations
 

@@ -31,10 +31,12 @@ class MoveRules:
     ----------
     replacement : mapping
         Running pod to the pod that replaces it.
-    sharers, wholes : list of tuple
-        Running pods that move together: to one node because they share a volume, or as a whole group.
+    sharers : list of tuple
+        Sets of running pods that share a volume, and so must move to the same node.
+    wholes : list of tuple
+        Sets of running pods that belong to a group that can only be evicted as a whole.
     cohort : dict
-        Replacement to a number that it shares with the pods of its gang and its volumes.
+        For each replacement, an ID that it shares with the other pods of its gang or its volumes.
     migrating : frozenset of int
         Pods that run until they are replaced, and their replacements. They never wait for a node.
     nominees : dict
@@ -128,7 +130,7 @@ class MoveRules:
 
     @contextmanager
     def reserving(self, state: State) -> Iterator[None]:
-        """Nominate the nominees that are still pending, for the duration of a block."""
+        """Within the block, nominate the pending `nominees` so that their capacity is reserved."""
         pending = [i for i in self.nominees if state.node_of[i] < 0 and i not in state.nominated]
         for i in pending:
             state.nominate(i, self.nominees[i])
@@ -141,7 +143,7 @@ class MoveRules:
     def below_quorum(self, state: State, pods: Iterable[int]) -> frozenset[int]:
         """Return the placed replacements whose gang is incomplete.
 
-        A gang is bound in one step, so nothing may be evicted until there are none.
+        A gang is bound in one step, so nothing may be evicted while the result is not empty.
         """
         return frozenset(
             pod

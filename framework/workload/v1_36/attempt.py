@@ -74,7 +74,7 @@ class PlacementOutcome(ABC):
 
     @property
     def feasible(self) -> bool:
-        """Whether the placement takes the group, at once or when its members' victims have left."""
+        """Whether the group fits in the placement, now or once its members' victims have left."""
         return self.verdict in (Verdict.SUCCESS, Verdict.WAITING)
 
     @property
@@ -132,7 +132,7 @@ def walk(
 ) -> Iterator[MemberAttempt]:
     """Try the members one after another and assume those that find a node.
 
-    Each is given before it is assumed, so that its reasons can be read from the state.
+    Each attempt is yielded before the member is assumed, so that its reasons can still be read from `trial`.
 
     Parameters
     ----------
@@ -274,7 +274,7 @@ def is_error_free(variant: "V1_36", trial: "State", info: PodGroupInfo) -> bool:
 
 
 def cannot_fail(variant: "V1_36", trial: "State", i: int) -> bool:
-    """Whether no cycle of pod i can end in an error, wherever pods are, but for one about devices."""
+    """Whether no cycle of pod i can end in an error in any state, apart from device errors."""
     framework, affinity = framework_for(variant.cluster, i), variant.cluster.pods[i].pod.spec.affinity
     profile = framework.profile
     return (

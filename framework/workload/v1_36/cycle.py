@@ -1,4 +1,4 @@
-"""One cycle of a group: generate and try all placements, then bind in the best or preempt.
+"""The group cycle of 1.36: generate and try all placements, then bind in the best one or preempt.
 
 Equivalent members are counted (`equivalent_members`), and only the placement whose per-member outcomes matter
 is simulated in full.

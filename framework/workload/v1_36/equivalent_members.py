@@ -1,4 +1,4 @@
-"""Count how many equivalent members fit, without placing them one by one.
+"""Count how many identical members of a pod group fit, without placing them one by one.
 
 If members interact only through node capacity, the filling order is irrelevant and per-node counts add up.
 """
@@ -37,11 +37,11 @@ class _NodeCapacities(NamedTuple):
     Attributes
     ----------
     members : int64[N]
-        How many members each node takes, up to all, by everything but devices.
+        How many members fit on each node if devices are ignored, capped at the number of members.
     devices : RepeatedAllocation or None
-        How many find devices there; None if they need none.
+        Counts the members that can get devices on a node; None if they need none.
     unsure : bool[N] or None
-        Nodes for which that is unknown, because other pods are nominated to them; None if there are none.
+        Nodes whose count is unknown, because other pods are nominated to them; None if there are none.
     """
 
     members: Ints
@@ -88,7 +88,7 @@ class EquivalentMembers:
         return n_fitting > 0 and len(self._info.scheduled) + n_fitting >= self._info.group.quorum
 
     def count(self, state: "State", within: Bools | None = None) -> int | None:
-        """Return how many members find a node, the first ones; None if they have to be tried.
+        """Return how many members fit, or None if they must be tried one by one.
 
         Parameters
         ----------

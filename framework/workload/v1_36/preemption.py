@@ -62,10 +62,9 @@ def _unit(cluster: "Cluster", pods: Sequence[int], priority: int, group: Group |
 
 
 def breaking(units: Sequence[VictimUnit], pdb_tracker: "PdbTracker") -> frozenset[int]:
-    """Return the places of the units whose eviction would break a budget, were all evicted in this order.
+    """Return the indices of the units whose eviction would violate a PDB if all were evicted in order.
 
-    A pod stops at the first exhausted budget, and a unit at its first such pod. Later pods are charged to no
-    budget.
+    As upstream, charging stops at a pod's first exhausted PDB, and a unit's later pods are then not charged.
     """
     remaining = list(pdb_tracker.allowed)
     return frozenset(

@@ -29,8 +29,8 @@ class _Generator(TopologyPlacementGenerator):
 class V1_36(WorkloadCycleVariant):
     """kube-scheduler 1.36.2.
 
-    A placement is feasible with `minCount` members, without a gang with one; all are tried, the highest total
-    wins, the smallest name among equals.
+    A placement is feasible if it fits `minCount` members, or one member if the group is no gang. All
+    placements are tried. The highest total score wins, and ties go to the smallest name.
     """
 
     preempts: ClassVar[bool] = True
@@ -41,15 +41,15 @@ class V1_36(WorkloadCycleVariant):
         self.preempts_as_one = cluster.gates.enabled("WorkloadAwarePreemption")
 
     def applies(self, group: Group) -> bool:
-        """Every group."""
+        """Return True: every group has its own cycle."""
         return True
 
     def needed(self, info: PodGroupInfo) -> int:
-        """`minCount`, 1 without a gang."""
+        """Return `minCount`, or 1 if the group is no gang."""
         return info.group.quorum
 
     def enough(self, placements: Sequence[Placement]) -> int:
-        """Every placement is tried."""
+        """Return the number of placements, because all are tried."""
         return len(placements)
 
     def choose(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> Candidate:
