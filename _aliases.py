@@ -224,7 +224,7 @@ MOVED: Final[dict[str, str]] = {
     "framework.vocabulary": "framework.definitions",
     "framework.cycle.room_runs": "framework.cycle.capacity_dry_runs",
     "framework.cycle.kinds": "framework.cycle.equivalent_pods",
-    "framework.cycle.settled": "framework.cycle.pre_filter_cache",
+    "framework.cycle.settled": "framework.cycle.cycle_state",
     "framework.cycle.loads": "framework.cycle.load_cache",
     "framework.cycle.whole_groups": "framework.cycle.group_victims",
     "framework.dra.answers": "framework.dra.allocation_cache",
@@ -256,6 +256,8 @@ MOVED: Final[dict[str, str]] = {
     "framework.hints.resource_claims": "framework.hints.dynamic_resources",
     "models.validation.creation.volumes": "models.validation.creation.pod",
     "instances.generators.budgets": "instances.generators.constrained",
+    "framework.cycle.verdicts": "framework.cycle.filter_result",
+    "framework.dra.binding_conditions": "framework.dra.allocation",
     # Paths that predate the subpackages of framework/ and solver/.
     "cli_group": "commands.group",
     "cli_inputs": "commands.inputs",

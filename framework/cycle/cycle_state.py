@@ -1,13 +1,20 @@
-"""The results of PreFilter, passed on to Filter in one cycle."""
+"""The results of PreFilter, which one scheduling cycle passes on to Filter.
 
-from typing import TYPE_CHECKING, Any
+Most plugins compute the same PreFilter data for a pod class in every cycle, so `CachedPreFilter` keeps it.
+Only the other, *stateful* plugins run again, and their data is merged into the cached list in plugin order.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from ..plugins import FilterPlugin
 
 if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
+    from ..definitions.arrays import Bools
     from ..definitions.status import Status
-    from ..plugins.base import FilterPlugin
 
 
 class CycleState:
@@ -34,3 +41,69 @@ class CycleState:
         self.entries: list[tuple[FilterPlugin, Any]] = []
         self.in_turn = False
         self.outside: NDArray[np.bool_] | None = None
+
+
+Entries = list[tuple[FilterPlugin, Any]]
+"""The filter plugins, in order, each with its PreFilter result."""
+
+_PLACEHOLDER: Final = object()
+
+
+class CachedPreFilter:
+    """The cached PreFilter results of one class of pods.
+
+    Parameters
+    ----------
+    filters : sequence of FilterPlugin
+        The plugins that filter, in order.
+    outside : bool[N] or None
+        The nodes that are not considered.
+    constant_data : mapping
+        The data of each state-independent plugin.
+    stateful : list of FilterPlugin
+        The state-dependent plugins, in order.
+    """
+
+    __slots__ = ("_constant_data", "_filters", "_patterns", "outside", "stateful")
+
+    def __init__(
+        self,
+        filters: Sequence[FilterPlugin],
+        outside: "Bools | None",
+        constant_data: Mapping[str, Any],
+        stateful: list[FilterPlugin],
+    ) -> None:
+        self._filters = filters
+        self._constant_data = constant_data
+        self._patterns: dict[tuple[str, ...], tuple[Entries, list[int], bool]] = {}
+        self.outside = outside
+        self.stateful = stateful
+
+    def with_data(self, variable_data: Mapping[str, Any]) -> tuple[Entries, bool]:
+        """Return the entries of a cycle, and whether any plugin runs only on nodes that pass the others.
+
+        Parameters
+        ----------
+        variable_data : mapping
+            The PreFilter data of the `stateful` plugins that did not skip the pod, by plugin name.
+        """
+        names = tuple(variable_data)
+        pattern = self._patterns.get(names)
+        if pattern is None:
+            pattern = self._patterns[names] = self._pattern(names)
+        entries, places, in_turn = pattern
+        if places:
+            entries = entries.copy()
+            for k in places:
+                plugin = entries[k][0]
+                entries[k] = (plugin, variable_data[plugin.name])
+        return entries, in_turn
+
+    def _pattern(self, names: tuple[str, ...]) -> tuple[Entries, list[int], bool]:
+        """Return the entries with placeholders for `names`, the placeholders' positions, and `in_turn`."""
+        data_by_plugin = {**self._constant_data, **dict.fromkeys(names, _PLACEHOLDER)}
+        entries = [
+            (plugin, data_by_plugin[plugin.name]) for plugin in self._filters if plugin.name in data_by_plugin
+        ]
+        places = [k for k, (_, data) in enumerate(entries) if data is _PLACEHOLDER]
+        return entries, places, any(plugin.in_turn for plugin, _ in entries)

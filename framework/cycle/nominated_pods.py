@@ -16,7 +16,7 @@ from ..definitions.arrays import Bools, Ints
 from ..plugins.base import LocalFilter
 from ..plugins.node_resources_fit import NodeResourcesFit, ResourceRequests
 from ..state.nominations import NominatedUsage
-from .verdicts import OUTSIDE, PASSED
+from .filter_result import OUTSIDE, PASSED
 
 if TYPE_CHECKING:
     from collections.abc import Callable

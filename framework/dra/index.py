@@ -17,8 +17,7 @@ from ...models.validation.reading import versioned_path
 from ..definitions.arrays import Bools
 from ..index.caches import Dependency, cached
 from ..index.node_selection import selector_mask
-from .allocation import Allocation, read
-from .binding_conditions import has_failed
+from .allocation import Allocation, has_failed, read
 from .cel.program import CompileError
 from .claims import ClaimSpec, ClaimSpecs
 from .extended import requested
