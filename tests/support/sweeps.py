@@ -18,7 +18,7 @@ def sweep_all(*, wanted: bool) -> None:
 
 
 def few_or_all(few: int, every: int) -> int:
-    """Return how many rounds to take: the first number as a rule, the second one in a sweep."""
+    """Return the number of rounds to run: `few` normally, and `every` in a full sweep."""
     assert few < every, "a sample is smaller than the whole"
     return every if _ALL else few
 

@@ -5,7 +5,7 @@ from support.oracle.exhaustive import costs
 
 
 def placed(state):
-    """Value and bound of each tier of placed pods."""
+    """Return the value and the bound of each tier that counts scheduled pods."""
     names = [tiers.scheduled(level) for level in state.problem.levels]
     return [(state.value(name), state.bound(name)) for name in names]
 
@@ -18,4 +18,4 @@ def check_placed(state, best):
         optimum = best.tiers[name][1]
         assert state.bound(name) >= optimum
         if state.value(name) != optimum:
-            break  # bounds below hold of plans that are as good above, and the best one is better
+            break  # Lower tiers' bounds apply only to plans that tie in this tier, and the optimum is better.

@@ -15,7 +15,7 @@ AMPLE_SECONDS = 600.0
 """A time limit that no tiny round reaches, even on a busy machine."""
 
 OPTIONS = SolveOptions(workers=1, seed=0, time_limit=AMPLE_SECONDS)
-"""One worker and a seed: the same run everywhere."""
+"""One worker and a fixed seed, so that a run is the same on every machine."""
 
 SHORT = replace(OPTIONS, work_limit=2)
 """Caps the cost of small rounds; use it only for assertions that hold at any time limit."""
@@ -25,7 +25,7 @@ VERY_SHORT = replace(OPTIONS, work_limit=0.5)
 
 
 def solve_and_replay(snapshot, options=OPTIONS):
-    """Solve a round with both schedulers and replay both plans on a cluster of its own.
+    """Solve a round with both schedulers, and replay each plan on a freshly built cluster.
 
     Returns
     -------
@@ -48,7 +48,8 @@ def check_optimal(snapshot, options=OPTIONS):
     optimum = {name: value for name, (_, value) in best.tiers.items()}
     expected = {name: optimum.get(name, 0) for name in names}
     if not greedy.stats.admissible and greedy.vector() < costs_of(optimal, expected):
-        # greedy's outcome is no plan, but better than every plan: it is the answer, and is said to be none
+        # Greedy's outcome breaks a rule of plans, but it is better than every valid plan. The solver must
+        # then return it, marked as inadmissible.
         expected = {tier.name: tier.value for tier in greedy.tiers}
         assert not optimal.stats.admissible, failure_report(
             snapshot, "greedy's inadmissible outcome is better"

@@ -22,17 +22,17 @@ GATES = {
 
 
 def traces(version):
-    """The recorded traces of a release, in order."""
+    """Return the files of a release's recorded traces, sorted."""
     return sorted(SAMPLES[version].glob("*/*.trace.json.gz"))
 
 
 def number(path):
-    """A trace as a test's id: its family and number."""
+    """Return the test id of a trace: its family and its number."""
     return f"{path.parent.name}/{path.name[:3]}"
 
 
 def recorded(path):
-    """A trace as it was recorded."""
+    """Load a recorded trace."""
     return json.loads(gzip.decompress(path.read_bytes()))
 
 
@@ -48,7 +48,7 @@ def computed_trace(version, path):
 def cycle(entry):
     """Return a pod's cycle without the parts that vary between runs or were not recorded.
 
-    That is an error's text and what a device is used for; scores of zero are as good as absent.
+    The text of an error, the device fields that `DEVICE` does not list, and scores of zero are dropped.
     """
     normalised = {
         name: value for name, value in entry.items() if not (name == "message" and entry.get("error"))

@@ -23,7 +23,7 @@ def with_uid(pod):
 
 
 def hint(plugin, pending_pod, old=None, new=None, objects=(), gates=""):
-    """Ask whether a change wakes a pod; the answer is `Queue` or `QueueSkip`."""
+    """Return a plugin's queueing hint for a pending pod and a change: `Queue` or `QueueSkip`."""
     case = HintCase("test", plugin, built(pending_pod), built(old), built(new), tuple(map(built, objects)))
     return judge(case, FeatureGates.parse(gates)).document()["hint"]
 

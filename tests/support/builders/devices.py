@@ -8,8 +8,8 @@
         user("p", "c"),
     )
 
-The driver is `DRIVER` and class `gpu` takes all of its devices, unless told otherwise. Short names of
-attributes are the driver's.
+By default the driver is `DRIVER`, and the DeviceClass `gpu` selects all of its devices. An attribute name
+without a domain belongs to that driver.
 """
 
 from kubestow.framework.definitions.status import Code
@@ -39,21 +39,21 @@ def _attribute(value):
 
 
 def gpu(name, *, capacity=(), takes=(), taints=(), shared=False, extra=(), **attributes):
-    """A device.
+    """Build a device.
 
     Parameters
     ----------
     capacity : mapping
-        Name to amount, or to (amount, policy).
+        Maps a capacity's name to its amount, or to (amount, request policy).
     takes : mapping
-        Counter set to {counter: amount}.
+        The shared counters that the device consumes, as {counter set: {counter: amount}}.
     taints : iterable of (key, effect)
     shared : bool
         Whether it allows multiple allocations.
     extra : mapping
-        More fields, as served.
+        Further fields, spelled as in a manifest.
     attributes
-        `v1.2.3` is a version, other texts are strings; a list has several values.
+        A string such as `v1.2.3` becomes a version attribute, and a list an attribute with several values.
     """
     amounts = {
         key: {"value": item} if isinstance(item, str) else {"value": item[0], "requestPolicy": item[1]}
@@ -94,7 +94,7 @@ def slice_(name, *devices, pool=None, generation=1, of=1, driver=DRIVER, counter
 
 
 def slice_on(node, *devices, name=None, **more):
-    """A slice of a node's own pool."""
+    """Build a slice whose pool is local to a node and named after it."""
     return slice_(name or f"{node}-{more.get('driver', DRIVER)}", *devices, pool=node, nodeName=node, **more)
 
 
@@ -164,20 +164,22 @@ def _devices(requests, match, distinct, over):
 def claim(
     name, *requests, match=None, distinct=None, over=(), has=(), at=None, users=(), owner=None, **metadata
 ):
-    """A claim.
+    """Build a ResourceClaim.
 
     Parameters
     ----------
     match, distinct : str, optional
-        The attribute of a constraint, over the requests `over`.
+        The attribute of a `matchAttribute` or `distinctAttribute` constraint. The constraint applies to the
+        requests named in `over`.
     has : iterable of (request, pool, device) or (request, pool, device, more)
-        What is allocated; nothing without `at`. `more` are fields as served, such as a share.
+        The allocated devices, which are ignored without `at`. `more` has further fields of the result,
+        spelled as in a manifest, such as `shareID`.
     at : str or mapping, optional
-        The node of the allocation, or its node selector, or `everywhere`.
+        The node on which the allocation is available, a node selector, or `everywhere`.
     users : iterable of str
         The pods it is reserved for.
     owner : str, optional
-        The pod it was made for.
+        The pod that owns the claim, as if it had been created from a template.
     """
     status = {"reservedFor": [{"resource": "pods", "name": user} for user in users]}
     if at is not None:
@@ -203,7 +205,7 @@ def claim(
 
 
 def template(name, *requests):
-    """A template of claims."""
+    """Build a ResourceClaimTemplate."""
     spec = {"spec": _devices(requests or [request("r")], None, None, ())}
     return ResourceClaimTemplate.model_validate({"metadata": {"name": name}, "spec": spec})
 
@@ -238,8 +240,8 @@ def allocated(*objects, node="a", name="p", gates="", release="1.36"):
     Returns
     -------
     dict or str
-        Claim name to devices, `request=device` each; or why there are none, in the notation of `filtering`,
-        an error as `error: ...`.
+        The devices of each claim, as `request=device`. If the node is rejected, the status as `status_text`
+        formats it, or `error: ...`.
     """
     probe = PodProbe(*objects, name=name, gates=gates, release=release)
     n = probe.node(node)
@@ -253,5 +255,5 @@ def allocated(*objects, node="a", name="p", gates="", release="1.36"):
 
 
 def devices(allocation):
-    """Write an allocation's devices."""
+    """Return an allocation's devices, each as `request=device`."""
     return [f"{result.request}={result.id.device}" for result in allocation.results]

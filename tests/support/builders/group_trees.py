@@ -24,7 +24,7 @@ ONE_OF_TWO = (
 )
 CHAIN = (composite("a"), composite("b", parent="a"), composite("c", parent="b"))
 
-# name -> (objects, what every PodGroup waits for)
+# Each case has its objects, and the reason why all its PodGroups wait (None if they do not).
 TREES = {
     "a tree with as many ready children as its root needs is tried": (
         (composite("root", gang=1), *ONE_OF_TWO),

@@ -11,7 +11,10 @@ def moving_of(*objects, among=lambda pod, node: True, **options):
 
 
 def steps(text):
-    """Read `mark v, leave v, bind v' n, cordon n`: pods are of the default namespace, v' replaces v."""
+    """Parse steps such as `mark v, leave v, bind v' n, cordon n`.
+
+    Pods are in the default namespace, and `v'` is the replacement of pod `v`.
+    """
 
     def key(name):
         return f"default/{name.replace(chr(39), '-moved')}"
@@ -29,6 +32,6 @@ def steps(text):
 
 
 def targets(moving, **nodes):
-    """Name running pods with their targets: `targets(moving, v="b")`."""
+    """Map pod indices to target node indices; `targets(moving, v="b")` moves pod `v` to node `b`."""
     index = moving.cluster.node_index
     return {moving.cluster.pod_index[f"default/{name}"]: index[node] for name, node in nodes.items()}

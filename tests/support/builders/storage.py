@@ -53,18 +53,19 @@ def claim(
     deleted=False,
     block=False,
 ):
-    """A claim.
+    """Build a PersistentVolumeClaim.
 
     Parameters
     ----------
     to : str, optional
-        The volume that it is bound to; `complete` says whether for good.
+        The volume that it is bound to. If `complete` is false, the claim names the volume, but the binding
+        has not been completed.
     selected : str, optional
-        The node for which its volume is being made.
+        The node for which its volume is being provisioned.
     select : mapping, optional
         The labels that its volume must have.
     owner : str, optional
-        The uid of the pod that it was made for.
+        The UID of the pod that owns it, as for an ephemeral volume.
     """
     annotations = {}
     if to is not None and complete:
@@ -110,16 +111,16 @@ def volume(
     block=False,
     **source,
 ):
-    """A volume.
+    """Build a PersistentVolume.
 
     Parameters
     ----------
     on, zones : iterable of str
-        The nodes, or the zones, from which it can be reached; from everywhere by default.
+        The nodes or zones of its node affinity. By default every node can access it.
     to : str, optional
         `namespace/name` of the claim that it is reserved for.
     handle : str, optional
-        Its handle with the driver.
+        Its CSI volume handle.
     """
     spec = {
         "capacity": {"storage": f"{size}Gi"},

@@ -6,7 +6,7 @@ START = 1_700_000_000
 
 
 def pod(name, **spec):
-    """Return a pod that wants one cpu."""
+    """Return a pod that requests one CPU."""
     containers = [{"name": "main", "image": "app", "resources": {"requests": {"cpu": "1"}}}]
     return {
         "apiVersion": "v1",

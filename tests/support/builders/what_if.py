@@ -1,4 +1,4 @@
-"""Clusters with workloads, and changes of them, for tests of what-if."""
+"""Manifests of nodes, pods and workloads for the tests of `what-if`, and a way to apply changes to them."""
 
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.what_if.apply import apply_changes
@@ -8,7 +8,7 @@ NOW = "2026-03-01T12:00:00Z"
 
 
 def meta(name, owner="", namespace="shop", **more):
-    """Metadata; `owner` is `Kind/name`, the controller."""
+    """Return an object's metadata; `owner` is its controller, as `Kind/name`."""
     kind, _, owner_name = owner.partition("/")
     owners = [{"kind": kind, "name": owner_name, "controller": True}] if owner else []
     return {"name": name, "namespace": namespace, "ownerReferences": owners, **more}
@@ -42,7 +42,7 @@ def pod(name, on="", owner="", cpu="1", phase="", terminating=False, created="",
 
 
 def workload(kind, name, cpu="1", template=(), owner="", **spec):
-    """A workload of pods `app: web`; `template` are fields of their specification."""
+    """Return a workload whose pods have the label `app: web`; `template` adds fields to their spec."""
     version = "batch/v1" if kind == "Job" else "apps/v1"
     more = {"restartPolicy": "Never"} if kind == "Job" else {}
     selector = {} if kind == "Job" else {"selector": {"matchLabels": {"app": "web"}}}

@@ -35,6 +35,8 @@ def pod_path(pod):
 
 
 class Client:
+    """Sends requests with a bearer token to one HTTPS port on 127.0.0.1."""
+
     def __init__(self, port, certificate, token):
         self.port, self._token = port, token
         self._tls = ssl.create_default_context(cafile=certificate)

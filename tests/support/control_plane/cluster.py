@@ -21,6 +21,8 @@ OTHER_OBJECTS = {
 
 
 class Cluster:
+    """The objects in a running control plane, and the commands that a test runs against them."""
+
     def __init__(self, plane):
         self.plane, self.api, self.folder = plane, plane.api, plane.folder
         self._unserved = () if self.api.has(f"/apis/{DRA}") else (DRA,)
@@ -93,7 +95,7 @@ class Cluster:
         return [n["metadata"]["name"] for n in self.api.list("Node") if "kubestow/hold" in str(n["spec"])]
 
     def leftovers(self):
-        """Return the names of the objects that carry a trace of a script."""
+        """Return the names of the objects on which a script has left a label, a taint or another change."""
         items = [*self.pods(), *self.api.list("Node"), *self.api.list("Deployment", "apps/v1")]
         for kind in ("MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding"):
             if self.api.has(path := collection(kind, "admissionregistration.k8s.io/v1beta1")):
@@ -138,7 +140,7 @@ class Cluster:
     def applying(self, answer, *flags, code=0, **variables):
         """Run the script during a block, which gets a function that waits for a text in the script's output.
 
-        After the block the kubelet thaws, and the script has to end with `code`.
+        After the block, the kubelet resumes on frozen nodes, and the script has to exit with `code`.
         """
         self._write_script("running.sh", answer, flags)
         log, environment = self.folder / "running.log", self._environment(SETTINGS | variables)

@@ -1,6 +1,6 @@
 """The tables of generator families and parameters in docs/reference/generators.md.
 
-Run as a module it brings them up to date:
+To update them:
 
     PYTHONPATH=tests python -m support.docs.family_table --write
 """

@@ -1,6 +1,6 @@
 """The import graph of kubestow's modules and packages, read from the source.
 
-Run as a module it draws the picture of docs/architecture.md anew:
+To update the diagram in docs/architecture.md:
 
     PYTHONPATH=tests python -m support.docs.import_graph --write
 """
@@ -56,9 +56,9 @@ def file_of(module: str, root: Path = ROOT) -> Path:
 
 @cache
 def imported(file: Path, root: Path = ROOT) -> set[str]:
-    """Return absolute names of everything that a file imports, anywhere in it, relative imports resolved.
+    """Return the absolute names of all of a file's imports, including those inside functions.
 
-    Imports for types alone count too: a reader follows them all the same.
+    Imports that are only for type checking count too, since a reader has to follow them as well.
     """
     package = ("kubestow", *file.relative_to(root).parent.parts)
     names = set()
@@ -77,8 +77,8 @@ def imported(file: Path, root: Path = ROOT) -> set[str]:
 def graph(root: Path = ROOT) -> Graph:
     """Return which modules of the package each module imports.
 
-    A name that a package's `__init__` hands on is an import of the package; the package of an imported
-    submodule is not.
+    Importing a name that a package's `__init__` re-exports counts as an import of that package. Importing a
+    submodule does not count as an import of its package.
     """
     all_modules = modules(root)
     imports: Graph = {}
@@ -156,11 +156,11 @@ def import_cycles(edges: Graph) -> list[set[str]]:
     return cycles
 
 
-# -- the picture --
+# -- the diagram --
 
 
 def box_of(module: str) -> str:
-    """Return the box of a module in the picture; modules of the root are the entry."""
+    """Return the diagram box that a module belongs to; modules in the repository root belong to `cli`."""
     top = module.partition(".")[0]
     return top if top in PACKAGES else "cli"
 
@@ -183,7 +183,7 @@ def reduced_graph(edges: Graph) -> Graph:
 
 
 def picture(edges: Graph) -> str:
-    """Return the picture as Mermaid text."""
+    """Return the diagram as Mermaid text."""
     shown = reduced_graph(edges)
     lines = ["```mermaid", "flowchart TD"]
     lines += [f"  {box} --> {target}" for box in sorted(shown) for target in sorted(shown[box])]

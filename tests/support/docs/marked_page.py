@@ -13,12 +13,12 @@ def replaced(page: str, mark: str, text: str) -> str:
 
 
 def command(page: Path, about: str, current: Callable[[str], str]) -> None:
-    """Print a page as it should be, or write it.
+    """Run a generator's command line: print the updated page, or save it if `--write` is given.
 
     Parameters
     ----------
     current : callable
-        From the text of the page to the same text with its generated part up to date.
+        Takes the text of the page, and returns it with the generated part up to date.
     """
     parser = argparse.ArgumentParser(description=about)
     parser.add_argument("--write", action="store_true", help=f"into {page.name}")

@@ -1,7 +1,6 @@
 """The table of plugins in docs/reference/plugins.md, generated from the registries.
 
-The reasons of a plugin are prose and stay as the page has them. Run as a module it brings the table up to
-date:
+The column "rejects with" is written by hand, and is copied from the existing page. To update the table:
 
     PYTHONPATH=tests python -m support.docs.plugin_table --write
 """
@@ -48,7 +47,7 @@ def file_of(name):
 
 
 def reasons(page):
-    """Return what each plugin rejects with, as a page has it."""
+    """Return the text in each plugin's "rejects with" column of a page."""
     table = page.split(HEAD)[1].partition("\n\n")[0]
     return dict(re.findall(r"^\| (\w+) \| [^|]* \| (.*) \| [^|]* \|$", table, flags=re.MULTILINE))
 

@@ -58,7 +58,7 @@ def main():
 
 
 def page_of(snapshot, name, seconds):
-    """Return the page of a comparison that took at most so long."""
+    """Compare both schedulers on a snapshot within `seconds`, and return the HTML report."""
     comparison = compare(snapshot, SolveOptions(time_limit=seconds))
     plans = {"optimal": comparison.optimal, "greedy": comparison.greedy}
     index = build_cluster(snapshot)

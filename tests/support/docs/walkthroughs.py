@@ -47,11 +47,11 @@ def masked(text):
 
 
 def follow(text, scratch):
-    """Follow a page in `scratch/work`, and return it with the output that differs replaced."""
+    """Run a page's blocks in `scratch/work`, and return the page with outdated output replaced."""
     folder, environment = scratch / "work", shell_environment(scratch / "bin")
     folder.mkdir()
 
-    def carry_out(block):
+    def run_block(block):
         if block["file"]:
             (folder / block["file"]).write_text(block["text"])
             return block[0]
@@ -63,7 +63,7 @@ def follow(text, scratch):
         assert code == 0, session
         return block[0] if masked(session) == masked(block["text"]) else f"```shell-session\n{session}```"
 
-    return BLOCK.sub(carry_out, text)
+    return BLOCK.sub(run_block, text)
 
 
 if __name__ == "__main__":

@@ -51,7 +51,7 @@ class ApiError(Exception):
 
 
 class ApiServer:
-    """The objects of a cluster, changed by requests; `log` has those that changed something."""
+    """The objects of a cluster and the requests that change them. `log` records each successful write."""
 
     def __init__(self, documents):
         self.objects = {}
@@ -338,7 +338,7 @@ def _devices(allocation):
 
 @contextmanager
 def serving(server):
-    """Serve on loopback; gives the address."""
+    """Serve on loopback during the block, and yield the server's URL."""
 
     class Handler(BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"

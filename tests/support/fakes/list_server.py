@@ -31,7 +31,7 @@ def plural(kind: str) -> str:
 
 
 def raw_objects(path: Any) -> list[dict[str, Any]]:
-    """Return the objects of a file as an API server would have stored them, noise included."""
+    """Return a file's objects as an API server stores them, with managed fields and kubectl's annotation."""
     documents = [item for file in read_files([path]) for item in read_documents(*file) if item]
     objects = []
     for number, item in enumerate(documents):
@@ -49,20 +49,20 @@ def raw_objects(path: Any) -> list[dict[str, Any]]:
 
 
 class FakeCluster:
-    """A cluster with these objects.
+    """The objects that the server lists, and the settings that decide how it responds.
 
     Attributes
     ----------
     rules : list of dict, optional
-        Of a ClusterRole; None lets everybody list everything.
+        The rules of the caller's ClusterRole. With None, everything may be listed.
     token : str
-        What a request must carry, empty for nothing.
+        The bearer token that a request must have. If it is empty, none is needed.
     faults : dict
-        By resource, what goes wrong with the next requests for it; one for each request.
+        For each resource, the faults to inject into its next requests, one fault per request.
     unserved : set of str
         Kinds that are not served.
     prefix : str
-        What stands before all paths, as behind a gateway for many clusters.
+        A prefix of all URL paths, as behind a gateway that serves many clusters.
     requests : list
         Method, path with query, and Authorization header of each request.
     """
@@ -90,7 +90,7 @@ class FakeCluster:
         self.versions[item["kind"]] = item["apiVersion"]
 
     def of(self, kind: str, namespace: str) -> list[dict[str, Any]]:
-        """Return the objects of a kind as a list has them: in order of keys, without kind and version."""
+        """Return the objects of a kind as list items: sorted by key, without `kind` and `apiVersion`."""
         chosen = [
             item for item in self._objects[kind] if namespace in ("", item["metadata"].get("namespace"))
         ]
@@ -98,7 +98,7 @@ class FakeCluster:
         return [{k: v for k, v in item.items() if k not in ("kind", "apiVersion")} for item in chosen]
 
     def served(self) -> Iterator[tuple[str, str, bool]]:
-        """Yield apiVersion, kind and whether it is in namespaces."""
+        """Yield the apiVersion and kind of each served resource, and whether it is namespaced."""
         yield from UNREAD_KINDS
         for kind, model in KINDS.items():
             if kind not in self.unserved and hasattr(model, "namespaced") and kind != "SnapshotInfo":
@@ -262,7 +262,7 @@ def expired_with_token(handler: Handler) -> bool:
 
 
 def cut_connection(handler: Handler) -> bool:
-    """The connection ends in the middle of a page."""
+    """Close the connection in the middle of a page."""
     handler.send_response(200)
     handler.send_header("Content-Length", "1000")
     handler.end_headers()
@@ -284,7 +284,7 @@ def invalid_json(handler: Handler) -> bool:
 
 @contextmanager
 def serving(cluster: FakeCluster, wrap: Callable[[Any], Any] | None = None) -> Iterator[FakeCluster]:
-    """Serve a cluster on loopback; `wrap` makes a TLS socket of the listening one."""
+    """Serve a cluster on loopback during the block; `wrap` turns the listening socket into a TLS socket."""
     server = ThreadingHTTPServer(("127.0.0.1", 0), type("Bound", (Handler,), {"cluster": cluster}))
     server.daemon_threads = True
     if wrap is not None:
@@ -301,7 +301,7 @@ def serving(cluster: FakeCluster, wrap: Callable[[Any], Any] | None = None) -> I
 
 
 def kubeconfig(folder: Path, server: str, context: str = "fake", user: Any = None, **cluster: Any) -> str:
-    """Write a configuration of kubectl for a server, and return where it is."""
+    """Write a kubeconfig for a server, and return its path."""
     document = {
         "apiVersion": "v1",
         "kind": "Config",

@@ -14,7 +14,7 @@ class TestFailed(Exception):
 
 
 def json_patch(document, operations):
-    """Apply operations one after the other; a missing field is null to a test, as upstream."""
+    """Apply JSON Patch operations in order. As in Kubernetes, `test` treats a missing field as null."""
     document = deepcopy(document)
     for operation in operations:
         *names, last = (
@@ -40,7 +40,10 @@ def json_patch(document, operations):
 
 
 def strategic_merge(document, patch):
-    """Merge a patch: maps field by field, lists of texts united, other lists by their key."""
+    """Apply a strategic merge patch.
+
+    Maps are merged field by field, finalizers as a set, and the lists in `KEYS` by their merge key.
+    """
     merged = dict(deepcopy(document))
     for name, value in patch.items():
         old = merged.get(name)

@@ -2,9 +2,9 @@
 
 
 class Choices:
-    """A source of random choices, and the kinds of things that a round uses.
+    """A source of random choices, and the optional features ("kinds") that one round uses.
 
-    `shares` is each kind's share of the rounds that use it.
+    `shares` maps each kind to the probability that a round uses it.
     """
 
     def __init__(self, rng, shares):

@@ -1,7 +1,8 @@
 """Tiny clusters with prices and offers, and an exhaustive search over purchases and moves.
 
-Nodes have the label of a group, or none; groups have one or two zones, limits and stock; pods are those of
-`move_rounds`: owned or not, with budgets, spread and affinity.
+A node may have the label of a node group. Node groups may have a zone, a maximum size and a stock. The pods
+come from `moves_round`: with or without an owner, and with PodDisruptionBudgets, topology spread and
+affinity.
 """
 
 from dataclasses import replace
@@ -23,7 +24,7 @@ MAX_NEW_NODES = 2
 
 
 def tiny_consolidation(seed):
-    """Return a cluster and what can be bought."""
+    """Return the cluster of a seed, and the catalogue of nodes that can be added."""
     rng = Random(f"consolidate/{seed}")
     snapshot = moves_round(seed, waiting=rng.random() < 0.5)
     nodes = tuple(_sized(item, rng.choice(["s", "l", "l", None])) for item in snapshot.nodes)
@@ -55,7 +56,11 @@ def _group(rng, name, sizes, prices):
 
 
 def best_costs(snapshot, catalogue):
-    """Return the least costs of all plans: pods by level (negative), millionths, moves, nodes bought."""
+    """Return the lexicographically smallest cost vector of any plan.
+
+    Its entries are the scheduled pods per priority (negated), the price in millionths, the number of moves
+    and the number of new nodes.
+    """
     sizes = {item.name: item.metadata.labels.get("size") for item in snapshot.nodes}
     zones = {item.name: item.metadata.labels["topology.kubernetes.io/zone"] for item in snapshot.nodes}
     offers = {offer.group: offer for offer in catalogue.offers}
@@ -78,13 +83,13 @@ def best_costs(snapshot, catalogue):
             reverse=True,
         )
 
-        def worth(state, admitted, cluster=cluster, new_price=new_price, levels=levels):
+        def costs_of_end_state(state, admitted, cluster=cluster, new_price=new_price, levels=levels):
             busy = {cluster.node_names[n] for n in state.node_of.tolist() if n >= 0}
             price = sum(offers[size].price for n, size in owned.items() if n in busy)
             placed = [cluster.pods[i].priority for i in admitted]
             return (*(-placed.count(level) for level in levels), new_price + price)
 
-        costs = best_moves(cluster, move_problem.replacement, worth).costs
+        costs = best_moves(cluster, move_problem.replacement, costs_of_end_state).costs
         costs = (*costs, sum(counts))
         best = costs if best is None else min(best, costs)
     return best

@@ -10,7 +10,7 @@ CORES = ("500m", "1", "2")
 
 
 def shared(name, milli="1000"):
-    """A device that claims share by thousandths."""
+    """Return a device that several claims can share; its capacity is given in thousandths."""
     return gpu(name, capacity={"milli": milli}, shared=True)
 
 
@@ -30,7 +30,7 @@ def gpu_node(name, *millis, cpu="4", zone=None):
 
 
 def round_of(*parts):
-    """A round of the lists that the builders above make."""
+    """Build a round from the lists of objects that the functions above return."""
     return cluster(device_class("gpu"), *(thing for part in parts for thing in part))
 
 
@@ -48,7 +48,7 @@ def random_shares(seed, nodes, pods, devices, priorities=(0,), cpu=("2", "3", "4
 
 
 def tiny_shares(seed):
-    """Two nodes and four or five pods: few enough to try all plans."""
+    """Return a round with up to two nodes and five pods, small enough for the exhaustive search."""
     rng = random.Random(f"tiny {seed}")
     priorities = rng.choice(((0,), (0, 10)))
     return random_shares(seed, rng.randint(1, 2), rng.randint(4, 5), 2, priorities, cpu=("2", "3"))
@@ -69,7 +69,7 @@ def running_share(name, node_name, device, milli, priority=0, cpu="1"):
 
 
 def tiny_coupled_shares(seed):
-    """Two or three nodes in two zones and pods that spread, keep apart or may evict those that run there."""
+    """Return a tiny round in two zones, with topology spread, anti-affinity and possible victims."""
     rng = random.Random(f"tied {seed}")
     zones = ("z1", "z2", rng.choice(("z1", "z2")))[: rng.randint(2, 3)]
     gpu_nodes = [

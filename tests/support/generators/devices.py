@@ -1,10 +1,15 @@
 """Random rounds in which pods claim devices, on top of every other constraint family.
 
-The rounds include devices of a node, of a zone, of all nodes; some that differ in what a constraint
-compares, or lack it; taints; partitions whose counters are in their slice or in one of their own; devices
-that are shared by capacity, some of it taken; claims for exact numbers, for all devices, for the first of
-several that can be had; claims of one pod, of several, of a pod group, allocated before and then held by
-running pods, by a pod that waits, or by none; adminAccess; extended resources; claims that do not exist.
+The rounds include:
+
+- devices that are available on one node, in one zone, or on all nodes;
+- devices that differ in an attribute that a constraint compares, or lack it, and tainted devices;
+- partitions whose shared counters are in the same slice or in a separate one;
+- devices that are shared by capacity, some of which is already in use;
+- requests for an exact count, for all devices, and for the first available alternative;
+- claims of one pod, of several pods and of a pod group, and claims that do not exist;
+- allocated claims that are reserved for running pods, for a pending pod, or for no pod;
+- adminAccess and extended resources.
 """
 
 from dataclasses import replace
@@ -54,11 +59,11 @@ KINDS = {
     "common": 0.45,
     "held": 0.5,
     "idle": 0.35,
-    "made": 0.2,
+    "from template": 0.2,
     "extended": 0.2,
     "missing": 0.08,
     "outdated": 0.08,
-    "careless": 0.05,
+    "unguarded": 0.05,
 }
 """The share of rounds that use each kind of device or claim."""
 
@@ -89,7 +94,7 @@ tiny_device_rounds = st.randoms(use_true_random=False).map(
 
 
 def device_round(rng, size, name, *, max_devices=MAX_DEVICES):
-    """Make a round and give its nodes devices, its pods claims."""
+    """Generate a round, then add devices to its nodes and claims to its pods."""
     return _DeviceGenerator(rng, generate(rng, size, name, frequency=0.35), max_devices).snapshot()
 
 
@@ -112,7 +117,7 @@ class _DeviceGenerator(Choices):
         self.count = 0
 
     def snapshot(self):
-        """Equip nodes first, then running pods, then the others."""
+        """Add devices to the nodes, then claims to the pods, and return the round."""
         self.objects.append(device_class("gpu"))
         self.objects.append(device_class("fine", f'device.driver == "{DRIVER}" && {self._model("a")}'))
         if self.uses("extended"):
@@ -153,7 +158,7 @@ class _DeviceGenerator(Choices):
         self.stock[node] = [(node, device) for device in devices if device.get("nodeName", node) == node]
 
     def _partitions(self, node):
-        """A card that is taken as a whole, or in halves."""
+        """Add a card that can be allocated whole or in halves."""
         self.remaining -= 3
         takes = {"full": "4", "half-0": "2", "half-1": self.pick("2", "2", "3")}
         devices = [
@@ -199,7 +204,7 @@ class _DeviceGenerator(Choices):
         """Return an expression for these models; in most rounds it guards against a missing attribute."""
         listed = ", ".join(f'"{value}"' for value in values)
         expression = f'device.attributes["{DRIVER}"].model in [{listed}]'
-        if self.uses("careless"):
+        if self.uses("unguarded"):
             return expression
         guard = f'"{DRIVER}" in device.attributes && "model" in device.attributes["{DRIVER}"]'
         return f"{guard} && {expression}"
@@ -269,7 +274,7 @@ class _DeviceGenerator(Choices):
         return names
 
     def _idle(self, name):
-        """Add a claim that has its devices already, reserved for no pod, a waiting one or a running one."""
+        """Add an allocated claim that is reserved for a pending pod, a running pod or no pod."""
         node = self.pick(*(node.name for node in self.base.nodes))
         allocation = self._take(node)
         if allocation is None:
@@ -285,7 +290,7 @@ class _DeviceGenerator(Choices):
         return True
 
     def _take(self, node):
-        """Take a free device of a node, as an allocation has it; None where there is none."""
+        """Take a node's next free device, and return it as an entry of `claim(has=...)`, or None."""
         free = self.free.setdefault(node, list(self.stock.get(node, ())))
         if not free:
             return None
@@ -336,8 +341,10 @@ class _DeviceGenerator(Choices):
         )
 
     def _recipe(self):
-        """Choose the claims of a pod, and of every pod like it."""
-        sources = ["own"] * 3 + ["common"] * 2 * bool(self.pool) + ["made"] * self.uses("made")
+        """Choose the claims of a pod; all copies of its template get the same."""
+        sources = (
+            ["own"] * 3 + ["common"] * 2 * bool(self.pool) + ["from template"] * self.uses("from template")
+        )
         sources += ["group"] * 2 if self.groups else []
         entries = []
         for source in (self.pick(*sources) for _ in range(self.pick(1, 1, 1, 1, 2))):
@@ -345,7 +352,7 @@ class _DeviceGenerator(Choices):
         return entries
 
     def _entry(self, pod, entry, source, content):
-        """Write an entry of a pod, with the claim where it is the pod's own."""
+        """Return a `resourceClaims` entry of a pod and its statuses; add the claim if the pod owns it."""
         if source == "common":
             return PodResourceClaim(name=entry, resource_claim_name=content), []
         reference = pod.spec.scheduling_group
@@ -356,15 +363,15 @@ class _DeviceGenerator(Choices):
         self.count += 1
         name = f"own-{self.count}"
         if not (self.uses("missing") and self.chance(0.3)):
-            owner = pod.name if source == "made" else None
+            owner = pod.name if source == "from template" else None
             self.objects.append(claim(name, *requests, owner=owner, **fields))
-        if source == "made":
+        if source == "from template":
             template_entry = PodResourceClaim(name=entry, resource_claim_template_name="t")
             return template_entry, [PodResourceClaimStatus(name=entry, resource_claim_name=name)]
         return PodResourceClaim(name=entry, resource_claim_name=name), []
 
     def _of_group(self, group, entry, content):
-        """Write an entry that is the group's: one claim for all members."""
+        """Return an entry for a claim of the pod's group, which all members share."""
         name = f"of-{group.name}-{entry}"
         item = PodResourceClaim(name=entry, resource_claim_name=name)
         if item not in group.spec.resource_claims:

@@ -8,7 +8,7 @@ ZONES = ("1", "2")
 
 
 def drain_round(seed):
-    """Make a cluster, the nodes to drain and how many at a time (None: all at once)."""
+    """Return a cluster, the nodes to drain, and how many are drained at a time (None: all at once)."""
     rng = random.Random(seed)
     names = ["a", "b", "c", "d"][: rng.choice([2, 3, 3, 4])]
     nodes = [node(name, zone=rng.choice(ZONES), cpu=str(rng.choice([2, 3, 4]))) for name in names]
@@ -34,15 +34,17 @@ def _pod(rng, k, node_name, app):
         .req(cpu=str(rng.choice([1, 1, 2])))
         .on(node_name)
     )
-    match rng.choice(["plain", "plain", "apart", "zones", "spread", "beside", "home"]):
-        case "apart":
+    match rng.choice(
+        ["plain", "plain", "anti-affinity", "zone anti-affinity", "spread", "affinity", "selector"]
+    ):
+        case "anti-affinity":
             return builder.anti("hostname")
-        case "zones":
+        case "zone anti-affinity":
             return builder.anti("zone", {"app": rng.choice(["web", "db"])})
         case "spread":
             return builder.spread(rng.choice(["zone", "hostname"]), max_skew=rng.choice([1, 2]))
-        case "beside":
+        case "affinity":
             return builder.affinity("zone", {"app": rng.choice(["web", "db"])})
-        case "home":
+        case "selector":
             return builder.select(zone=rng.choice(ZONES))
     return builder

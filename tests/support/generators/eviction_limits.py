@@ -1,7 +1,7 @@
-"""Random rounds of the other families, with binding limits on evictions.
+"""Random rounds of the other families, with limits on evictions that are tight enough to matter.
 
-The rounds include no evictions at all, one, two; no violation, one; pods that stay by a label, by
-their namespace, or both; beside budgets and guards, groups that are evicted whole, and every other family.
+A round may allow 0, 1 or 2 evictions and PodDisruptionBudget violations, and may protect pods by label, by
+namespace or by both. The underlying rounds include guards and groups that are evicted whole.
 """
 
 from dataclasses import replace
@@ -27,7 +27,7 @@ tiny_limit_rounds = st.randoms(use_true_random=False).map(lambda rng: limited(rn
 
 
 def limited(rng, name):
-    """Make a round and limit what it evicts."""
+    """Generate a round, and add random eviction limits."""
     make = rng.choice(
         (guard_round, guard_round, whole_group_round, lambda rng, name: generate(rng, TINY, name))
     )

@@ -1,9 +1,14 @@
 """Random rounds with trees of groups, on top of every other constraint family.
 
-The rounds include two to four PodGroups below one or two roots, with a level between or not;
-policies of both kinds on every level, some that cannot be met; racks nested in blocks, or crossing rows; keys
-on every level, in the order of the domains and against it; running members in one block, in several, off the
-key; children that no pod names; PodGroups outside the tree beside it; members of one priority, or at odds.
+The rounds include:
+
+- two to four PodGroups below one or two roots, with or without an intermediate level;
+- gang and basic policies on every level, some of which cannot be satisfied;
+- racks that are nested in blocks or that cross rows;
+- topology keys on every level, in the order in which the domains nest or in the reverse order;
+- running members in one block, in several blocks, or on nodes without the key;
+- children that no pod refers to, and PodGroups outside the tree;
+- members with equal priorities and with different ones.
 """
 
 from dataclasses import replace
@@ -28,7 +33,7 @@ KINDS = {
     "unlabelled": 0.15,
     "outside": 0.25,
     "empty child": 0.15,
-    "at odds": 0.1,
+    "mixed priorities": 0.1,
 }
 """The share of rounds that use each kind of tree."""
 
@@ -92,7 +97,7 @@ class TreeGenerator(Choices):
         name = self.pick(*self.leaves)
         self.count[name] += 1
         change = {"scheduling_group": PodSchedulingGroup(pod_group_name=name)}
-        if not pod.spec.node_name and not (self.uses("at odds") and self.chance(0.3)):
+        if not pod.spec.node_name and not (self.uses("mixed priorities") and self.chance(0.3)):
             change["priority"] = self.level
         return pod.model_copy(update={"spec": pod.spec.model_copy(update=change)})
 

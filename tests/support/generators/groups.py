@@ -1,9 +1,14 @@
 """Random rounds with pod groups, on top of every other constraint family.
 
-The rounds include two groups beside plain pods; gangs that cannot start, that may, and that run
-already; running members in one rack, in several, off the key; gated members; groups that wait for their
-object or for members; racks nested in blocks, or crossing rows; preferred keys; groups that expect more
-members than there are; replicas of one group of a Workload; members of different priorities and sizes.
+The rounds include:
+
+- one or two groups, and pods without a group;
+- gangs that cannot start, that can start, and that are already running;
+- running members in one rack, in several racks, or on nodes without the key;
+- gated members, and groups whose PodGroup object or members are missing;
+- racks that are nested in blocks or that cross rows, and preferred topology keys;
+- groups whose desired count exceeds their members, and replicas of a Workload's group;
+- members with different priorities and sizes.
 """
 
 from dataclasses import replace
@@ -51,7 +56,7 @@ tiny_group_rounds = st.randoms(use_true_random=False).map(lambda rng: group_roun
 
 
 def group_round(rng, size, name):
-    """Make a round and gather its pods in groups."""
+    """Generate a round, and assign its pods to groups."""
     return GroupGenerator(rng, generate(rng, size, name, frequency=0.45)).snapshot()
 
 
@@ -126,7 +131,7 @@ class GroupGenerator(Choices):
         return self.chosen[template]
 
     def _rules(self, name):
-        """Write a group's policy and constraints."""
+        """Return the spec fields for a group's policy and constraints."""
         spec = {}
         if self.uses("gang") and self.chance(0.8):
             min_count = self.count[name] - self.pick(0, 0, 0, 1, 1, 2, 3, -1)

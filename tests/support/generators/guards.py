@@ -1,8 +1,11 @@
-"""Random rounds in which budgets and guards are contested by several priority levels (KEP-4664).
+"""Random rounds in which several priorities compete for PodDisruptionBudgets (PDBs) and guarded pods.
 
-The rounds include full nodes; two or three levels of pending pods, with guards at, between and above
-them; several budgets, also two over one pod; pods at a guard's value that fit without an eviction, and ones
-that never preempt; a gang in one rack; disruptions already paid for; victims that a spread constraint counts.
+A running pod's guard is the lowest priority that may violate its PDB (KEP-4664). The rounds include:
+
+- full nodes, and pending pods of two or three priorities, with guards at, between and above them;
+- several PDBs, two of which may cover one pod, and pods that a PDB already counts as disrupted;
+- pods that reach a guard's priority but fit without an eviction, and pods that never preempt;
+- a gang in one rack, and victims that a spread constraint counts.
 """
 
 from random import Random
@@ -25,7 +28,7 @@ tiny_guard_rounds = st.randoms(use_true_random=False).map(lambda rng: guard_roun
 
 
 def guard_round(rng, name):
-    """Make a round."""
+    """Generate a round with the given source of randomness."""
     shape = rng.choice(SHAPES)
     names = "abc"[: rng.choice((1, 2, 2, 3))]
     cores = {n: rng.randint(1, 3) for n in names}

@@ -8,7 +8,7 @@ from support.generators.devices import tiny_devices
 
 
 def _with_second_links(snapshot):
-    """Return the slices, every other device that has a link with a second one."""
+    """Return the slices, with a second value added to the attribute `link` of every other device."""
     number = 0
     slices = []
     for item in snapshot.resource_slices:
@@ -26,7 +26,7 @@ def _with_second_links(snapshot):
 
 
 def tiny_list_attributes(seed):
-    """Return the tiny round of a seed with lists; None if no claim compares links."""
+    """Return the tiny round of a seed with list attributes, or None if no constraint compares them."""
     snapshot = tiny_devices(seed)
     slices = _with_second_links(snapshot)
     compares = any(

@@ -23,7 +23,7 @@ ZONE_SEPARATOR = "__"
 NOT_WHEN_BOUND = ("resourceClaims", "schedulingGates")
 
 TOP_PRIORITY = 2_000_000_000
-"""A priority above every other one: such a pod is no victim, and makes no tier."""
+"""A priority above all others. A running pod with this priority is never a victim, and adds no tier."""
 
 
 def to_documents(snapshot):
@@ -37,7 +37,7 @@ def from_documents(documents, snapshot):
 
 
 def shuffled(documents, rng):
-    """The same objects in another order."""
+    """Return the same objects in a random order."""
     return rng.sample(documents, len(documents))
 
 
@@ -47,13 +47,13 @@ def shuffled(documents, rng):
 def renamed(documents, rng):
     """Rename nodes, pods, and user-defined label keys and values.
 
-    Names of Kubernetes itself stay; so does what CEL expressions speak of.
+    Names that Kubernetes defines are kept, and so are those that CEL expressions refer to.
     """
     tokens = sorted(set(_user_names(documents)))
     numbers = rng.sample(range(1000), len(tokens))
     names = {token: f"x{number:03}" for token, number in zip(tokens, numbers, strict=True)}
     for document in documents:
-        # the claim of an ephemeral volume has the name of the pod in its own
+        # The name of an ephemeral volume's claim contains the pod's name.
         for volume in document["spec"].get("volumes", ()) if document["kind"] == "Pod" else ():
             pod, volume_name = document["metadata"]["name"], volume["name"]
             names[f"{pod}-{volume_name}"] = f"{names[pod]}-{volume_name}"
@@ -114,7 +114,7 @@ def _scale(amounts, more):
 
 
 def padded(documents, rng):
-    """With a node that takes no pod, finished pods, other namespaces and unknown kinds."""
+    """Add irrelevant objects: a node that accepts no pod, finished pods, a namespace and an unknown kind."""
     pods = [item for item in documents if item["kind"] == "Pod"]
     useless = [
         {
@@ -143,7 +143,7 @@ def padded(documents, rng):
 
 
 def _running_pod(namespace, pod):
-    """A running pod of another namespace, on the node that takes no pod."""
+    """Return a pod that runs on the node `useless`, in the given namespace."""
     return {
         "apiVersion": "v1",
         "kind": "Pod",

@@ -1,4 +1,4 @@
-"""Rounds without devices on nodes of few types: tiny ones to try all plans, and larger ones."""
+"""Rounds without devices on nodes of two types: tiny ones for the exhaustive search, and larger ones."""
 
 import random
 
@@ -9,7 +9,7 @@ CPU, MEMORY = ("500m", "1", "1500m", "2"), ("1Gi", "2Gi", "3Gi")
 
 
 def nodes_of(kinds, zones=1):
-    """A node for each offer, the zones in turn."""
+    """Return one node for each allocatable in `kinds`, assigned to the zones in turn."""
     return [node(f"n{k}", zone=f"z{k % zones}").offer(offer) for k, offer in enumerate(kinds)]
 
 
@@ -22,14 +22,14 @@ def pods_of(rng, number, priorities=(0,)):
 
 
 def tiny_types(seed):
-    """Two or three nodes of two types and up to five pods: few enough to try all plans."""
+    """Return a round with two or three nodes and up to five pods."""
     rng = random.Random(f"types {seed}")
     kinds = [SMALL, LARGE, rng.choice((SMALL, LARGE))][: rng.randint(2, 3)]
     return cluster(*nodes_of(kinds), *pods_of(rng, rng.randint(4, 5), rng.choice(((0,), (0, 10)))))
 
 
 def tiny_coupled_types(seed):
-    """The same in two zones, and pods that spread or keep apart."""
+    """Return a tiny round in two zones, whose pods have topology spread or anti-affinity."""
     rng = random.Random(f"tied types {seed}")
     kinds = [SMALL, LARGE, rng.choice((SMALL, LARGE))][: rng.randint(2, 3)]
     pods = [item.label(app=rng.choice("ab")) for item in pods_of(rng, rng.randint(3, 4), (0, 10))]

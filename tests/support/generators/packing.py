@@ -1,4 +1,4 @@
-"""Tiny rounds in which only room, spread constraints and budgets matter, on nodes of one or two sizes."""
+"""Tiny rounds constrained only by capacity, topology spread and PDBs, on nodes of one or two sizes."""
 
 from random import Random
 

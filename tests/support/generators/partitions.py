@@ -7,7 +7,7 @@ from support.builders.devices import claim, device_class, gpu, request, slice_, 
 
 
 def _slices(rng, name):
-    """Partitions of one card, some tainted, on two boards, and their counters."""
+    """Return two slices of a node: one with the partitions of a card, and one with their shared counters."""
     devices = [
         gpu(
             f"g{k}",
@@ -24,7 +24,7 @@ def _slices(rng, name):
 
 
 def partitioned_objects(seed):
-    """A few pods with a claim each, and one or two cards."""
+    """Return the objects of a round with one or two cards, and a few pods with one claim each."""
     rng = Random(seed)
     names = rng.choice(["a", "ab"])
     objects = [device_class(), *map(node, names), *(_slices(rng, name) for name in names)]

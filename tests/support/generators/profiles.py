@@ -1,9 +1,13 @@
-"""Random configurations on top of any round: profiles with plugins and points switched off, gates off.
+"""Random scheduler configurations and feature gates, added to a round of any family.
 
-The rounds include one to three profiles, with the pods of a class split over them; whole plugins
-off, single points of a plugin off, `*` at a point or at multiPoint, an order of filters of its own; arguments
-of NodeResourcesFit, NodeAffinity, InterPodAffinity and PodTopologySpread. What kube-scheduler does not start
-with is left out: something sorts and binds.
+The configurations include:
+
+- one to three profiles, over which equivalent pods may be split;
+- plugins that are disabled entirely or at a single extension point;
+- `*` at an extension point or at multiPoint, and a custom order of the filters;
+- arguments of NodeResourcesFit, NodeAffinity, InterPodAffinity and PodTopologySpread.
+
+Every profile keeps a queue sort plugin and a bind plugin, since kube-scheduler does not start without them.
 """
 
 from dataclasses import replace
@@ -41,7 +45,7 @@ def tiny_profiled(seed):
 
 
 def tiny_gated(seed):
-    """Return the tiny round of a seed, of any family, with random gates off; now and then with profiles."""
+    """Return the tiny round of a seed with random feature gates off; some rounds also have profiles."""
     rng = Random(f"gates {seed}")
     snapshot = rng.choice(GENERATORS)(seed)
     if rng.random() < 0.3:
@@ -51,7 +55,7 @@ def tiny_gated(seed):
 
 
 def profiled(rng, snapshot):
-    """Give a round a configuration, and its pods schedulers."""
+    """Add a random configuration to a round, and assign its pods to the profiles."""
     names = ["default-scheduler", "second", "third"][: rng.choice((1, 2, 2, 2, 3))]
     profiles = [_profile(rng, name) for name in names]
     if len(names) > 1 and rng.random() < 0.4:
@@ -60,7 +64,7 @@ def profiled(rng, snapshot):
     chosen = {}
 
     def scheduled(item):
-        """Choose a pod's scheduler: mostly one for a whole group, whose cycle fails otherwise."""
+        """Choose a pod's scheduler. A group's members mostly share one, since its cycle fails otherwise."""
         if item.spec.scheduler_name != "default-scheduler":
             return item
         name = rng.choice(names)

@@ -1,9 +1,12 @@
 """Tiny provisioning rounds, and an exhaustive search over their purchases.
 
-The rounds include one group in two zones, or two groups; limits, stock and least numbers; spread
-over nodes and zones with and without minDomains, affinity and anti-affinity of pods among themselves and
-with what runs, DaemonSets' pods on the new nodes (some that others count or avoid, some without room),
-devices of new nodes, gangs with and without a topology, two priorities, a limit of the price.
+The rounds include:
+
+- one or two node groups, possibly in two zones, with minimum and maximum sizes and stock;
+- topology spread over nodes and zones, with and without minDomains;
+- affinity and anti-affinity among pending pods, and between pending and running pods;
+- DaemonSet pods on the new nodes, some of which other pods' constraints match, and some of which do not fit;
+- devices on new nodes, gangs with and without a topology key, two priorities, and a price limit.
 """
 
 from dataclasses import dataclass, replace
@@ -31,8 +34,8 @@ SHARES = {
     "gang": 0.25,
     "devices": 0.2,
     "levels": 0.3,
-    "money": 0.25,
-    "least": 0.15,
+    "price limit": 0.25,
+    "minimum size": 0.15,
 }
 COUNT_LIMIT = 4
 """Exclusive upper limit on the number of nodes per offer in the exhaustive search."""
@@ -40,7 +43,7 @@ COUNT_LIMIT = 4
 
 @dataclass(frozen=True)
 class PurchaseRound:
-    """A round, what can be bought for it, and the most that may be spent (millionths)."""
+    """A round, the catalogue of nodes that can be added, and the price limit in millionths."""
 
     snapshot: Snapshot
     catalogue: Catalogue
@@ -75,7 +78,7 @@ def tiny_purchase(seed):
     return PurchaseRound(
         snapshot,
         read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": list(_groups(draw))}),
-        draw.pick(2, 3, 4) * MILLION if draw.uses("money") else None,
+        draw.pick(2, 3, 4) * MILLION if draw.uses("price limit") else None,
     )
 
 
@@ -119,7 +122,7 @@ def _daemons(draw):
 
 
 def _groups(draw):
-    """Yield groups as a file has them."""
+    """Yield node groups in the format of a NodeGroups file."""
     for k in range(draw.pick(1, 2)):
         node_group = {
             "name": f"g{k}",
@@ -127,7 +130,7 @@ def _groups(draw):
             "max": draw.pick(1, 2, 3),
             "template": {"allocatable": {"cpu": draw.pick("1", "2", "3")}},
         }
-        if draw.uses("least") and draw.chance(0.5):
+        if draw.uses("minimum size") and draw.chance(0.5):
             node_group["min"] = 1
         if k == 0 and draw.chance(0.5):
             node_group["zones"] = ["a", "b"]
@@ -150,7 +153,7 @@ def _slice(devices):
 
 
 def purchases(round_, usable=None):
-    """Return every purchase that limits and money allow, the cheapest first."""
+    """Return every purchase within the groups' limits and the price limit, cheapest first."""
     catalogue = usable or round_.catalogue
     allowed = [
         counts

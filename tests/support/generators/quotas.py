@@ -31,7 +31,7 @@ def cpu_pod(name, cpu=1, node=None, labels=None, annotations=None, **spec):
 
 
 def kueue_job(name, queue, count=1, cpu=1, priority=0, on=(), flavor="any", created=0):
-    """A Workload; it is admitted and has pods if it is `on` nodes."""
+    """Return a Kueue Workload. If `on` names nodes, it is admitted and has a pod on each."""
     pod_template = template(containers=cpu_pod(name, cpu)["spec"]["containers"])
     pod_sets = [{"name": "main", "count": len(on) or count, "template": pod_template}]
     item = kueue("Workload", name, queueName=queue, priority=priority, podSets=pod_sets)

@@ -1,9 +1,13 @@
-"""Random rounds for refill search: only room, budgets, guards and spread constraints tie their pods together.
+"""Random rounds for the refill search, constrained only by capacity, PDBs, guards and topology spread.
 
-The rounds include nodes of one size and of several, with a second resource that is nearly as scarce;
-victims whose usage of the two is not in proportion; budgets that overlap, also with nothing left; guards at
-and above the priorities of the pods that wait; large pods that need two victims; pods that never preempt;
-victims that are too important for some of those that come; a spread constraint over zones or hosts.
+The rounds include:
+
+- nodes on which CPU and memory are about equally scarce, and victims that use them in different ratios;
+- overlapping PodDisruptionBudgets (PDBs), some of which allow no disruption;
+- guards at and above the priorities of the pending pods;
+- large pods that need two victims, and pods that never preempt;
+- running pods whose priority is too high for some of the pending pods;
+- a spread constraint over zones or nodes.
 """
 
 from random import Random

@@ -1,12 +1,17 @@
-"""Random rounds that mix every constraint family; to be grown with every feature.
+"""Random rounds that mix every constraint family. Extend them whenever a feature is added.
 
-The core is a function of a `random.Random`, so that a sweep over seeds is the same on every machine, and
-hypothesis may steer the very same core (`tiny_rounds`, `small_rounds`). A tiny round can be searched
-exhaustively (up to 4 nodes, 5 pending pods, a few victims); a small one cannot, but is solved in a moment.
+`generate` takes all its randomness from a `random.Random`. A seed therefore gives the same round on every
+machine, and Hypothesis can drive the same function (`tiny_rounds`, `small_rounds`). A tiny round has up to 4
+nodes, 5 pending pods and a few victims, so it can be searched exhaustively. A small round is too large for
+that, but is solved quickly.
 
-The rounds include constraints that differ only in maxSkew, or only in the nodes that take part;
-selectors that do not match their own pod; matching pods without the constraint; nodes without the key; pods
-under two budgets; disruptions already paid for; guarded victims; pods that terminate; self affinity.
+The rounds include:
+
+- spread constraints that differ only in maxSkew, or only in their eligible nodes;
+- selectors that do not match their own pod, and matching pods that lack the constraint;
+- nodes without the topology key, and pods with affinity to their own labels;
+- pods under two PodDisruptionBudgets, and pods that a budget already counts as disrupted;
+- guarded victims and terminating pods.
 """
 
 from dataclasses import dataclass
@@ -55,7 +60,7 @@ FAMILIES = {
     "namespaces": 0.15,
     "waiting": 0.15,
     "lopsided": 0.2,
-    "wishes": 0.15,
+    "soft constraints": 0.15,
 }
 """The share of rounds that use each family."""
 
@@ -134,7 +139,7 @@ class _Generator:
                 )
             if self.uses("taints") and self.chance(0.1):
                 item = item.cordoned()
-            if self.uses("wishes") and self.chance(0.2):
+            if self.uses("soft constraints") and self.chance(0.2):
                 item = item.taint("busy", effect="PreferNoSchedule")
             if self.uses("extended") and self.chance(0.7):
                 item = item.offer({GPU: str(self.rng.randint(1, 2))})
@@ -142,7 +147,7 @@ class _Generator:
             builders.append(item)
         return builders
 
-    # -- pods that run --
+    # -- running pods --
 
     def _running(self):
         builders = []
@@ -163,7 +168,7 @@ class _Generator:
             if self.uses("guards") and self.chance(0.5):
                 item = item.guard(self.pick(5, 50, 100, 101))
             if self.uses("terminating") and self.chance(0.3):
-                # every third is stuck, and then needs a preemptor of higher priority
+                # Every third pod is stuck in termination, so it needs a preemptor of higher priority.
                 item = item.terminating(minutes_ago=60 if k % 3 == 1 else 0)
             if self.uses("ports") and self.chance(0.4):
                 item = self._port(item)
@@ -173,7 +178,7 @@ class _Generator:
         self.running = builders
         return builders
 
-    # -- pods that wait --
+    # -- pending pods --
 
     def _pending(self):
         remaining = self.pick(*self.size.pending)
@@ -213,12 +218,12 @@ class _Generator:
                 item = self._spread(item, name)
         if self.uses("affinity") and self.chance(0.7):
             item = self._affinity(item)
-        if self.uses("wishes"):
+        if self.uses("soft constraints"):
             item = self._with_soft_constraints(item)
         return item
 
     def _variant(self, base):
-        """Change one thing about a template: the rest stays equal."""
+        """Return a copy of a pod template that differs in one respect."""
         change = self.rng.randrange(5)
         spread = base.doc["spec"].get("topologySpreadConstraints")
         if change == 0 and spread:

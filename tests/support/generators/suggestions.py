@@ -26,7 +26,7 @@ OPTIONS = SolveOptions(workers=1, time_limit=60)
 
 
 def disturbed_round(seed):
-    """A round of some family in which a node may be cordoned, and one of which a pod is being deleted."""
+    """Return a tiny round of any family, possibly with a cordoned node and a terminating pod."""
     rng = random.Random(seed)
     snapshot = FAMILIES[seed % len(FAMILIES)](seed)
     nodes, pods = list(snapshot.nodes), list(snapshot.pods)
@@ -43,7 +43,10 @@ def disturbed_round(seed):
 
 
 def suggestion_question(seed, max_series=4):
-    """A question about a pod or group that the best plan leaves out, its menu cut to a few series."""
+    """Return a question about a pod or group that the best plan leaves unscheduled, or None.
+
+    Its menu is reduced to `max_series` series of steps, so that all their combinations can be tried.
+    """
     rng = random.Random(seed)
     snapshot = disturbed_round(seed)
     before = solve_round(snapshot, OPTIONS)
@@ -62,7 +65,7 @@ def suggestion_question(seed, max_series=4):
 
 
 def sets_of(menu):
-    """Every set of steps with at most one of each series, the cheapest first."""
+    """Return every set of steps that has at most one step of each series, cheapest first."""
     by_series = [[None, *(s for s in menu.steps if s.series == name)] for name in menu.series]
     chosen = [tuple(step for step in each if step is not None) for each in product(*by_series)]
     return sorted(chosen, key=lambda steps: sum(step.cost for step in steps))

@@ -10,7 +10,10 @@ _PREEMPTED = Condition(type="DisruptionTarget", status="True", reason="Preemptio
 
 
 def with_terminating_pods(snapshot, rng):
-    """Delete half of the running pods, a quarter of them long ago, and raise some above every pending pod."""
+    """Make half of the running pods terminate, and give most of those a very high priority.
+
+    A quarter of the terminating pods are an hour past their deletion time.
+    """
     pods = []
     for item in snapshot.pods:
         changes = {}

@@ -1,9 +1,12 @@
 """Random rounds in which pods have volumes, on top of every other constraint family.
 
-The rounds include volumes that only some claims can take, of different sizes on one node; claims
-that several pods use; volumes that are made where a zone or free storage allows; limits, also exceeded ones;
-disks; ReadWriteOncePod claims in use; volumes attached without a pod; volumes reserved for a claim; selected
-nodes.
+The rounds include:
+
+- static volumes of different sizes on one node, which only some claims can bind;
+- claims that several pods use, and ReadWriteOncePod claims that are in use;
+- dynamic provisioning that is limited by zone or by storage capacity, and claims with a selected node;
+- attachment limits, some already exceeded, and volumes that are attached without a pod;
+- in-tree disks, and volumes that are reserved for a claim.
 """
 
 from dataclasses import replace
@@ -30,7 +33,7 @@ from support.generators.rounds import SMALL, TINY, ZONES, generate
 
 KINDS = {
     "static": 0.7,
-    "made": 0.4,
+    "provisioned": 0.4,
     "bound": 0.5,
     "shared": 0.5,
     "exclusive": 0.3,
@@ -136,11 +139,11 @@ class _VolumeGenerator(Choices):
         return pod.model_copy(update={"spec": pod.spec.model_copy(update={"volumes": tuple(volumes)})})
 
     def _recipe(self, running):
-        """Choose what a pod, and every pod like it, brings."""
+        """Choose the volumes of a pod; all copies of its template get the same."""
         kinds = [("bound",)] * (self.uses("bound") or running)
         if not running:
             kinds += [("wait", self.pick(1, 2, 4)), ("both", self.pick(1, 2))] * self.uses("static")
-            kinds += [("make", self.pick(1, 2))] * self.uses("made")
+            kinds += [("make", self.pick(1, 2))] * self.uses("provisioned")
         kinds += [("shared", self.pick(*self.pool))] * (self.uses("shared") or self.uses("exclusive"))
         kinds += [("disk", self.pick("d1", "d2"), self.chance(0.5))] * self.uses("disks")
         return [self.rng.choice(kinds) for _ in range(self.pick(1, 1, 2))] if kinds else []
@@ -171,7 +174,7 @@ class _VolumeGenerator(Choices):
             place = [self.pick(*self.nodes)]
             self.storage.append(volume(f"for-{name}", size, kind, on=place, to=f"{space}/{name}"))
 
-    # -- volumes that wait, and nodes --
+    # -- unbound volumes, and nodes --
 
     def _free_volumes(self):
         if not self.uses("static"):

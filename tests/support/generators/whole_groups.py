@@ -1,10 +1,13 @@
-"""Random rounds with groups that are evicted whole (KEP-5710, disruptionMode), in the way of pods and gangs.
+"""Random rounds in which possible victims belong to groups that are evicted whole (KEP-5710).
 
-The rounds include two such groups over one node or several, also as replicas of a Workload, with
-members of one priority or two, some of them terminating, and with more members that wait; running pods beside
-them; pods and gangs of two or three levels as preemptors, some that never preempt or that fit on one node
-only; a spread constraint or an anti-affinity that counts members; budgets over members, over others and over
-both; guards.
+The rounds include:
+
+- up to two such groups, on one node or several, also as replicas of a Workload;
+- members with one or two priorities, terminating and pending members, and running pods without a group;
+- single pods and gangs of up to three priorities as preemptors;
+- preemptors that fit only one node, and pods that never preempt;
+- a spread constraint or an anti-affinity that counts members;
+- PodDisruptionBudgets over members, other pods or both, and guards.
 """
 
 from dataclasses import replace
@@ -84,12 +87,12 @@ def tiny_whole_trees(seed):
 
 
 def whole_group_round(rng, name):
-    """Make a round."""
+    """Generate a round with the given source of randomness."""
     return _WholeGroupGenerator(rng).snapshot(name)
 
 
 class _WholeGroupGenerator:
-    """The choices that hold for a whole round, and the objects that follow from them."""
+    """Draws the shape and the nodes of one round, then builds its pods and groups."""
 
     def __init__(self, rng):
         self.rng = rng

@@ -25,7 +25,7 @@ OPTIONS = SolveOptions(workers=1, time_limit=600)
 
 
 def round_with_queried_pod(seed):
-    """A round of some family, and a waiting pod of it; None where none waits."""
+    """Return a tiny round in which one pending pod is queried, or None if no pod is pending."""
     rng = random.Random(seed)
     snapshot = FAMILIES[seed % len(FAMILIES)](seed)
     cluster = build_cluster(snapshot)
@@ -37,7 +37,7 @@ def round_with_queried_pod(seed):
 
 
 def round_with_queried_group(seed):
-    """A round with groups, and one of which members wait, by its name; None where there is none."""
+    """Return a tiny round and the name of a queried group with pending members, or None."""
     snapshot = (tiny_groups, tiny_mixed, tiny_trees)[seed % 3](seed)
     cluster = build_cluster(snapshot)
     pending = [group for group in groups(cluster) if group.pending or group.gated]
@@ -51,7 +51,7 @@ def round_with_queried_group(seed):
 def faults(snapshot, name=None):
     """Return the errors that an exhaustive search finds in the answer, and the answer's kind.
 
-    `name` is that of a group, where not the first pod that is asked about is meant.
+    The subject is the group `name`, or by default the first queried pod.
     """
     answer = placeable(snapshot, OPTIONS).verdict
     is_placeable = places_any(build_cluster(snapshot))

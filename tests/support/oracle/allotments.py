@@ -35,9 +35,9 @@ class AllocationEnumerator:
             self._signatures = {d.id: self._signature(d) for d in devices}
 
     def of(self, state, pod, node):
-        """Return the ways in which the claims of a pod that have no devices yet can get them on a node.
+        """Return every way to allocate a pod's unallocated claims on a node.
 
-        Each is a mapping of claim to allocation; only one, which is empty, for a pod that needs none.
+        Each way maps claims to allocations. A pod that needs no devices has exactly one, the empty mapping.
         """
         if self.index is None or state.claims is None or not self.index.needs_devices(pod):
             return [{}]
@@ -73,7 +73,10 @@ class AllocationEnumerator:
         return [self._renamed(key, allocation) for allocation in allocations]
 
     def _static(self, state, claim, node):
-        """Return what selectors, taints and constraints allow: lists of (request, want, device id)."""
+        """Return the device lists that selectors, taints and constraints allow.
+
+        Each entry of a list is (request name, device request, device id).
+        """
         key = (claim.model_dump_json(), node, self._shares_now(state, claim))
         if key not in self._static_cache:
             choices = [self._of_request(state, request, node) for request in claim.requests]
@@ -104,7 +107,7 @@ class AllocationEnumerator:
                         yield tuple((name, device_request, id_) for id_ in chosen)
 
     def _is_valid(self, claim, results, node):
-        """Whether the checker finds no fault, with nothing else allocated; and devices come in order."""
+        """Whether the checker accepts these devices for a claim when nothing else is allocated."""
         if not results:
             return False
         if any(self._amounts(device_request, id_) is None for _, device_request, id_ in results):
@@ -126,7 +129,7 @@ class AllocationEnumerator:
         return document
 
     def _renamed(self, key, allocation):
-        """Name shares by ids of the claim."""
+        """Prefix the share ids of an allocation with the claim's key, to make them unique."""
         results = tuple(
             type(r)(r.request, r.id, r.admin, f"{key} {r.share}" if r.share else "", r.consumed)
             for r in allocation.results
@@ -174,7 +177,7 @@ class AllocationEnumerator:
         )
 
     def _is_feasible(self, state, new_allocations):
-        """Whether all claims together can have their devices now, and like devices come in order."""
+        """Whether the allocations fit together in this state, and use equivalent devices in order."""
         if not new_allocations:
             return True
         in_use = state.claims.allocations
@@ -188,8 +191,8 @@ class AllocationEnumerator:
     def _are_compatible(self, state, new_allocations):
         """Whether a pod's claims are compatible with each other, with `adminAccess` counted as any other.
 
-        What `adminAccess` gets is not taken from other claims, but it has to be there; and what it was given
-        is not given to a later claim of the pod.
+        A request with `adminAccess` takes nothing from other pods' claims, but the capacity that it asks for
+        must be free. A device that it received is not given to a later claim of the same pod.
         """
         seen, shares, partitions = set(), {}, []
         for allocation in new_allocations.values():

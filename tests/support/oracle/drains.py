@@ -14,7 +14,7 @@ from kubestow.models.moves import MoveOptions
 
 
 class DrainOracle:
-    """All orders of one drain."""
+    """Searches all orders of the steps of one drain."""
 
     def __init__(self, snapshot, nodes, rolling):
         before = build_cluster(snapshot)
@@ -29,7 +29,7 @@ class DrainOracle:
         self.originals = sorted(self.replacement)
 
     def possible(self):
-        """Tell whether any order empties the nodes, breaks no budget and leaves no pod out."""
+        """Whether some order empties the nodes without violating a budget or leaving a pod pending."""
         if self.blocked:
             return False
         start = tuple((self.cluster.pods[old].initial_node, False, False) for old in self.originals)
@@ -76,7 +76,7 @@ class DrainOracle:
         return (*places[:k], place, *places[k + 1 :])
 
     def _state(self, places):
-        """Build the state of a moment from nothing."""
+        """Build the framework's state for these positions of the pods."""
         cluster = self.cluster
         state = State(cluster)
         for i in cluster.bound:

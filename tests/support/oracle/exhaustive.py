@@ -68,7 +68,7 @@ def costs(tiers):
 def best_plan(cluster, prefer="none", *, by_class=True):
     """Search all admissible plans of a round.
 
-    `prefer` adds a last tier; without classes every pod is tried by itself.
+    `prefer` adds a last tier. If `by_class` is false, equivalent pods are not treated as interchangeable.
     """
     search = _PlanSearch(cluster, prefer, by_class)
     search.visit()
@@ -175,7 +175,7 @@ class _PlanSearch:
         return [0 if name in ignored and "/" in name else amount for name, amount in amounts]
 
     def _waits_for_group(self, pod):
-        """Whether a pod waits for its group, whatever the cluster looks like."""
+        """Whether a pod's group is incomplete or invalid, so that no plan can schedule the pod."""
         group = group_of(self.cluster, pod)
         return group is not None and group.waits is not None
 
@@ -211,13 +211,13 @@ class _PlanSearch:
         )
 
     def _is_protected(self, victim):
-        """Whether a limit names the pod; one that terminates already is past that."""
+        """Whether an eviction limit protects a pod. Pods that are already terminating are not protected."""
         info, limits = self.cluster.pods[victim], self.cluster.snapshot.limits
         named = any(pods.matches(info.namespace, info.labels) for pods in limits.never)
         return named and not info.terminating
 
     def _exceeds_eviction_limit(self):
-        """Whether more pods are on their way out, or gone, than may be evicted."""
+        """Whether more pods have been marked or removed than the eviction limit allows."""
         limit = self.cluster.snapshot.limits.evictions
         pods = self.cluster.pods
         evicted = sum(
@@ -276,7 +276,7 @@ class _PlanSearch:
         return self.devices.key(self.state, self.placed, self.allocations)
 
     def _feasible(self, c, pod):
-        """The nodes that pass every filter now, given where pods are, which terminate and what is bound."""
+        """Return the nodes on which a pod passes every filter in the current state."""
         physical = tuple(min(fate, OWED) for fate in self.status)
         key = (c, tuple(map(tuple, self.counts)), physical, self._bindings())
         if key not in self.feasible:
@@ -286,7 +286,7 @@ class _PlanSearch:
         return self.feasible[key]
 
     def _possible_allocations(self, c, pod, n):
-        """The devices that a pod's claims could have on a node now; nothing, once, for a pod without any."""
+        """Return the possible device allocations of a pod on a node, cached by the devices in use."""
         key = (pod, n, self.devices.held(self.state))
         if key not in self.allocation_cache:
             self.allocation_cache[key] = self.allotments.of(self.state, pod, n)
@@ -319,7 +319,7 @@ class _PlanSearch:
         self.state.take_back(pod)
 
     def _move(self, k, v):
-        """Mark a victim, or let it leave, or both where marking means nothing."""
+        """Mark a victim or let it leave. Do both at once if no spread constraint counts it."""
         fate, begun, steps, before = self.status[k], self.started_gangs[k], len(self.moves), self.state
         self.state = before.copy()
         terminating = bool(self.state.terminating[v])
@@ -349,7 +349,7 @@ class _PlanSearch:
     # -- objective values --
 
     def _can_improve(self):
-        """Whether placing all that is left, without another eviction, would beat the best plan."""
+        """Whether placing all remaining pods without another eviction would beat the best plan."""
         for k, v in enumerate(self.victims):
             begun = self.started_gangs[k] if self.status[k] == OWED else self._gangs_with_bound_member()
             if self.status[k] in (MARKED, OWED) and not self._has_preemptor(v, self.n_pending, begun):
@@ -375,7 +375,7 @@ class _PlanSearch:
             optimistic |= {
                 f"weight[priority={p}]": -weight_of(self.cluster, placeable, p) for p in self.cluster.levels
             }
-        # nothing is known of the points to come
+        # The final score is unknown, so assume that it is very high.
         optimistic["scores"] = -(10**9)
         return tuple(optimistic.get(name, 0) for name in self.names) < self.best_costs
 
@@ -391,7 +391,7 @@ class _PlanSearch:
 
 
 class _Enumeration(_PlanSearch):
-    """Keeps every plan, and prunes none for its costs."""
+    """A search that collects every admissible plan instead of pruning by cost."""
 
     def __init__(self, cluster):
         super().__init__(cluster, "none", by_class=True)

@@ -44,7 +44,7 @@ class Devices:
         return private_claims
 
     def equivalence_key(self, i):
-        """Return a number that is equal for pods of the queue which nothing can tell apart."""
+        """Return a number that is equal for interchangeable pending pods."""
         return self._kind[i]
 
     def _signature(self, i):
@@ -55,7 +55,7 @@ class Devices:
         return info.unit, signature(info, VolumeSignatures(self.cluster).of(i), specs)
 
     def idle(self, state):
-        """Return the allocated claims that are not reserved, or only for one pod that waits."""
+        """Return the allocated claims that are unreserved, or reserved only for one pending pod."""
         if self.index is None:
             return []
         idle_keys = []
@@ -70,7 +70,10 @@ class Devices:
         return idle_keys
 
     def _can_be_freed(self, key):
-        """Whether PostFilter runs for a pod that names the claim; for any pod where none does."""
+        """Whether the PostFilter of DynamicResources, which deallocates claims, runs for a user of the claim.
+
+        If no pending pod names the claim, any profile with that PostFilter is enough.
+        """
         cluster = self.cluster
         frees = {
             name: all(
@@ -88,13 +91,16 @@ class Devices:
             return set()
 
     def held(self, state):
-        """Return which claims have which devices, and for which pods they are reserved."""
+        """Return the devices of each allocated claim, as a hashable value."""
         if self.index is None:
             return ()
         return tuple(sorted((k, _anonymous(a)) for k, a in state.claims.allocations.items()))
 
     def key(self, state, placed, new_allocations):
-        """Return what is bound, the same for situations that differ only in claims that are alike."""
+        """Return the volume bindings and allocations as a hashable value.
+
+        States that differ only by a permutation of equivalent private claims get the same value.
+        """
         volumes = () if state.volumes is None else state.volumes.bindings()
         if self.index is None:
             return volumes

@@ -37,11 +37,12 @@ def best_moves(cluster, successors, goal, *, most=None, memory=False):
     Parameters
     ----------
     cluster : Cluster
-        With the successors among its pending pods.
+        Its pending pods include the replacements of the movable pods.
     successors : mapping
-        Running pod that may move -> the pending pod that takes its place.
+        Maps each movable running pod to its pending replacement.
     goal : str or callable
-        The goal of docs/rebalance.md, or what returns the costs of a plan: of the end, and of what came.
+        A goal of docs/rebalance.md, or a function that computes a plan's costs from the final state and the
+        newly scheduled pods.
     """
     search = _MoveSearch(cluster, dict(successors), goal, most, memory)
     search.visit()
@@ -151,7 +152,7 @@ class _MoveSearch:
         return (len(busy) - cluster.n_nodes,)
 
     def _skew(self, running):
-        """Only for constraints with `matchLabels`, on nodes that all count."""
+        """Return the total excess over maxSkew. Supports only `matchLabels`, with every node eligible."""
         nodes, pods = self.cluster.snapshot.nodes, [info.pod for info in self.cluster.pods]
         rules = {
             (c.topology_key, c.max_skew, c.min_domains or 1, tuple(c.label_selector.match_labels.items()))

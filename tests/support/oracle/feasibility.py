@@ -21,7 +21,7 @@ from kubestow.models.snapshot import Snapshot
 
 @dataclass(frozen=True)
 class Case:
-    """A row: the pods in question, and where they may stand.
+    """A row of a test table: some pending pods, and the placements that are feasible for them.
 
     Each element of `allowed` names one node (a single letter) for each pod: with ``pods=("p", "q")``, "ab" is
     p on node a and q on node b.
@@ -80,7 +80,7 @@ def admits(cluster, placed, left=(), goals=None):
     placed : dict of pod to node
     left : iterable of running pods that leave
     goals : dict of tier name to value, optional
-        Values that the tiers must be able to take beside.
+        Values that these tiers are also required to have.
     """
     problem = build_problem(cluster)
     ctx = encode(problem)

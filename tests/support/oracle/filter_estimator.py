@@ -14,7 +14,7 @@ class Filters:
     Parameters
     ----------
     limits : Limits
-        The limits on an order.
+        The limits on the number of new nodes.
     """
 
     def __init__(self, provisioning, limits):
@@ -51,7 +51,7 @@ class Filters:
         return placed
 
     def _cluster(self, counts, placed):
-        """Return the cluster with nodes bought, and pods on them."""
+        """Return the cluster with the new nodes added, and its state with the given pods placed."""
         cluster = self._provisioning.cluster_of(self._provisioning.expanded(counts))
         state = State.initial(cluster)
         for i in cluster.pending:

@@ -8,12 +8,15 @@ from support.oracle.tree_valuation import Trees
 
 
 def is_broken(cluster, placed, evicted):
-    """Whether a group breaks a rule in the end.
+    """Whether the end state breaks a rule of a pod group.
 
-    Where it gained a member: a gang stands with at least minCount, all members are in one domain of each
-    required key, and a group that waits for objects or members, or was evicted whole, gains no member. A
-    group that is evicted whole leaves with all members. The groups of groups above a group that gained a
-    member keep their rules.
+    A group that is evicted whole must lose all its members or none. A group that gains a member must also
+    satisfy these rules:
+
+    - If it is a gang, it has at least minCount members.
+    - All its members are in one domain of each required topology key.
+    - It is not waiting for objects or members, and was not evicted whole.
+    - The composite groups above it satisfy their own rules.
     """
     if any(not evicted_with(cluster, v) <= set(evicted) for v in evicted):
         return True
@@ -32,7 +35,7 @@ def is_broken(cluster, placed, evicted):
 
 
 def evicted_with(cluster, v):
-    """The running pods that leave with one of them, by the objects as they are written."""
+    """Return the running pods that must be evicted together with pod `v`, including `v`."""
     group = group_of(cluster, v)
     if group is None or cluster.pods[v].terminating:
         return {v}
@@ -40,7 +43,7 @@ def evicted_with(cluster, v):
 
 
 def _leaving_with(cluster, group):
-    """The running pods that are evicted together if one of a group is; none where each may be by itself."""
+    """Return the running pods that are evicted as one unit with a group; empty if there is no such unit."""
     trees = Trees(cluster.snapshot)
     top = trees.evicted_whole(group.key)
     if top is not None and cluster.snapshot.feature_gates.enabled("WorkloadAwarePreemption"):
@@ -52,7 +55,10 @@ def _leaving_with(cluster, group):
 
 
 def nodes_of_preemptors(cluster, v):
-    """The nodes of a victim's possible preemptors: those of all who leave with it; any, in a queue."""
+    """Return the nodes on which a victim's preemptor may be placed.
+
+    These are the nodes of the pods that are evicted with it, or all nodes if a queue's policy preempts it.
+    """
     info = cluster.pods[v]
     if info.pod.spec.queueing and info.pod.spec.queueing.victim_class and not info.terminating:
         return set(range(cluster.n_nodes))
@@ -94,7 +100,7 @@ def has_preferences(cluster):
 
 
 def preferred_excess(cluster, placed, evicted):
-    """Count the domains of preferred keys that groups stand in beyond the first."""
+    """Count the domains of preferred keys that groups occupy, beyond the first of each."""
     return sum(
         len({_label(cluster, n, key) for n in final_members(group, cluster, placed, evicted).values()}) - 1
         for group, _ in _gaining(cluster, placed)
@@ -103,7 +109,7 @@ def preferred_excess(cluster, placed, evicted):
 
 
 def desired_shortfall(cluster, placed, evicted):
-    """Count the expected members for which the group's domains have no room left by resources and slots."""
+    """Count the desired future members for which a group's domain has no free capacity."""
     total = 0
     for group, new in _gaining(cluster, placed):
         if group.desired_count is None or not group.topology_keys:

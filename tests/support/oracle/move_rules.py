@@ -49,7 +49,10 @@ def rules_round(seed):
 
 
 class EndStates:
-    """The search. A moment has one entry for each pod: STAYS, AWAY, or the node of its replacement."""
+    """Iterates over all reachable end states.
+
+    A state has one entry for each pod: STAYS, AWAY (evicted), or the node of its replacement.
+    """
 
     def __init__(self, snapshot, drained=""):
         self.snapshot = snapshot

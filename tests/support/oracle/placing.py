@@ -41,7 +41,7 @@ def places_any(cluster):
 
 
 class _QuerySearch(_PlacementSearch):
-    """All plans, of which the best is one that places the pods, if there is one."""
+    """Finds the best plan when placing one of the queried pods is the highest tier."""
 
     def __init__(self, cluster):
         super().__init__(cluster)
@@ -59,14 +59,14 @@ class _QuerySearch(_PlacementSearch):
 
 
 def best_tiers(cluster):
-    """The values of the best plan of a round that asks about some pods, that tier first; 0 is left out."""
+    """Return the nonzero tier values of the best plan when placing a queried pod is the highest tier."""
     search = _QuerySearch(cluster)
     search.visit()
     return {name: value for name, (_, value) in search.best.items() if value}
 
 
 class _SuggestionSearch(_PlacementSearch):
-    """All plans: the best, and the best of those that place the pods and take nothing from the kept."""
+    """Finds the best plan, and the best one that places a queried pod and harms no protected pod."""
 
     def __init__(self, cluster):
         self._protected = cluster.kept
@@ -91,9 +91,10 @@ class _SuggestionSearch(_PlacementSearch):
 
 
 def best_plan_helps(cluster):
-    """Whether a best plan places a pod of `Snapshot.asked` and takes nothing from those of `Snapshot.kept`.
+    """Whether some optimal plan places a pod of `Snapshot.asked` and harms no pod of `Snapshot.kept`.
 
-    `kept` is a wish here: the best plan is that of the round without it.
+    A protected pod is harmed if it is evicted or stays pending. This is not a constraint of the search:
+    optimality refers to the round without it.
     """
     search = _SuggestionSearch(cluster)
     search.visit()

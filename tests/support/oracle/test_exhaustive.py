@@ -40,7 +40,7 @@ MODULES = ["exhaustive", "exhaustive_devices", "allotments", "valuation", "group
 
 @pytest.mark.parametrize("module", MODULES)
 def test_oracle_imports_no_solver_code(module):
-    """What judges the solver shares no code with it."""
+    """The reference that checks the solver shares no code with it."""
     tree = ast.parse((HERE / f"{module}.py").read_text())
     imported = [alias.name for item in ast.walk(tree) if isinstance(item, ast.Import) for alias in item.names]
     imported += [item.module or "" for item in ast.walk(tree) if isinstance(item, ast.ImportFrom)]
@@ -157,7 +157,7 @@ def used(snapshot):
 
 
 def _pairs(cluster):
-    """What two objects of a round have to do with each other."""
+    """Yield the names of the interactions between two objects that occur in a round."""
     carried = [(i, c) for i in cluster.pending for c in hard_constraints(cluster, i)]
     for i, c in carried:
         if c.selector is not None and c.selector.requirements and not c.self_match:

@@ -1,7 +1,7 @@
 """The rules of group trees, read directly from the objects for `group_valuation`.
 
-Nothing here knows the framework's trees: a node is a CompositePodGroup or a PodGroup, its parent is the one
-that it names.
+This module does not use the framework's trees. The inner vertices of a tree are CompositePodGroups and its
+leaves are PodGroups. Each names its parent.
 """
 
 from collections import defaultdict
@@ -29,7 +29,7 @@ class Trees:
         return f"{item.namespace}/{name}" if name else ""
 
     def path(self, leaf):
-        """The nodes above a PodGroup, the root last."""
+        """Return the ancestors of a PodGroup, ending with the root."""
         ancestors = []
         key = self._parent(self.leaves[leaf]) if leaf in self.leaves else ""
         while key in self.inner and key not in ancestors:
@@ -38,16 +38,16 @@ class Trees:
         return ancestors
 
     def is_broken(self, where, gaining, label):
-        """Whether a node that gains a member is short of children, or in two domains.
+        """Whether an ancestor of a group with new members has too few started children, or spans two domains.
 
         Parameters
         ----------
         where : dict
-            PodGroup -> nodes of the members that stand.
+            Maps each PodGroup to the nodes of its members in the end state.
         gaining : set
             PodGroups with new members.
         label : callable
-            From a node and a key.
+            Returns a node's label value, given the node's index and a key.
         """
         for key in {above for leaf in gaining for above in self.path(leaf)}:
             if not self._is_started("inner", key, where):
@@ -75,11 +75,11 @@ class Trees:
                 yield from self._leaves_below(child)
 
     def evicted_whole(self, leaf):
-        """The highest node above a PodGroup that is evicted whole, None for none."""
+        """Return the highest ancestor of a PodGroup that is evicted whole, or None."""
         whole = [key for key in self.path(leaf) if self.inner[key].spec.disruption_mode == "all"]
         return whole[-1] if whole else None
 
     def topmost_gang(self, leaf):
-        """The highest node above a PodGroup that is all or nothing, None for none."""
+        """Return the highest ancestor of a PodGroup that is a gang, or None."""
         gangs = [key for key in self.path(leaf) if self.inner[key].spec.scheduling_policy.gang]
         return gangs[-1] if gangs else None

@@ -1,6 +1,8 @@
-"""The tiers of a plan from their definitions alone, slowly: the cross-check of `solver.plans.objective`.
+"""Compute a plan's tiers directly from their definitions, as a cross-check of `solver.plans.objective`.
 
-Everything is read from labels, priorities and the parsed constraints; sets are tried one by one.
+Everything is read from labels, priorities and the parsed constraints, and sets are enumerated, so this is
+slow. A level is a priority that some pending pod has. A pod's guard is the lowest priority that may violate
+its PodDisruptionBudgets (KEP-4664).
 """
 
 from itertools import combinations
@@ -29,7 +31,11 @@ def levels_of(cluster):
 
 
 def level_of(cluster, victim, *, violates=False):
-    """The lowest level above a victim's own, for one that violates also at or above its guard; or None."""
+    """Return the level at which a victim's eviction is counted, or None.
+
+    This is the lowest level above the victim's priority. If the eviction violates a budget, the level must
+    also reach the victim's guard.
+    """
     info = cluster.pods[victim]
     guard = info.guard if violates and info.guard is not None else info.priority
     return min(
@@ -38,21 +44,21 @@ def level_of(cluster, victim, *, violates=False):
 
 
 def tiers_of(cluster, placed, removed, prefer="none", allocations=()):
-    """Value every tier of an end state.
+    """Compute the value of every tier for an end state.
 
     Parameters
     ----------
     placed : dict
-        Pod of the round -> node.
+        The node of each newly scheduled pod.
     removed : iterable of int
-        Pods that ran and are gone.
+        The running pods that have left.
     allocations : dict
-        Claim -> allocation, of the round only.
+        The allocation of each claim that was allocated in this round.
 
     Returns
     -------
-    dict of name to (sense, value), most important first; None where the guards of KEP-4664 admit no plan, or
-    a pod group's rules do not.
+    dict of name to (sense, value), or None
+        The tiers, most important first. None if the end state breaks a guard or a pod group's rules.
     """
     if is_broken(cluster, placed, removed):
         return None
@@ -73,10 +79,10 @@ def tiers_of(cluster, placed, removed, prefer="none", allocations=()):
 
 
 def best_of_levels(cluster, placed, evicted):
-    """The tiers of all levels with the violating set that makes them best; None where the guards admit none.
+    """Return the tiers of all levels for the best choice of violating victims, or None if there is none.
 
-    A set is any of the victims whose guards are reached, such that the others fit every budget; it has no
-    more members than the limit on violations.
+    A choice is valid if each violating victim has a preemptor that reaches its guard, the other victims fit
+    every budget, and the limit on violations is respected.
     """
     charged = {v: [b for b in budgets(cluster) if b.charges(cluster, v)] for v in evicted}
     covered = [v for v in evicted if charged[v]]
@@ -94,7 +100,7 @@ def best_of_levels(cluster, placed, evicted):
 
 
 def of_levels(cluster, placed, evicted, violating):
-    """The tiers of all levels with one violating set."""
+    """Return the tiers of all levels for one choice of violating victims."""
     pods = cluster.pods
     tiers = {}
     for level in levels_of(cluster):
@@ -117,7 +123,7 @@ def _cost_vector(tiers):
 
 
 def _levels(cluster, victim):
-    """The levels that a victim may count at."""
+    """Return the levels at which a victim can be counted, with or without a violation."""
     covered = any(b.charges(cluster, victim) for b in budgets(cluster))
     return {level_of(cluster, victim), level_of(cluster, victim, violates=covered)}
 
@@ -136,12 +142,12 @@ def _may_violate(cluster, placed, victim):
 
 
 def fallback_excess(cluster, placed, removed):
-    """How far the domains that received fallen-back pods exceed maxSkew in the end; nodes without the key."""
+    """Return the final excess over maxSkew of the spread constraints that have fallen back to soft."""
     return excess_of(cluster, placed, removed, fallen_back_constraints)
 
 
 def excess_of(cluster, placed, removed, constraints_of):
-    """How far the domains that received carriers of some constraints exceed maxSkew in the end."""
+    """Sum the final excess over maxSkew of the domains that received a pod with the constraint."""
     groups = {}
     for i in placed:
         for constraint in constraints_of(cluster, i):
@@ -164,7 +170,7 @@ def _excess(cluster, placed, removed, constraint, mask, carriers):
 
     def counts(i):
         info, selector = cluster.pods[i], constraint.selector
-        # a selector that asks for nothing counts no pod
+        # An empty selector counts no pod.
         matches = selector is not None and selector.requirements and selector.matches(info.labels)
         return matches and info.namespace == constraint.namespace
 
@@ -178,14 +184,14 @@ def _excess(cluster, placed, removed, constraint, mask, carriers):
     minimum = min(totals.values()) if len(totals) >= constraint.min_domains and totals else 0
     received = {domain(placed[i]) for i in carriers}
     over = sum(max(0, totals[d] - minimum - constraint.max_skew) for d in received & totals.keys())
-    # without the key: one more than a domain with every matching pod in it
+    # A node without the key costs one more than a domain that contains every matching pod.
     worst = max(0, sum(1 for i in (*running, *cluster.pending) if counts(i)) - constraint.max_skew)
     unlabelled = [i for i in carriers if domain(placed[i]) is None and requires_all_keys(cluster, i)]
     return over + len(unlabelled) * (worst + 1)
 
 
 def alternative_ranks(cluster, allocations):
-    """How far down their lists of alternatives requests had to go."""
+    """Sum the positions of the chosen alternatives in all `firstAvailable` requests."""
     total = 0
     for claim in cluster.snapshot.resource_claims:
         if claim.key not in allocations:
@@ -253,7 +259,7 @@ def _untolerated_soft_taints(cluster, i, n):
 
 
 def _affinity_points(cluster, i, node_of):
-    """Weights of the preferred terms that another pod in the domain meets; of anti-affinity negative."""
+    """Sum the weights of a pod's satisfied preferred terms; anti-affinity counts negatively."""
     terms = cluster.pods[i].terms
     signed = [(t, 1) for t in terms.preferred_affinity] + [(t, -1) for t in terms.preferred_anti_affinity]
 

@@ -57,11 +57,11 @@ def cluster_of(text, folder, **options):
 
 
 class UnexpectedResponse(Exception):
-    """An answer that the plan does not expect."""
+    """The server's response differs from the one that the request's document expects."""
 
 
 class Client:
-    """Makes the requests of documents, one after the other."""
+    """Sends the requests that `apply-plan` describes, in order."""
 
     def __init__(self, address):
         self._connection = HTTPConnection(urlsplit(address).netloc, timeout=30)
@@ -176,7 +176,7 @@ def faults(server, plan, before):
 
 
 def _owned_name(claim):
-    """Return what a plan calls a claim: by its pod, where it is made for extended resources."""
+    """Return a claim's name in the plan; a claim for extended resources is named after its pod."""
     meta = claim["metadata"]
     if "resource.kubernetes.io/extended-resource-claim" in meta.get("annotations", {}):
         return f"{meta['namespace']}/{meta['ownerReferences'][0]['name']}-extended-resources"

@@ -20,7 +20,7 @@ _SHORT = {Code.UNSCHEDULABLE: "U", Code.UNRESOLVABLE: "UAU"}
 
 
 def status_text(status):
-    """Write a status in the short notation; empty where it passes."""
+    """Format a status in the short notation; a success gives the empty string."""
     if status.ok:
         return ""
     return f"{_SHORT[status.code]} {status.plugin}: {'; '.join(status.reasons)}"
@@ -63,7 +63,7 @@ class PodProbe:
 
     @property
     def message(self):
-        """The text of the pod's condition after one cycle; empty where it would be bound."""
+        """The message of the pod's PodScheduled condition after one cycle; empty if it would be bound."""
         cycle = schedule_one(self.framework, self.state, self.pod, PdbTracker(self.cluster))
         return cycle.message(self.cluster.n_nodes)
 
@@ -75,6 +75,9 @@ def run_pass(*objects, **more):
 
 
 def profile(*, args=None, **plugins):
-    """Write a configuration with one profile: plugin arguments by plugin, plugins by extension point."""
+    """Return a configuration with one profile.
+
+    `args` is keyed by plugin, and `plugins` by extension point.
+    """
     configured = [{"name": name, "args": plugin_args} for name, plugin_args in (args or {}).items()]
     return {"profiles": [{"plugins": plugins, "pluginConfig": configured}]}

@@ -62,7 +62,7 @@ class GroupRound:
         return schedule_group(self.cluster, self.state, only, PdbTracker(self.cluster))
 
     def placements(self):
-        """The placements of the only group by name, with their nodes; the text where there is none."""
+        """Return the nodes of each candidate placement of the only group, or the message if there is none."""
         candidates = [self.everywhere()]
         for generator in self.variant.generators:
             candidates = generator.generate_placements(self.state, self.info, candidates)

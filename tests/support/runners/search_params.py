@@ -13,7 +13,7 @@ def search_with(monkeypatch, **changes):
 
 
 def only_methods(monkeypatch, *kinds):
-    """Leave every search of a test with the methods of some classes."""
+    """Restrict every search of a test to the methods of the given classes."""
     methods = RoundSearch.methods
     monkeypatch.setattr(
         RoundSearch, "methods", lambda self: [m for m in methods(self) if isinstance(m, kinds)]
