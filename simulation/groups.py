@@ -186,7 +186,7 @@ class GroupScheduler:
                     pod_cycle.deallocated,
                 )
             )
-        victims = tuple((cluster.pods[j].pod, cluster.pods[p].pod) for j, p in cycle.departures())
+        victims = tuple((cluster.pods[j].pod, cluster.pods[p].pod) for j, p in cycle.evictions())
         reason = "Scheduled" if cycle.placed else "SchedulerError" if cycle.error else "Unschedulable"
         condition = Condition(
             type="PodGroupScheduled",

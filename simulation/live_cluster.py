@@ -298,4 +298,4 @@ class LivePdbTracker(PdbTracker):
     def __init__(self, cluster: Cluster, allowed: list[int], charged: Iterable[int]) -> None:
         super().__init__(cluster)
         self.allowed = allowed
-        self._paid = set(charged)
+        self._charged_pods = set(charged)

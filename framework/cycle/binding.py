@@ -44,9 +44,9 @@ class Binding:
         self._missing_state_error = self._without_state()
         calls = profile.calls
         volumes, devices = names.VOLUME_BINDING, names.DYNAMIC_RESOURCES
-        self._unassumed = calls(volumes, PRE_BIND) and not calls(volumes, RESERVE)
-        self._unchosen = calls(devices, RESERVE) and not calls(devices, FILTER)
-        self._unwritten = calls(devices, PRE_BIND) and not calls(devices, RESERVE)
+        self._volumes_not_assumed = calls(volumes, PRE_BIND) and not calls(volumes, RESERVE)
+        self._devices_not_chosen = calls(devices, RESERVE) and not calls(devices, FILTER)
+        self._devices_not_reserved = calls(devices, PRE_BIND) and not calls(devices, RESERVE)
 
     def never(self, i: int) -> bool:
         """Whether pod i can never be bound, in any state."""
@@ -59,7 +59,7 @@ class Binding:
     def _never_allocates(self, i: int) -> bool:
         """Whether pod i has an unallocated claim for which no plugin will choose devices."""
         index = device_index(self._cluster)
-        if not (self._unchosen or self._unwritten) or index is None:
+        if not (self._devices_not_chosen or self._devices_not_reserved) or index is None:
             return False
         try:
             claims = index.claims_of(i)
@@ -84,7 +84,7 @@ class Binding:
 
     def _volume_error(self, i: int) -> Status | None:
         """Return the error if PreBind waits for volume bindings that Reserve never assumed, or None."""
-        if not self._unassumed:
+        if not self._volumes_not_assumed:
             return None
         claims = claims_of(self._cluster).of(i)
         filtered = self._profile.calls(names.VOLUME_BINDING, FILTER) and claims is not None
@@ -95,7 +95,7 @@ class Binding:
 
     def _claim_error(self, state: "State", i: int) -> Status | None:
         """Return the error if no devices were chosen for one of the pod's ResourceClaims, or None."""
-        if not (self._unchosen or self._unwritten) or state.claims is None:
+        if not (self._devices_not_chosen or self._devices_not_reserved) or state.claims is None:
             return None
         index = device_index(self._cluster)
         if index is None:
@@ -106,7 +106,7 @@ class Binding:
             return None  # PreFilter rejected it already
         if all(claim.key in state.claims.allocations for claim in claims):
             return None
-        if self._unchosen:
+        if self._devices_not_chosen:
             return _failed(RESERVE, names.DYNAMIC_RESOURCES, NOT_CHOSEN)
         return _failed(PRE_BIND, names.DYNAMIC_RESOURCES, NOT_ALLOCATED)
 

@@ -92,44 +92,44 @@ class PdbTracker:
         The remaining eviction limits; None if there are none.
     """
 
-    __slots__ = ("_charges", "_cluster", "_paid", "_series", "allowance", "allowed")
+    __slots__ = ("_charged_pods", "_charges", "_cluster", "_series", "allowance", "allowed")
 
     def __init__(self, cluster: "Cluster") -> None:
         self._cluster = cluster
         self._series = next(_series)
         self.allowed = [budget.allowed for budget in budgets(cluster)]
-        self._paid: set[int] = set()
+        self._charged_pods: set[int] = set()
         self._charges = _charges_by_pod(cluster)
         self.allowance = EvictionAllowance.of(cluster) if cluster.snapshot.limits else None
 
     @property
     def moment(self) -> tuple[int, int]:
         """A cache key that changes with each charge and differs between trackers."""
-        return self._series, len(self._paid)
+        return self._series, len(self._charged_pods)
 
     @property
-    def paid(self) -> frozenset[int]:
+    def charged_pods(self) -> frozenset[int]:
         """The pods that have been charged."""
-        return frozenset(self._paid)
+        return frozenset(self._charged_pods)
 
     def charges(self, i: int) -> list[int]:
         """Return the PDBs that evicting pod i would charge, or none if it is already charged.
 
         The list is shared, so do not modify it.
         """
-        if i in self._paid:
+        if i in self._charged_pods:
             return []
         charged = self._charges.get(i)
         if charged is None:
             charged = self._charges[i] = charged_budgets(self._cluster, i)
         return charged
 
-    def pay(self, victims: Iterable[int]) -> None:
+    def charge(self, victims: Iterable[int]) -> None:
         """Charge the budgets of victims, each once."""
         for i in victims:
             for b in self.charges(i):
                 self.allowed[b] = max(0, self.allowed[b] - 1)
-            self._paid.add(i)
+            self._charged_pods.add(i)
 
     def within_limits(self, victims: Iterable[int]) -> bool:
         """Whether the eviction limits allow these victims in addition to earlier ones."""

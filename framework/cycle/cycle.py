@@ -337,6 +337,6 @@ def apply(state: "State", cycle: Cycle, pdb_tracker: PdbTracker) -> list[int]:
         state.withdraw(j)
     for j in newly_evicted:
         state.mark(j)
-    pdb_tracker.pay(j for j in newly_evicted if cluster.pods[j].guard is not None)
+    pdb_tracker.charge(j for j in newly_evicted if cluster.pods[j].guard is not None)
     state.nominate(cycle.pod, cycle.node)
     return cleared

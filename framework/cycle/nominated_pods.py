@@ -96,12 +96,12 @@ class NominatedPods:
     """
 
     __slots__ = (
-        "_beside",
         "_cycle",
         "_expected",
         "_fit",
+        "_fit_index",
         "_i",
-        "_place",
+        "_nominees_on",
         "_pods",
         "_positions",
         "_relevant",
@@ -114,17 +114,17 @@ class NominatedPods:
         self._cycle = cycle
         self._relevant = relevant
         self._expected = state.nominations.expected(i)
-        self._beside: Callable[[int], Nominees] | None = None
+        self._nominees_on: Callable[[int], Nominees] | None = None
         self.capacity_only: Bools = self._expected.count > 0
         self._pods, nodes = (_NONE, _NONE) if relevant is None else state.nominations.among(i, relevant.pods)
         self.mixed: Ints = np.bincount(nodes).nonzero()[0]
         self._positions: Ints = self.mixed.searchsorted(nodes)
         self.capacity_only[self.mixed] = False
-        self._place = len(cycle.entries)
+        self._fit_index = len(cycle.entries)
         self._fit: tuple[NodeResourcesFit, ResourceRequests] | None = None
         for place, (plugin, data) in enumerate(cycle.entries):
             if isinstance(plugin, NodeResourcesFit):
-                self._place, self._fit = place, (plugin, data)
+                self._fit_index, self._fit = place, (plugin, data)
 
     def full(self, state: "State", passed: Bools) -> Ints:
         """Return the `capacity_only` nodes in `passed` (bool[N]) that nominated pods make too full."""
@@ -149,11 +149,11 @@ class NominatedPods:
             The mixed nodes that still need individual checks.
         """
         # A rejection by a filter that comes before NodeResourcesFit stays the same.
-        to_check = (rejected_by == PASSED) | (rejected_by >= self._place)
+        to_check = (rejected_by == PASSED) | (rejected_by >= self._fit_index)
         nodes = np.flatnonzero(self.capacity_only & to_check & (rejected_by != OUTSIDE))
         new_verdicts = self._fit_verdicts(state, nodes)
         full = new_verdicts != 0
-        rejected_by[nodes[full]] = self._place
+        rejected_by[nodes[full]] = self._fit_index
         verdicts[nodes[full]] = new_verdicts[full]
         # Statuses are written later, when other pods may be nominated.
         self._expected = NominatedUsage(self._expected.usage.copy(), self._expected.count.copy())
@@ -165,7 +165,7 @@ class NominatedPods:
         failed = inside & (mixed_verdicts.rejected_by != PASSED)
         rejected_by[self.mixed[failed]] = mixed_verdicts.rejected_by[failed]
         verdicts[self.mixed[failed]] = mixed_verdicts.verdicts[failed]
-        self._beside = state.nominations.beside_now(self._i, self.mixed[failed].tolist())
+        self._nominees_on = state.nominations.beside_now(self._i, self.mixed[failed].tolist())
         return _NONE
 
     def filter_mixed(self, state: "State") -> NodeVerdicts | None:
@@ -205,11 +205,11 @@ class NominatedPods:
         n : int
         """
         if self.capacity_only[n]:
-            if place == self._place and self._fit is not None:
+            if place == self._fit_index and self._fit is not None:
                 plugin, _ = self._fit
                 plugin.take(fork, self._expected.usage[:, n], int(self._expected.count[n]))
             return
-        beside = None if self._beside is None else self._beside(n)
+        beside = None if self._nominees_on is None else self._nominees_on(n)
         if beside is None:
             return
         filtering, _ = self._cycle.entries[place]

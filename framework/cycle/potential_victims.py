@@ -91,7 +91,7 @@ class PotentialVictims:
             self._follow_pdbs(state, pdb_tracker)
 
     def _follow_pdbs(self, state: "State", pdb_tracker: "PdbTracker") -> None:
-        allowed, paid = np.array(pdb_tracker.allowed, dtype=np.int64), pdb_tracker.paid
+        allowed, paid = np.array(pdb_tracker.allowed, dtype=np.int64), pdb_tracker.charged_pods
         if self._allowed is not None:
             for budget in np.flatnonzero(allowed != self._allowed).tolist():
                 self.versions[list(self._nodes_of_budget.pop(budget, ()))] = 0

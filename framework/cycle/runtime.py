@@ -64,7 +64,7 @@ class Framework:
             return [plugins[name] for name in profile.points[point]]
 
         self._pre_filters = [p for p in plugins_at(PRE_FILTER) if isinstance(p, FilterPlugin)]
-        lost, unscored = profile.lost(FILTER, PRE_FILTER), profile.lost(SCORE, PRE_SCORE)
+        lost, unscored = profile.missing_state(FILTER, PRE_FILTER), profile.missing_state(SCORE, PRE_SCORE)
         filters = (
             p if p in self._pre_filters else without_pre_filter(cluster, p, lost=p.name in lost)
             for p in plugins_at(FILTER)

@@ -78,7 +78,7 @@ class Profile:
         """Whether a plugin takes part in scoring."""
         return plugin in self.points[SCORE]
 
-    def lost(self, late: str, early: str) -> frozenset[str]:
+    def missing_state(self, late: str, early: str) -> frozenset[str]:
         """Return the plugins that run at the point `late` but need `early`, at which they are disabled.
 
         They read state that the missing step would have written, so every attempt that reaches them ends in

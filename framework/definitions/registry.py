@@ -87,7 +87,7 @@ def check_points(entries: Iterable[PluginEntry], points: Sequence[str]) -> None:
             )
 
 
-def agree(table: str, registered: Iterable[str], entries: Iterable[str], because: str) -> None:
+def check_matches(table: str, registered: Iterable[str], entries: Iterable[str], because: str) -> None:
     """Check that a table contains exactly the expected plugins.
 
     Raises

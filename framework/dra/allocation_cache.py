@@ -72,7 +72,7 @@ class AllocationCache:
         self._specs = tuple(specs)
         n_nodes = len(inventory.pools_of_nodes)
         self._verdicts: NDArray[np.uint8] = np.zeros(n_nodes, dtype=np.uint8)
-        self._moments: Ints = np.full(n_nodes, NEVER, dtype=np.int64)
+        self._versions: Ints = np.full(n_nodes, NEVER, dtype=np.int64)
         self._results: list[AllocatorResult | None] = [None] * n_nodes
 
     @property
@@ -90,18 +90,18 @@ class AllocationCache:
 
     def on_node(self, claims: "ClaimState", n: int) -> AllocatorResult:
         """Return the allocator's result on node n, from the cache if it is still valid."""
-        moment = int(claims.stamps[self._inventory.pools_of_nodes[n]].max())
+        version = int(claims.stamps[self._inventory.pools_of_nodes[n]].max())
         result = self._results[n]
-        if result is None or self._moments[n] != moment:
+        if result is None or self._versions[n] != version:
             result = self._results[n] = self.run_allocator(claims, n)
             self._verdicts[n] = result.verdict
-            self._moments[n] = moment
+            self._versions[n] = version
         return result
 
     def verdicts(self, claims: "ClaimState", nodes: Bools) -> "NDArray[np.uint8]":
         """Return the verdicts on some nodes; uint8[N], read-only, undefined for the other nodes."""
         newest = claims.stamps[self._inventory.pools_of_nodes].max(axis=1)
-        for n in np.flatnonzero(nodes & (newest != self._moments)).tolist():
+        for n in np.flatnonzero(nodes & (newest != self._versions)).tolist():
             self.on_node(claims, n)
         return self._verdicts
 

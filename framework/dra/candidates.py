@@ -41,5 +41,5 @@ def _scan(view: View, selection: Selection) -> Iterator[DeviceCandidate]:
             match = selection.match(device)
             if isinstance(match, AllocatorError):
                 yield DeviceCandidate(device, match)
-            elif match and device.reached_from(view.node):
+            elif match and device.accessible_from(view.node):
                 yield DeviceCandidate(device, None)

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from ...models.kubernetes import resource_api as api
 from . import checker_capacity
 from .allocation import Allocation, DeviceResult
-from .checker_view import AnyRequest, NodeAccess, PublishedDevice, ServedDevices
+from .checker_view import AnyRequest, NodeAccess, PublishedDevice, PublishedDevices
 
 if TYPE_CHECKING:
     from ...models.kubernetes.node import Node
@@ -55,13 +55,13 @@ class Checker:
 
     Attributes
     ----------
-    devices : ServedDevices
+    devices : PublishedDevices
     """
 
     def __init__(self, snapshot: "Snapshot") -> None:
-        self.devices = ServedDevices(snapshot)
+        self.devices = PublishedDevices(snapshot)
         self._nodes = {node.name: node for node in snapshot.nodes}
-        self._reach = NodeAccess(self._nodes)
+        self._access = NodeAccess(self._nodes)
 
     def faults(
         self, new: Sequence[NewAllocation], existing: Mapping[str, Allocation] | None = None
@@ -81,7 +81,7 @@ class Checker:
             One sentence for each fault, which names the claim or the device.
         """
         for item in new:
-            yield from _ClaimCheck(self.devices, self._nodes, self._reach, item).faults()
+            yield from _ClaimCheck(self.devices, self._nodes, self._access, item).faults()
         everything = {**(existing or {}), **{item.key: item.allocation for item in new}}
         yield from checker_capacity.faults(self.devices, everything, [item.key for item in new])
 
@@ -90,14 +90,14 @@ class _ClaimCheck:
     """The check of one allocation in isolation."""
 
     def __init__(
-        self, devices: ServedDevices, nodes: Mapping[str, "Node"], reach: NodeAccess, item: NewAllocation
+        self, devices: PublishedDevices, nodes: Mapping[str, "Node"], access: NodeAccess, item: NewAllocation
     ) -> None:
         self._devices = devices
         self._nodes = nodes
-        self._reach = reach
+        self._access = access
         self._item = item
         self._where = f"claim {item.key}"
-        self._reached = devices.reached(nodes[item.node])
+        self._accessible = devices.accessible(nodes[item.node])
 
     def faults(self) -> Iterator[str]:
         """Yield a message for each violation in this allocation."""
@@ -120,9 +120,9 @@ class _ClaimCheck:
             if name in served:
                 yield from self._check_alternative(f"{self._where}: {name}", device_request, served[name])
         allocated = [
-            (alternatives[result.request][0], result.request, self._reached[result.id])
+            (alternatives[result.request][0], result.request, self._accessible[result.id])
             for result in results
-            if result.request in alternatives and result.id in self._reached
+            if result.request in alternatives and result.id in self._accessible
         ]
         for constraint in self._item.claim.constraints:
             yield from self._check_constraint(constraint, allocated)
@@ -146,20 +146,20 @@ class _ClaimCheck:
             yield from (f"{where} has {id_} twice" for id_ in sorted(twice))
         admin = isinstance(device_request, api.ExactDeviceRequest) and device_request.admin_access
         for result in results:
-            served = self._reached.get(result.id)
-            if served is None:
+            published = self._accessible.get(result.id)
+            if published is None:
                 yield f"{where} has {result.id}, which node {self._item.node} cannot access"
                 continue
             if result.admin != admin:
                 yield f"{where} has {result.id} with adminAccess {result.admin}, not {admin}"
-            if not self._devices.matches(device_request, served):
+            if not self._devices.matches(device_request, published):
                 yield f"{where} has {result.id}, which its selectors do not match"
-            if not self._devices.tolerated(device_request, served):
+            if not self._devices.tolerated(device_request, published):
                 yield f"{where} has {result.id}, whose taints it does not tolerate"
-            if served.device.consumes_counters and not self._devices.partitions:
+            if published.device.consumes_counters and not self._devices.partitions:
                 yield f"{where} has {result.id}, which consumes counters"
             yield from checker_capacity.of_result(
-                where, device_request, served, result, shared=self._devices.shared(served.device)
+                where, device_request, published, result, shared=self._devices.shared(published.device)
             )
         if device_request.allocation_mode == "All":
             yield from self._check_all_devices(where, device_request, results)
@@ -169,11 +169,11 @@ class _ClaimCheck:
     ) -> Iterator[str]:
         """Report the devices that a request for all devices lacks, except shared ones, which may be full."""
         chosen = {result.id for result in results}
-        for id_, served in self._reached.items():
-            matching = self._devices.matches(device_request, served) and checker_capacity.can_give(
-                device_request, served
+        for id_, published in self._accessible.items():
+            matching = self._devices.matches(device_request, published) and checker_capacity.has_capacities(
+                device_request, published
             )
-            if matching and id_ not in chosen and not self._devices.shared(served.device):
+            if matching and id_ not in chosen and not self._devices.shared(published.device):
                 yield f"{where} lacks {'/'.join(id_)}, although it requests all devices"
         for pool in self._devices.pools(self._nodes[self._item.node]):
             if not pool.complete:
@@ -185,14 +185,14 @@ class _ClaimCheck:
         name = constraint.match_attribute or constraint.distinct_attribute or ""
         domain, _, short = name.partition("/")
         values: list[set[tuple[str, Any]]] = []
-        for parent, full, served in allocated:
+        for parent, full, published in allocated:
             if constraint.requests and parent not in constraint.requests and full not in constraint.requests:
                 continue
-            value = served.device.attributes.get(name)
-            if value is None and served.driver == domain:
-                value = served.device.attributes.get(short)
+            value = published.device.attributes.get(name)
+            if value is None and published.driver == domain:
+                value = published.device.attributes.get(short)
             if value is None:
-                yield f"{self._where}: {'/'.join(served.id)} lacks {name}, which a constraint compares"
+                yield f"{self._where}: {'/'.join(published.id)} lacks {name}, which a constraint compares"
             else:
                 values.append(self._devices.compared(value))
         if not values:
@@ -208,16 +208,18 @@ class _ClaimCheck:
     def _check_nodes(self, allocated: Sequence[PublishedDevice]) -> Iterator[str]:
         """Check that every node that the allocation's selector matches can access all its devices."""
         node_name = self._item.node
-        selected_nodes = self._reach.selected(self._item.allocation.selector)
+        selected_nodes = self._access.selected(self._item.allocation.selector)
         if node_name not in selected_nodes:
             yield f"{self._where}: was allocated for node {node_name}, which its node selector excludes"
-        inaccessible = {served.id: selected_nodes - self._accessible_from(served) for served in allocated}
-        for name in self._reach.in_order(frozenset().union(*inaccessible.values())):
-            for served in allocated:
-                if name in inaccessible[served.id]:
-                    yield f"{self._where}: node {name} is selected but cannot access {'/'.join(served.id)}"
+        inaccessible = {
+            published.id: selected_nodes - self._accessible_from(published) for published in allocated
+        }
+        for name in self._access.in_order(frozenset().union(*inaccessible.values())):
+            for published in allocated:
+                if name in inaccessible[published.id]:
+                    yield f"{self._where}: node {name} is selected but cannot access {'/'.join(published.id)}"
 
-    def _accessible_from(self, served: PublishedDevice) -> frozenset[str]:
+    def _accessible_from(self, published: PublishedDevice) -> frozenset[str]:
         """Return the nodes that can access a device once it is allocated for this node."""
-        nodes = self._reach.serving(served)
-        return nodes & {self._item.node} if served.device.binds_to_node else nodes
+        nodes = self._access.with_access(published)
+        return nodes & {self._item.node} if published.device.binds_to_node else nodes

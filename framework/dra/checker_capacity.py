@@ -7,25 +7,25 @@ from fractions import Fraction
 from ...models.kubernetes import resource_api as api
 from ...models.kubernetes.quantity import format_quantity
 from .allocation import Allocation, DeviceResult
-from .checker_view import AnyRequest, Id, PublishedDevice, ServedDevices
+from .checker_view import AnyRequest, Id, PublishedDevice, PublishedDevices
 
 
-def can_give(request: AnyRequest, served: PublishedDevice) -> bool:
+def has_capacities(request: AnyRequest, published: PublishedDevice) -> bool:
     """Whether a device has the capacities that a request needs, ignoring other consumers."""
     requests = request.capacity.requests if request.capacity is not None else {}
-    capacities = _capacities(served)
+    capacities = _capacities(published)
     for name, amount in requests.items():
-        capacity = capacities.get(_full(served.driver, name))
+        capacity = capacities.get(_full(published.driver, name))
         if capacity is None or amount > capacity.value:
             return False
     return True
 
 
 def of_result(
-    where: str, request: AnyRequest, served: PublishedDevice, result: DeviceResult, *, shared: bool
+    where: str, request: AnyRequest, published: PublishedDevice, result: DeviceResult, *, shared: bool
 ) -> Iterator[str]:
     """Yield the violations in one result's consumption of its device's capacities."""
-    if not can_give(request, served):
+    if not has_capacities(request, published):
         yield f"{where} has {result.id}, which lacks a requested capacity"
     if shared != bool(result.share):
         yield (
@@ -36,8 +36,8 @@ def of_result(
         return
     consumed = dict(result.consumed)
     requests = request.capacity.requests if request.capacity is not None else {}
-    requested = {_full(served.driver, name): amount for name, amount in requests.items()}
-    for name, capacity in _capacities(served).items():
+    requested = {_full(published.driver, name): amount for name, amount in requests.items()}
+    for name, capacity in _capacities(published).items():
         amount = consumed.get(name)
         if amount is None:
             yield f"{where} consumes no {name} of {result.id}"
@@ -65,13 +65,13 @@ def _default_amount(capacity: api.DeviceCapacity) -> Fraction:
 
 
 def faults(
-    devices: ServedDevices, allocations: Mapping[str, Allocation], new: Sequence[str]
+    devices: PublishedDevices, allocations: Mapping[str, Allocation], new: Sequence[str]
 ) -> Iterator[str]:
     """Yield a message for each device, capacity and counter that is over-allocated.
 
     Parameters
     ----------
-    devices : ServedDevices
+    devices : PublishedDevices
     allocations : mapping
         All allocations in effect, by claim key.
     new : sequence of str
@@ -79,7 +79,7 @@ def faults(
     """
     blamed = frozenset(new)
     fresh: set[Id] = {result.id for key in new for result in allocations[key].results}
-    served = {
+    published = {
         PublishedDevice(item, device).id: PublishedDevice(item, device)
         for item in devices.slices
         for device in item.spec.devices
@@ -97,26 +97,26 @@ def faults(
                 exclusive[result.id] += 1
         if key in blamed:
             yield from (f"claim {key}: has {'/'.join(id_)} twice" for id_, n in in_claim.items() if n > 1)
-    shared = {id_ for id_ in fresh if id_ not in served or devices.shared(served[id_].device)}
+    shared = {id_ for id_ in fresh if id_ not in published or devices.shared(published[id_].device)}
     for id_ in fresh:
         # Shares allocated before a device stopped being shared do not block an exclusive claim: upstream only
         # looks for shares on shareable devices.
         holders = exclusive[id_] + (id_ in shared and id_ in shares)
         if holders > 1:
             yield f"device {'/'.join(id_)}: belongs to {holders} claims"
-    for id_ in shared & shares.keys() & served.keys():
-        yield from _capacity_faults(served[id_], shares[id_])
+    for id_ in shared & shares.keys() & published.keys():
+        yield from _capacity_faults(published[id_], shares[id_])
     if devices.partitions:
         yield from _counter_faults(devices.slices, {*exclusive, *shares}, fresh)
 
 
-def _capacity_faults(served: PublishedDevice, shares: Sequence[DeviceResult]) -> Iterator[str]:
-    for name, capacity in _capacities(served).items():
+def _capacity_faults(published: PublishedDevice, shares: Sequence[DeviceResult]) -> Iterator[str]:
+    for name, capacity in _capacities(published).items():
         total = sum((dict(result.consumed).get(name, Fraction(0)) for result in shares), Fraction(0))
         if total > capacity.value:
             available, consumed = format_quantity(capacity.value), format_quantity(total)
             yield (
-                f"device {'/'.join(served.id)}: {consumed} of {name} consumed, "
+                f"device {'/'.join(published.id)}: {consumed} of {name} consumed, "
                 f"but the capacity is {available}"
             )
 
@@ -153,7 +153,7 @@ def _full(driver: str, name: str) -> str:
     return name if "/" in name else f"{driver}/{name}"
 
 
-def _capacities(served: PublishedDevice) -> dict[str, api.DeviceCapacity]:
-    capacity, driver = served.device.capacity, served.driver
+def _capacities(published: PublishedDevice) -> dict[str, api.DeviceCapacity]:
+    capacity, driver = published.device.capacity, published.driver
     short = {_full(driver, name): item for name, item in capacity.items() if "/" not in name}
     return short | {name: item for name, item in capacity.items() if "/" in name}

@@ -17,7 +17,7 @@ Sees = Callable[["Node", api.ResourceSlice], bool]
 """Whether a node sees a slice."""
 
 
-class ServedPool(NamedTuple):
+class PublishedPool(NamedTuple):
     """A pool as one node sees it.
 
     Attributes
@@ -35,7 +35,7 @@ class ServedPool(NamedTuple):
     complete: bool
 
 
-class ServedPools:
+class PublishedPools:
     """The pools of a snapshot.
 
     Parameters
@@ -67,7 +67,7 @@ class ServedPools:
             for node_name in {""} if "" in node_names else node_names:
                 self._numbered.setdefault(node_name, []).append((number, name))
 
-    def of(self, node: "Node", sees: Sees) -> Iterator[ServedPool]:
+    def of(self, node: "Node", sees: Sees) -> Iterator[PublishedPool]:
         """Iterate over the pools that a node sees."""
         candidates = sorted((*self._numbered.get("", ()), *self._numbered.get(node.name, ())))
         for name, slices in ((name, self._pools[name]) for _, name in candidates):
@@ -81,7 +81,7 @@ class ServedPools:
 
     def _pool_from_all(
         self, name: tuple[str, str], slices: list[api.ResourceSlice], node: "Node", sees: Sees
-    ) -> ServedPool | None:
+    ) -> PublishedPool | None:
         """Validate a pool using all its slices; an incomplete or inconsistent pool offers no device."""
         visible = [
             item
@@ -100,7 +100,7 @@ class ServedPools:
             return None
         complete = len(members) == expected
         usable = complete and self._is_consistent(visible, members)
-        return ServedPool(name, [item for item in visible if usable and item.spec.devices], complete)
+        return PublishedPool(name, [item for item in visible if usable and item.spec.devices], complete)
 
     def _is_consistent(self, visible: list[api.ResourceSlice], members: list[api.ResourceSlice]) -> bool:
         names = Counter(device.name for item in visible for device in item.spec.devices)
@@ -157,7 +157,7 @@ def _by_pool(slices: Sequence[api.ResourceSlice]) -> dict[tuple[str, str], list[
 
 def _pool_from_visible(
     name: tuple[str, str], slices: list[api.ResourceSlice], node: "Node", sees: Sees
-) -> ServedPool | None:
+) -> PublishedPool | None:
     """Validate a pool using the slices the node sees, or all slices if counters have their own."""
     counter_slices = [item for item in slices if _is_counter_slice(item)]
     visible = [item for item in slices if item not in counter_slices and sees(node, item)]
@@ -167,4 +167,4 @@ def _pool_from_visible(
     everywhere = any(item.spec.pool.generation == newest for item in counter_slices)
     counted = [item for item in (slices if everywhere else visible) if item.spec.pool.generation == newest]
     complete = bool(counted) and len(counted) == counted[0].spec.pool.resource_slice_count
-    return ServedPool(name, counted, complete)
+    return PublishedPool(name, counted, complete)

@@ -12,7 +12,7 @@ from ...models.kubernetes.semver import parse_version
 from ..definitions.releases import RELEASES
 from .cel.program import EvaluationError, compiled, device_values
 from .cel.values import pack_quantity, pack_version
-from .checker_pools import ServedPool, ServedPools
+from .checker_pools import PublishedPool, PublishedPools
 
 if TYPE_CHECKING:
     from ...models.kubernetes.label_selectors import NodeSelector
@@ -24,7 +24,7 @@ Id = tuple[str, str, str]
 
 AnyRequest = api.ExactDeviceRequest | api.DeviceSubRequest
 
-_Place = api.ResourceSliceSpec | api.Device
+_NodeSelection = api.ResourceSliceSpec | api.Device
 """The object that defines which nodes can access a device: its slice, or the device itself."""
 
 _NAME: Final = "metadata.name"
@@ -46,14 +46,14 @@ class PublishedDevice(NamedTuple):
         """The device's identifier in an allocation."""
         return self.driver, self.slice_.spec.pool.name, self.device.name
 
-    def reached_from(self, node: "Node") -> bool:
+    def accessible_from(self, node: "Node") -> bool:
         """Whether a node can access the device."""
         if self.slice_.spec.per_device_node_selection:
-            return _names(self.device, node)
-        return _names(self.slice_.spec, node)
+            return _includes_node(self.device, node)
+        return _includes_node(self.slice_.spec, node)
 
 
-class ServedDevices:
+class PublishedDevices:
     """The devices of a snapshot.
 
     Attributes
@@ -79,18 +79,18 @@ class ServedDevices:
             or not (item.spec.shared_counters or item.spec.per_device_node_selection is not None)
         ]
         self.release = RELEASES[snapshot.kube_version]
-        self._pools = ServedPools(
+        self._pools = PublishedPools(
             self.slices, snapshot.resource_slices, self.release, partitions=self.partitions
         )
-        self._reached: dict[str, dict[Id, PublishedDevice]] = {}
+        self._accessible: dict[str, dict[Id, PublishedDevice]] = {}
 
-    def pools(self, node: "Node") -> Iterator[ServedPool]:
+    def pools(self, node: "Node") -> Iterator[PublishedPool]:
         """Iterate over the pools that a node sees."""
         return self._pools.of(node, _sees)
 
-    def reached(self, node: "Node") -> Mapping[Id, PublishedDevice]:
+    def accessible(self, node: "Node") -> Mapping[Id, PublishedDevice]:
         """Return the devices that a node can access."""
-        accessible = self._reached.get(node.name)
+        accessible = self._accessible.get(node.name)
         if accessible is None:
             published = (
                 PublishedDevice(item, device)
@@ -98,26 +98,31 @@ class ServedDevices:
                 for item in pool.slices
                 for device in item.spec.devices
             )
-            accessible = {served.id: served for served in published if served.reached_from(node)}
-            self._reached[node.name] = accessible
+            accessible = {
+                published.id: published for published in published if published.accessible_from(node)
+            }
+            self._accessible[node.name] = accessible
         return accessible
 
     def shared(self, device: api.Device) -> bool:
         """Whether several claims may have shares of a device."""
         return self.sharing and device.allow_multiple_allocations
 
-    def matches(self, request: AnyRequest, served: PublishedDevice) -> bool:
+    def matches(self, request: AnyRequest, published: PublishedDevice) -> bool:
         """Whether a device matches the selectors of a request and of its class."""
-        if served.device.binding_conditions and not self._binding:
+        if published.device.binding_conditions and not self._binding:
             return False
         class_ = self._classes.get(request.device_class_name)
-        return class_ is not None and self._selects((*class_.spec.selectors, *request.selectors), served)
+        return class_ is not None and self._selects((*class_.spec.selectors, *request.selectors), published)
 
-    def tolerated(self, request: AnyRequest, served: PublishedDevice) -> bool:
+    def tolerated(self, request: AnyRequest, published: PublishedDevice) -> bool:
         """Whether a request tolerates all taints of a device."""
         if not self._tainting:
             return True
-        taints = [*served.device.taints, *(r.spec.taint for r in self._rules if self._tainted(r, served))]
+        taints = [
+            *published.device.taints,
+            *(r.spec.taint for r in self._rules if self._tainted(r, published)),
+        ]
         return all(
             taint.effect == "None"
             or any(
@@ -129,25 +134,25 @@ class ServedDevices:
             for taint in taints
         )
 
-    def _tainted(self, rule: api.DeviceTaintRule, served: PublishedDevice) -> bool:
+    def _tainted(self, rule: api.DeviceTaintRule, published: PublishedDevice) -> bool:
         device_selector = rule.spec.device_selector
         if device_selector is None:
             return False
         class_ = self._classes.get(device_selector.device_class_name or "")
         if device_selector.device_class_name is not None and class_ is None:
             return False
-        driver, pool, device = served.id
+        driver, pool, device = published.id
         return (
             device_selector.driver in (None, driver)
             and device_selector.pool in (None, pool)
             and device_selector.device in (None, device)
             and self._selects(
-                (*(class_.spec.selectors if class_ else ()), *device_selector.selectors), served
+                (*(class_.spec.selectors if class_ else ()), *device_selector.selectors), published
             )
         )
 
-    def _selects(self, selectors: Sequence[api.DeviceSelector], served: PublishedDevice) -> bool:
-        device, driver = served.device, served.driver
+    def _selects(self, selectors: Sequence[api.DeviceSelector], published: PublishedDevice) -> bool:
+        device, driver = published.device, published.driver
         values = device_values(
             driver,
             _by_domain({name: self._value(item) for name, item in device.attributes.items()}, driver),
@@ -198,7 +203,7 @@ class NodeAccess:
         self._nodes = nodes
         self._all_nodes = frozenset(nodes)
         self._selected: dict[NodeSelector, frozenset[str]] = {}
-        self._serving: dict[int, tuple[_Place, frozenset[str]]] = {}
+        self._with_access: dict[int, tuple[_NodeSelection, frozenset[str]]] = {}
 
     def selected(self, selector: "NodeSelector | None") -> frozenset[str]:
         """Return the names of the nodes that match a node selector."""
@@ -211,15 +216,15 @@ class NodeAccess:
             self._selected[selector] = nodes
         return nodes
 
-    def serving(self, served: PublishedDevice) -> frozenset[str]:
+    def with_access(self, published: PublishedDevice) -> frozenset[str]:
         """Return the names of the nodes that can access a device."""
-        spec = served.slice_.spec
-        place: _Place = served.device if spec.per_device_node_selection else spec
-        entry = self._serving.get(id(place))  # the entry keeps `place` alive, so its id is not reused
+        spec = published.slice_.spec
+        place: _NodeSelection = published.device if spec.per_device_node_selection else spec
+        entry = self._with_access.get(id(place))  # the entry keeps `place` alive, so its id is not reused
         if entry is None:
             candidates = {place.node_name} & self._all_nodes if place.node_name else self._all_nodes
-            entry = place, frozenset(name for name in candidates if _names(place, self._nodes[name]))
-            self._serving[id(place)] = entry
+            entry = place, frozenset(name for name in candidates if _includes_node(place, self._nodes[name]))
+            self._with_access[id(place)] = entry
         return entry[1]
 
     def in_order(self, names: Collection[str]) -> list[str]:
@@ -241,7 +246,7 @@ def _selects(selector: "NodeSelector", node: "Node") -> bool:
     return selector.matches(node.metadata.labels, node.name)
 
 
-def _names(item: _Place, node: "Node") -> bool:
+def _includes_node(item: _NodeSelection, node: "Node") -> bool:
     """Whether the node selection of a slice or a device includes a node."""
     if item.node_name:
         return item.node_name == node.name
@@ -250,8 +255,8 @@ def _names(item: _Place, node: "Node") -> bool:
 
 def _sees(node: "Node", item: api.ResourceSlice) -> bool:
     if item.spec.per_device_node_selection:
-        return any(_names(device, node) for device in item.spec.devices)
-    return _names(item.spec, node)
+        return any(_includes_node(device, node) for device in item.spec.devices)
+    return _includes_node(item.spec, node)
 
 
 def _by_domain(values: Mapping[str, Any], driver: str) -> dict[str, dict[str, Any]]:

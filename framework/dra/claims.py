@@ -67,11 +67,11 @@ class Alternative:
 
     def consumption(self, device: Device) -> Amounts | None:
         """Return the amounts that it consumes of a device's capacities; None if they do not suffice."""
-        if device.stock not in self._consumption:
-            self._consumption[device.stock] = consumption(
+        if device.capacity_class not in self._consumption:
+            self._consumption[device.capacity_class] = consumption(
                 device.spec, device.id.driver, self.capacity_requests
             )
-        return self._consumption[device.stock]
+        return self._consumption[device.capacity_class]
 
 
 @dataclass(slots=True, eq=False)

@@ -97,7 +97,7 @@ class Device:
         Equal for devices of equal id, in whichever slice or generation.
     content : int
         Equal for devices that no selector can distinguish.
-    stock : int
+    capacity_class : int
         Equal for devices of one driver with the same capacities and request policies, so that a request
         consumes the same amounts of each.
     attributes : dict
@@ -119,7 +119,7 @@ class Device:
     number: int
     identity: int
     content: int
-    stock: int
+    capacity_class: int
     id: DeviceId
     spec: api.Device
     slice: Slice
@@ -131,7 +131,7 @@ class Device:
     hidden: bool
     taints: tuple[api.DeviceTaint, ...] = ()
 
-    def reached_from(self, n: int) -> bool:
+    def accessible_from(self, n: int) -> bool:
         """Whether node n can access the device, given that n matches its slice."""
         return self.nodes is None or bool(self.nodes[n])
 

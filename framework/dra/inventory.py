@@ -58,7 +58,7 @@ class Inventory:
         self.error = ""
         self._pool_numbers: dict[PoolId, int] = {}
         self._content_numbers: dict[Any, int] = {}
-        self._stock_numbers: dict[Any, int] = {}
+        self._capacity_classes: dict[Any, int] = {}
         self._views: dict[tuple[int, ...], View] = {}
         self._of_node: dict[int, View] = {}
 
@@ -148,13 +148,13 @@ class Inventory:
         content = (driver, tuple(sorted(attributes.items())), capacity, shared)
         id_ = DeviceId(driver, pool, spec.name)
         identity = self.identify(id_)
-        stock = (driver, *sorted(spec.capacity.items(), key=itemgetter(0)))
+        capacity_key = (driver, *sorted(spec.capacity.items(), key=itemgetter(0)))
         where = f"device {spec.name} in slice {slice_.name}"
         device = Device(
             number=number,
             identity=identity,
             content=self._content_numbers.setdefault(content, len(self.contents)),
-            stock=self._stock_numbers.setdefault(stock, len(self._stock_numbers)),
+            capacity_class=self._capacity_classes.setdefault(capacity_key, len(self._capacity_classes)),
             id=id_,
             spec=spec,
             slice=slice_,

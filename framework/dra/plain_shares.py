@@ -105,7 +105,7 @@ class _Devices(NamedTuple):
         if entry is None:
             devices = tuple(device for pool in view.pools for device in pool.devices)
             plain = not any(pool.invalid for pool in view.pools) and all(map(_is_plain, devices))
-            shape = tuple((d.content, d.stock, d.barred, d.hidden, d.taints) for d in devices)
+            shape = tuple((d.content, d.capacity_class, d.barred, d.hidden, d.taints) for d in devices)
             entry = view.cache["devices in order"] = cls(devices, shape if plain else None)
         return entry
 

@@ -14,7 +14,7 @@ from .allocation_cache import ERROR, FITS, NEVER, AllocationCache
 if TYPE_CHECKING:
     from .state import ClaimState
 
-_SERVED: Final = "served"
+_TRIAL_CLAIM: Final = "served"
 """The key of all trial claims in a scratch state, where only the set of used devices matters."""
 
 
@@ -36,9 +36,9 @@ class RepeatedAllocation:
         numbers, users = np.unique(pools_of_nodes, return_counts=True)
         common = numbers[(users > 1) & (numbers >= 0)]
         self._is_independent: Bools = ~np.logical_or.reduce(np.isin(pools_of_nodes, common), axis=1)
-        self._moments: Ints = np.full(n_nodes, NEVER, dtype=np.int64)
-        self._served: list[list[Allocation]] = [[] for _ in range(n_nodes)]
-        self._ended = [False] * n_nodes
+        self._versions: Ints = np.full(n_nodes, NEVER, dtype=np.int64)
+        self._allocations: list[list[Allocation]] = [[] for _ in range(n_nodes)]
+        self._is_full = [False] * n_nodes
 
     def count(self, claims: "ClaimState", nodes: Ints, limits: Ints, max_pods: int) -> int | None:
         """Return how many such pods the given nodes can hold in total.
@@ -62,32 +62,32 @@ class RepeatedAllocation:
         newest = claims.stamps[self._pools[nodes]].max(axis=1).tolist()
         scratch: ClaimState | None = None
         total = 0
-        for n, moment, limit in zip(nodes.tolist(), newest, limits.tolist(), strict=True):
-            if self._moments[n] != moment:
-                self._moments[n], self._served[n], self._ended[n] = moment, [], False
+        for n, version, limit in zip(nodes.tolist(), newest, limits.tolist(), strict=True):
+            if self._versions[n] != version:
+                self._versions[n], self._allocations[n], self._is_full[n] = version, [], False
             target = min(limit, max_pods - total)
-            if len(self._served[n]) < target and not self._ended[n]:
+            if len(self._allocations[n]) < target and not self._is_full[n]:
                 scratch = claims.copy() if scratch is None else scratch
                 if not self._allocate_more(claims, scratch, n, target):
                     return None
-            total += min(len(self._served[n]), target)
+            total += min(len(self._allocations[n]), target)
             if total == max_pods:
                 break
         return total
 
     def _allocate_more(self, claims: "ClaimState", scratch: "ClaimState", n: int, target: int) -> bool:
         """Allocate on node n in `scratch` until `target` pods fit; return False after an allocator error."""
-        served = self._served[n]
-        for allocation in served:
-            scratch.allocate(_SERVED, allocation)
-        while len(served) < target:
-            result = self._cache.run_allocator(scratch, n) if served else self._cache.on_node(claims, n)
+        allocations = self._allocations[n]
+        for allocation in allocations:
+            scratch.allocate(_TRIAL_CLAIM, allocation)
+        while len(allocations) < target:
+            result = self._cache.run_allocator(scratch, n) if allocations else self._cache.on_node(claims, n)
             if result.verdict == ERROR:
                 return False
             if result.verdict != FITS:
-                self._ended[n] = True
+                self._is_full[n] = True
                 break
             picks = [pick for claim in result.picks for pick in claim]
-            served.append(write(f"{_SERVED} {len(served)}", picks, ""))
-            scratch.allocate(_SERVED, served[-1])
+            allocations.append(write(f"{_TRIAL_CLAIM} {len(allocations)}", picks, ""))
+            scratch.allocate(_TRIAL_CLAIM, allocations[-1])
         return True

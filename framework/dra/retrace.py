@@ -65,16 +65,18 @@ class _Retracer:
             unknown = next((r.id for r in allocation.results if r.id not in devices), None)
             if unknown is not None:
                 return f"device {unknown}, which the node cannot access"
-            served: dict[str, list[DeviceResult]] = {}
+            by_request: dict[str, list[DeviceResult]] = {}
             for result in allocation.results:
-                served.setdefault(result.request, []).append(result)
+                by_request.setdefault(result.request, []).append(result)
             for request in spec.requests:
-                chosen = [alternative for alternative in request.alternatives if alternative.result in served]
+                chosen = [
+                    alternative for alternative in request.alternatives if alternative.result in by_request
+                ]
                 if len(chosen) != 1:
                     return f"request {request.name} allocated {len(chosen)} times"
                 [alternative] = chosen
                 error = self._check_alternative(
-                    c, alternative, [(r, devices[r.id]) for r in served[alternative.result]]
+                    c, alternative, [(r, devices[r.id]) for r in by_request[alternative.result]]
                 )
                 if error:
                     return error

@@ -9,7 +9,7 @@ from typing import Final
 from ...models.kubernetes.features import FeatureGates
 from ..definitions.default_plugins import PLUGINS
 from ..definitions.profile import Profile
-from ..definitions.registry import PluginEntry, agree, by_name
+from ..definitions.registry import PluginEntry, by_name, check_matches
 from ..events.events import ANY_EVENT, NODE_TAINT, Action, ClusterEvent, Resource, matches
 from ..events.objects import ObjectStore
 from .base import HintPlugin, Registration
@@ -70,7 +70,7 @@ def check_hints(plugins: Mapping[str, PluginEntry], hints: Mapping[str, type[Hin
     RegistryError
         If a plugin's registration is incomplete.
     """
-    agree("HINT_PLUGINS", hints, (e.name for e in plugins.values() if e.hints), "has hints=True")
+    check_matches("HINT_PLUGINS", hints, (e.name for e in plugins.values() if e.hints), "has hints=True")
 
 
 check_hints(PLUGINS, HINT_PLUGINS)
@@ -145,7 +145,7 @@ class HintMap:
         self._plugins[plugin.name] = plugin
         self._registered[plugin.name] = registrations(plugin, hints=self._hints_enabled)
 
-    def know(self, plugin: str) -> bool:
+    def add_wildcard_plugin(self, plugin: str) -> bool:
         """Add a plugin that registers no events, and so reacts to all of them.
 
         Returns
@@ -172,7 +172,7 @@ class HintMap:
             self._matching[event] = matching
         return matching
 
-    def waits(self, plugin: str, event: ClusterEvent) -> bool:
+    def is_registered(self, plugin: str, event: ClusterEvent) -> bool:
         """Whether a plugin registered an event."""
         return any(matches(item.event, event) for item in self._registered.get(plugin, ()))
 

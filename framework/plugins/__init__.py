@@ -9,7 +9,7 @@ from typing import Final
 
 from ..definitions import registry
 from ..definitions.default_plugins import FILTER, PLUGINS, PRE_FILTER, PRE_SCORE, SCORE
-from ..definitions.registry import RegistryError, agree, by_name
+from ..definitions.registry import RegistryError, by_name, check_matches
 from .base import FilterPlugin, LocalFilter, Plugin, Scope, ScorePlugin, StaticFilter
 from .dynamic_resources import DynamicResources
 from .image_locality import ImageLocality
@@ -76,7 +76,7 @@ def check_factories(
     """
     plugin_points = {PRE_FILTER, FILTER, PRE_SCORE, SCORE}
     required = [entry.name for entry in plugins.values() if plugin_points & entry.points]
-    agree("FACTORIES", factories, required, "filters or scores")
+    check_matches("FACTORIES", factories, required, "filters or scores")
     for name in required:
         factory, points = factories[name], plugins[name].points - plugins[name].idle
         if factory.name != name:

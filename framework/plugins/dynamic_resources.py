@@ -70,9 +70,9 @@ class _PodClaimsState:
 
     Attributes
     ----------
-    free : tuple of str
+    unallocated : tuple of str
         The claims that are to be allocated, in the pod's order.
-    bound : list of (str, bool[N])
+    allocated : list of (str, bool[N])
         The allocated claims, each with the nodes that can access its devices.
     extended : tuple of str
         The pod's extended resources that need DRA devices on nodes without a device plugin for them.
@@ -84,8 +84,8 @@ class _PodClaimsState:
     """
 
     pod: int
-    free: tuple[str, ...]
-    bound: list[tuple[str, Bools | None]]
+    unallocated: tuple[str, ...]
+    allocated: list[tuple[str, Bools | None]]
     extended: tuple[str, ...]
     stale: str
     caches: list[tuple[Bools, AllocationCache | None]]
@@ -223,7 +223,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         if data.stale:
             return np.full(self.cluster.n_nodes, NO_FIT, dtype=np.uint8)
         verdicts = np.zeros(self.cluster.n_nodes, dtype=np.uint8)
-        for _, reached in data.bound:
+        for _, reached in data.allocated:
             if reached is not None:
                 verdicts[~reached] = _ELSEWHERE
         for nodes, cache in data.caches:
@@ -266,7 +266,9 @@ class DynamicResources(FilterPlugin, ScorePlugin):
                 )
                 for key in self._unreachable(fork.pod, fork.node)
             )
-        unallocated = [*fork.pod.free, *fork.pod.extended] if verdict == NO_FIT and not fork.pod.stale else []
+        unallocated = (
+            [*fork.pod.unallocated, *fork.pod.extended] if verdict == NO_FIT and not fork.pod.stale else []
+        )
         text = f"not enough free devices on this node for {', '.join(unallocated)}"
         if not unallocated:
             return ()
@@ -285,7 +287,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
 
     def _unreachable(self, data: _PodClaimsState, n: int) -> list[str]:
         """Return the allocated claims whose devices node n cannot access."""
-        return [key for key, nodes in data.bound if nodes is not None and not nodes[n]]
+        return [key for key, nodes in data.allocated if nodes is not None and not nodes[n]]
 
     def _result(
         self, data: _PodClaimsState, state: "State", n: int, *, permitted: bool = False
@@ -302,7 +304,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
     def _error(self, data: _PodClaimsState, result: AllocatorResult) -> str:
         """Return the error for an allocator result."""
         assert result.error is not None
-        keys = (*data.free, f"{self.cluster.pods[data.pod].namespace}/{IN_MEMORY}")
+        keys = (*data.unallocated, f"{self.cluster.pods[data.pod].namespace}/{IN_MEMORY}")
         return result.error.message(keys[result.claim])
 
     def _split_by_offered(
@@ -342,7 +344,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
     def repeats(self, data: _PodClaimsState) -> RepeatedAllocation | None:
         """Return a counter of how often the pod's claims fit on nodes; None unless all are unallocated."""
         allocation_cache = data.caches[0][1]
-        if data.bound or data.extended or allocation_cache is None or self._index is None:
+        if data.allocated or data.extended or allocation_cache is None or self._index is None:
             return None
         repeated = self._repeats.get(allocation_cache)
         if repeated is None:
@@ -366,12 +368,12 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         """Sum the scores of the allocated alternatives; earlier alternatives score higher."""
         if not isinstance(data, _PodClaimsState) or self._index is None or state.claims is None:
             return np.zeros(len(nodes), dtype=np.int64)
-        specs = [self._index.spec(key) for key in data.free]
+        specs = [self._index.spec(key) for key in data.unallocated]
         fixed = sum(
             _claim_score(
                 self._index.spec(key), [result.request for result in state.claims.allocations[key].results]
             )
-            for key, _ in data.bound
+            for key, _ in data.allocated
         )
         if not any(request.prioritized for spec in specs for request in spec.requests):
             return np.full(len(nodes), fixed, dtype=np.int64)
@@ -400,7 +402,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         if result.verdict:
             result = self._result(data, state, n, permitted=True)
         name = self.cluster.node_names[n]
-        keys = (*data.free, f"{self.cluster.pods[i].key}-extended-resources")
+        keys = (*data.unallocated, f"{self.cluster.pods[i].key}-extended-resources")
         return {key: write(key, picks, name) for key, picks in zip(keys, result.picks, strict=False)}
 
     def post_filter(
@@ -420,7 +422,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         """
         if data.stale:
             return FreedClaim(DELETED, data.stale)
-        if not data.bound:
+        if not data.allocated:
             return FreedClaim(NOTHING_HELPS)
         assert state.claims is not None
         blamed = {
@@ -429,7 +431,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             if not self._result(data, state, n).verdict
             for key in self._unreachable(data, n)
         }
-        for key, _ in data.bound:
+        for key, _ in data.allocated:
             if key in blamed and state.claims.reserved.get(key, frozenset()) <= {i}:
                 return FreedClaim(DEALLOCATED, key)
         return FreedClaim(NOTHING_HELPS)

@@ -69,7 +69,7 @@ class _Counts:
     rules: _Rules
     existing: list[Ints]
     affinity: list[Ints]
-    found: int
+    total_matches: int
     anti_affinity: list[Ints]
 
 
@@ -138,7 +138,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
             rules=rules,
             existing=existing,
             affinity=affinity,
-            found=sum(int(counts.sum()) for counts in affinity),
+            total_matches=sum(int(counts.sum()) for counts in affinity),
             anti_affinity=[_count(state, rule) for rule in rules.anti_affinity],
         )
 
@@ -193,7 +193,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         counts, rules, n = fork.counts, fork.counts.rules, fork.node
         if rules.keys:
             has_match = True
-            n_matches = counts.found
+            n_matches = counts.total_matches
             for domains, per_domain in zip(rules.keys, counts.affinity, strict=True):
                 domain = int(domains.ids[n])
                 if domain < 0:
@@ -316,7 +316,7 @@ def _verdicts(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], I
             in_domain = rule.domains.to_nodes(counts)[nodes] + added(rule)
             verdicts[rule.domains.present[nodes] & (in_domain > 0)] = verdict
     more = 0 if rules.affinity is None else added(rules.affinity)
-    first = (data.found + more * len(rules.keys) == 0) & rules.self_match
+    first = (data.total_matches + more * len(rules.keys) == 0) & rules.self_match
     for domains, counts in zip(rules.keys, data.affinity, strict=True):
         has_match = domains.to_nodes(counts)[nodes] + more > 0
         verdicts[~(domains.present[nodes] & (has_match | first))] = _AFFINITY

@@ -56,7 +56,7 @@ class ResourceRequests:
 class _Fork:
     """One node's free capacity; `free` has an amount for each requested row."""
 
-    wanted: ResourceRequests
+    requests: ResourceRequests
     node: int
     free: list[int]
     slots: int
@@ -169,20 +169,20 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         """Subtract pod j's usage from the free capacity."""
         usage = self.cluster.pods[j].usage
         fork.slots -= 1
-        for k, r in enumerate(fork.wanted.rows):
+        for k, r in enumerate(fork.requests.rows):
             fork.free[k] -= usage[r]
 
     def remove(self, fork: _Fork, j: int) -> None:
         """Give pod j's usage back."""
         usage = self.cluster.pods[j].usage
         fork.slots += 1
-        for k, r in enumerate(fork.wanted.rows):
+        for k, r in enumerate(fork.requests.rows):
             fork.free[k] += usage[r]
 
     def take(self, fork: _Fork, usage: "NDArray[Any]", count: int) -> None:
         """Subtract the total usage of several pods (int[R]) from the free capacity."""
         fork.slots -= count
-        for k, r in enumerate(fork.wanted.rows):
+        for k, r in enumerate(fork.requests.rows):
             fork.free[k] -= int(usage[r])
 
     def take_slots(self, fork: _Fork, count: int) -> None:
@@ -192,16 +192,16 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
     def check(self, fork: _Fork) -> int:
         """Filter the node. A request above its whole allocatable cannot be resolved by preemption."""
         verdict = _SHORT if fork.slots < 1 else 0
-        for k, amount in enumerate(fork.wanted.amounts):
+        for k, amount in enumerate(fork.requests.amounts):
             if amount > fork.free[k]:
                 verdict = max(verdict, _SHORT)
-                if amount > self.cluster.allocatable[fork.wanted.rows[k], fork.node]:
+                if amount > self.cluster.allocatable[fork.requests.rows[k], fork.node]:
                     return _NEVER if self.cluster.release.oversized_unresolvable else _SHORT
         return verdict
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
         """Name every shortage."""
-        short = zip(fork.wanted.rows, fork.wanted.amounts, fork.free, strict=True)
+        short = zip(fork.requests.rows, fork.requests.amounts, fork.free, strict=True)
         insufficient = [
             f"Insufficient {self.cluster.resources[r]}" for r, amount, free in short if amount > free
         ]
@@ -223,7 +223,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         shortfalls: list[Missing] = []
         if fork.slots < 1:
             shortfalls.append(short_of("pods", 1, fork.slots, int(cluster.allowed_pods[n])))
-        for r, amount, free in zip(fork.wanted.rows, fork.wanted.amounts, fork.free, strict=True):
+        for r, amount, free in zip(fork.requests.rows, fork.requests.amounts, fork.free, strict=True):
             if amount > free:
                 shortfalls.append(
                     short_of(cluster.resources[r], amount, free, int(cluster.allocatable[r, n]))

@@ -31,16 +31,16 @@ class NodeUnschedulable(StaticFilter):
         tolerations, gates = self.cluster.pods[i].pod.spec.tolerations, self.cluster.gates
         if any(tolerates(toleration, _TAINT, gates) for toleration in tolerations):
             return self.cluster.arrays.shared(np.zeros(self.cluster.n_nodes, dtype=np.uint8))
-        return self._closed
+        return self._cordon_verdicts
 
     @cached_property
-    def _closed(self) -> Verdicts:
+    def _cordon_verdicts(self) -> Verdicts:
         """The verdicts for pods that do not tolerate cordons."""
         return self.cluster.cordoned.astype(np.uint8)
 
     def follow_taints(self, nodes: Ints) -> None:
         """Filter some nodes again."""
-        self._closed[nodes] = self.cluster.cordoned[nodes]
+        self._cordon_verdicts[nodes] = self.cluster.cordoned[nodes]
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:
         """Report that the node is cordoned."""

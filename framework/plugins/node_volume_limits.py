@@ -54,7 +54,7 @@ class _Fork:
 
     node: int
     absent: list[str]
-    own: dict[str, int]
+    exclusive: dict[str, int]
     shared: tuple[Attached, ...]
     counts: dict[str, int]
     limits: dict[str, int]
@@ -130,7 +130,7 @@ class NodeVolumeLimits(FilterPlugin):
         return _Fork(
             node=n,
             absent=attachments.missing_drivers(data.volumes, n),
-            own=exclusive_counts,
+            exclusive=exclusive_counts,
             shared=shared,
             counts={driver: int(state.volumes.counts[driver][n]) for driver in drivers},
             limits={driver: int(attachments.limits[driver][n]) for driver in drivers},
@@ -207,19 +207,19 @@ class NodeVolumeLimits(FilterPlugin):
 
     def add(self, fork: _Fork, j: int) -> None:
         """Attach the volumes of pod j."""
-        for volume, before in self._moving(fork, j):
+        for volume, before in self._relevant_volumes(fork, j):
             fork.changed[volume.identity] = before + 1
             if not before and not attachments_of(self.cluster).is_held(volume, fork.node):
                 fork.counts[volume.driver] += 1
 
     def remove(self, fork: _Fork, j: int) -> None:
         """Detach the volumes that only pod j used."""
-        for volume, before in self._moving(fork, j):
+        for volume, before in self._relevant_volumes(fork, j):
             fork.changed[volume.identity] = before - 1
             if before == 1 and not attachments_of(self.cluster).is_held(volume, fork.node):
                 fork.counts[volume.driver] -= 1
 
-    def _moving(self, fork: _Fork, j: int) -> list[tuple[Attached, int]]:
+    def _relevant_volumes(self, fork: _Fork, j: int) -> list[tuple[Attached, int]]:
         """Return pod j's volumes of the drivers that matter, with how many pods of the node use each."""
         attachments = attachments_of(self.cluster)
         return [
@@ -237,7 +237,7 @@ class NodeVolumeLimits(FilterPlugin):
 
     def _new(self, fork: _Fork) -> dict[str, int]:
         """Return how many volumes of each driver no pod of the node uses yet."""
-        new = dict(fork.own)
+        new = dict(fork.exclusive)
         for volume in fork.shared:
             if not fork.users(volume):
                 new[volume.driver] = new.get(volume.driver, 0) + 1

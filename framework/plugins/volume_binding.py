@@ -16,7 +16,7 @@ from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Code, Status
 from ..index.shortfalls import Missing
-from ..volumes.binding import ALL, GONE, NO_VOLUME, OUT_OF_REACH, BindingRequest, binder_of
+from ..volumes.binding import ALL, INACCESSIBLE, NO_VOLUME, VOLUME_MISSING, BindingRequest, binder_of
 from ..volumes.claims import claims_of
 from ..volumes.pod_volumes import uses_of
 from ..volumes.provisioning import NO_SPACE
@@ -29,10 +29,10 @@ if TYPE_CHECKING:
     from ..state.state import State
 
 REASONS: Final = (
-    (OUT_OF_REACH, "node(s) didn't match PersistentVolume's node affinity"),
+    (INACCESSIBLE, "node(s) didn't match PersistentVolume's node affinity"),
     (NO_VOLUME, "node(s) didn't find available persistent volumes to bind"),
     (NO_SPACE, "node(s) did not have enough free storage"),
-    (GONE, "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"),
+    (VOLUME_MISSING, "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"),
 )
 """The reasons whose flags add up to a verdict, in upstream's order."""
 
@@ -126,7 +126,7 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         assert claims is not None
         unbound = {claim.key for claim in claims.unbound}
         keys = dict.fromkeys(use.key for use in uses_of(self.cluster).of(i).claims)
-        about_bound = bool(verdict & (OUT_OF_REACH | GONE))
+        about_bound = bool(verdict & (INACCESSIBLE | VOLUME_MISSING))
         about_unbound = bool(verdict & (NO_VOLUME | NO_SPACE))
         return tuple(
             Missing(key, f"claim {key} is {binding_state}", facts={"claim": key})

@@ -44,7 +44,7 @@ class _VolumeConflicts:
 
 @dataclass(slots=True, eq=False)
 class _Fork:
-    wanted: _VolumeConflicts
+    conflicts: _VolumeConflicts
     node: int
     disk_conflicts: int
     in_use: int
@@ -116,8 +116,8 @@ class VolumeRestrictions(FilterPlugin):
 
     def _change(self, fork: _Fork, j: int, by: int) -> None:
         volumes = uses_of(self.cluster).of(j)
-        fork.disk_conflicts += by * conflict(fork.wanted.disks, volumes.disks)
-        fork.in_use += by * sum(use.name in fork.wanted.names for use in volumes.named_claims)
+        fork.disk_conflicts += by * conflict(fork.conflicts.disks, volumes.disks)
+        fork.in_use += by * sum(use.name in fork.conflicts.names for use in volumes.named_claims)
 
     def check(self, fork: _Fork) -> int:
         """Filter the node, disks first."""
@@ -130,7 +130,7 @@ class VolumeRestrictions(FilterPlugin):
         cluster, uses = self.cluster, uses_of(self.cluster)
         if verdict == _DISK:
             holders_on_node = [
-                j for j in state.pods_on(fork.node) if conflict(fork.wanted.disks, uses.of(j).disks)
+                j for j in state.pods_on(fork.node) if conflict(fork.conflicts.disks, uses.of(j).disks)
             ]
             facts = {"pods": [cluster.pods[j].key for j in holders_on_node]}
             return (
@@ -138,7 +138,7 @@ class VolumeRestrictions(FilterPlugin):
                     "disk", f"a disk of the pod is held by {named(cluster, holders_on_node)}", facts=facts
                 ),
             )
-        claim_keys = dict.fromkeys(u.key for u in uses.of(i).named_claims if u.name in fork.wanted.names)
+        claim_keys = dict.fromkeys(u.key for u in uses.of(i).named_claims if u.name in fork.conflicts.names)
         return tuple(
             Missing(key, f"claim {key} is held by {named(cluster, holders)}", facts={"claim": key})
             for key in claim_keys

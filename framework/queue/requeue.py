@@ -47,7 +47,7 @@ class HintEvaluator:
         """Register a pod's rejecting plugins; one without hints reacts to every event."""
         hints = self.hints[item.scheduler]
         for plugin in item.rejectors:
-            if hints.know(plugin):
+            if hints.add_wildcard_plugin(plugin):
                 self._interest.clear()
 
     def of_interest(self, event: ClusterEvent) -> bool:
@@ -111,7 +111,7 @@ class HintEvaluator:
                 for group in waiting.groups(scheduler, plugin):
                     if max_priority is not None and group.priority > max_priority:
                         continue
-                    if group.gating_plugin and not hints.waits(group.gating_plugin, event):
+                    if group.gating_plugin and not hints.is_registered(group.gating_plugin, event):
                         continue
                     event_evaluation.ask(plugin, registration, group)
         return event_evaluation.strategies

@@ -347,7 +347,7 @@ class SchedulingQueue:
             strategies = {
                 item: self._evaluator.requeue_strategy(item, occurrence)
                 for item in among
-                if not item.gated or hints[item.scheduler].waits(item.gating_plugin, occurrence.event)
+                if not item.gated or hints[item.scheduler].is_registered(item.gating_plugin, occurrence.event)
             }
         for item, strategy in strategies.items():
             if strategy:

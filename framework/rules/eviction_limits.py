@@ -25,10 +25,10 @@ def never_evict_mask(cluster: Cluster) -> Bools | None:
 
     A pod that terminates in the input leaves in any case, so it is not among them.
     """
-    return _spared(cluster)
+    return _never_evict_mask(cluster)
 
 
-def _spared(cluster: Cluster) -> Bools | None:
+def _never_evict_mask(cluster: Cluster) -> Bools | None:
     limits = cluster.snapshot.limits
     protected = cluster.kept.union(
         i.index for i in cluster.pods if NON_PREEMPTIBLE in i.pod.metadata.annotations

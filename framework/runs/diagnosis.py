@@ -71,28 +71,28 @@ def diagnose(cluster: "Cluster", state: "State", i: int) -> Diagnosis:
     latest = _latest_diagnoses(cluster)
     nominated = state.nominated.get(i)
     for kind in (kind_of(cluster, state, i), info.cls):
-        moment, diagnosis = latest.get((kind, nominated), (None, None))
-        if diagnosis is not None and moment == _moment(state):
+        version, diagnosis = latest.get((kind, nominated), (None, None))
+        if diagnosis is not None and version == _version_of(state):
             return diagnosis
     kind, diagnosis = _diagnose(cluster, state, i)
-    latest[kind, nominated] = _moment(state), diagnosis
+    latest[kind, nominated] = _version_of(state), diagnosis
     return diagnosis
 
 
-_Moment = tuple[int, int]
+_StateVersion = tuple[int, int]
 
 
-def _moment(state: "State") -> _Moment:
+def _version_of(state: "State") -> _StateVersion:
     return state.version, state.nominations_version
 
 
 def _reasons(cluster: "Cluster", state: "State", group: Group) -> dict[int, Reason]:
     """Return why a group's members are not placed, computed once per state."""
     latest = _latest_group_reasons(cluster)
-    moment, reasons = latest.get(group.index, (None, {}))
-    if moment != _moment(state):
+    version, reasons = latest.get(group.index, (None, {}))
+    if version != _version_of(state):
         reasons = reasons_of_group(cluster, state, group, _pdbs_after_evictions(cluster, state))
-        latest[group.index] = _moment(state), reasons
+        latest[group.index] = _version_of(state), reasons
     return reasons
 
 
@@ -104,7 +104,7 @@ def _pdbs_after_evictions(cluster: "Cluster", state: "State") -> PdbTracker:
         pdb_tracker = latest[state.version] = PdbTracker(cluster)
         bound = _bound_pods(cluster)
         evicted = [j for j in bound[state.node_of[bound] < 0].tolist() if not cluster.pods[j].terminating]
-        pdb_tracker.pay(evicted)
+        pdb_tracker.charge(evicted)
         pdb_tracker.count(evicted)
     return latest[state.version]
 
@@ -140,12 +140,12 @@ def _diagnosis_of(framework: "Framework", state: "State", i: int, result: "Filte
 
 
 @cached(Dependency.STRUCTURE)
-def _latest_diagnoses(cluster: "Cluster") -> "dict[Hashable, tuple[_Moment, Diagnosis]]":
+def _latest_diagnoses(cluster: "Cluster") -> "dict[Hashable, tuple[_StateVersion, Diagnosis]]":
     return {}
 
 
 @cached(Dependency.STRUCTURE)
-def _latest_group_reasons(cluster: "Cluster") -> dict[int, tuple[_Moment, dict[int, Reason]]]:
+def _latest_group_reasons(cluster: "Cluster") -> dict[int, tuple[_StateVersion, dict[int, Reason]]]:
     return {}
 
 

@@ -147,13 +147,13 @@ class _GreedyRun:
         cycle = schedule_group(self._cluster, state, group, self._pdb_tracker, self._evicted)
         if cycle is None:
             return
-        departures = list(cycle.departures())
-        if not (cycle.placed or departures):
+        evictions = list(cycle.evictions())
+        if not (cycle.placed or evictions):
             self._failed.add(key)
         outcomes = cycle.outcomes()
         for member_cycle in outcomes:
             if member_cycle.outcome == "nominated":
-                self._victims_of[member_cycle.pod] = tuple(j for j, i in departures if i == member_cycle.pod)
+                self._victims_of[member_cycle.pod] = tuple(j for j, i in evictions if i == member_cycle.pod)
             elif (
                 member_cycle.outcome == "bound" and state.nominated.get(member_cycle.pod) == member_cycle.node
             ):
@@ -161,7 +161,7 @@ class _GreedyRun:
                     member_cycle.node,
                     self._victims_of.get(member_cycle.pod, ()),
                 )
-        self._record_victims(departures, victims)
+        self._record_victims(evictions, victims)
         cycle.apply_to(state, self._pdb_tracker)
         freed: set[str] = set()  # members with the same failure free the same claim, once
         for member_cycle in outcomes:
@@ -170,10 +170,10 @@ class _GreedyRun:
             )
             freed.add(member_cycle.deallocated)
 
-    def _record_victims(self, departures: Sequence[tuple[int, int]], victims: dict[int, int]) -> None:
+    def _record_victims(self, evictions: Sequence[tuple[int, int]], victims: dict[int, int]) -> None:
         """Record the victims and their preemptor; terminating pods are not marked again."""
-        self._pdb_tracker.count(j for j, _ in departures)
-        for j, i in departures:
+        self._pdb_tracker.count(j for j, _ in evictions)
+        for j, i in evictions:
             if not self._state.terminating[j] and j not in victims:
                 self.outcome.steps.append(Mark(j))
             victims.setdefault(j, i)
@@ -192,7 +192,7 @@ class _GreedyRun:
     def _remove_victims(self, victims: dict[int, int]) -> None:
         """Let a pass's victims leave; they use their budgets, unless they were terminating in the input."""
         pods = self._cluster.pods
-        self._pdb_tracker.pay(j for j in victims if not pods[j].terminating)
+        self._pdb_tracker.charge(j for j in victims if not pods[j].terminating)
         for j, preemptor in victims.items():
             self.outcome.victims.append((j, int(self._state.node_of[j]), preemptor))
             self.outcome.steps.append(Leave(j))

@@ -23,13 +23,13 @@ from .unbound_volumes import unbound_volumes_of
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
-OUT_OF_REACH: Final = 1
+INACCESSIBLE: Final = 1
 """The node cannot access a bound volume."""
 NO_VOLUME: Final = NOWHERE
 """No volume can be bound or provisioned. The value is 2, and that of `NO_SPACE` is 4."""
-GONE: Final = 8
+VOLUME_MISSING: Final = 8
 """A claim's volume does not exist."""
-ALL: Final = OUT_OF_REACH | NO_VOLUME | NO_SPACE | GONE
+ALL: Final = INACCESSIBLE | NO_VOLUME | NO_SPACE | VOLUME_MISSING
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +54,7 @@ class BindingRequest:
         The node that they are provisioned for; `ANY_NODE` if there are none.
     split : bool
         Whether they are provisioned for different nodes, so that every node fails.
-    open : tuple of (Unbound, FreeVolumes)
+    unmatched : tuple of (Unbound, FreeVolumes)
         The remaining claims, smallest first, each with the free volumes that match it.
     """
 
@@ -62,7 +62,7 @@ class BindingRequest:
     pinned: tuple[Unbound, ...] = ()
     node: int = ANY_NODE
     split: bool = False
-    open: tuple[tuple[Unbound, FreeVolumes], ...] = ()
+    unmatched: tuple[tuple[Unbound, FreeVolumes], ...] = ()
 
 
 class Binder:
@@ -92,7 +92,7 @@ class Binder:
                 unmatched.append(claim)
         unmatched.sort(key=attrgetter("requirements.size"))
         request = BindingRequest(self._bound_verdicts(claims.bound, assumed_volumes), tuple(pinned))
-        request.open = tuple((claim, assumed.free_volumes(claim.requirements)) for claim in unmatched)
+        request.unmatched = tuple((claim, assumed.free_volumes(claim.requirements)) for claim in unmatched)
         if nodes:
             request.node = min(nodes)
             request.split = len(nodes) > 1
@@ -104,12 +104,14 @@ class Binder:
         unbound: NDArray[np.uint8] = np.zeros(n_nodes, dtype=np.uint8)
         for requirements in (
             *(claim.requirements for claim in request.pinned),
-            *(claim.requirements for claim, _ in request.open),
+            *(claim.requirements for claim, _ in request.unmatched),
         ):
             unbound = np.where(unbound == 0, provisioning(self._cluster, requirements), unbound).astype(
                 np.uint8
             )
-        available = [self._nodes_with_volume(claim, free_volumes) for claim, free_volumes in request.open]
+        available = [
+            self._nodes_with_volume(claim, free_volumes) for claim, free_volumes in request.unmatched
+        ]
         if request.node != ANY_NODE:
             selected = np.zeros(n_nodes, dtype=np.bool_)
             if request.node >= 0 and not request.split:
@@ -158,7 +160,9 @@ class Binder:
         verdicts = np.zeros(self._cluster.n_nodes, dtype=np.uint8)
         masks = [None if v == MISSING else self._claims.accessible_nodes(v) for v in bound]
         for accessible in (*masks, *(self._claims.storage.nodes_of(v) for v in assumed_volumes)):
-            failure = np.uint8(GONE) if accessible is None else np.where(accessible, 0, OUT_OF_REACH)
+            failure = (
+                np.uint8(VOLUME_MISSING) if accessible is None else np.where(accessible, 0, INACCESSIBLE)
+            )
             verdicts = np.where(verdicts == 0, failure, verdicts).astype(np.uint8)
         return verdicts
 
@@ -172,7 +176,7 @@ class Binder:
         bound: list[tuple[str, int]] = []
         to_provision = list(request.pinned)
         chosen: set[int] = set()
-        for claim, free_volumes in request.open:
+        for claim, free_volumes in request.unmatched:
             v = self._choose(claim, free_volumes, chosen, n)
             if v is None:
                 to_provision.append(claim)

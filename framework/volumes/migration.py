@@ -25,7 +25,7 @@ from ...models.kubernetes.volumes import InTreeSources
 REGION: Final = "topology.kubernetes.io/region"
 OLD_ZONE: Final = "failure-domain.beta.kubernetes.io/zone"
 OLD_REGION: Final = "failure-domain.beta.kubernetes.io/region"
-SEVERAL: Final = "__"
+ZONE_SEPARATOR: Final = "__"
 """The separator between the zones of a multi-zone volume."""
 
 _UNKNOWN: Final = "UNSPECIFIED"
@@ -118,7 +118,7 @@ def _ebs_id(name: str) -> str:
 
 
 def _gce_place(labels: dict[str, str]) -> str:
-    zones = (labels.get(OLD_ZONE) or labels.get(ZONE, "")).split(SEVERAL)
+    zones = (labels.get(OLD_ZONE) or labels.get(ZONE, "")).split(ZONE_SEPARATOR)
     if len(zones) == 1:
         return f"zones/{zones[0] or _UNKNOWN}"
     regions = {zone.rpartition("-")[0] for zone in zones if zone.count("-") == 2}
@@ -142,7 +142,7 @@ def translated_affinity(volume: PersistentVolume) -> CompiledNodeSelector | None
     if any(item.key == zone and item.values for term in terms for item in term.labels):
         renamed[zone] = key
     else:
-        places = (place.strip() for place in volume.metadata.labels.get(zone, "").split(SEVERAL))
+        places = (place.strip() for place in volume.metadata.labels.get(zone, "").split(ZONE_SEPARATOR))
         zones = tuple(place for place in places if place)
         if zones:
             extra = (requirement(key, "In", zones),)

@@ -43,20 +43,20 @@ def provisioning(cluster: "Cluster", requirements: VolumeRequirements) -> NDArra
     uint8[N], shared
         0 if it can, else `NOWHERE` or `NO_SPACE`.
     """
-    return _judge(cluster, requirements)
+    return _provisioning_verdicts(cluster, requirements)
 
 
-def _judge(cluster: "Cluster", requirements: VolumeRequirements) -> NDArray[np.uint8]:
+def _provisioning_verdicts(cluster: "Cluster", requirements: VolumeRequirements) -> NDArray[np.uint8]:
     storage = storage_of(cluster)
     storage_class = storage.classes.get(requirements.storage_class)
     if storage_class is None or storage_class.provisioner in ("", NO_PROVISIONER):
         return np.full(cluster.n_nodes, NOWHERE, dtype=np.uint8)
-    allowed = _allowed(cluster, storage_class)
-    enough = _enough(cluster, storage, storage_class, requirements)
+    allowed = _allowed_nodes(cluster, storage_class)
+    enough = _nodes_with_capacity(cluster, storage, storage_class, requirements)
     return np.where(allowed, np.where(enough, 0, NO_SPACE), NOWHERE).astype(np.uint8)
 
 
-def _allowed(cluster: "Cluster", storage_class: StorageClass) -> Bools:
+def _allowed_nodes(cluster: "Cluster", storage_class: StorageClass) -> Bools:
     """Return the nodes that match any term of the class's allowed topologies; all if it has none."""
     if not storage_class.allowed_topologies:
         return np.ones(cluster.n_nodes, dtype=np.bool_)
@@ -71,7 +71,7 @@ def _allowed(cluster: "Cluster", storage_class: StorageClass) -> Bools:
     return selector_mask(cluster, CompiledNodeSelector(terms))
 
 
-def _enough(
+def _nodes_with_capacity(
     cluster: "Cluster", storage: Storage, storage_class: StorageClass, requirements: VolumeRequirements
 ) -> Bools:
     """Return which nodes have access to enough free storage, if the driver reports it."""

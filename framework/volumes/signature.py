@@ -30,7 +30,7 @@ class VolumeSignatures:
         self._storage = storage_of(cluster)
         self._claims = claims_of(cluster)
         self._attachments = attachments_of(cluster)
-        self._offers = unbound_volumes_of(cluster)
+        self._unbound_volumes = unbound_volumes_of(cluster)
 
     def of(self, i: int) -> Hashable:
         """Return the key of pod i's volumes."""
@@ -64,6 +64,6 @@ class VolumeSignatures:
         return (
             len(self._uses.users[use.key]) == 1
             and "ReadWriteOncePod" not in claim.spec.access_modes
-            and (is_bound(claim) or use.key not in self._offers.reserved)
+            and (is_bound(claim) or use.key not in self._unbound_volumes.reserved)
             and SELECTED_NODE not in claim.metadata.annotations
         )

@@ -19,7 +19,8 @@ def utilizations(cluster: "Cluster", request: BindingRequest, n: int) -> list[in
     """Return a percentage per storage class: of the volumes to bind if any, else of the reported capacity."""
     bindings = binder_of(cluster).bindings(request, n)
     requirements_by_claim = {
-        claim.key: claim.requirements for claim in (*request.pinned, *(claim for claim, _ in request.open))
+        claim.key: claim.requirements
+        for claim in (*request.pinned, *(claim for claim, _ in request.unmatched))
     }
     requested, capacity = Counter[str](), Counter[str]()
     for key, v in bindings.bound:

@@ -7,7 +7,7 @@ from typing import Final
 
 from ...models.kubernetes.node import ZONE
 from ...models.kubernetes.storage import PersistentVolume
-from .migration import OLD_REGION, OLD_ZONE, REGION, SEVERAL
+from .migration import OLD_REGION, OLD_ZONE, REGION, ZONE_SEPARATOR
 
 LABELS: Final[tuple[str, ...]] = (OLD_ZONE, OLD_REGION, ZONE, REGION)
 
@@ -19,7 +19,7 @@ def zones_of(volume: PersistentVolume) -> tuple[Zones, ...]:
     """Return a volume's zone and region labels with the values of each; malformed labels are skipped."""
     zones: list[Zones] = []
     for key in LABELS:
-        places = [place.strip() for place in volume.metadata.labels.get(key, "").split(SEVERAL)]
+        places = [place.strip() for place in volume.metadata.labels.get(key, "").split(ZONE_SEPARATOR)]
         if all(places):
             zones.append((key, frozenset(places)))
     return tuple(zones)

@@ -144,7 +144,7 @@ class TreeWalk:
     def _composite(
         self, state: "State", item: Composite, info: PodGroupInfo, placements: Sequence[Placement]
     ) -> SubtreeOutcome:
-        enough = self._variant.enough(placements)
+        enough = self._variant.placements_to_score(placements)
         candidates: list[Candidate] = []
         outcomes: list[SubtreeOutcome] = []
         for placement in placements:

@@ -73,7 +73,7 @@ class GroupCycle(ABC):
         """The name of the placement in which the members' cycles are reported, or None."""
 
     @abstractmethod
-    def departures(self) -> Iterator[tuple[int, int]]:
+    def evictions(self) -> Iterator[tuple[int, int]]:
         """Return the victims, most important first, each with the member that preempts it."""
 
     @abstractmethod

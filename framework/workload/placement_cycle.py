@@ -51,7 +51,7 @@ class PlacedCycle(GroupCycle):
         """The name of the attempt's placement."""
         return None if self.attempt is None else self.attempt.placement.name
 
-    def departures(self) -> Iterator[tuple[int, int]]:
+    def evictions(self) -> Iterator[tuple[int, int]]:
         """Yield each victim with its preemptor: the member on its node, or else the first member."""
         for i, victims in self.preemption.victims_of.items() if self.preemption is not None else ():
             yield from ((j, i) for j in victims)
@@ -204,7 +204,7 @@ def feasible_attempts(
 
     A placement that cannot beat the best so far is skipped.
     """
-    enough = variant.enough(placements)
+    enough = variant.placements_to_score(placements)
     capacity = GroupCapacity(variant.cluster, state, info)
     needed = variant.needed(info) - len(info.scheduled)
     promising = [

@@ -30,7 +30,7 @@ class Proposal(WorkloadCycleVariant):
         """Return `minCount`, or the number of all members if the group is no gang."""
         return info.group.min_count or len(info.scheduled) + len(info.pods)
 
-    def enough(self, placements: Sequence[Placement]) -> int:
+    def placements_to_score(self, placements: Sequence[Placement]) -> int:
         """Return the number of placements, because all are scored."""
         return len(placements)
 

@@ -35,7 +35,7 @@ class V1_37(WorkloadCycleVariant):
         """Return `minCount`, or 1 if the group is no gang."""
         return info.group.quorum
 
-    def enough(self, placements: Sequence[Placement]) -> int:
+    def placements_to_score(self, placements: Sequence[Placement]) -> int:
         """All placements, unless the configuration sets percentageOfPlacementsToScore (a field of 1.38)."""
         return max(1, len(placements) * min(self._percentage or 100, 100) // 100)
 

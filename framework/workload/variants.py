@@ -63,7 +63,7 @@ class WorkloadCycleVariant(ABC):
         """Return how many members a feasible placement needs, including running ones."""
 
     @abstractmethod
-    def enough(self, placements: Sequence[Placement]) -> int:
+    def placements_to_score(self, placements: Sequence[Placement]) -> int:
         """Return after how many feasible placements the search ends."""
 
     @abstractmethod

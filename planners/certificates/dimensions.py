@@ -218,7 +218,7 @@ def _shares(
     requests: list[tuple[int, list[Alternative]]],
 ) -> Iterator[Dimension]:
     """Yield a dimension for each capacity that all the shared devices have, ignoring current allocations."""
-    device_by_type = {device.stock: device for _, device in devices}
+    device_by_type = {device.capacity_class: device for _, device in devices}
     capacities_of = {
         stock: capacities(device.spec, device.id.driver) for stock, device in device_by_type.items()
     }
@@ -227,7 +227,7 @@ def _shares(
             continue
         free, amount = _zeros(cluster.n_nodes), _zeros(len(cluster.pods))
         for node, device in devices:
-            free[node] += math.ceil(capacities_of[device.stock][name].value)
+            free[node] += math.ceil(capacities_of[device.capacity_class][name].value)
         for pod, alternatives in requests:
             amount[pod] += min(
                 alternative.count * int((alternative.consumption(device) or {}).get(name, 0))

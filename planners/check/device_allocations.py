@@ -114,7 +114,7 @@ class AllocationEnumerator:
         """Yield a claim's possible allocations among its selected devices, ignoring other holders."""
         assert self._index is not None
         device_of = {device.id: device for device in self._index.inventory.devices}
-        accessible = self._checker.devices.reached(self._cluster.snapshot.nodes[node])
+        accessible = self._checker.devices.accessible(self._cluster.snapshot.nodes[node])
         choices = []
         for item in claim.requests:
             exact = item.exactly

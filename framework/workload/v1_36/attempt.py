@@ -149,9 +149,9 @@ def walk(
     n_scheduled, pdb_tracker = len(info.scheduled), pdb_tracker.trial()
     failed: dict[int, tuple[int, int, Cycle]] = {}
     for i in info.pods:
-        cls, moment = cluster.pods[i].cls, (trial.version, trial.nominations_version)
+        cls, version = cluster.pods[i].cls, (trial.version, trial.nominations_version)
         failure = failed.get(cls)
-        if failure is not None and failure[:2] == moment and i not in trial.nominated:
+        if failure is not None and failure[:2] == version and i not in trial.nominated:
             cycle = replace(failure[2], pod=i)
         else:
             cycle = _find(variant, trial, info, placement, pdb_tracker, i, post=post)
@@ -160,7 +160,7 @@ def walk(
             if cycle.error:
                 return
             if i not in trial.nominated:
-                failed[cls] = (*moment, cycle)
+                failed[cls] = (*version, cycle)
             continue
         n_scheduled += 1
         pdb_tracker.count(cycle.victims)
@@ -279,7 +279,7 @@ def cannot_fail(variant: "V1_36", trial: "State", i: int) -> bool:
     profile = framework.profile
     return (
         (affinity is None or affinity.node_affinity is None)
-        and not profile.lost(FILTER, PRE_FILTER)
-        and not profile.lost(SCORE, PRE_SCORE)
+        and not profile.missing_state(FILTER, PRE_FILTER)
+        and not profile.missing_state(SCORE, PRE_SCORE)
         and framework.binding_error(trial, i) is None
     )

@@ -96,9 +96,9 @@ class EquivalentMembers:
         within : bool[N], optional
             The nodes of a placement.
         """
-        moment = (state.version, state.nominations_version)
-        if self._latest is None or self._latest[0] != moment:
-            self._latest = (moment, self._evaluate(state))
+        version = (state.version, state.nominations_version)
+        if self._latest is None or self._latest[0] != version:
+            self._latest = (version, self._evaluate(state))
         capacities = self._latest[1]
         if capacities is None:
             return None

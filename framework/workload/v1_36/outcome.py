@@ -69,7 +69,7 @@ class ExhaustiveCycle(GroupCycle):
         """The name of the attempt's placement."""
         return None if self.chosen is None else self.chosen.placement.name
 
-    def departures(self) -> Iterator[tuple[int, int]]:
+    def evictions(self) -> Iterator[tuple[int, int]]:
         """Return each member's victims with it, those of the group with its first member."""
         for attempt in self._attempts:
             yield from ((j, attempt.cycle.pod) for j in attempt.cycle.victims)
@@ -160,10 +160,10 @@ class ExhaustiveCycle(GroupCycle):
                 cleared[attempt.cycle.pod] = lost
                 for j in lost:
                     state.withdraw(j)
-        fresh = dict.fromkeys(j for j, _ in self.departures() if not state.terminating[j])
+        fresh = dict.fromkeys(j for j, _ in self.evictions() if not state.terminating[j])
         for j in fresh:
             state.mark(j)
-        pdb_tracker.pay(j for j in fresh if state.cluster.pods[j].guard is not None)
+        pdb_tracker.charge(j for j in fresh if state.cluster.pods[j].guard is not None)
         for member_cycle in self.outcomes():
             if member_cycle.outcome == "bound":
                 state.withdraw(member_cycle.pod)

@@ -48,7 +48,7 @@ class V1_36(WorkloadCycleVariant):
         """Return `minCount`, or 1 if the group is no gang."""
         return info.group.quorum
 
-    def enough(self, placements: Sequence[Placement]) -> int:
+    def placements_to_score(self, placements: Sequence[Placement]) -> int:
         """Return the number of placements, because all are tried."""
         return len(placements)
 

@@ -92,7 +92,7 @@ def _shares(
     Each device's capacity and each pod's share are rounded down to whole units before they are added up. The
     shares that fit a device still fit it after rounding, so the dimension is valid.
     """
-    device_by_type = {device.stock: device for _, device in selection.devices}
+    device_by_type = {device.capacity_class: device for _, device in selection.devices}
     capacities_by_type = {
         key: capacities(device.spec, device.id.driver) for key, device in device_by_type.items()
     }
@@ -111,7 +111,7 @@ def _shares(
         ]
         sizes = sorted({size for _, _, size in requests if size > 0})
         usable = {
-            (node, device.id): capacities_by_type[device.stock][name].value
+            (node, device.id): capacities_by_type[device.capacity_class][name].value
             for node, device in selection.devices
         }
         victim_shares: list[tuple[int, Fraction]] = []

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from ....framework.dra.capacity import consumption
-from ....framework.dra.checker_capacity import can_give
+from ....framework.dra.checker_capacity import has_capacities
 from .model import MAX_CHOICES, TooLarge
 
 if TYPE_CHECKING:
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
     from ....framework.dra.capacity import Amounts
-    from ....framework.dra.checker_view import AnyRequest, Id, PublishedDevice, ServedDevices
+    from ....framework.dra.checker_view import AnyRequest, Id, PublishedDevice, PublishedDevices
     from ....models.kubernetes import resource_api as api
     from .model import BooleanModel, Linear
 
@@ -71,7 +71,7 @@ class ClaimVariables:
     def __init__(
         self,
         booleans: BooleanModel,
-        devices: ServedDevices,
+        devices: PublishedDevices,
         key: str,
         spec: api.DeviceClaim,
         pods: Sequence[int],
@@ -84,7 +84,7 @@ class ClaimVariables:
         for n, on_node in self.on_node.items():
             booleans.model.add(on_node <= booleans.placed(pods, [n]))
         booleans.model.add_at_most_one(self.on_node.values())
-        self._accessible = {n: devices.reached(booleans.cluster.nodes[n]) for n in candidates}
+        self._accessible = {n: devices.accessible(booleans.cluster.nodes[n]) for n in candidates}
         self._published = {
             id_: published
             for devices_on_node in self._accessible.values()
@@ -138,7 +138,7 @@ class ClaimVariables:
         if not (
             devices.matches(device_request, published)
             and devices.tolerated(device_request, published)
-            and can_give(device_request, published)
+            and has_capacities(device_request, published)
         ):
             return False
         if published.device.consumes_counters and not devices.partitions:
@@ -178,7 +178,7 @@ class ClaimVariables:
             if not all(pool.complete for pool in devices.pools(booleans.cluster.nodes[n])):
                 required.append(0)
             for id_, published in self._accessible[n].items():
-                is_selected = devices.matches(choice.request, published) and can_give(
+                is_selected = devices.matches(choice.request, published) and has_capacities(
                     choice.request, published
                 )
                 if is_selected and not devices.shared(published.device):

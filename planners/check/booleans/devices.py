@@ -12,7 +12,7 @@ from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from ....framework.dra.capacity import capacities
-from ....framework.dra.checker_view import NodeAccess, ServedDevices
+from ....framework.dra.checker_view import NodeAccess, PublishedDevices
 from ....framework.dra.extended import claim_for, requested, served_resources
 from ....framework.dra.index import device_index
 from ....framework.dra.pod_claims import ClaimProblem, extended_claim
@@ -49,12 +49,12 @@ class _DeviceRows:
     def __init__(self, booleans: BooleanModel, index: DeviceIndex, claims: ClaimState) -> None:
         snapshot = booleans.cluster.snapshot
         self._booleans, self._index, self._claims = booleans, index, claims
-        self._devices = ServedDevices(snapshot)
+        self._devices = PublishedDevices(snapshot)
         self._access = NodeAccess({node.name: node for node in snapshot.nodes})
         self._freed = {key: self._freed_of(key) for key in claims.allocations}
         self._served: dict[Id, PublishedDevice] = {}
         for node in snapshot.nodes:
-            self._served.update(self._devices.reached(node))
+            self._served.update(self._devices.accessible(node))
 
     def add(self) -> list[ClaimVariables]:
         claims = [*self._claims_of_pods(), *self._extended()]
@@ -131,7 +131,7 @@ class _DeviceRows:
         booleans = self._booleans
         nodes = {n for i in pods for n in booleans.nodes_of(i)}
         for (_, id_), times in claim.uses.items():
-            nodes_with_access = self._access.serving(self._served[id_])
+            nodes_with_access = self._access.with_access(self._served[id_])
             for n in nodes:
                 if booleans.cluster.node_names[n] not in nodes_with_access:
                     for i in pods:

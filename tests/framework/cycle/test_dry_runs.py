@@ -102,7 +102,7 @@ def test_batched_dry_runs_match_on_random_rounds():
         for j in np.flatnonzero(state.node_of >= 0).tolist():
             if rng.random() < 0.1:
                 state.mark(j)
-        pdb_tracker.pay(rng.sample(range(len(cluster_index.pods)), 2))
+        pdb_tracker.charge(rng.sample(range(len(cluster_index.pods)), 2))
         for i in cluster_index.pending:
             if state.node_of[i] < 0:
                 candidates += Attempt(cluster_index, state, i, pdb_tracker).agree()
@@ -123,7 +123,7 @@ def test_cached_dry_runs_follow_state_changes(seed):
             case "mark":
                 state.mark(int(rng.choice(np.flatnonzero(state.node_of >= 0))))
             case "pay":
-                pdb_tracker.pay([rng.randrange(len(cluster_index.pods))])
+                pdb_tracker.charge([rng.randrange(len(cluster_index.pods))])
             case "nominate" if state.node_of[i] < 0:
                 state.nominate(i, rng.randrange(cluster_index.n_nodes))
             case "withdraw" if state.nominated:

@@ -388,9 +388,9 @@ def test_pdb_tracker_charges_victim_once_and_stops_at_zero():
     )
     pdb_tracker = PdbTracker(probe.cluster)
     v, w = (probe.cluster.pod_index[f"default/{name}"] for name in "vw")
-    pdb_tracker.pay([v, v])
+    pdb_tracker.charge([v, v])
     assert (pdb_tracker.allowed, pdb_tracker.charges(v), pdb_tracker.charges(w)) == ([0], [], [0])
-    pdb_tracker.pay([w])
+    pdb_tracker.charge([w])
     assert pdb_tracker.allowed == [0]
 
 

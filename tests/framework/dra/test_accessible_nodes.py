@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 from support.builders.core import cluster, node
 from support.builders.devices import gpu, slice_
 
-from kubestow.framework.dra.checker_view import NodeAccess, ServedDevices, _sees
+from kubestow.framework.dra.checker_view import NodeAccess, PublishedDevices, _sees
 from kubestow.models.kubernetes.label_selectors import NodeSelector
 
 NAMES = ["a", "b", "c"]
@@ -63,17 +63,17 @@ def test_node_access_matches_scan_of_all_nodes(snapshot, raw):
     selected = {each.name for each in snapshot.nodes if selector.matches(each.metadata.labels, each.name)}
     assert access.selected(selector) == selected
     assert access.in_order(selected) == [name for name in NAMES if name in selected]
-    devices = ServedDevices(snapshot)
+    devices = PublishedDevices(snapshot)
     for each in snapshot.nodes:
-        for served in devices.reached(each).values():
-            serving = {n.name for n in snapshot.nodes if served.reached_from(n)}
-            assert access.serving(served) == serving
+        for served in devices.accessible(each).values():
+            serving = {n.name for n in snapshot.nodes if served.accessible_from(n)}
+            assert access.with_access(served) == serving
 
 
 @pytest.mark.slow
 @given(snapshots())
 def test_node_sees_pool_if_it_sees_any_slice(snapshot):
-    devices = ServedDevices(snapshot)
+    devices = PublishedDevices(snapshot)
     for each in snapshot.nodes:
         pools = [pool.name[1] for pool in devices.pools(each)]
         visible_pools = {item.spec.pool.name for item in devices.slices if _sees(each, item)}

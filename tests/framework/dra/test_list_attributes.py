@@ -5,7 +5,7 @@ from support.builders.core import cluster, node
 from support.builders.devices import DRIVER, allocated, claim, device_class, gpu, request, slice_on, user
 from support.oracle.feasibility import Case, both_engines
 
-from kubestow.framework.dra.checker_view import ServedDevices
+from kubestow.framework.dra.checker_view import PublishedDevices
 
 NONE = "UAU DynamicResources: cannot allocate all claims"
 ATTRIBUTES = f'device.attributes["{DRIVER}"]'
@@ -78,7 +78,7 @@ def test_selectors_read_list_attributes(expression, expected):
 def test_checker_parses_list_attributes():
     snapshot = cluster(node("a"), slice_on("a", gpu("g0", numa=[0, 1], v=["v1.0.0"])))
     [device] = snapshot.resource_slices[0].spec.devices
-    values = {name: ServedDevices(snapshot).compared(item) for name, item in device.attributes.items()}
+    values = {name: PublishedDevices(snapshot).compared(item) for name, item in device.attributes.items()}
     assert values == {"numa": {("int", 0), ("int", 1)}, "v": {("version", "1.0.0")}}
 
 

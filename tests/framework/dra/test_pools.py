@@ -8,7 +8,7 @@ from support.builders.devices import allocated, claim, device_class, gpu, reques
 from support.runners.filters import PodProbe, run_pass, status_text
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.dra.checker_view import ServedDevices
+from kubestow.framework.dra.checker_view import PublishedDevices
 from kubestow.framework.dra.index import device_index
 from kubestow.solver.api import SolveOptions, solve_both
 
@@ -159,11 +159,11 @@ def test_checker_and_inventory_see_same_devices(slices, gates):
     """The inventory and the checker agree on accessible devices and on incomplete pools."""
     snapshot = cluster(node("a"), node("b"), device_class(), *slices, claim("c"), gates=gates)
     cluster_index = build_cluster(snapshot)
-    inventory, served = device_index(cluster_index).inventory, ServedDevices(snapshot)
+    inventory, served = device_index(cluster_index).inventory, PublishedDevices(snapshot)
     for n, item in enumerate(snapshot.nodes):
         pools = inventory.view(n).pools
-        accessible = {d.id for pool in pools for d in pool.devices if d.reached_from(n)}
-        assert accessible == set(served.reached(item))
+        accessible = {d.id for pool in pools for d in pool.devices if d.accessible_from(n)}
+        assert accessible == set(served.accessible(item))
         incomplete = {pool.name for pool in served.pools(item) if not pool.complete}
         assert {(pool.driver, pool.name) for pool in pools if pool.incomplete} == incomplete
 

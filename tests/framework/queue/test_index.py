@@ -140,6 +140,6 @@ def one_by_one(hints, counts, item, occurrence: Occurrence):
     """Ask about one pod what the queue asks about a group."""
     if occurrence.audience.name == "LOWER_OR_EQUAL" and not occurrence.offered(item.pod):
         return None
-    if item.gated and not hints[item.scheduler].waits(item.gating_plugin, occurrence.event):
+    if item.gated and not hints[item.scheduler].is_registered(item.gating_plugin, occurrence.event):
         return None
     return HintEvaluator(hints, counts).requeue_strategy(item, occurrence)

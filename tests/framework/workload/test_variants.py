@@ -96,7 +96,7 @@ def test_percentage_limits_scored_placements(global_percentage, profile_percenta
     }
     round_ = GroupRound(node("a"), group("g", gang=1), pod("p").member("g"), configuration=configuration)
     placements = [Placement(str(k), np.ones(nodes, dtype=bool)) for k in range(racks)]
-    assert round_.variant.enough(placements) == enough
+    assert round_.variant.placements_to_score(placements) == enough
 
 
 def test_the_search_ends_with_enough_feasible_placements():

@@ -90,9 +90,9 @@ class AllocationEnumerator:
         for name, device_request in alternatives:
             eligible = [
                 id_
-                for id_, served in self._served.reached(self._node(node)).items()
+                for id_, served in self._served.accessible(self._node(node)).items()
                 if self._served.matches(device_request, served)
-                and checker_sums.can_give(device_request, served)
+                and checker_sums.has_capacities(device_request, served)
             ]
             if device_request.allocation_mode == "All":
                 eligible = [
