@@ -73,7 +73,7 @@ def test_built_cluster_equals_loaded_manifests(tmp_path):
 
 
 def test_fit_template_resolves_priority_class():
-    """With the class's policy the copies may evict what runs; with 0 they may not."""
+    """Copies of class `high` may evict the running pod; copies of the default class may not."""
     full = ks.cluster(HIGH, ks.node("n", cpu="2"), ks.pod("old").req(cpu="2").priority(1).on("n"))
     copies = [ks.fit(full, pod.req(cpu="1"), evict=True, workers=1) for pod in (POD, POD.of_class("high"))]
     assert [result.fit.optimal.copies for result in copies] == [0, 2]

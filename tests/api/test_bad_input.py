@@ -27,12 +27,12 @@ CLUSTERS = [
         "PodDisruptionBudget default/b: appears 2 times",
     ),
     (
-        "a node's cpu is no quantity",
+        "invalid quantity in a node's cpu",
         lambda: ks.node("a", cpu="two"),
         "Node a: status.allocatable.cpu: 'two' is not a quantity",
     ),
     (
-        "a request is no quantity",
+        "invalid quantity in a request",
         lambda: ks.pod("x").req(cpu="2x"),
         "Pod default/x: spec.containers[0].resources.requests.cpu: '2x' is not a quantity",
     ),
@@ -42,12 +42,12 @@ CLUSTERS = [
         "Pod default/x: spec.priority: must be an integer, not 'high'",
     ),
     (
-        "a budget allows a word",
+        "allowed is a string",
         lambda: ks.budget("b", allowed="x"),
         "PodDisruptionBudget default/b: status.disruptionsAllowed: must be an integer",
     ),
     (
-        "a budget is given a number where its labels stand",
+        "a budget's labels are a number",
         lambda: ks.budget("b", 5),
         "PodDisruptionBudget default/b: labels: must be a map, such as {'app': 'web'}, not 5",
     ),
@@ -73,26 +73,26 @@ CLUSTERS = [
     ),
     ("a node has no name", lambda: ks.node(""), "metadata.name: required"),
     (
-        "a spread constraint allows no skew",
+        "max_skew is 0",
         lambda: ks.pod("x").spread("zone", max_skew=0),
         "Pod default/x: spec.topologySpreadConstraints[0].maxSkew: must be greater than 0",
     ),
     (
-        "a field is no list",
+        "tolerations are not a list",
         lambda: pod_with_spec(tolerations="all"),
         "Pod default/x: spec.tolerations: must be a list",
     ),
     (
-        "a pod is there zero times",
+        "times is 0",
         lambda: ks.pod("x").times(0),
         "times: must be an integer, 1 or more, not 0",
     ),
-    ("a pod is there minus one times", lambda: ks.pod("x").times(-1), "times: must be an integer"),
+    ("times is negative", lambda: ks.pod("x").times(-1), "times: must be an integer"),
     ("an owner has no kind", lambda: ks.pod("x").owned("web"), "owner: must be KIND/NAME"),
-    ("a number is no object", lambda: 1, "1 is not a Kubernetes object"),
-    ("a text is no object", lambda: "node", "'node' is not a Kubernetes object"),
-    ("a raw manifest is no object", lambda: {"kind": "Pod"}, "{'kind': 'Pod'} is not a Kubernetes object"),
-    ("None in a list is no object", lambda: [ks.node("a"), [None]], "None is not a Kubernetes object"),
+    ("a number instead of an object", lambda: 1, "1 is not a Kubernetes object"),
+    ("a string instead of an object", lambda: "node", "'node' is not a Kubernetes object"),
+    ("a dict instead of an object", lambda: {"kind": "Pod"}, "{'kind': 'Pod'} is not a Kubernetes object"),
+    ("None in a nested list", lambda: [ks.node("a"), [None]], "None is not a Kubernetes object"),
 ]
 
 
@@ -128,8 +128,8 @@ CALLS = [
         "seed: must be an integer, 0 or more, not 1.5",
     ),
     ("a family is a number", lambda: ks.generate(3), "family: must be a string (in quotes), not 3"),
-    ("a number is no pod to copy", lambda: ks.fit(ROUND, 3), "3 is not a pod"),
-    ("a pod to copy is refused", lambda: ks.fit(ROUND, ks.pod("A_b")), "Pod default/A_b: metadata.name"),
+    ("fit's template is a number", lambda: ks.fit(ROUND, 3), "3 is not a pod"),
+    ("fit's template is invalid", lambda: ks.fit(ROUND, ks.pod("A_b")), "Pod default/A_b: metadata.name"),
     ("a limit of copies is a string", lambda: ks.fit(ROUND, "p", most="x"), "most: must be an integer"),
     (
         "a scheduler is not known",
@@ -143,8 +143,8 @@ CALLS = [
         "feature_gates: must be",
     ),
     ("a pod to explain is a number", lambda: ks.explain(ROUND, 3), "pod: must be a string"),
-    ("a pod that waits is a number", lambda: ks.why(ROUND, 3), "name: must be a string"),
-    ("a pod to help is a number", lambda: ks.suggest(ROUND, 3), "name: must be a string"),
+    ("why's subject is a number", lambda: ks.why(ROUND, 3), "name: must be a string"),
+    ("suggest's subject is a number", lambda: ks.suggest(ROUND, 3), "name: must be a string"),
     (
         "alternatives are a string",
         lambda: ks.suggest(ROUND, alternatives="x"),
@@ -156,7 +156,7 @@ CALLS = [
         lambda: ks.drain(ROUND, [3]),
         "nodes: must be a string (in quotes), not 3",
     ),
-    ("a drain rolls by a word", lambda: ks.drain(ROUND, ["a"], rolling="x"), "rolling: must be an integer"),
+    ("rolling is a string", lambda: ks.drain(ROUND, ["a"], rolling="x"), "rolling: must be an integer"),
     ("a goal is not known", lambda: ks.rebalance(ROUND, "foo"), "goal: must be one of admit, free-nodes"),
     (
         "moves are a string",
@@ -179,8 +179,8 @@ CALLS = [
         lambda: ks.provision(ROUND, ["three-sizes"], max_price="x"),
         "max_price: must be a number, not 'x'",
     ),
-    ("a study is of a number", lambda: ks.Study(5), "instances: must be a list"),
-    ("a study is of one text", lambda: ks.Study("shop.yaml"), "instances: must be a list"),
+    ("a study's instances are a number", lambda: ks.Study(5), "instances: must be a list"),
+    ("a study's instances are a single string", lambda: ks.Study("shop.yaml"), "instances: must be a list"),
 ]
 
 

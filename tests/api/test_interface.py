@@ -70,12 +70,12 @@ def test_comparison_has_both_plans(comparison):
     assert comparison.to_dict()["optimal"]["status"] == "OPTIMAL"
 
 
-def test_result_prints_as_command_does(comparison):
+def test_result_prints_like_command_output(comparison):
     assert str(comparison).startswith("cluster\n  optimal: 3 of 4 pods scheduled")
     assert repr(comparison.optimal) == str(comparison.optimal)
 
 
-def test_notebook_gets_report_with_names_as_text():
+def test_notebook_html_escapes_names():
     pod = ks.pod("p").changed(lambda manifest: manifest["metadata"].update(name=HOSTILE))
     html = ks.greedy(snapshot_of(ks.node("a"), pod))._repr_html_()
     assert html.startswith("<pre")
@@ -84,7 +84,7 @@ def test_notebook_gets_report_with_names_as_text():
 
 
 @pytest.mark.parametrize("library", ["pandas", "polars"])
-def test_frames_are_of_library_that_is_installed(library, comparison, monkeypatch):
+def test_frames_use_the_installed_library(library, comparison, monkeypatch):
     monkeypatch.setattr(frames, "find_spec", lambda name: util.find_spec(name) if name == library else None)
     frame = comparison.optimal.to_frame()
     assert type(frame).__module__.partition(".")[0] == library
@@ -128,18 +128,18 @@ def test_copies_are_counted():
 
 
 ADVICE = [
-    ("a cordon to take back", lambda: ks.suggest("suggest-cordon", "web-1"), "kind", "uncordon"),
-    ("a drain in its order", lambda: ks.drain("drain-one-order", ["east-1", "west-1"]), "pod", "shop/db-1"),
-    ("moves for a gang", lambda: ks.rebalance("rebalance-gang", "admit"), "pod", "shop/web-0"),
-    ("nodes to buy", lambda: ks.provision("provision-third-zone", ["three-sizes"]), "group", "medium"),
+    ("suggest uncordons a node", lambda: ks.suggest("suggest-cordon", "web-1"), "kind", "uncordon"),
+    ("drain", lambda: ks.drain("drain-one-order", ["east-1", "west-1"]), "pod", "shop/db-1"),
+    ("rebalance admits a gang", lambda: ks.rebalance("rebalance-gang", "admit"), "pod", "shop/web-0"),
+    ("provision", lambda: ks.provision("provision-third-zone", ["three-sizes"]), "group", "medium"),
     (
-        "nodes to return",
+        "consolidate",
         lambda: ks.consolidate("provision-consolidate", ["three-sizes"], group_label="pool", workers=1),
         "source",
         "large-1",
     ),
     (
-        "a zone that is gone",
+        "what_if with a zone down",
         lambda: ks.what_if("what-if-web", {"changes": [{"zoneDown": "a"}]}, workers=1),
         "scenario",
         "changes",

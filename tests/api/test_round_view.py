@@ -1,4 +1,4 @@
-"""The view on which users write Python schedulers."""
+"""`RoundView`, the interface on which users write schedulers in Python."""
 
 import re
 

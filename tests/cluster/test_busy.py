@@ -1,4 +1,7 @@
-"""Moves beside slow pods and other actors. A frozen node neither starts nor ends its pods."""
+"""Scripts of moves in a cluster with slow pods and other actors.
+
+On a frozen node, the fake kubelet neither starts nor removes pods.
+"""
 
 from support.control_plane.client import pod_path, poll_until
 from support.control_plane.objects import apart, bare, budget, node, workload

@@ -1,4 +1,4 @@
-"""Move answers end as promised."""
+"""Applying the answer of `drain`, `rebalance` or a consolidation gives the planned end state."""
 
 import pytest
 from support.control_plane.objects import (

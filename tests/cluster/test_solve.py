@@ -1,4 +1,4 @@
-"""The script of a solve plan, beside a running kube-scheduler."""
+"""The script that applies a plan of `solve`, in a cluster with a running kube-scheduler."""
 
 import re
 

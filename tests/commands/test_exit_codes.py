@@ -142,7 +142,7 @@ def test_dump_on_full_disk_leaves_no_file_and_keeps_exit_code(monkeypatch, tmp_p
         (["explain", "zone-spread-dead-end", "web-55"], "no pod 'web-55'; did you mean web-5?"),
     ],
 )
-def test_bad_usage_is_2_one_line_and_writes_nothing(arguments, message):
+def test_bad_usage_exits_2_with_one_line_and_no_output(arguments, message):
     result = CliRunner().invoke(main, arguments)
     assert result.exit_code == 2
     assert message in result.stderr
@@ -226,14 +226,14 @@ def test_dangling_symlink_is_one_line_error(command, tmp_path):
 
 ALIAS_BOMB = "\n".join(f"a{n}: &a{n} [{', '.join([f'*a{n - 1}'] * 10)}]" for n in range(1, 9))
 PATHOLOGICAL_INPUTS = [
-    ("a bomb of aliases", b"a0: &a0 [x]\n" + ALIAS_BOMB.encode()),
-    ("a bomb of zeros", gzip.compress(bytes(70 * 2**20))),
-    ("a bomb of blanks", gzip.compress(b" " * (70 * 2**20))),
-    ("lists in lists", b"[" * 100_000),
-    ("maps in maps", b"{a: " * 5000 + b"}" * 5000),
+    ("nested YAML aliases", b"a0: &a0 [x]\n" + ALIAS_BOMB.encode()),
+    ("70 MiB of compressed zeros", gzip.compress(bytes(70 * 2**20))),
+    ("70 MiB of compressed spaces", gzip.compress(b" " * (70 * 2**20))),
+    ("deeply nested lists", b"[" * 100_000),
+    ("deeply nested maps", b"{a: " * 5000 + b"}" * 5000),
     ("indented lists", b"- " * 5000 + b"x"),
-    ("half a gzip file", gzip.compress(bytes(1000))[:20]),
-    ("what is no text", bytes(range(256))),
+    ("truncated gzip file", gzip.compress(bytes(1000))[:20]),
+    ("binary data", bytes(range(256))),
 ]
 
 

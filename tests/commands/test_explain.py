@@ -31,7 +31,7 @@ OBJECTS = {
         pytest.param(["--no-evictions"], None, id="no evictions"),
         pytest.param(["--max-evictions", "1"], "n", id="limit allows the eviction"),
         pytest.param(["--never-evict", "app=v"], None, id="only victim is protected"),
-        pytest.param(["--never-evict", "app=w"], "n", id="others stay"),
+        pytest.param(["--never-evict", "app=w"], "n", id="another pod is protected"),
     ],
 )
 def test_explain_respects_eviction_limits(limits, node):

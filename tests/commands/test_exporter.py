@@ -133,7 +133,7 @@ class StopLoop(Exception):
 
 @pytest.mark.parametrize("error, prefix", [(KubestowError, ""), (MemoryError, "MemoryError: ")])
 def test_server_survives_error_and_serves_last_round(error, prefix, monkeypatch):
-    """Rounds come at the interval; the second one fails; then the server is asked."""
+    """The second round fails. The server keeps running, and still serves the first round's metrics."""
     ports, sleeps, rounds = [], [], []
     serve = Metrics.serve
     monkeypatch.setattr(Metrics, "serve", lambda self, *where: ports.append(serve(self, *where)) or ports[0])
@@ -247,7 +247,7 @@ def test_missing_library_names_the_extra(monkeypatch):
     )
 
 
-# -- what is deployed --
+# -- deployment manifests and dashboard --
 
 MANIFEST = {
     item["kind"]: item for item in yaml.safe_load_all((DOCS / "deploy" / "exporter.yaml").read_text())

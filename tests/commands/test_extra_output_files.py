@@ -56,7 +56,7 @@ def test_save_without_suggestion_writes_no_file_and_exits_0(instance, tmp_path):
 
 
 def prohibitive_costs(folder):
-    """Return a file of costs in which no step can be taken that would help."""
+    """Write a costs file that forbids every helpful step, and return its path."""
     path = folder / "costs.yaml"
     path.write_text("costs: {request: never, addNode: never}")
     return str(path)

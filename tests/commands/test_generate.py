@@ -75,7 +75,7 @@ def test_dev_stdout_writes_to_standard_output(name):
 
 @pytest.mark.skipif(not Path("/dev/fd").exists(), reason="the system has no names for open files")
 def test_output_to_dev_fd_pipe_works():
-    """As a shell's process substitution names it, >(gzip > round.gz)."""
+    """A shell's process substitution, such as `>(gzip > round.gz)`, passes a path of this form."""
     reading, writing = os.pipe()
     assert run("one-app", "-o", f"/dev/fd/{writing}").stdout == ""
     os.close(writing)

@@ -18,9 +18,6 @@ from support.runners.apply import cluster_of
 from kubestow.cli import main
 from kubestow.instances import catalogue
 
-DATA = DATA
-
-
 CASE = json.dumps(
     {
         "id": "a-node-comes",
@@ -65,7 +62,7 @@ def folder(tmp_path_factory):
     )
     (folder / "cases.jsonl").write_text(CASE + "\n")
     (folder / "script.yaml").write_text(SCRIPT)
-    # a dump: its objects have uids, as an API server gives them
+    # Add UIDs to the objects, as in a real cluster dump.
     documents, _ = cluster_of((folder / "cluster.yaml").read_text(), folder)
     (folder / "cluster.yaml").write_text("\n".join(map(json.dumps, documents)))
     (folder / "study.yaml").write_text("instances: [tuesday.yaml]")
@@ -114,7 +111,7 @@ def test_there_are_examples_for_every_command_that_takes_instance():
     assert documented == set(main.commands) - {"version"}
 
 
-# These work on files of their own formats, of which nothing is bundled.
+# These commands read files in formats of their own, and no such files are bundled.
 ON_FILES = {"apply-plan", "check", "hints", "queue", "report", "study-report"}
 
 

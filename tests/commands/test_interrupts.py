@@ -8,7 +8,8 @@ import pytest
 
 from kubestow.instances.generators.generated import packing
 
-# Each run is a fork of one process that has loaded everything. The step that is named sends the signal.
+# Each case runs in a fork of one process that has imported everything. The fork signals itself when the named
+# progress step starts.
 SCRIPT = """
 import json, os, signal, sys, tempfile, threading, time
 from kubestow.cli import main
@@ -23,10 +24,10 @@ def run(command, file, phase, number):
     def watch(self, name, done=0, total=0):
         if name.startswith(phase) and not sent:
             sent.append(name)
-            # Any thread may get what is sent to the process, and get to it when the step is over.
+            # Signal the main thread: another thread might handle the signal only after this step.
             for name in number.split():
                 signal.pthread_kill(threading.main_thread().ident, getattr(signal, name))
-                time.sleep(0.05)  # two that come at once are one
+                time.sleep(0.05)  # signals that arrive together are merged
 
     ProgressReport.watch = watch
     try:
@@ -35,7 +36,7 @@ def run(command, file, phase, number):
         sys.stdout.flush()
         return end.code
 
-def apart(*row):
+def run_in_fork(*row):
     files = [tempfile.TemporaryFile() for _ in "ab"]
     child = os.fork()
     if not child:
@@ -50,7 +51,7 @@ def apart(*row):
     return code, *texts
 
 for row in json.loads(sys.argv[1]):
-    print(json.dumps(apart(*row)), flush=True)
+    print(json.dumps(run_in_fork(*row)), flush=True)
 """
 
 NO_PLAN = "kubestow: interrupted before a plan was found\n"

@@ -239,8 +239,12 @@ def test_missing_kubectl_is_reported(tmp_path, monkeypatch):
             "--live and an INSTANCE cannot be combined",
             id="--live with an instance",
         ),
-        pytest.param(["solve", NAME, "--context", "c"], "--context requires --live", id="No cluster"),
-        pytest.param(["trace", "--live", "--format", "openb"], "cannot be combined", id="No CSV"),
+        pytest.param(
+            ["solve", NAME, "--context", "c"], "--context requires --live", id="--context without --live"
+        ),
+        pytest.param(
+            ["trace", "--live", "--format", "openb"], "cannot be combined", id="--live with openb format"
+        ),
         pytest.param(
             ["study", NAME, "--context", "c"],
             "--context requires --live",

@@ -1,4 +1,4 @@
-"""Notes reach the reader of a report, and the user who splits a cluster over arguments."""
+"""Notes appear in HTML reports, and warn when one cluster's files are passed as separate instances."""
 
 import json
 from pathlib import Path

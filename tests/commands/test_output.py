@@ -32,7 +32,7 @@ def mask_times(text: str) -> str:
 
 
 @pytest.mark.slow
-def test_solve_without_instance_solves_first():
+def test_solve_defaults_to_first_bundled_instance():
     assert mask_times(run("solve").stdout) == mask_times(run("solve", FIRST).stdout)
     assert run("solve").stdout.startswith(f"{FIRST}: 9 of 9 pods scheduled, 1 eviction, 0 PDB violations\n")
 
@@ -63,7 +63,7 @@ def test_yaml_is_same_document():
     assert documents[0] == documents[1]
 
 
-def test_several_instances_are_one_document_line():
+def test_several_instances_give_one_json_line_each():
     lines = run("solve", "guard-service", "min-domains-upgrade", "-o", "json").stdout.splitlines()
     assert [Plan.model_validate_json(line).instance for line in lines] == [
         "guard-service",
@@ -318,7 +318,7 @@ def test_invalid_baseline_file_is_one_line_error(tmp_path, text):
     assert result.stdout == ""
 
 
-def test_interrupted_solve_prints_best_plan_and_is_130(monkeypatch):
+def test_interrupted_solve_prints_best_plan_and_exits_130(monkeypatch):
     from kubestow.solver import api
 
     def solve(snapshot, *_, **__):

@@ -81,11 +81,15 @@ def test_simulation_needs_scenario():
 @pytest.mark.parametrize(
     "arguments, lines",
     [
-        pytest.param(["solve", "guard-t"], ["guard-training-job", "guard-two-needed", ":0"], id="Files, too"),
+        pytest.param(
+            ["solve", "guard-t"],
+            ["guard-training-job", "guard-two-needed", ":0"],
+            id="bundled instances with file completion",
+        ),
         pytest.param(
             ["solve", "--prefer", "sp"], ["spread", ":4"], id="option choices without file completion"
         ),
-        pytest.param(["instances", "--pa"], ["--path\tPrint the file path.", ":4"], id="Options"),
+        pytest.param(["instances", "--pa"], ["--path\tPrint the file path.", ":4"], id="option names"),
     ],
 )
 def test_completions_use_kubectl_format(arguments, lines):

@@ -77,7 +77,7 @@ def test_written_changes_are_valid_what_if_scenario(run):
     assert scenario["after"]["optimal"]["tiers"][0]["value"] == 4
 
 
-def test_nothing_is_written_where_nothing_is_bought(run):
+def test_no_changes_file_is_written_if_nothing_is_bought(run):
     result = run("--write-changes", "@buy.yaml", "--max-price", "1")
     assert "was not written: nothing is bought" in result.stderr
     assert not (run.folder / "buy.yaml").exists()
@@ -137,11 +137,11 @@ def test_conflicting_options_are_rejected(run, options, message):
         ("1e13", (), "nodeGroups[0].price: must be at most 1,000,000, not 10000000000000"),
         ("1", ("--max-price", "1e400"), "--max-price: must be at most 100,000,000,000, not '1e400'"),
     ],
-    ids=["price of a node group", "of all"],
+    ids=["price of a node group", "total price"],
 )
 def test_excessive_price_is_rejected(run, price, option, message):
-    (run.folder / "dear").write_text(GROUPS.replace("price: 2", f"price: {price}"))
-    assert message in run(*option, groups="dear", code=2).stderr
+    (run.folder / "expensive").write_text(GROUPS.replace("price: 2", f"price: {price}"))
+    assert message in run(*option, groups="expensive", code=2).stderr
 
 
 def test_report_and_changes_use_kube_scheduler_purchase(run):

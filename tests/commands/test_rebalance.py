@@ -125,7 +125,7 @@ def test_invalid_options_give_one_line_error(arguments, expected):
 
 
 def test_prices_that_cannot_be_summed_exactly_are_rejected(tmp_path):
-    file = tmp_path / "dear.yaml"
+    file = tmp_path / "expensive.yaml"
     file.write_text(manifest(cluster(node("a").label(price="9000000000000000000"))))
     error = run(str(file), "--goal", "cheapest", "--price", "price", code=2).stderr
     assert error.startswith(

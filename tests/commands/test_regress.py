@@ -69,7 +69,7 @@ def best_known(suite):
 
 
 def rewrite(suite, scheduler, name="full", **fields):
-    """Write other fields into the first tier of a round, and return the text of the file."""
+    """Change fields of an instance's first tier in best-known.yaml, and return the file's new text."""
     file = suite / "best-known.yaml"
     document = yaml.safe_load(file.read_text())
     document["instances"][f"../{name}.yaml"][scheduler][0].update(fields)
@@ -130,21 +130,21 @@ CHANGES = [
     ("optimal was worse", "full", "optimal", {"value": 1, "bound": 3}, {"optimal": "better"}),
     ("the bound was looser", "full", "optimal", {"bound": 3}, {"optimal": "tighter"}),
     (
-        "a bound was below what both reach",
+        "both schedulers exceed the stored bound",
         "full",
         "optimal",
         {"value": 1, "bound": 1},
         {"greedy": "contradiction", "optimal": "contradiction"},
     ),
     (
-        "a bound was below what optimal reaches",
+        "optimal exceeds the stored bound",
         "trap",
         "optimal",
         {"value": 1, "bound": 1},
         {"optimal": "contradiction"},
     ),
     (
-        "a value was above what is proven",
+        "stored value exceeds the new bound",
         "full",
         "optimal",
         {"value": 4, "bound": 4},

@@ -21,15 +21,15 @@ import sys
 if sys.argv[1:] == ["--version"]:
     print("kubestow, version 0.0.9")
 """
-"""A kubestow that solves nothing, so that whatever this one does takes longer."""
+"""A stub of an earlier kubestow. It solves nothing, so the current version is always slower."""
 
 
 def install_in_venv(folder, package):
-    """Make an environment in which `package` is installed, with what kubestow depends on; its interpreter."""
+    """Create a virtual environment with `package` and kubestow's dependencies; return its interpreter."""
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", folder], check=True)
     [packages] = folder.glob("lib/python*/site-packages")
     shutil.copytree(package, packages / "kubestow")
-    # the packages alone: lines of .pth files in there, such as that of an editable kubestow, are not followed
+    # This adds only the packages. Nested .pth files, such as that of an editable kubestow, are not read.
     (packages / "depends.pth").write_text(sysconfig.get_path("purelib"))
     return folder / "bin/python"
 
@@ -67,7 +67,7 @@ def test_slowdown_against_installed_version_fails_check(suite, tmp_path, monkeyp
 
 
 def export_earlier_commit(folder, commits):
-    """Write the package as it was so many commits ago."""
+    """Export the package as it was `commits` commits ago."""
     git = ["git", "-C", str(ROOT)]
     command = [*git, "rev-list", "--first-parent", "-n", str(commits), "HEAD"]
     rev_list = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -84,7 +84,7 @@ def without_times(result):
 
 @pytest.fixture(scope="module")
 def rounds():
-    """Three rounds of one node in which one pod more waits each time."""
+    """Three rounds on one node, with one, two and three pending pods."""
     return [cluster(node("a", cpu="2"), pod("p").req(cpu="1").times(k), name=f"round-{k}") for k in (1, 2, 3)]
 
 
@@ -158,7 +158,7 @@ def test_unreadable_instance_gets_error_row_and_others_run(broken):
 
 
 @pytest.mark.slow
-def test_row_that_failed_is_in_table_and_in_csv(broken):
+def test_failed_instance_appears_in_table_and_csv(broken):
     table = CliRunner().invoke(main, ["study", NAMES[0], broken]).stdout
     assert "2 instances: 1 proven optimal, 0 where greedy falls behind, 1 failed" in " ".join(table.split())
     answer = CliRunner().invoke(main, ["study", NAMES[0], broken, "-o", "csv"]).stdout

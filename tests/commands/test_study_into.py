@@ -201,7 +201,7 @@ def test_python_loads_folder(study_dir):
     assert "Time to proof" in str(loaded)
 
 
-def test_run_that_failed_is_row_and_exit_code_is_1(small_study):
+def test_failed_run_gets_a_row_and_exits_1(small_study):
     result = run("study", small_study / "bad.yaml", "--into", small_study / "out", "--rows", "csv", "-q")
     assert result.exit_code == 1
     assert result.stderr == "kubestow: 1 of 2 runs failed\n"
@@ -214,13 +214,13 @@ USAGE_ERRORS = [
     ("two files", ["good.yaml", "bad.yaml", "--into", "out"], "--into takes one study file, not 2"),
     ("no file", ["--into", "out"], "--into takes one study file, not 0"),
     (
-        "what the file says",
+        "option that belongs in the study file",
         ["good.yaml", "--into", "out", "--time-limit", "3"],
         "--time-limit cannot be combined with --into: set it in the study file",
     ),
     ("a study file alone", ["good.yaml"], "good.yaml is a study file: run it with --into DIR"),
     (
-        "a study file beside an instance",
+        "a study file together with an instance",
         ["node.yaml", "good.yaml"],
         "good.yaml is a study file: run it with --into DIR",
     ),
@@ -228,7 +228,7 @@ USAGE_ERRORS = [
     ("resuming without a folder", ["good.yaml", "--resume"], "--resume requires --into"),
     ("CSV on stdout", ["good.yaml", "--into", "out", "-o", "csv"], "-o csv cannot be combined with --into"),
     (
-        "resuming what was never begun",
+        "resuming a study that was never started",
         ["good.yaml", "--into", "out", "--rows", "csv", "--resume"],
         "out: there is no study to resume",
     ),

@@ -19,7 +19,7 @@ ROOT = Path(kubestow.__file__).parent
 PYPROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())
 SETUPTOOLS = PYPROJECT["tool"]["setuptools"]
 
-# Slow to import, or of no use to somebody who only asks for help.
+# These are slow to import, and `--help` does not need them.
 HEAVY = ("ortools", "numpy", "pandas", "pydantic", "yaml", "rich", "orjson")
 
 
@@ -46,7 +46,7 @@ def test_every_package_has_init_with_docstring():
 
 
 def test_every_data_file_is_shipped():
-    """A file beside the modules that no pattern names would be missing in the wheel only."""
+    """A data file that no package-data pattern matches would work in a checkout, but not in the wheel."""
     shipped = set()
     for package, patterns in SETUPTOOLS["package-data"].items():
         folder = ROOT.joinpath(*package.split(".")[1:])

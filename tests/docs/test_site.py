@@ -1,4 +1,4 @@
-"""The documentation site: it builds without a warning, holds what the code says, and fetches nothing."""
+"""The documentation site builds without warnings, matches the code, and loads nothing external."""
 
 import json
 import os
@@ -48,7 +48,7 @@ def test_site_has_every_docs_page(site):
 
 
 def linked(site, page):
-    """Return the files of the site that a page links to, each with the anchor; "" where there is none."""
+    """Return the site's files that a page links to, each with its anchor or the empty string."""
     text = (site / page).read_text(encoding="utf-8")
     links = (urldefrag(link) for link in re.findall(r'<a [^>]*href="([^"]*)"', text))
     inside = (link for link in links if not urlsplit(link.url).scheme and link.url)

@@ -1,4 +1,4 @@
-"""The notebooks of docs/tutorials run from top to bottom, in a kernel as a reader's."""
+"""The notebooks in docs/tutorials run from top to bottom in a fresh Jupyter kernel."""
 
 from pathlib import Path
 

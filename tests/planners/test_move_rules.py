@@ -1,4 +1,4 @@
-"""The move rules, in `drain` and `rebalance` alike. Zone x is to be emptied into zone y."""
+"""`drain` and `rebalance` follow the same rules for moves. Most cases empty zone x into zone y."""
 
 import pytest
 from support.builders.lifecycle import (
@@ -43,7 +43,7 @@ def nominees(priority):
 
 
 def linked_gang(zones):
-    """A gang in zone x whose PodGroup holds that zone's device."""
+    """Return a gang in zone x whose PodGroup holds that zone's device."""
     results = [{"request": "r", "driver": "gpu.example.com", "pool": "x", "device": "d0"}]
     status = {
         "allocation": {"devices": {"results": results}, "nodeSelector": in_zone("x")},
@@ -63,7 +63,7 @@ def linked_gang(zones):
 
 
 GANG = replicas("ab", cpu="3", template=MEMBER)
-TIMED = {"scopes": ["Terminating"]}  # leaves out the anchors
+TIMED = {"scopes": ["Terminating"]}  # this quota scope excludes the anchor pods
 GROWING = [
     workload("Job", "web", "1", {"activeDeadlineSeconds": 9}),
     pod("p", "a", "Job/web", "500m", activeDeadlineSeconds=9),

@@ -41,7 +41,7 @@ def test_page_of_planner_names_cause(operation):
     assert "<p>conditional: not modelled: the admission checks of ClusterQueue p (default/new-0)</p>" in page
 
 
-def test_rule_that_only_restricts_leaves_pending_verdict_firm():
+def test_unmodelled_restriction_adds_no_condition_to_pending_verdict():
     solution = solve([*CHECKED[:-1], *kueue_job("new", "p", cpu=3)])
     assert not solution.placed
     assert "conditions" not in solution.to_dict()

@@ -1,6 +1,6 @@
 """The exact text of the explain report."""
 
-# ruff: noqa: E501 (reports are as wide as they are)
+# ruff: noqa: E501 (the expected reports have long lines)
 
 import io
 from pathlib import Path
@@ -87,7 +87,7 @@ Feasible nodes, best first
   a      <- goes here
 """
 
-PROMISED = """\
+NOMINATED = """\
 test: default/p fits nowhere (priority 10, position 2 of 2 in the queue)
 0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: 0/1 nodes are available: 1
 Insufficient cpu.
@@ -159,7 +159,7 @@ MEMBER = pod("p").req(cpu="1").member("g")
                 P.named("first").priority(20).nominated("n"),
                 P,
             ],
-            PROMISED,
+            NOMINATED,
             id="capacity reserved for a nominated pod",
         ),
         pytest.param(

@@ -1,4 +1,4 @@
-"""Tables that are longer than a page: grouped by kind, or counted."""
+"""Tables that are longer than a page have their rows grouped by kind, or are truncated with a count."""
 
 import io
 
@@ -22,7 +22,7 @@ def printed(rows, kinds=(), layout=None, file=None, **more):
 
 
 def pods(number, reasons=1):
-    """Rows of pods, each for one of some reasons in turn, with a number of its own in it."""
+    """Return `number` rows of pods that cycle through `reasons` reasons, and the group of each row."""
     rows = [(f"p{k}", f"reason {k % reasons}, {k}") for k in range(number)]
     return rows, [RowGroup([f"p{k}"], (f"reason {k % reasons}",)) for k in range(number)]
 

@@ -69,7 +69,7 @@ def test_equivalent_pods_are_counted():
         pytest.param(
             {"evicted": ("shop/a",), "left_out": ("shop/b",)},
             "1: goes to n; shop/a would be evicted; shop/b would be left unscheduled\n",
-            id="others pay",
+            id="other pods are evicted or displaced",
         ),
     ],
 )

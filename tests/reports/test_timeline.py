@@ -1,4 +1,4 @@
-"""A simulation's event log, counted over its virtual time."""
+"""The time series that are computed from a simulation's event log."""
 
 import json
 import re
@@ -43,7 +43,7 @@ def event(t, kind, **more):
     return {"t": t, "event": kind, **more}
 
 
-STORY = [
+SAMPLE_EVENTS = [
     event(0.0, "NodeAdded", node="n"),
     event(0.0, "PodCreated", pod="a"),
     event(1.0, "PodCreated", pod="b"),
@@ -58,7 +58,7 @@ STORY = [
 
 
 def test_every_number_is_counted_from_its_events():
-    timeline = timelines(simulated(greedy=run(created=2)), "log", log(*STORY))["greedy"]
+    timeline = timelines(simulated(greedy=run(created=2)), "log", log(*SAMPLE_EVENTS))["greedy"]
     assert timeline.seconds == [0.0, 1.0, 2.0, 3.0, 4.0, 5.0, 60.0]
     assert timeline.series == {
         PENDING: [1, 2, 1, 1, 0, 0, 0],
@@ -70,7 +70,7 @@ def test_every_number_is_counted_from_its_events():
 
 
 def test_log_entries_are_split_by_scheduler():
-    entries = [{"scheduler": name, **entry} for name in ("greedy", "optimal") for entry in STORY[:2]]
+    entries = [{"scheduler": name, **entry} for name in ("greedy", "optimal") for entry in SAMPLE_EVENTS[:2]]
     pods = {"created": 1, "waiting": 1}
     by_scheduler = timelines(simulated(greedy=run(**pods), optimal=run(**pods)), "log", log(*entries))
     assert by_scheduler["greedy"] == by_scheduler["optimal"]
@@ -109,7 +109,7 @@ EVENTS = st.lists(
 @settings(max_examples=40)
 @given(EVENTS)
 def test_pending_count_is_never_negative(events):
-    """A pod is created, then bound or gone, at most once each; whatever else comes changes nothing."""
+    """Each pod is created once, and then bound or deleted at most once. Other events change no count."""
     state, entries = {}, []
     for kind, pod in events:
         allowed = {"PodCreated": None, "PodBound": "waits", "PodGone": "waits"}
@@ -129,7 +129,7 @@ def test_pending_count_is_never_negative(events):
 def test_charts_require_log():
     document = simulated(greedy=run(created=2))
     without_log, with_log = (
-        simulation_page(document, lines) for lines in (None, timelines(document, "log", log(*STORY)))
+        simulation_page(document, lines) for lines in (None, timelines(document, "log", log(*SAMPLE_EVENTS)))
     )
     assert "stepChart" in with_log
     assert "For charts, pass --log" in without_log

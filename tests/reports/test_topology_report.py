@@ -202,7 +202,7 @@ def test_json_includes_topology(tmp_path):
 
 @pytest.mark.parametrize("name", catalogue.names())
 def test_every_bundled_instance_can_be_drawn(name):
-    """Every pod that greedy places is in the picture, in its node's line."""
+    """Every pod that greedy places appears in the diagram, on its node."""
     snapshot = load_snapshot([str(catalogue.path(name))])
     solved = solve_greedy_round(snapshot)
     plan, picture = solved.plan, topology(solved)

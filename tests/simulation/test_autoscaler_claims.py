@@ -1,4 +1,4 @@
-"""The autoscaler tries new nodes for pods with claims of devices and volumes."""
+"""The autoscaler orders a node only if the pod's ResourceClaims and volumes can be satisfied there."""
 
 import pytest
 from support.runners.simulation import Run, scenario

@@ -56,7 +56,7 @@ def outcome(scenario):
 
 
 def crowded(seed):
-    """Return 30 seconds of node changes and more arriving pods than fit."""
+    """Return a scenario with 30 seconds of node changes, in which more pods arrive than fit."""
     rng = random.Random(seed)
     spread = pod("s").req(cpu="1").label(app="s").spread("zone", max_skew=1)
     kinds = (

@@ -34,7 +34,7 @@ def pod(name, app, cls, where="", cpu=2):
 
 
 def test_a_refused_eviction_leads_to_another_candidate(tmp_path):
-    # The drain uses the budget up before the preemptor's call comes; the pod on n-3 has no guard.
+    # The drain uses up the budget before the preemptor's eviction request. The pod on n-3 has no guard.
     text = (
         HEAD
         + MIDDLE

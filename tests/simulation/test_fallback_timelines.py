@@ -10,7 +10,7 @@ duration: 7m
 cluster:
   nodes:
   - {{count: 1, name: a, zones: [a], allocatable: {{cpu: "8"}}}}
-  - {{count: 1, name: b, zones: [b], allocatable: {{cpu: "{room}"}}}}
+  - {{count: 1, name: b, zones: [b], allocatable: {{cpu: "{cpu_of_b}"}}}}
   objects:
   - apiVersion: v1
     kind: Pod
@@ -48,16 +48,16 @@ scheduler:
 """
 
 
-def run(tmp_path, criteria, *, extra="", room="1", at="0s"):
-    return Run(scenario(tmp_path, CLUSTER.format(criteria=criteria, extra=extra, room=room, at=at)))
+def run(tmp_path, criteria, *, extra="", cpu_of_b="1", at="0s"):
+    return Run(scenario(tmp_path, CLUSTER.format(criteria=criteria, extra=extra, cpu_of_b=cpu_of_b, at=at)))
 
 
 @pytest.mark.parametrize(
     "criteria",
     [
-        pytest.param("NodeProvisioningFailed", id="a: provisioning failure alone"),
-        pytest.param("NodeProvisioningFailed, PreemptionFailed", id="c: both criteria"),
-        pytest.param("PreemptionFailed, NodeProvisioningFailed", id="c: both criteria in reverse order"),
+        pytest.param("NodeProvisioningFailed", id="provisioning failure alone"),
+        pytest.param("NodeProvisioningFailed, PreemptionFailed", id="both criteria"),
+        pytest.param("PreemptionFailed, NodeProvisioningFailed", id="both criteria in reverse order"),
     ],
 )
 def test_stock_out_triggers_fallback_after_fifty_seconds(tmp_path, criteria):
@@ -92,8 +92,8 @@ def test_successful_preemption_prevents_fallback():
 @pytest.mark.parametrize(
     "timeout, expected_second",
     [
-        pytest.param("2m", 150, id="d: two-minute timeout is noticed at 150 s"),
-        pytest.param("5m", 330, id="d: five-minute timeout is noticed at 330 s"),
+        pytest.param("2m", 150, id="two-minute timeout is noticed at 150 s"),
+        pytest.param("5m", 330, id="five-minute timeout is noticed at 330 s"),
     ],
 )
 def test_timeout_is_checked_every_thirty_seconds(tmp_path, timeout, expected_second):
@@ -145,7 +145,7 @@ SERVICE = (
 
 def test_a_default_constraint_falls_back_as_well(tmp_path):
     text = CLUSTER.format(
-        criteria="", extra=DEFAULT_CONSTRAINT.format(criteria="PreemptionFailed"), room="1", at="0s"
+        criteria="", extra=DEFAULT_CONSTRAINT.format(criteria="PreemptionFailed"), cpu_of_b="1", at="0s"
     )
     text = text[: text.index("      topologySpreadConstraints:")].replace("events:", SERVICE)
     result = Run(scenario(tmp_path, text))
@@ -164,11 +164,11 @@ def test_timeout_starts_at_rejection_not_at_scheduling_gate(tmp_path):
       schedulingGates: [{name: later}]
 """
     text = CLUSTER.format(
-        criteria="NodeProvisioningFailed", extra=TIMEOUT.format(timeout="1m"), room="1", at="0s"
+        criteria="NodeProvisioningFailed", extra=TIMEOUT.format(timeout="1m"), cpu_of_b="1", at="0s"
     )
     first = text.partition("events:\n")[2]
     text = text.replace("    spec:\n      containers", f"    {gated}      containers")
     result = Run(scenario(tmp_path, text + first.replace("at: 0s", "at: 2m")))
     bound_at, node = result.bound("second")
-    # Two minutes behind its gate, one after its rejection, and the next time event after that.
+    # The pod is gated for two minutes. The timeout expires a minute later, and the next check is at 210 s.
     assert (int(bound_at), node) == (210, "a-0")

@@ -113,7 +113,7 @@ def test_members_rejected_by_group_back_off_as_after_error(tmp_path):
     first = {e["pod"]: e for e in result.of("Attempt") if e["attempt"] == 1}
     assert [first[f"default/{name}"]["plugins"] for name in "abc"] == [[], [], ["NodeResourcesFit"]]
     assert "pod group is unschedulable" in first["default/a"]["message"]
-    # 1, 2, 4, 8, 10, 10, ... seconds, and each time the third one is tried along
+    # The backoff is 1, 2, 4, 8, 10, 10, ... seconds, and pod c is retried with the others each time.
     assert result.times("Attempt", pod="default/c")[:4] == [5.001, 7.001, 10.001, 15.001]
     assert result.times("Attempt", pod="default/a") == result.times("Attempt", pod="default/c")
 

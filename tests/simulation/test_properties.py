@@ -24,7 +24,7 @@ ZONES = ("z1", "z2", "z3")
 
 
 def random_scenario(seed):
-    """Two minutes of nodes and pods that come, go and change, then seven of quiet."""
+    """Return two minutes of random changes to nodes and pods, followed by seven minutes without events."""
     rng = random.Random(seed)
     nodes = [node(f"n{k}", zone=ZONES[k % 3], cpu="4").build() for k in range(4)]
     events = []
@@ -63,7 +63,8 @@ def final_index(run):
 @given(st.integers(0, 10**6))
 @pytest.mark.slow
 def test_no_feasible_pod_stays_pending(seed):
-    # The end comes more than five minutes after the last event: even what a hint cannot see was retried.
+    # The run ends over five minutes after the last event, so the periodic flush has retried every pod, even
+    # those that no queueing hint woke.
     run = Run(random_scenario(seed))
     cluster, state = final_index(run)
     for item in run.simulation.world.queue.unschedulable:

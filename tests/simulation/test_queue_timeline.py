@@ -1,4 +1,4 @@
-"""The worked timeline of the queue: backoff, an early pop, a node that wakes the pod."""
+"""The exact times at which the queue retries a pod: after its backoff, an early pop, and a new node."""
 
 from support.runners.simulation import Run, scenario
 

@@ -65,14 +65,18 @@ def running(cpu, **labels):
 
 @pytest.mark.parametrize("late", [running("1", app="y"), running("4", app="x")], ids=["labels", "requests"])
 def test_index_follows_changed_labels_and_requests(late):
-    def picky(name):
+    def with_anti_affinity(name):
         return pod(name).req(cpu="1").anti("hostname", {"app": "y"}).build()
 
     # Earlier pods of this shape left free slots, so the last one needs no rebuild of the index.
     nodes = (node("n1", cpu="4").build(), node("n2", cpu="2").build())
     snapshot = Snapshot(name="s", now=NOW, nodes=nodes, pods=(running("1", app="x"),))
-    actions = [Put((picky("p1"), picky("p2"))), Delete("Pod", "default/p1"), Delete("Pod", "default/p2")]
-    actions += [Put((late,)), Put((picky("p3"),))]
+    actions = [
+        Put((with_anti_affinity("p1"), with_anti_affinity("p2"))),
+        Delete("Pod", "default/p1"),
+        Delete("Pod", "default/p2"),
+    ]
+    actions += [Put((late,)), Put((with_anti_affinity("p3"),))]
     events = tuple(TimedEvent(40 * k * SECOND, action) for k, action in enumerate(actions))
     run = Run(Scenario("s", snapshot, 200 * SECOND, events=events))
     assert run.bound("p1")[1] == "n1"

@@ -70,7 +70,7 @@ def test_a_tree_waits_for_its_last_child_and_binds_at_once(scheduler):
     result = run(objects, *events, scheduler=scheduler)
     assert bind_times(result) == {"left-0": 20, "left-1": 20, "right-0": 20}
     assert len({e["t"] for e in result.of("PodBound")}) == 1
-    assert len(result.of("Attempt")) == 3  # none of them was tried before the last one came
+    assert len(result.of("Attempt")) == 3  # no attempt before the last member arrived
     condition = ("PodGroupScheduled", "True", "Scheduled")
     assert conditions(result, PodGroup) == {"left": [condition], "right": [condition]}
     condition = ("CompositePodGroupInitiallyScheduled", "True", "Scheduled")
@@ -193,8 +193,8 @@ def random_trees(seed):
             items.append(group(name, gang=rng.choice([None, 1, 2, 3]), parent=parents[name]))
             for k in range(rng.choice([0, 1, 2, 3, 3, 4])):
                 built = build_pod(f"{name}-{k}").req(cpu=rng.choice("1123")).member(name)
-                odd = rng.random() < 0.02  # ends every cycle of the tree in an error
-                items.append(built.priority(priority + odd).build())
+                priority_mismatch = rng.random() < 0.02  # ends every cycle of the tree in an error
+                items.append(built.priority(priority + priority_mismatch).build())
     for item in items:
         gang = None if isinstance(item, Pod) else item.spec.scheduling_policy.gang
         minimums[item.name] = 1 if gang is None else gang.min_count or gang.min_group_count or 1

@@ -39,7 +39,7 @@ events:
 def test_a_refused_preemptor_backs_off(tmp_path):
     result = Run(scenario(tmp_path, TWO_BUDGETS))
     assert {e["code"] for e in result.of("EvictionRefused")} == {500}
-    # 1, 2, 4, 8, 10, ... seconds, each to the end of its second; nobody else is tried meanwhile
+    # The backoff is 1, 2, 4, 8, 10, ... seconds, rounded up to a whole second. No other pod is tried.
     times = result.times("Attempt", pod="default/p")
     assert times == [10.001, 12.001, 15.001, 20.001, 29.001, 40.001, 51.001]
     assert result.of("PodEvicted") == []

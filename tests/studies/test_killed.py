@@ -1,4 +1,4 @@
-"""A study that is killed at any moment: nothing is lost, nothing is done twice."""
+"""A study that is killed at any moment loses no finished run and repeats none."""
 
 import multiprocessing
 import os

@@ -228,9 +228,9 @@ def test_changed_options_change_run_id(study_dir, settings):
 
 
 INVALID_STUDIES = [
-    ("nothing", "{}", "study.yaml: instances: required in a study file (docs/studies.md)"),
+    ("empty file", "{}", "study.yaml: instances: required in a study file (docs/studies.md)"),
     ("no instance", "{instances: []}", "study.yaml: instances: must not be empty"),
-    ("one instance that is no list", "{instances: rounds}", "instances: must be a list, not 'rounds'"),
+    ("instances is not a list", "{instances: rounds}", "instances: must be a list, not 'rounds'"),
     ("a number for an instance", "{instances: [3]}", "instances[0]: must be a map, not 3"),
     ("an empty path", "{instances: [{path: ''}]}", "instances[0].path: must not be empty"),
     (
@@ -266,30 +266,30 @@ INVALID_STUDIES = [
         "{instances: [rounds], schedulers: [opt]}",
         "schedulers[0]: must be optimal or greedy, not 'opt'",
     ),
-    ("no time", "{instances: [rounds], timeLimit: 0}", "timeLimit: must be more than 0, not 0"),
-    ("a text for a number", "{instances: [rounds], threads: a}", "threads: must be an integer, not 'a'"),
+    ("zero time limit", "{instances: [rounds], timeLimit: 0}", "timeLimit: must be more than 0, not 0"),
+    ("a string for a number", "{instances: [rounds], threads: a}", "threads: must be an integer, not 'a'"),
     ("no seeds", "{instances: [rounds], seeds: 0}", "study.yaml: seeds: must not be empty"),
-    ("a text for seeds", "{instances: [rounds], seeds: x}", "study.yaml: seeds: must be a list, not 'x'"),
+    ("a string for seeds", "{instances: [rounds], seeds: x}", "study.yaml: seeds: must be a list, not 'x'"),
     (
         "a number for a name",
         "{instances: [rounds], name: 3}",
         "study.yaml: name: must be a string (in quotes)",
     ),
     (
-        "a configuration that is not there",
+        "missing configuration file",
         "{instances: [rounds], variants: [{name: a, configuration: no.yaml}]}",
         "study.yaml: variants[0].configuration: no.yaml: no such file",
     ),
     (
-        "changes that are not there",
+        "missing changes file",
         "{instances: [rounds], variants: [{name: a, changes: [cordon.yaml, no.yaml]}]}",
         "study.yaml: variants[0].changes[1]: no.yaml: no such file",
     ),
     ("a missing path", "{instances: [round]}", "study.yaml: instances[0]: round: no such file or folder"),
     ("a pattern without matches", "{instances: ['x/*']}", "instances[0]: x/*: nothing matches this pattern"),
-    ("twice the same", "{instances: [rounds, rounds]}", "study.yaml: instances: rounds appears twice"),
+    ("duplicate instance", "{instances: [rounds, rounds]}", "study.yaml: instances: rounds appears twice"),
     (
-        "two origins",
+        "two kinds of source in one entry",
         "{instances: [{path: a, generate: b}]}",
         "instances[0]: must specify one of path, generate, openb, trace; found path and generate",
     ),
@@ -321,12 +321,12 @@ INVALID_STUDIES = [
     ),
     ("a trace without a cluster", "{instances: [{trace: a}]}", "set cluster to supply them"),
     (
-        "a trace that is not there",
+        "missing trace file",
         "{instances: [{trace: a, cluster: node.yaml}]}",
         "study.yaml: instances[0].trace: a: no such file",
     ),
     (
-        "a cluster that is not there",
+        "missing cluster file",
         "{instances: [{trace: shop.sktrace, cluster: no.yaml}]}",
         "instances[0]: no.yaml: no such file or folder, and no bundled instance 'no.yaml'",
     ),
@@ -337,7 +337,7 @@ INVALID_STUDIES = [
         "broken.yaml: Node",
     ),
     (
-        "a node in place that an API server would refuse",
+        "an inline node that an API server would refuse",
         "{instances: [{trace: shop.sktrace, cluster: {nodes: [{allocatable: {cpu: -1}}]}}]}",
         "study.yaml: Node node-0: status.allocatable",
     ),
@@ -353,7 +353,7 @@ INVALID_STUDIES = [
         "node.yaml: is not a SimKube trace",
     ),
     (
-        "times and a step",
+        "both at and every",
         f"{{instances: [{{{TRACE}, at: 0s, every: 1s}}]}}",
         "must specify at or every, not both",
     ),
@@ -368,14 +368,18 @@ INVALID_STUDIES = [
         "instances[0].at[0]: 'soon' is not a duration (such as 10s, 5m or 1h30m)",
     ),
     ("a time before the trace", f"{{instances: [{{{TRACE}, at: -1s}}]}}", "must be a non-negative duration"),
-    ("no step", f"{{instances: [{{{TRACE}, every: 0s}}]}}", "every: must be longer than 0s"),
-    ("a tiny step", f"{{instances: [{{{TRACE}, every: 1ms}}]}}", "every: 1ms gives 60001 rounds of 60s"),
+    ("zero interval", f"{{instances: [{{{TRACE}, every: 0s}}]}}", "every: must be longer than 0s"),
+    (
+        "interval gives too many rounds",
+        f"{{instances: [{{{TRACE}, every: 1ms}}]}}",
+        "every: 1ms gives 60001 rounds of 60s",
+    ),
     (
         "a cluster that is invalid",
         "{instances: [{trace: shop.sktrace, cluster: {nodes: [{count: 2}]}}]}",
         "study.yaml: instances[0].cluster.nodes[0].allocatable: required",
     ),
-    ("times of a path", "{instances: [{path: rounds, at: 0s}]}", "at applies only to trace"),
+    ("at with a path", "{instances: [{path: rounds, at: 0s}]}", "at applies only to trace"),
     (
         "seeds of a trace",
         f"{{instances: [{{{TRACE}, seeds: 2}}]}}",
@@ -392,12 +396,16 @@ INVALID_STUDIES = [
         "instances[0]: must specify seeds or shuffle, not both",
     ),
     (
-        "a table that is not there",
+        "missing openb table",
         "{instances: [{openb: {nodes: nodes.csv, pods: no.csv}}]}",
         "study.yaml: instances[0].openb.pods: no.csv: no such file",
     ),
-    ("one seed twice", "{instances: [rounds], seeds: [1, 1]}", "seeds must be unique"),
-    ("one name twice", "{instances: [rounds], variants: [{name: a}, {name: a}]}", "variant names must"),
+    ("duplicate seed", "{instances: [rounds], seeds: [1, 1]}", "seeds must be unique"),
+    (
+        "duplicate variant name",
+        "{instances: [rounds], variants: [{name: a}, {name: a}]}",
+        "variant names must",
+    ),
     (
         "an unknown release",
         "{instances: [rounds], variants: [{name: a, kubeVersion: '1.2'}]}",

@@ -1,4 +1,4 @@
-"""Each statistic against numbers that were worked out by hand."""
+"""Each statistic is compared with numbers that were worked out by hand."""
 
 import pytest
 
@@ -78,7 +78,7 @@ def test_optimal_share_is_bounded_by_proofs_and_refutations():
 
 
 def test_seeds_are_repetitions_of_one_instance():
-    """The better plan of two seeds stands for the instance, and one proof is enough."""
+    """The best plan over all seeds represents the instance, and a proof from one seed is enough."""
     [share] = shares(
         answers_of(
             results(
@@ -128,7 +128,7 @@ def test_pods_of_low_priority_do_not_close_gap():
 
 
 def test_arguments_that_differ_split_family():
-    """The first instance has the generator's default of 6 nodes; seeds and equal arguments split nothing."""
+    """The first instance has the default of 6 nodes. Seeds and equal arguments do not split a family."""
     names = [
         f"packing{nodes} priorities=1 seed={seed}"
         for nodes, seed in (("", 0), (" nodes=6", 1), (" nodes=8", 0))
@@ -145,7 +145,7 @@ def test_arguments_that_differ_split_family():
 
 
 def test_each_pair_of_schedulers_is_compared_on_instances_that_both_ran():
-    """`mine` beats greedy in the second tier, ties, fails alone, fails with it, and has not run `m`."""
+    """Against greedy, `mine` wins on i, ties on j, fails alone on k, fails too on l, and has not run m."""
     rows = matchups(
         results(
             *(both(instance, (3, 0), (2, 1)) for instance in "ijkm"),
@@ -184,7 +184,7 @@ def test_shares_are_reported_overall_and_per_family():
 
 
 def test_lower_tier_counts_where_tiers_above_agree():
-    """Gaps of 2 and 0 in the first tier; the second is compared in the second instance alone."""
+    """The first tier has gaps of 2 and 0, so the second tier is compared only on the second instance."""
     answers = answers_of(results(both("i", (5, 9), (3, 0)), both("j", (5, 1), (5, 4))))
     first, second = gaps(answers, Bootstrap())
     assert (first.n, first.mean, first.largest, first.priority) == (2, 1.0, 2, 10)
@@ -200,13 +200,13 @@ def test_gap_to_unproven_plan_is_counted_as_unproven():
 
 
 def test_interval_of_two_values_follows_resampled_means():
-    """The means 0, 1/2 and 1 have the probabilities 1/4, 1/2 and 1/4: only a narrow level leaves the ends."""
+    """The means 0, 1/2 and 1 have probabilities 1/4, 1/2 and 1/4, so only a low confidence drops 0 and 1."""
     assert Bootstrap().interval([0, 1]) == (0.0, 1.0)
     assert Bootstrap(confidence=0.4).interval([0, 1]) == (0.5, 0.5)
 
 
 def test_large_sample_interval_approximates_normal():
-    """A hundred zeros and ones, half each: 0.5 ∓ 1.96 · 0.5 / 10 is 0.402 to 0.598."""
+    """For 50 zeros and 50 ones, the normal interval is 0.5 ± 1.96 · 0.5 / 10, or 0.402 to 0.598."""
     low, high = Bootstrap(resamples=4000).interval([0, 1] * 50)
     assert low == pytest.approx(0.402, abs=0.015)
     assert high == pytest.approx(0.598, abs=0.015)
@@ -242,7 +242,7 @@ def test_sign_test_gives_two_sided_p_value(wins, losses, p):
 
 
 def test_instance_goes_to_variant_that_wins_more_seeds():
-    """`i`: two wins and a loss; `j`: a win and a loss; `k`: equal; `l`: other tiers."""
+    """Variant a has two wins and a loss on i, a win and a loss on j, and ties on k. On l the tiers differ."""
     values = {"i": [(3, 0), (3, 0), (2, 0)], "j": [(3, 0), (2, 0), (2, 1)], "k": [(2, 1)] * 3}
     others = {"i": [(2, 0), (3, 1), (3, 0)], "j": [(2, 0), (3, 0), (2, 1)], "k": [(2, 1)] * 3}
     runs = [
@@ -262,7 +262,7 @@ def test_instance_goes_to_variant_that_wins_more_seeds():
 
 
 def test_runs_without_proof_are_censored_when_they_end():
-    """Proofs at 1 and 3, censored at 2 and 3, a proof at 5: 4/5, then 4/5 · 2/3, then 0."""
+    """Proofs come at 1, 3 and 5 s, and runs are censored at 2 and 3 s. The curve is 4/5, 4/5 · 2/3, 0."""
     times = [(1.0, True), (2.0, False), (3.0, True), (3.0, False), (5.0, True)]
     runs = [
         run(f"i{k}", (1, 0), seconds=seconds, status="OPTIMAL" if proven else UNPROVEN)
@@ -287,7 +287,7 @@ def test_curve_without_proof_has_no_median():
 
 
 def test_profile_is_share_of_all_problems():
-    """Seconds of a: 1, 4, none, none; of b: 2, 1, 3, none. Ratios of a: 1, 4; of b: 2, 1, 1."""
+    """Relative to the faster variant, a's proofs take 1 and 4 times as long, and b's 2, 1 and 1 times."""
     times = {"a": [1.0, 4.0, None, None], "b": [2.0, 1.0, 3.0, None]}
     runs = [
         run(

@@ -21,7 +21,7 @@ CLUSTER = ks.cluster([ks.node(name, cpu="1") for name in "abc"], ks.pod("p").req
 
 
 @pytest.fixture
-def first_node_closed():
+def first_node_rejected():
     class Closed(StaticFilter):
         name = "Closed"
 
@@ -56,7 +56,7 @@ def dask(tmp_path):
 
 
 @pytest.mark.slow
-def test_constraint_holds_in_spawned_process(first_node_closed, monkeypatch):
+def test_constraint_holds_in_spawned_process(first_node_rejected, monkeypatch):
     spawn = multiprocessing.get_context("spawn")
     monkeypatch.setattr(multiprocessing, "get_context", lambda method: spawn)
     tier = ks.Study([CLUSTER], workers=1).run().study.instances[0].tiers[0]
@@ -64,7 +64,7 @@ def test_constraint_holds_in_spawned_process(first_node_closed, monkeypatch):
 
 
 @pytest.mark.slow
-def test_dask_study_survives_worker_loss_and_file_edits(first_node_closed, dask, tmp_path, monkeypatch):
+def test_dask_study_survives_worker_loss_and_file_edits(first_node_rejected, dask, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("c.yaml").write_text(CLUSTER.to_manifest())
     Path("v.yaml").write_text("changes: [{cordon: b}]")

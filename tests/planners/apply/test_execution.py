@@ -31,14 +31,14 @@ ROUNDS = {
     "an existing volume and a provisioned volume": cluster(
         node("a"),
         node("b"),
-        [WAIT, MAKE, claim("c"), claim("d", storage="make"), volume("there", on=["b"])],
+        [WAIT, MAKE, claim("c"), claim("d", storage="make"), volume("existing", on=["b"])],
         pod("p").claim("c", "d"),
     ),
     "a volume that is reserved already": cluster(
-        node("a"), [WAIT, claim("c"), volume("mine", to="c"), volume("other")], pod("p").claim("c")
+        node("a"), [WAIT, claim("c"), volume("reserved", to="c"), volume("other")], pod("p").claim("c")
     ),
     "a claim of two pods is bound once": cluster(
-        node("a"), [WAIT, claim("c"), volume("there")], pod("p").claim("c"), pod("q").claim("c")
+        node("a"), [WAIT, claim("c"), volume("existing")], pod("p").claim("c"), pod("q").claim("c")
     ),
     "devices for two pods, one claim shared": cluster(
         node("a"),
@@ -242,7 +242,7 @@ CHANGED = [
     pytest.param(
         "an existing volume and a provisioned volume",
         "PersistentVolume",
-        "there",
+        "existing",
         {"spec": {"claimRef": {"name": "x"}}},
         0,
         id="a volume is bound to another claim",

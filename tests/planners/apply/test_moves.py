@@ -185,7 +185,7 @@ def test_answer_that_apply_plan_refuses_offers_no_script(load):
 
 
 def replicas(*node_names):
-    pods = [pod(f"web-{number}", 1000, home) for number, home in enumerate(node_names)]
+    pods = [pod(f"web-{number}", 1000, node_name) for number, node_name in enumerate(node_names)]
     for item in pods:
         item["metadata"]["ownerReferences"][0]["name"] = "web"
     return pods

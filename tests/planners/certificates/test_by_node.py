@@ -1,4 +1,4 @@
-"""Certificates of version 3 prove true bounds and no others."""
+"""Node-by-node certificates (version 3) prove valid bounds, and cannot prove invalid ones."""
 
 import random
 from dataclasses import replace
@@ -130,8 +130,11 @@ def test_bounds_that_need_indivisible_pods_are_verified(solution):
     ]
 
 
-def test_a_bound_that_needs_a_whole_rise_of_the_minimum_is_verified():
-    """The fourth replica needs one in zone c. Two thirds of a replica there would cost two evictions."""
+def test_bound_that_needs_an_integer_spread_minimum_is_verified():
+    """The fourth replica requires one in zone c, which costs three evictions.
+
+    A fractional solution would place two thirds of a replica there, at the cost of two evictions.
+    """
     snapshot = ks.cluster(
         [ks.node(zone, cpu="3" if zone == "c" else "9", zone=zone) for zone in "abc"],
         ks.pod("low").req(cpu="1").on("c").times(3),

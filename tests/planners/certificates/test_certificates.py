@@ -1,4 +1,4 @@
-"""Certificates of version 2 prove true bounds and no others; exported models have the plan's optimum."""
+"""Version 2 certificates prove only valid bounds, and exported models have the plan's optimum."""
 
 import subprocess
 import sys
@@ -112,7 +112,7 @@ def test_greedy_refutes_an_empty_plan():
     assert "refuted: greedy reaches 1" in [c["how"] for c in ks.check(document, large).to_dict()["claims"]]
 
 
-# In a process of its own, because OR-Tools bundles another build of HiGHS.
+# This runs in a separate process, because OR-Tools bundles another build of HiGHS.
 HIGHS = """import highspy, sys
 for file in sys.argv[1:]:
     h = highspy.Highs(); h.silent(); h.readModel(file); h.run(); print(round(h.getObjectiveValue()))"""

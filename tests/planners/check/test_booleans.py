@@ -95,12 +95,12 @@ HELD = [claim("held", has=[("r", "n", "x")], at="n", users=("v",)), user("v", "h
         pytest.param(
             [claim("c", first_of("r", alternative("a", model("none")), alternative("b")))],
             True,
-            id="the second choice",
+            id="second alternative is available",
         ),
         pytest.param(
             [claim("c", first_of("r", alternative("a", model("none")), alternative("b", count=3)))],
             False,
-            id="no choice",
+            id="no alternative is available",
         ),
         pytest.param([claim("c", request("r", of="none"))], False, id="missing class"),
         pytest.param([claim("c", has=[("r", "n", "x")], at="n")], True, id="claim is already allocated"),
@@ -133,9 +133,9 @@ CARDS = 4
 
 
 def large(*, members=3, cards=3):
-    """Thirty nodes of four cards, two of each model, and a gang whose members want cards of one model each.
+    """Return 30 nodes with four GPUs each, and a gang whose members each need `cards` GPUs of one model.
 
-    On every node runs a pod that may be evicted for it.
+    Each node has two GPUs of each model, and runs a pod that the gang may evict.
     """
     nodes = [node(f"n{k}", cpu="8") for k in range(MAX_NODES)]
     slices = [
@@ -154,7 +154,7 @@ def large(*, members=3, cards=3):
 
 
 def unconstrained(item):
-    """Return a claim without its constraints, anything else as it is."""
+    """Remove the constraints of a ResourceClaim; return other objects unchanged."""
     if not isinstance(item, ResourceClaim):
         return item
     devices = item.spec.devices.model_copy(update={"constraints": ()})
@@ -185,7 +185,7 @@ def test_device_core_on_thirty_nodes_is_solved_again():
 
 @pytest.mark.slow
 def test_wrong_device_core_on_thirty_nodes_is_refused():
-    """Without the constraint each claim finds three cards: a plan that places the gang is replayed."""
+    """Without the constraint, each claim can get three GPUs, so `check` finds a plan for the gang."""
     objects = large()
     document = why_document(objects, "g")
     document["core"] = [row for row in document["core"] if row["kind"] != "deviceConstraint"]

@@ -44,8 +44,8 @@ ANTI_AFFINITY = [
 ]
 NO_AFFINITY_TARGET = [node("a", cpu="8", zone="a"), node("b", cpu="8"), P.affinity("zone", {"app": "none"})]
 ONE_OF_TWO_FITS = [node("n", cpu="2"), pod("w").req(cpu="1").on("n"), P, P.named("q")]
-RAISED = [*SPREAD, P.named("q").req(cpu="100").label(app="p")]
-"""One more pod could raise the minimum, but it fits no node."""
+SPREAD_WITH_UNPLACEABLE_POD = [*SPREAD, P.named("q").req(cpu="100").label(app="p")]
+"""Pod q could raise the spread constraint's minimum, but it fits no node."""
 GANG = [
     node("a", cpu="4").label(rack="r1"),
     group("g", "rack", gang=3),
@@ -89,7 +89,7 @@ def failed_claims(objects, answer):
         pytest.param(SPREAD, "p", id="by counting domains of a constraint"),
         pytest.param(ANTI_AFFINITY, "p", id="by unevictable pods"),
         pytest.param(NO_AFFINITY_TARGET, "p", id="by a missing affinity target"),
-        pytest.param(RAISED, "p", id="by search"),
+        pytest.param(SPREAD_WITH_UNPLACEABLE_POD, "p", id="by search"),
         pytest.param(GANG, "g", id="a group by domain"),
         pytest.param(ONE_OF_TWO_FITS, "q", id="at a cost"),
         pytest.param([node("n"), P], "p", id="placed"),
@@ -141,7 +141,11 @@ def _set(path, value):
         pytest.param(
             GUARDED, _set(["core", 0, "without", "evicted"], ["default/p"]), id="the witness's victims"
         ),
-        pytest.param(RAISED, lambda answer: answer["core"].pop(), id="a rule of a core that search found"),
+        pytest.param(
+            SPREAD_WITH_UNPLACEABLE_POD,
+            lambda answer: answer["core"].pop(),
+            id="a rule of a core that search found",
+        ),
         pytest.param(SPREAD, _set(["proof", "nodes", 0, "counted"], 2), id="the spread count"),
         pytest.param(SPREAD, _set(["proof", "nodes", 0, "minimum"], -1), id="the minimum"),
         pytest.param(SPREAD, _set(["proof", "nodes", 0, "domain"], "b"), id="a domain"),

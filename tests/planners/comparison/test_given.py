@@ -1,4 +1,4 @@
-"""Placements of other schedulers, and today's placement."""
+"""Scoring placements that another scheduler made, and the placement that a cluster currently has."""
 
 import json
 import re

@@ -229,7 +229,7 @@ def test_an_interrupt_before_any_plan_is_raised(monkeypatch):
         interrupted(monkeypatch, 1, within=False)
 
 
-# -- what always holds ------------------------------------------------------------
+# -- properties -----------------------------------------------------------------
 
 PODS = st.lists(
     st.tuples(st.sampled_from(["1", "2", "3"]), st.integers(0, 2), st.sampled_from(["", "n1", "n2"])),
@@ -253,8 +253,8 @@ def build_round(pod_specs):
 @pytest.mark.slow
 @settings(max_examples=15, deadline=None)
 @given(PODS)
-def test_without_a_change_the_plans_are_the_same(drawn):
-    before = build_round(drawn)
+def test_without_a_change_the_plans_are_the_same(pod_specs):
+    before = build_round(pod_specs)
     nothing = {"uncordon": "n1"}
     outcome = what_if(before, [changed(before, nothing)], ONE)
     assert outcome.scenarios[0].after == outcome.before
@@ -265,9 +265,9 @@ def test_without_a_change_the_plans_are_the_same(drawn):
 @pytest.mark.slow
 @settings(max_examples=15, deadline=None)
 @given(PODS, st.integers(1, 2))
-def test_extra_node_never_worsens_resource_only_optimum(drawn, number):
+def test_extra_node_never_worsens_resource_only_optimum(pod_specs, number):
     """Without spread, affinity and daemons, every earlier plan stays feasible."""
-    outcome = solve_scenario(build_round(drawn), {"addNodes": "like:n1", "count": number})
+    outcome = solve_scenario(build_round(pod_specs), {"addNodes": "like:n1", "count": number})
     signs = [1 if tier.sense == "max" else -1 for tier in outcome.tiers]
     old = [sign * tier.before.optimal for sign, tier in zip(signs, outcome.tiers, strict=True)]
     new = [sign * tier.after.optimal for sign, tier in zip(signs, outcome.tiers, strict=True)]
@@ -277,8 +277,8 @@ def test_extra_node_never_worsens_resource_only_optimum(drawn, number):
 @pytest.mark.slow
 @settings(max_examples=15, deadline=None)
 @given(PODS, st.sampled_from([{"remove": "n1"}, {"zoneDown": "b"}, {"cordon": "n2"}]))
-def test_scenario_optimum_matches_solve(drawn, change):
-    before = build_round(drawn)
+def test_scenario_optimum_matches_solve(pod_specs, change):
+    before = build_round(pod_specs)
     scenario = changed(before, change)
     outcome = what_if(before, [scenario], ONE)
     assert outcome.before.optimal.vector() == solve(before, ONE).vector()

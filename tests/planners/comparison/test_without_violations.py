@@ -1,4 +1,4 @@
-"""The line that says what a plan gains by violating PodDisruptionBudgets."""
+"""The line of output that compares a plan with the best plan without PodDisruptionBudget violations."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""Pending pods by root cause."""
+"""The summary that groups unscheduled pods by the root cause that blocks them."""
 
 import shlex
 

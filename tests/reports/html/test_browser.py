@@ -22,7 +22,7 @@ from kubestow.reports.html.reading import Rounds
 from kubestow.reports.html.timeline import timelines
 from kubestow.solver.api import SolveOptions, solve_greedy
 
-from ..test_timeline import STORY, log, run, simulated
+from ..test_timeline import SAMPLE_EVENTS, log, run, simulated
 
 CHROMIUM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
 FLAGS = (
@@ -88,7 +88,7 @@ OBJECTS = [
 
 @pytest.fixture(scope="module")
 def page_file(tmp_path_factory):
-    """A comparison in which greedy is as good as can be: both plans are the baseline's."""
+    """Return the page of a comparison in which both plans are greedy's."""
     snapshot = cluster(*OBJECTS)
     plan = solve_greedy(snapshot)
     return write_page(tmp_path_factory, snapshot, compared(plan, plan), "rack")
@@ -275,7 +275,7 @@ UNLABELLED_ELEMENTS = """() => [...document.querySelectorAll(
   const other = document.getElementById(item.getAttribute("aria-labelledby"))?.textContent;
   return !(own || other || item.getAttribute("aria-label") || item.labels?.length);
 }).map((item) => item.outerHTML)"""
-"""Controls and landmarks without an accessible name."""
+"""A script that lists the controls and landmarks without an accessible name."""
 
 
 @pytest.mark.parametrize(
@@ -309,7 +309,7 @@ CONTRAST = """() => {
   }
   return bad;
 }"""
-"""Texts whose contrast with what is behind them is below WCAG's 4.5."""
+"""A script that lists the texts whose contrast with their background is below WCAG's 4.5."""
 
 
 def test_why_answer_is_shown_and_searchable(browser, tmp_path):
@@ -437,7 +437,7 @@ def test_search_progress_has_charts_and_table(browser, tmp_path):
 def test_simulation_has_its_charts(browser, tmp_path):
     document = simulated(greedy=run(created=2))
     file = tmp_path / "simulation.html"
-    file.write_text(simulation_page(document, timelines(document, "log", log(*STORY))))
+    file.write_text(simulation_page(document, timelines(document, "log", log(*SAMPLE_EVENTS))))
     with open_page(browser, file, viewport=PHONE) as page:
         assert page.locator("[role=img] svg").count() == 5
         aria_label = page.locator("#charts [role=img]").first.get_attribute("aria-label")

@@ -39,7 +39,7 @@ def reopened(plan, snapshot):
 
 
 def greedy(*objects):
-    """Solve a round with the baseline; return it reopened, by its name."""
+    """Solve a round with greedy, and return the replayed result under the scheduler's name."""
     snapshot = cluster(*objects)
     return {"greedy": reopened(solve_greedy(snapshot), snapshot)}
 
@@ -263,7 +263,7 @@ def test_upgrade_page_has_tiers_of_both_releases():
 
 
 class ParsedPage(HTMLParser):
-    """A page read as a browser does: its scripts, and the text of every other element."""
+    """The scripts, tags, URLs and text of an HTML page."""
 
     def __init__(self, page):
         super().__init__()

@@ -13,7 +13,7 @@ NAMES = (("scheduled", "max"), ("violations", "min"), ("fallback", "min"))
 
 
 def vector(*cells):
-    """Today's tiers; a cell is a value, or a value and its bound."""
+    """Return the tiers of a new run; each cell is a value, or a pair of value and bound."""
     result = []
     for (name, sense), cell in zip(NAMES, cells, strict=False):
         value, bound = cell if isinstance(cell, tuple) else (cell, None)
@@ -32,23 +32,23 @@ def verdict(before, now):
 VERDICTS = [
     ("the same values are equal", best_known(3, 1), vector(3, 1), "equal"),
     ("the first tier that differs decides", best_known(3, 1), vector(4, 9), "better"),
-    ("less of a min tier is better", best_known(3, 1), vector(3, 0), "better"),
-    ("less of a max tier is worse", best_known(3, 1), vector(2, 0), "worse"),
-    ("more of a min tier is worse", best_known(3, 1), vector(3, 2), "worse"),
-    ("a better bound of equal values is tighter", best_known((3, 5)), vector((3, 4)), "tighter"),
+    ("lower value of a minimised tier is better", best_known(3, 1), vector(3, 0), "better"),
+    ("lower value of a maximised tier is worse", best_known(3, 1), vector(2, 0), "worse"),
+    ("higher value of a minimised tier is worse", best_known(3, 1), vector(3, 2), "worse"),
+    ("same value with a better bound is tighter", best_known((3, 5)), vector((3, 4)), "tighter"),
     ("a first bound is tighter than none", best_known(3), vector((3, 4)), "tighter"),
-    ("a looser bound is none the worse", best_known((3, 4)), vector((3, 5)), "equal"),
+    ("looser bound is not a regression", best_known((3, 4)), vector((3, 5)), "equal"),
     ("a value beyond a stored bound", best_known((3, 3)), vector(4), "contradiction"),
     ("a stored value beyond a new bound", best_known(4), vector((3, 3)), "contradiction"),
     ("a min tier below a stored bound", best_known(3, (2, 2)), vector(3, 1), "contradiction"),
-    ("a bound below the tier that differs is of other plans", best_known(3, (2, 2)), vector(4, 1), "better"),
-    ("a tier of which nothing is known", best_known(3), vector(3, 2), "incomplete"),
-    ("a tier of which nothing is known, with the value 0", best_known(3), vector(3, 0), "incomplete"),
-    ("a tier that is no more", best_known(3, 2), vector(3), "incomplete"),
-    ("a tier that is not known below one that is better", best_known(3), vector(4, 2), "incomplete"),
-    ("a tier that is not known below one that is worse", best_known(3), vector(2, 2), "worse"),
+    ("bounds below the first difference do not apply", best_known(3, (2, 2)), vector(4, 1), "better"),
+    ("tier without a stored value", best_known(3), vector(3, 2), "incomplete"),
+    ("tier without a stored value is 0", best_known(3), vector(3, 0), "incomplete"),
+    ("stored tier is missing from the run", best_known(3, 2), vector(3), "incomplete"),
+    ("new tier below a better tier", best_known(3), vector(4, 2), "incomplete"),
+    ("new tier below a worse tier", best_known(3), vector(2, 2), "worse"),
     (
-        "a bound below a tier that is not known is of other plans",
+        "bounds below a new tier do not apply",
         (best_known(3)[0], best_known(3, 1, (2, 2))[2]),
         vector(3, 1, 1),
         "incomplete",
@@ -81,7 +81,7 @@ GREEDY = [
         ["greedy's scheduled is 4 by 2.0, beyond the bound 3 that 1.0 proved of any plan"],
     ),
     (
-        "greedy was beyond a bound of today",
+        "stored greedy value is beyond a new bound",
         best_known(4),
         vector(3),
         best_known(4),
@@ -89,7 +89,7 @@ GREEDY = [
         ["greedy's scheduled was 4, beyond the bound 3 that 2.0 proves of any plan"],
     ),
     (
-        "greedy was beyond a bound that was stored beside it",
+        "stored greedy value is beyond a stored bound",
         best_known(4),
         vector(3),
         best_known((3, 3)),
@@ -97,7 +97,7 @@ GREEDY = [
         ["greedy's scheduled was 4, beyond the bound 3 that 1.0 proved of any plan"],
     ),
     (
-        "a bound that both versions have is told once",
+        "bound of both versions is reported once",
         best_known(4),
         vector(4),
         best_known((3, 3)),
@@ -105,7 +105,7 @@ GREEDY = [
         ["greedy's scheduled is 4 by 2.0, beyond the bound 3 that 1.0 proved of any plan"],
     ),
     (
-        "a bound is given the tiers above",
+        "bound applies only if the tiers above are equal",
         best_known(2, 0),
         vector(2, 0),
         best_known(3, (1, 1)),
@@ -141,7 +141,7 @@ def tiers(tier_values):
 
 UPDATES = [
     (
-        "what is equal stays as it is",
+        "equal values keep their version",
         (best_known((3, 5), (1, 0)), vector((3, 6), (1, 0)), False),
         [(3, "1.0", 5, "1.0"), (1, "1.0", 0, "1.0")],
     ),
@@ -151,17 +151,17 @@ UPDATES = [
         [(3, "1.0", 4, "2.0")],
     ),
     (
-        "a better vector is taken from the tier on that differs, with the tighter bound of that tier",
+        "better vector replaces values from the first difference on, and keeps that tier's tighter bound",
         (best_known((3, 3), (5, 2), (0, 0)), vector((3, 3), (4, 1), (7, 3)), False),
         [(3, "1.0", 3, "1.0"), (4, "2.0", 2, "1.0"), (7, "2.0", 3, "2.0")],
     ),
     (
-        "of a worse vector only its bounds are taken, down to the tier that differs",
+        "worse vector contributes only bounds, down to the first difference",
         (best_known((3, 9), (5, 2)), vector((2, 4), (0, 0)), False),
         [(3, "1.0", 4, "2.0"), (5, "1.0", 2, "1.0")],
     ),
     (
-        "a worse vector is taken where that is accepted",
+        "worse vector is stored with accept_worse",
         (best_known((3, 9), (5, 2)), vector((2, 9), (0, 0)), True),
         [(2, "2.0", 9, "1.0"), (0, "2.0", 0, "2.0")],
     ),
@@ -211,7 +211,7 @@ def test_valid_runs_never_contradict_and_better_one_is_kept(runs):
     assert verdict(after, first) != "contradiction"
     assert verdict(after, second) != "contradiction"
     assert verdict(after, first) in ("equal", "worse")
-    # greedy's plan is one of the round's, too: no bound of the others contradicts it
+    # Greedy's plan is also a plan of the round, so no valid bound contradicts it.
     assert not judge_vector("greedy", before, first, "2.0", limits_of(before, second, "2.0")).contradictions
     assert best_of(after, second, "2.0", accept_worse=False) == after
 

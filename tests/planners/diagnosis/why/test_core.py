@@ -267,7 +267,7 @@ def test_blocked_gang_reports_shortfall_per_domain(objects, expected, shortfalls
     assert list(shortfalls.values()) == sorted(shortfalls.values())
 
 
-# -- it can be placed --
+# -- pods that can be placed --
 
 
 def test_pod_can_displace_equal_priority_pod():
@@ -324,7 +324,7 @@ def test_unknown_or_running_subject_raises(name, message):
         why(cluster(*full("n"), group("gone", gang=1), running, P), name, OPTIONS)
 
 
-# -- promises --
+# -- properties --
 
 
 @pytest.mark.parametrize(

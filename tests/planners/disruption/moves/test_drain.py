@@ -33,7 +33,10 @@ ONE_WEB = budget("web", allowed=1, app="web")
 
 @dataclass(frozen=True)
 class DrainCase:
-    """A cluster, a drain and its expected result."""
+    """A cluster, a drain and its expected result.
+
+    `kind` is the kind of obstacle. `by_name` says whether the baseline, which drains in name order, finishes.
+    """
 
     objects: tuple
     nodes: str
@@ -280,7 +283,7 @@ def test_search_at_effort_limit_is_undecided():
     assert EveryOrder(task, effort=1).run().verdict is Verdict.LIMIT_REACHED
 
 
-# -- the check of a drain ------------------------------------------------------------
+# -- validating a drain's steps ------------------------------------------------------------
 
 TWO = (node("a"), node("b"), node("c"), V)
 

@@ -84,10 +84,10 @@ def test_search_at_effort_limit_proves_nothing():
 
 def test_pod_moves_before_its_affinity_target_leaves():
     """A pod with affinity to another pod moves before that pod leaves the zone."""
-    friend = pod("f").label(app="friend").owned().on("a")
-    guest = pod("g").owned().affinity("zone", {"app": "friend"}).req(cpu="1").on("c")
+    affinity_target = pod("f").label(app="friend").owned().on("a")
+    dependent = pod("g").owned().affinity("zone", {"app": "friend"}).req(cpu="1").on("c")
     moving = moving_of(
-        node("a", zone="1"), node("b", zone="1"), node("c", zone="1"), node("d"), friend, guest
+        node("a", zone="1"), node("b", zone="1"), node("c", zone="1"), node("d"), affinity_target, dependent
     )
     ordering = find_order(moving, f="d", g="b")
     assert (

@@ -64,7 +64,7 @@ HELD = pod("v").req(cpu="2").on("n").priority(20)
         ),
     ],
 )
-def test_helpers_are_pods_that_can_affect_placement(objects, expected):
+def test_enabling_pods_are_those_that_can_affect_placement(objects, expected):
     indexed = build_cluster(cluster(*objects))
     helper_pods = enabling_pods(indexed, [indexed.pod_index["default/p"]])
     assert {indexed.pods[i].pod.name for i in helper_pods} == expected
