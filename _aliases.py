@@ -256,7 +256,7 @@ MOVED: Final[dict[str, str]] = {
     "framework.hints.resource_claims": "framework.hints.dynamic_resources",
     "models.validation.creation.volumes": "models.validation.creation.pod",
     "instances.generators.budgets": "instances.generators.constrained",
-    "framework.cycle.verdicts": "framework.cycle.filter_result",
+    "framework.cycle.verdicts": "framework.cycle.cycle_state",
     "framework.dra.binding_conditions": "framework.dra.allocation",
     # Paths that predate the subpackages of framework/ and solver/.
     "cli_group": "commands.group",

@@ -17,6 +17,13 @@ if TYPE_CHECKING:
     from ..definitions.status import Status
 
 
+# `FilterResult` stores, for each node, the index in `CycleState.entries` of the filter that rejected it, or:
+PASSED: Final = -1
+"""The node passed every filter."""
+OUTSIDE: Final = -2
+"""The node was not filtered, because the pod's node affinity names other nodes."""
+
+
 class CycleState:
     """The results of PreFilter for one pod in one state.
 

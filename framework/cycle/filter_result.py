@@ -14,17 +14,11 @@ from numpy.typing import NDArray
 from ..definitions import names
 from ..definitions.arrays import Ints
 from ..definitions.status import SUCCESS, Code, Status
-from .cycle_state import CycleState
+from .cycle_state import OUTSIDE, PASSED, CycleState
 
 if TYPE_CHECKING:
     from ..state.state import State
     from .nominated_pods import NominatedPods
-
-
-PASSED: Final = -1
-"""The value of `rejected_by` for a node that passed every filter; otherwise it is a filter's index."""
-OUTSIDE: Final = -2
-"""The value for a node that was not filtered, because the pod's node affinity names other nodes."""
 
 
 _OVERRIDDEN: Final = -3

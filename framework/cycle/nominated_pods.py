@@ -16,7 +16,7 @@ from ..definitions.arrays import Bools, Ints
 from ..plugins.base import LocalFilter
 from ..plugins.node_resources_fit import NodeResourcesFit, ResourceRequests
 from ..state.nominations import NominatedUsage
-from .filter_result import OUTSIDE, PASSED
+from .cycle_state import OUTSIDE, PASSED
 
 if TYPE_CHECKING:
     from collections.abc import Callable

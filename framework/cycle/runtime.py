@@ -22,8 +22,8 @@ from ..state.state import NO_ALLOCATIONS
 from .binding import Binding
 from .capacity_dry_runs import CapacityDryRunsByClass
 from .class_view import ClassView, ClassViews
-from .cycle_state import CachedPreFilter, CycleState
-from .filter_result import OUTSIDE, PASSED, STATUS_OUTSIDE, FilterResult
+from .cycle_state import OUTSIDE, PASSED, CachedPreFilter, CycleState
+from .filter_result import STATUS_OUTSIDE, FilterResult
 from .node_filter import NodeFilter
 from .nominated_pods import NominatedPods, RelevantPods
 from .potential_victims import PotentialVictimsByPriority
