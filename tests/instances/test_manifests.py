@@ -239,13 +239,13 @@ TIMES = [
         datetime(2026, 1, 4, tzinfo=UTC),
     ),
     (
-        "times are compared, not texts",
+        "times are compared as instants, not as strings",
         {"creationTimestamp": "2026-01-01T10:00:00+05:00"},
         {"startTime": "2026-01-01T06:00:00Z"},
         datetime(2026, 1, 1, 6, tzinfo=UTC),
     ),
     (
-        "labels and annotations are words",
+        "times in annotations and messages are ignored",
         {"creationTimestamp": "2026-01-01T00:00:00Z", "annotations": {"until": "2030-01-01T00:00:00Z"}},
         {"message": "2031-01-01T00:00:00 or so"},
         datetime(2026, 1, 1, tzinfo=UTC),

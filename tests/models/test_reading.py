@@ -279,7 +279,7 @@ SHAPES = [
     ("v1beta1 reads flat fields", "v1beta1", {"name": "r", "deviceClassName": "gpu"}, True),
     ("v1alpha3 reads flat fields", "v1alpha3", {"name": "r", "deviceClassName": "gpu"}, True),
     (
-        "an empty class beside alternatives is none in v1beta1",
+        "v1beta1 ignores an empty class if there are alternatives",
         "v1beta1",
         {"name": "r", "deviceClassName": "", "firstAvailable": [{"name": "a", "deviceClassName": "gpu"}]},
         False,

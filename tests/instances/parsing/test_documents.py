@@ -80,10 +80,10 @@ def test_a_file_without_content_has_no_document(text):
 
 
 ENCODINGS = [
-    ("utf-8 with a mark", b"\xef\xbb\xbf" + "a: é".encode()),
-    ("utf-16, little end first", b"\xff\xfe" + "a: é".encode("utf-16-le")),
-    ("utf-16, big end first", b"\xfe\xff" + "a: é".encode("utf-16-be")),
-    ("utf-8 without a mark", "a: é".encode()),
+    ("UTF-8 with BOM", b"\xef\xbb\xbf" + "a: é".encode()),
+    ("UTF-16 little-endian", b"\xff\xfe" + "a: é".encode("utf-16-le")),
+    ("UTF-16 big-endian", b"\xfe\xff" + "a: é".encode("utf-16-be")),
+    ("UTF-8 without BOM", "a: é".encode()),
 ]
 
 
@@ -100,10 +100,10 @@ def test_windows_line_ends_are_understood():
 
 
 SEVERAL = [
-    ("pretty ones", '{\n "a": 1\n}\n{\n "b": [2]\n}\n', [{"a": 1}, {"b": [2]}]),
-    ("one a line", '{"a": 1}\n{"b": "}{"}\n\n{"c": 0.5}', [{"a": 1}, {"b": "}{"}, {"c": 0.5}]),
-    ("without anything between", '{"a": 1}{"b": 1e3}[3]', [{"a": 1}, {"b": 1e3}, [3]]),
-    ("with letters of several bytes", '{"é": "é"} {"b": 1}\r\n', [{"é": "é"}, {"b": 1}]),
+    ("pretty-printed documents", '{\n "a": 1\n}\n{\n "b": [2]\n}\n', [{"a": 1}, {"b": [2]}]),
+    ("one document per line", '{"a": 1}\n{"b": "}{"}\n\n{"c": 0.5}', [{"a": 1}, {"b": "}{"}, {"c": 0.5}]),
+    ("no separator", '{"a": 1}{"b": 1e3}[3]', [{"a": 1}, {"b": 1e3}, [3]]),
+    ("multibyte characters", '{"é": "é"} {"b": 1}\r\n', [{"é": "é"}, {"b": 1}]),
 ]
 
 
@@ -138,25 +138,25 @@ BROKEN = [
         "column 7: is not JSON: the number 9999.*… has 5000",
     ),
     ("nested too deeply", DEEP, "is not JSON: it is nested too deeply"),
-    ("a document and a half", '{"a": 1}\n{"a"', "line 2, column 5: is not JSON: it ends too early"),
-    ("a document and a word", '{"a": 1} é\n', "line 1, column 10: is not JSON: "),
+    ("truncated second document", '{"a": 1}\n{"a"', "line 2, column 5: is not JSON: it ends too early"),
+    ("text after the document", '{"a": 1} é\n', "line 1, column 10: is not JSON: "),
     (
-        "a key twice in a later document",
+        "duplicate key in a later document",
         '{"é": 1}\n{"b": 2,\n"b": 3}',
         "line 3, column 1: key 'b' appears twice",
     ),
-    ("half a character in a later document", '{}\n{"a": "\\ud800"}', "line 2, column 8: is not JSON: "),
-    ("half a document", '{"a": [1,\n2', "line 2, column 2: is not JSON: it ends too early"),
-    ("half a text", '{"a": "x', "line 1, column 9: is not JSON: it ends too early"),
-    ("a comma too many", '{"a": [1,]}', "line 1, column 9: is not JSON: "),
-    ("half a character", '{"a": "\\ud800"}', "line 1, column 8: is not JSON: "),
+    ("lone surrogate in a later document", '{}\n{"a": "\\ud800"}', "line 2, column 8: is not JSON: "),
+    ("truncated document", '{"a": [1,\n2', "line 2, column 2: is not JSON: it ends too early"),
+    ("unterminated string", '{"a": "x', "line 1, column 9: is not JSON: it ends too early"),
+    ("trailing comma", '{"a": [1,]}', "line 1, column 9: is not JSON: "),
+    ("lone surrogate", '{"a": "\\ud800"}', "line 1, column 8: is not JSON: "),
     (
-        "a key twice",
+        "duplicate key",
         '{"a": 1, "b": {"a": 2},\n "a": 3}',
         "line 2, column 2: key 'a' appears twice in its map",
     ),
-    ("a key twice, deep", '[{"a": {"k": 1, "k": 1}}]', "line 1, column 17: key 'k' appears twice in its"),
-    ("a key twice, in two spellings", '{"k": 1, "\\u006b" : 1}', "line 1, column 10: key 'k' appears twice"),
+    ("nested duplicate key", '[{"a": {"k": 1, "k": 1}}]', "line 1, column 17: key 'k' appears twice in its"),
+    ("duplicate key in two spellings", '{"k": 1, "\\u006b" : 1}', "line 1, column 10: key 'k' appears twice"),
 ]
 
 

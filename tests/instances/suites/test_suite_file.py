@@ -78,21 +78,21 @@ def test_argument_resolves_to_suite_and_best_known_files(existing, argument, fil
 
 
 WRONG = [
-    ("no map", "[]", "must be a map"),
+    ("not a map", "[]", "must be a map"),
     ("another kind", "{kind: WhatIf, instances: [a]}", "kind: must be Suite, not 'WhatIf'"),
     ("a misspelt field", "{instance: [a]}", "instance: unknown field"),
     ("no instances", "{seed: 1}", "instances: required: at least one"),
-    ("two of a name", "instances: [a, a]", "instances: two have the name 'a'"),
-    ("a bundled one twice", "{catalogue: true, instances: [guard-service]}", "two have the name"),
+    ("duplicate instance name", "instances: [a, a]", "instances: two have the name 'a'"),
+    ("duplicate of a bundled instance", "{catalogue: true, instances: [guard-service]}", "two have the name"),
     ("standard input", "instances: ['-']", "instances[0].source: must be a path or the name"),
     ("an instance without a source", "instances: [{name: a}]", "instances[0].source: required"),
     ("a number for an instance", "instances: [5]", "instances[0]: must be a map"),
-    ("a release that is not known", "{kubeVersion: 1.2, instances: [a]}", "'1.2' is not a supported release"),
-    ("a gate that is not known", "{featureGates: {X: false}, instances: [a]}", "unknown gate 'X'"),
-    ("a gate that is a text", "{featureGates: {X: 'no'}, instances: [a]}", "X: must be true or false"),
-    ("no time", "{timeLimit: 0, instances: [a]}", "timeLimit: must be a positive number of seconds"),
-    ("no workers", "{workers: 0, instances: [a]}", "workers: must be an integer from 1"),
-    ("another preference", "{prefer: cheap, instances: [a]}", "prefer: must be one of none, scores"),
+    ("unknown release", "{kubeVersion: 1.2, instances: [a]}", "'1.2' is not a supported release"),
+    ("unknown gate", "{featureGates: {X: false}, instances: [a]}", "unknown gate 'X'"),
+    ("gate value is a string", "{featureGates: {X: 'no'}, instances: [a]}", "X: must be true or false"),
+    ("zero time limit", "{timeLimit: 0, instances: [a]}", "timeLimit: must be a positive number of seconds"),
+    ("zero workers", "{workers: 0, instances: [a]}", "workers: must be an integer from 1"),
+    ("unknown preference", "{prefer: cheap, instances: [a]}", "prefer: must be one of none, scores"),
 ]  # fmt: skip
 
 

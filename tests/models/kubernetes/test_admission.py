@@ -24,7 +24,7 @@ CASES = [
     ("no class at all means 0", [], {}, (0, "PreemptLowerPriority", None, None)),
     ("the global default", [DEFAULT], {}, (7, "Never", None, "usual")),
     (
-        "of several defaults the lowest",
+        "lowest of several default classes",
         [priority_class("top", 9, globalDefault=True), DEFAULT],
         {},
         (7, "Never", None, "usual"),
@@ -36,26 +36,26 @@ CASES = [
         (100, "Never", 1000, "guarded"),
     ),
     (
-        "a class of the system need not be in the input",
+        "a system class need not be in the input",
         [],
         {"priorityClassName": "system-node-critical"},
         (2_000_001_000, "PreemptLowerPriority", None, "system-node-critical"),
     ),
-    ("an empty class name is none", [DEFAULT], {"priorityClassName": ""}, (7, "Never", None, "usual")),
+    ("an empty class name means no class", [DEFAULT], {"priorityClassName": ""}, (7, "Never", None, "usual")),
     (
-        "a priority that is set stays, and no default comes in",
+        "an explicit priority overrides the default class",
         [DEFAULT],
         {"priority": 3},
         (3, "PreemptLowerPriority", None, None),
     ),
     (
-        "a class that changed since does not change the pod's priority",
+        "an explicit priority overrides the named class",
         [GUARDED],
         {"priorityClassName": "guarded", "priority": 50},
         (50, "Never", 1000, "guarded"),
     ),
     (
-        "what the pod has goes before the class",
+        "the pod's own fields override the class",
         [GUARDED],
         {
             "priorityClassName": "guarded",

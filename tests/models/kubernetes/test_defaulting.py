@@ -27,9 +27,13 @@ def test_a_limit_without_a_request_becomes_the_request():
 
 POD_LEVEL = [
     ("without limits nothing is filled in", {"requests": {"cpu": "1"}}, {"cpu": 1}),
-    ("the containers' sum comes first", {"limits": {"cpu": "9"}}, {"cpu": 3}),
-    ("else the limit", {"limits": {"memory": "9"}}, {"cpu": 3, "memory": 9}),
-    ("what is requested stays", {"requests": {"cpu": "5"}, "limits": {"cpu": "9"}}, {"cpu": 5}),
+    ("request defaults to the containers' sum", {"limits": {"cpu": "9"}}, {"cpu": 3}),
+    (
+        "request defaults to the limit if no container has one",
+        {"limits": {"memory": "9"}},
+        {"cpu": 3, "memory": 9},
+    ),
+    ("an explicit request is kept", {"requests": {"cpu": "5"}, "limits": {"cpu": "9"}}, {"cpu": 5}),
 ]
 
 

@@ -25,10 +25,10 @@ CONDITIONS = [
     ("Gt at the value", "cores", "Gt", ("16",), False),
     ("Lt below", "cores", "Lt", ("17",), True),
     ("Lt at the value", "cores", "Lt", ("16",), False),
-    ("Gt compares numbers, not texts", "cores", "Gt", ("9",), True),
-    ("Gt and more digits than any number has", "cores", "Gt", ("1" * 5000,), False),
-    ("Gt and zeros that say nothing", "cores", "Gt", ("0" * 5000 + "15",), True),
-    ("Gt for a label that is no number", "app", "Gt", ("0",), False),
+    ("Gt compares numbers, not strings", "cores", "Gt", ("9",), True),
+    ("Gt with too many digits", "cores", "Gt", ("1" * 5000,), False),
+    ("Gt with leading zeros", "cores", "Gt", ("0" * 5000 + "15",), True),
+    ("Gt for a non-numeric label", "app", "Gt", ("0",), False),
     ("Gt for a missing key", "zone", "Gt", ("0",), False),
 ]
 
@@ -115,7 +115,7 @@ NODES = [
         False,
     ),
     ("unknown field does not parse", [term(fields=[expression("spec.x", "NotIn", "y")])], False),
-    ("Gt with text does not parse", [term(expression("cores", "Gt", "many"))], False),
+    ("Gt with a non-numeric value does not parse", [term(expression("cores", "Gt", "many"))], False),
     (
         "NotIn with an illegal label value does not parse",
         [term(expression("disk", "NotIn", "no blanks"))],

@@ -30,7 +30,7 @@ SPELLINGS = [
     ("decimal giga", "1.5G", 15 * 10**8),
     ("decimal tera", "1T", 10**12),
     ("decimal peta", "1P", 10**15),
-    ("decimal exa is no exponent", "1E", 10**18),
+    ("decimal exa is not an exponent", "1E", 10**18),
     ("binary kilo", "1Ki", 1024),
     ("binary mega", "3Mi", 3 * 2**20),
     ("a fraction of a binary giga", "0.5Gi", 2**29),
@@ -45,7 +45,7 @@ SPELLINGS = [
     ("thousandths of a byte", "128974848000m", 128974848),
     ("finer than a billionth is rounded up", "0.1n", Fraction(1, 10**9)),
     ("finer than a billionth is rounded away from zero", "-0.1n", Fraction(-1, 10**9)),
-    ("a binary spelling ends at the largest number of the API", "8Ei", 2**63 - 1),
+    ("a binary quantity is capped at the largest int64", "8Ei", 2**63 - 1),
 ]
 
 
@@ -152,11 +152,11 @@ def test_surrounding_spaces_are_ignored(text):
 
 
 AMOUNTS = [
-    ("whole numbers stay", "3", "3"),
-    ("thousandths stay", "1500m", "1500m"),
-    ("what is finer is rounded up", "0.0001", "1m"),
+    ("integers are unchanged", "3", "3"),
+    ("thousandths are unchanged", "1500m", "1500m"),
+    ("finer than a thousandth is rounded up", "0.0001", "1m"),
     ("a long fraction is rounded up", "0.1111111111", "112m"),
-    ("below zero it is rounded away from zero", "-0.0001", "-1m"),
+    ("a negative value is rounded away from zero", "-0.0001", "-1m"),
     ("bytes are rounded to thousandths, too", "0.5", "500m"),
     ("a null is zero", None, "0"),
 ]

@@ -34,7 +34,7 @@ def pod(*containers, inits=(), status=None, **spec):
 
 
 REQUESTS = [
-    ("nothing asked, nothing counted", pod(container()), {}),
+    ("no requests", pod(container()), {}),
     (
         "cpu in thousandths, memory in bytes",
         pod(container(cpu="1.5", memory="1Gi")),
@@ -80,12 +80,12 @@ REQUESTS = [
         {"cpu": 4000, "memory": 2},
     ),
     (
-        "a sidecar before an init container runs beside it",
+        "a sidecar before an init container adds to it",
         pod(container(cpu="1"), inits=[init("s", sidecar=True, cpu="500m"), init("i", cpu="2")]),
         {"cpu": 2500},
     ),
     (
-        "a sidecar after an init container does not",
+        "a sidecar after an init container does not add to it",
         pod(container(cpu="1"), inits=[init("i", cpu="2"), init("s", sidecar=True, cpu="500m")]),
         {"cpu": 2000},
     ),
@@ -118,7 +118,7 @@ REQUESTS = [
         pod(container(**{"nvidia.com/gpu": "2", "weird": "1", "requests.example.com/x": "1", "pods": "3"})),
         {"nvidia.com/gpu": 2},
     ),
-    ("an amount ends at the largest number of the API", pod(container(memory="100E")), {"memory": 2**63 - 1}),
+    ("an amount is capped at the largest int64", pod(container(memory="100E")), {"memory": 2**63 - 1}),
 ]
 
 
@@ -175,7 +175,7 @@ RUNNING = [
         {"cpu": 3000},
     ),
     (
-        "a plain init container is not",
+        "a plain init container is not resized",
         pod(
             container(cpu="1"),
             inits=[init("i", cpu="2")],
@@ -220,7 +220,7 @@ SCORING = [
         {"cpu": 2000, "memory": 200 * MI},
     ),
     (
-        "beside a pod-level request no default joins what a container asks for",
+        "with a pod-level request, a resource that a container requests gets no default",
         pod(container("a", memory="1"), container("b"), resources={"requests": {"cpu": "2"}}),
         {"cpu": 200, "memory": 200 * MI + 1},
         {"cpu": 2000, "memory": 1},
