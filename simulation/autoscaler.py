@@ -157,6 +157,7 @@ class Autoscaler:
         return sorted(pods, key=lambda pod: (-pod.priority, pod.key))
 
     def _scale_up(self, pending: Sequence[Pod]) -> None:
+        """Order nodes for the pending pods that fit neither an existing node nor one that is on order."""
         world = self._world
         cluster, state = world.index.current()
         ordered = tuple(node for group in self._groups.values() for node in group.ordered.values())
@@ -171,6 +172,7 @@ class Autoscaler:
             return
         helped: set[int] = set()
         remaining = unplaced
+        # Order from one node group at a time, until every pod fits or no group helps.
         while remaining:
             options = [
                 option
@@ -191,6 +193,7 @@ class Autoscaler:
                 for i in first_fit(trial_cluster, trial_state, numbers, range(trial_cluster.n_nodes))
                 if i not in helped
             ]
+        # The condition tells the scheduler whether a node is coming (KEP-3990).
         for i in unplaced:
             pod = world.pod(world.index.key(i))
             if pod is not None:

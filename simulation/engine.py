@@ -94,11 +94,13 @@ class Simulation:
             return self._run(progress)
 
     def _run(self, progress: Callable[[float], None] | None) -> Record:
+        """Run the event loop until the scenario ends."""
         self._begin()
         world, end = self.world, self.scenario.duration
         clock, agenda, queue = world.clock, world.agenda, world.queue
         wake = self._scheduler.wake
         while True:
+            # Advance to the agenda's next callback or the queue's next periodic work, whichever is earlier.
             work = next_work(queue) if queue.has_waiting else None
             time = agenda.next_time
             if work is not None and (time is None or work[0] < time):

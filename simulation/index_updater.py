@@ -166,6 +166,7 @@ class IndexUpdater:
     # -- incremental updates ------------------------------------------------------------
 
     def _update_nodes(self) -> None:
+        """Apply the recorded node changes in place, or mark the index stale if that is impossible."""
         if not self._dirty_nodes:
             return
         cluster, state = self._cluster, self._state
@@ -179,6 +180,7 @@ class IndexUpdater:
         self._dirty_nodes = {}
         before = cluster.node_index
         self.revision += 1
+        # If no node was added or removed, the numbering stays.
         if len(new) == len(changed) and all(name in before for name in changed):
             if cluster.change_nodes({before[node.name]: node for node in new}):
                 state.forget_counts()
@@ -194,6 +196,7 @@ class IndexUpdater:
         state.renumber(np.array([before.get(node.name, -1) for node in nodes], dtype=np.int64))
 
     def _update_pods(self) -> None:
+        """Apply the recorded pod changes to their slots, or mark the index stale if a pod gets no slot."""
         if not self._dirty_pods:
             return
         cluster, state = self._cluster, self._state
@@ -205,6 +208,7 @@ class IndexUpdater:
         for key, change in dirty.items():
             slot = slots.get(key)
             pod = pods.get(key)
+            # A single change of a known kind takes a shortcut.
             if change is not PodChange.OTHER:
                 if slot is not None:
                     if self._apply_change(cluster, state, key, slot, pod, change):
@@ -215,6 +219,7 @@ class IndexUpdater:
             if slot is not None and pod is not None and self._only_status_changed(state, slot, pod):
                 self._update_status(cluster.pods[slot.index], slot, pod)
                 continue
+            # Otherwise, compute the pod's shape. It keeps its slot only if its shape and UID are unchanged.
             shape: Hashable = None
             if pod is None or not self._affects_scheduling(pod):
                 pod = None
@@ -235,6 +240,7 @@ class IndexUpdater:
                 without_slot.append((key, pod, shape))
             else:
                 self._update_slot(cluster, state, slot, pod)
+        # Assign slots last, so that those released above can be reused.
         for key, pod, shape in without_slot:
             shape_slots = self._slots.of_shape(shape)
             if shape_slots is None or not (shape_slots.free or self._add_slots(cluster, state, shape_slots)):

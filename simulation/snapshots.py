@@ -28,7 +28,7 @@ def snapshot_of_store(objects: ObjectStore, base: Snapshot, now: datetime, **oth
     ----------
     objects : ObjectStore
     base : Snapshot
-        For its name, gates and configuration.
+        Supplies the name, the feature gates and the scheduler configuration.
     now : datetime
     **other
         Snapshot fields to override.

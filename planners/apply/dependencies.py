@@ -73,12 +73,14 @@ def blocked_bindings(moving: Moving, changes: Iterable[object]) -> Iterator[Bloc
     state = State.initial(cluster)
     location, requested, pod_count = state.node_of.copy(), state.requested.copy(), state.pod_count.copy()
     leaving: list[tuple[int, int]] = []
+    # The changes alternate between a run of departures and a run of bindings; each pair is one batch.
     for binding, run in groupby(changes, key=lambda change: isinstance(change, Bind)):
         if not binding:
             leaving = [(change.pod, int(location[change.pod])) for change in run if isinstance(change, Leave)]
             continue
         bindings = [change for change in run if isinstance(change, Bind)]
         conflicts.begin_batch(leaving)
+        # Add the new pods while the leaving ones still count, as they do until they have terminated.
         for bind in bindings:
             location[bind.pod] = bind.node
             requested[:, bind.node] += cluster.usage[bind.pod]

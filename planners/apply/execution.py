@@ -51,6 +51,7 @@ def with_execution(answer: A, snapshot: Snapshot) -> A:
 
 
 def _execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) -> Execution | None:
+    """Collect what a script needs to apply an answer; return None if the answer changes nothing."""
     steps = answer.steps if isinstance(answer, Drain) else answer.optimal.steps
     emptied = emptied_nodes(answer)
     if not steps and not emptied:
@@ -60,17 +61,19 @@ def _execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) ->
         snapshot = with_purchases(snapshot, answer)
     moving = moving_of(snapshot, steps, drain=isinstance(answer, Drain))
     cluster = moving.cluster
-    rolled = {step.uncordon for step in steps if step.uncordon}
-    cordoned = {node.name for node in snapshot.nodes if node.name in rolled and node.spec.unschedulable}
-    pod_lookup = dict.fromkeys(cluster.pod_index[key] for s in steps if (key := s.mark or s.leave or s.bind))
-    pods = list(_involved(moving, (i for i in pod_lookup if i not in moving.original)))
+    maintained = {step.uncordon for step in steps if step.uncordon}
+    cordoned = {node.name for node in snapshot.nodes if node.name in maintained and node.spec.unschedulable}
+    step_pods = dict.fromkeys(cluster.pod_index[key] for s in steps if (key := s.mark or s.leave or s.bind))
+    pods = list(_involved(moving, (i for i in step_pods if i not in moving.original)))
+    # A scheduling gate applies to a whole workload, so the other pending pods of a gated one are involved.
     gated = {workload_of(pod) for pod in pods if is_disposable(pod)}
     pending = list(_involved(moving, (i for i in cluster.pending if i not in moving.original)))
     pods = list(dict.fromkeys((*pods, *(pod for pod in pending if workload_of(pod) in gated))))
     by_name = by_step_name(pods)
-    exact = bool(rolled) or (isinstance(answer, Rebalance) and answer.goal in ("spread", "pack", "skew"))
+    # Predict what kube-scheduler would do if the pods were only evicted, without steering.
+    exact = bool(maintained) or (isinstance(answer, Rebalance) and answer.goal in ("spread", "pack", "skew"))
     mismatch = deviation(moving, steps, {*emptied, *cordoned}, exact=exact)
-    nodes = preconditions(cluster.snapshot, steps, {*emptied, *rolled}, {*cluster.node_names} - existing)
+    nodes = preconditions(cluster.snapshot, steps, {*emptied, *maintained}, {*cluster.node_names} - existing)
     changes = changes_of(moving, steps)
     bound = {cluster.pod_index[s.bind]: workload_of(by_name[s.bind]) for s in steps if s.bind}
     unsteered = unsteered_workloads(moving, changes, emptied, bound)
@@ -78,7 +81,7 @@ def _execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) ->
         outcome = "places every pod, whichever nodes it chooses"
     else:
         outcome = mismatch or "places every pod, but it breaks ties at random"
-    drained = {cluster.node_index[name] for name in (*emptied, *rolled)}
+    drained = {cluster.node_index[name] for name in (*emptied, *maintained)}
     reasons = moving.movable.reasons.items()
     stopped = (
         i for i, why in reasons if why == "stops-with-node" and cluster.pods[i].initial_node in drained
@@ -104,6 +107,7 @@ def _execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) ->
 
 
 def _involved(moving: Moving, indices: Iterable[int]) -> Iterator[InvolvedPod]:
+    """Describe each of the given pods for the script."""
     cluster = moving.cluster
     parallel = {s.key for s in cluster.snapshot.stateful_sets if s.spec.pod_management_policy == "Parallel"}
     kinds, restarts = KindTable(cluster.snapshot.custom_resources), moving.rules.allowances.restarts

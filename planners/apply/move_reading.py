@@ -73,6 +73,7 @@ def moves_of(
         if pod.needs_admission and pod.node and pod.replacement in placed:
             message = "only Kueue can assign this pod to another domain; plan again with --never-move"
             raise InputError(file, f"Pod {pod.pod}", "needsAdmission", message)
+    # The script does not bind pending pods that a queue has yet to admit, so their steps are dropped.
     deferred = {pod.pod for pod in pods if pod.needs_admission and not pod.node}
     steps = tuple(step for step in steps if step.bind not in deferred)
     execution = answer.execution.model_copy(update={"pods": tuple(p for p in pods if p.pod not in deferred)})
@@ -90,6 +91,7 @@ def moves_of(
 
 
 def _renamed(file: str, moves: Moves, names: Mapping[str, str]) -> Moves:
+    """Replace the planned names of new nodes by their real names, as given with `--node`."""
     new = [node.node for node in moves.execution.nodes if node.new]
     for name in sorted(names.keys() - new):
         raise InputError(
@@ -129,6 +131,7 @@ def _refuse_objects(file: str, execution: Execution) -> None:
 
 
 def _refuse_steps(file: str, moves: Moves) -> None:
+    """Raise unless each step has one action, refers to described objects, and no pod is left evicted."""
     pods, nodes = by_step_name(moves.execution.pods), {node.node for node in moves.execution.nodes}
     evicted = set()
     for number, step in enumerate(moves.steps):

@@ -210,6 +210,7 @@ class Translation:
             self._on_nodes("unhold", "reopen {}", [node])
 
     def _run_batch(self, evicted: Sequence[InvolvedPod], bindings: Sequence[MoveStep]) -> None:
+        """Add the operations of one batch: check, hold nodes, gate workloads, evict, place and settle."""
         if not evicted and not bindings:
             return
         self._batch += 1

@@ -90,11 +90,13 @@ def cascade_notes(solved: SolvedRound) -> tuple[str, ...]:
     before, plan = solved.cluster, solved.plan
     if not plan.evictions:
         return ()
+    # Only a victim that is recreated, and that outranks some remaining pod, can preempt.
     lowest = min((before.pods[i].priority for i in np.flatnonzero(solved.end.node_of >= 0)), default=0)
     victims = (before.pods[before.pod_index[eviction.pod]] for eviction in plan.evictions)
     keys = [info.key for info in victims if info.priority > lowest and fate_of(info.pod) == "again"]
     if not keys:
         return ()
+    # Apply the plan, then run a scheduling cycle for each replacement, highest priority first.
     recreated = with_replacements(replace(before.snapshot, limits=EvictionLimits()), keys)
     cluster = build_cluster(recreated.snapshot, like=before)
     state, pdb_tracker = State.initial(cluster), PdbTracker(cluster)

@@ -61,9 +61,10 @@ class _BranchAndCut:
         self._cases = 1
 
     def prove(self, given: tuple[str, ...]) -> list[Case]:
-        """Return cases that prove the bound under some conditions; empty if none are found."""
+        """Return cases that prove the bound under the conditions `given`; empty if none are found."""
         if case := self._case(given, {}):
             return [case]
+        # Try the dual values of the LP. Cuts are added only at the root, where there are no conditions.
         for _ in range(1 if given else _CUT_ROUNDS):
             if (solved := self._solve(given)) is None:
                 return []
@@ -73,6 +74,7 @@ class _BranchAndCut:
             if given or not (cuts := dict(self._cuts(values))):
                 break
             self._rows |= cuts
+        # Branch on a variable. The bound must be proven on both sides.
         self._cases += 1
         if self._cases > _MAX_CASES or (branch := self._branch(values)) is None:
             return []

@@ -28,6 +28,8 @@ def find_certificates(cluster: Cluster, plan: Plan, deadline: Deadline) -> list[
     prover, certificates = Prover(cluster, plan), dict[str, "Certificate"]()
     for proven in (True, False):
         group = [tier for tier in tiers if (tier.bound == tier.value) == proven]
+        # Try the node relaxation first, starting with the dual values that the search already has. Branch and
+        # cut gets the remaining tiers.
         for method in (prover.from_known_prices, prover.from_new_prices):
             for tier in (tier for tier in group if tier.name not in certificates):
                 if not deadline.expired and (certificate := method(tier, deadline)):

@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 def add_topology_rows(model: Relaxation) -> None:
     """Add rows for each constraint whose selector matches its own carriers."""
     cluster = model.cluster
+    # Group the classes by the anti-affinity terms and spread constraints that they carry.
     terms: dict[AffinityTerm, list[PendingClass]] = defaultdict(list)
     spreads: dict[Hashable, tuple[SpreadConstraint, list[PendingClass]]] = {}
     for cls in model.classes:
@@ -50,6 +51,7 @@ def add_topology_rows(model: Relaxation) -> None:
                 cluster, constraint, pod, pod
             ):
                 spreads.setdefault(group_key(cluster, pod, constraint), (constraint, []))[1].append(cls)
+    # Index the running pods and one pod of each class by their labels, to evaluate selectors quickly.
     by_labels = defaultdict(list)
     class_of = {cls.pod: cls for cls in model.classes}
     for i in (*cluster.bound, *class_of):

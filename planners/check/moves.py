@@ -64,6 +64,7 @@ def _replaced_pods(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation
     uids = {pod.key: pod.metadata.uid for pod in snapshot.pods}
     pods = answer.execution.pods if answer.execution else ()
     moved = {pod.pod for pod in pods if pod.replacement}
+    # These are the pods to move that no longer exist, and all involved pods that have another UID now.
     replaced = moved - uids.keys() | {p.pod for p in pods if p.uid and uids.get(p.pod, p.uid) != p.uid}
     if not replaced:
         return ""

@@ -105,6 +105,7 @@ def _bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:
             yield Finding(claim, True, "by counting")
         else:
             yield Finding(claim, None, "no certificate: rests on CP-SAT and kubestow's search")
+        # The certificates of lower tiers may assume this tier's value.
         for verifier in verifiers.values():
             if isinstance(verifier, Verifier):
                 verifier.fix(tier)

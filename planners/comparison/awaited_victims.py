@@ -47,6 +47,7 @@ def awaited_victims(solved: SolvedRound) -> AwaitedVictims:
         final_moves = [move for move in outcome.moves if not _is_undone(move, outcome.placed, cluster)]
         initial = State.initial(cluster)
         nominated = derive_nominations(cluster, initial, final_moves, outcome.allocations).nominations
+    # Follow each chain of preemptors to the pod that is placed in the end; None if there is none.
     served: dict[int | None, list[int]] = {}
     for victim in preemptor_of:
         preemptor = preemptor_of[victim]
@@ -54,6 +55,8 @@ def awaited_victims(solved: SolvedRound) -> AwaitedVictims:
             preemptor = preemptor_of.get(preemptor)
         if pods[victim].initial_node >= 0:
             served.setdefault(preemptor, []).append(victim)
+    # A nominated pod waits for its own victims, and for those on its node that have no preemptor. If there
+    # are none, it waits for the pods that left its node earlier, or else for all that left earlier.
     needed: dict[int, list[int]] = {}
     departed: list[int] = []
     for move in outcome.moves:

@@ -86,6 +86,7 @@ def _steps(
     """Return the best order found. If it is invalid, its replay fails at the first rejected pod."""
     placed, victims = _decisions(cluster, given, notes)
     order = GivenOrder(cluster, placed, victims, devices)
+    # Try a direct order, then a search. If both fail, add the victims that the placements need and retry.
     if not order.stuck:
         return order.moves
     if moves := _search_order(cluster, order, Assignment(placed, victims, devices), deadline):

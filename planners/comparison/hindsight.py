@@ -1,4 +1,9 @@
-"""Schedule the running pods again from scratch, and compare their actual placement with the best one."""
+"""Schedule the running pods again from scratch, and compare their actual placement with the best one.
+
+This is `compare --reschedule`. It runs two searches. The first makes the selected pods pending and solves
+that round without evictions, which shows whether more pods could run. The second packs the same pods onto as
+few nodes as possible, which shows how many nodes would suffice.
+"""
 
 from __future__ import annotations
 
@@ -41,11 +46,15 @@ def hindsight(
     watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
 ) -> Comparison:
-    """Treat the selected movable pods as pending. Other running pods stay, and none is evicted."""
+    """Compare the current placement of the selected movable pods with the best one.
+
+    Other running pods stay on their nodes, and none is evicted.
+    """
     deadline, cluster = Deadline.after(options.time_limit), build_cluster(snapshot, watch)
     running, pods = movable(cluster, moves), cluster.pods
     selected = {pods[i].key for i in running.pods if selects(pods[i].pod)}
-    reopened, today = _reopened(snapshot, selected)
+    reopened, today = _with_pods_pending(snapshot, selected)
+    # The first search gets 60 % of the time, and scores the current placement as the given one.
     first_options = replace(
         options, limits=EvictionLimits(evictions=0), time_limit=max(0.6 * deadline.remaining, 0.01)
     )
@@ -56,6 +65,8 @@ def hindsight(
         for i in cluster.bound
         if running.reasons.get(i) not in WITH_NODE
     }
+    # Collect the placements in which all running pods still run: the current one, the best plan if it
+    # schedules them all, and the result of packing. The one with the fewest nodes is reported.
     placements = [initial_nodes]
     if today.nodes.keys() <= best.keys():
         placements.append(initial_nodes | {key: best[key] for key in today.nodes})
@@ -87,17 +98,19 @@ def hindsight(
 _PERMISSIVE_MOVES = MoveOptions(delete_emptydir_data=True, ignore_host_path=True)
 
 
-def _reopened(snapshot: Snapshot, selected: Collection[str]) -> tuple[Snapshot, Placements]:
+def _with_pods_pending(snapshot: Snapshot, selected: Collection[str]) -> tuple[Snapshot, Placements]:
     """Make the selected pods pending; return that snapshot and the pods' current placements.
 
     A pod stays running if it could not be bound to its own node again, for example because that is cordoned.
     """
-    keys, retried = set(selected), False
-    while keys:
-        reopened = without_pods(snapshot, (), keys)
+    rescheduled, retried = set(selected), False
+    while rescheduled:
+        reopened = without_pods(snapshot, (), rescheduled)
         today, cluster = observed_placements(reopened, snapshot), build_cluster(reopened)
         pending, pods = set(cluster.pending), cluster.pods
         placed = {cluster.pod_index[key]: cluster.node_index[node] for key, node in today.nodes.items()}
+        # A pod is stuck if it is not in the round, if no binding order returns it to its node, or if its pod
+        # group would break a rule.
         stuck = placed.keys() - pending or set(
             GivenOrder(cluster, placed, (), read_allocations(cluster, today.allocations)).stuck
         )
@@ -109,13 +122,13 @@ def _reopened(snapshot: Snapshot, selected: Collection[str]) -> tuple[Snapshot, 
         # Keeping one replica in place can block the next, so from the second attempt on keep whole workloads.
         workload = {i: (pods[i].namespace, frozenset(pods[i].labels.items())) for i in {*placed, *stuck}}
         blocked = {workload[i] for i in stuck if retried}
-        keys -= {pods[i].key for i in placed if i in stuck or workload[i] in blocked}
+        rescheduled -= {pods[i].key for i in placed if i in stuck or workload[i] in blocked}
         retried = True
     return snapshot, Placements("today's placement", {})
 
 
 def _free_to_move(snapshot: Snapshot, keys: Collection[str]) -> Snapshot:
-    """Return the running pods without PodDisruptionBudgets, and with only these pods movable."""
+    """Return a snapshot of only the running pods, without PDBs, in which only `keys` are movable."""
 
     def marked(pod: Pod) -> Pod:
         annotations = {} if pod.key in keys else {**pod.metadata.annotations, SAFE_TO_EVICT: "false"}

@@ -60,6 +60,8 @@ def with_rollouts(changed: ChangedCluster) -> tuple[ChangedCluster, tuple[Rollou
     simulator = _RolloutSimulator(snapshot, revisions)
     rollouts = tuple(map(simulator.play, simulator.revisions))
     before = {pod.key: pod for pod in snapshot.pods}
+    # A deleted pod is recreated if its replacement has the same name, as in a StatefulSet. Otherwise it is
+    # removed, and its replacement is a new pod.
     recreated_keys = {key for item in simulator.revisions for key in item.recreated(simulator.created)}
     removed = [key for key in simulator.deleted if key not in recreated_keys]
     created = [
@@ -75,6 +77,7 @@ def with_rollouts(changed: ChangedCluster) -> tuple[ChangedCluster, tuple[Rollou
         factory.store(simulator.objects[key])
     after = with_recounted_budgets(snapshot, without_pods(factory.result(), {*removed}, recreated_keys))
     recreated = {key: node for key in sorted(recreated_keys) if (node := before[key].spec.node_name)}
+    # Pods that an earlier change created and the rollout deleted are reported as neither new nor removed.
     short_lived = set(changed.new_pods).intersection(removed)
     return replace(
         changed,
@@ -164,6 +167,7 @@ class _RolloutSimulator:
         self._schedule()
 
     def _prepare(self, revision: _Revision) -> None:
+        """Build the new pods that a workload's rollout will create, and record the old pods they replace."""
         factory, snapshot, item = self._factory, self.snapshot, revision.item
 
         def add(pods: Iterable[Pod], prefix: str, old: Pod | None = None) -> None:
@@ -265,12 +269,14 @@ class _RolloutSimulator:
                 return
 
     def _daemon_set(self, item: DaemonSet, revision: _Revision) -> None:
+        """Roll out a DaemonSet node by node, until it completes or too many new pods are stuck."""
         surge, unavailable = rollout_limits(item, len(revision.new) + len(revision.current))
         replaced = {pod.key for pod in revision.replaces.values()}
         for pod in (pod for pod in revision.old if pod.key not in replaced):
             self._delete(pod)
         serving = {key for key, pod in revision.replaces.items() if self._is_ready(pod)}
         stuck = len(self._unready(revision.current))
+        # Nodes without a ready old pod come first, and are updated regardless of the limit.
         for key in sorted(revision.new, key=serving.__contains__):
             if key in serving and stuck >= (surge or unavailable):
                 return

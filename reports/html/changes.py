@@ -135,6 +135,7 @@ def _added(new_nodes: Iterable[BoughtNodes]) -> dict[str, tuple[str, str]]:
 def _nodes(
     change: _Change, snapshot: Snapshot | None, before: Counter[str], ignored: Collection[str]
 ) -> Iterator[Table]:
+    """Yield the table of totals by pool and zone, which needs the snapshot, and that of changed nodes."""
     transfers = [transfer for transfer in change.transfers if transfer[0] not in ignored]
     leaving = Counter(old for _, old, _ in transfers if old)
     arriving = Counter(new for _, _, new in transfers if new)

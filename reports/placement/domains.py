@@ -75,6 +75,7 @@ def default_topology_key(cluster: Cluster) -> str | None:
 
 
 def _key_counts_by_preference(cluster: Cluster) -> Iterator[Counter[str]]:
+    """Yield how often each topology key is used, for each kind of use from most to least relevant."""
     pending_groups = [group for group in groups(cluster) if group.pending]
     yield Counter(key for group in pending_groups for key in group.topology_keys)
     yield Counter(key for group in pending_groups for key in group.preferred_keys)

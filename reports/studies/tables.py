@@ -50,6 +50,7 @@ def scored_schedulers(report: StudyReport) -> list[str]:
 
 
 def _findings(report: StudyReport) -> Iterator[str]:
+    """Yield the headline: how the first scheduler compares with greedy, or else with the best plan."""
     if not report.matchups:
         return
     lead = next((item for item in report.matchups if item.second == "greedy"), report.matchups[0])
@@ -118,6 +119,7 @@ def _matchups(report: StudyReport, *, by_family: bool) -> Table:
 
 
 def _shares(report: StudyReport, shares: Sequence[GreedyShare], *, by_family: bool) -> Table:
+    """Return the table of each scheduler's gap to the optimum, overall or by family."""
     names = ("variant", "scheduler", *(["family"] if by_family else []))
     rows = [
         (

@@ -148,7 +148,10 @@ def _alternate(
     watch: Callable[[TimedInstance], None],
     tolerance: float = 0.0,
 ) -> Timing:
-    """Time each round; one that takes at most `tolerance` seconds longer is never slower."""
+    """Time both versions on each round, and list the rounds and the total that exceed `max_ratio`.
+
+    A round that takes at most `tolerance` seconds longer never counts as slower.
+    """
     rows = []
     for name in names:
         row = _time_round(name, current, other, repeats)

@@ -89,6 +89,7 @@ def root_cause(cluster: Cluster, state: State, i: int) -> RootCause:
     nodes = np.ones(cluster.n_nodes, dtype=np.bool_) if cycle.outside is None else ~cycle.outside
     if not nodes.any():
         return RootCause("nodes", "the node that they name does not exist")
+    # Apply the filters one after another. The cause is the filter that removes the last node.
     for plugin, data in sorted(cycle.entries, key=lambda entry: _rank(entry[0])):
         passing = nodes & (plugin.filter_passed(data, state, i, nodes) == 0)
         if not passing.any():

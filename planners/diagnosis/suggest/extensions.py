@@ -74,6 +74,7 @@ class Extensions:
         plan = start_from(self._before, cluster) or Decisions()
         moves, allocations = plan.moves, dict(plan.allocations)
         placed, (state, error) = self._before.plan.placed(), follow(cluster, moves, allocations)
+        # Place the subject first and then each moved pod, each by the first admissible direct plan.
         for keys in (self._keys, *({key} for key in moved)):
             targets = {cluster.pod_index.get(key, -1) for key in keys}.intersection(cluster.pending)
             if error or not targets:

@@ -203,6 +203,7 @@ class TrialRunner:
             return StepTrial(steps, TrialOutcome.OPEN, self._all_series, changes)
 
     def _run(self, steps: tuple[Step, ...], changes: ChangeSet) -> StepTrial:
+        """Try a set of steps with a sequence of increasingly expensive checks."""
         changed = self.changed_round(changes)
         moved = {step.moved_pod for step in steps if step.moved_pod}
         protected, running = tuple(sorted(self.protected | moved)), self._protected_running - moved
@@ -215,6 +216,7 @@ class TrialRunner:
 
         if changed is None:
             return trial(TrialOutcome.INVALID, self._all_series)
+        # First, can any plan place the subject?
         feasibility = self._feasibility_in(changed, running)
         if feasibility in (Feasibility.INFEASIBLE, Feasibility.NEVER):
             exact = (
@@ -225,9 +227,11 @@ class TrialRunner:
             return replace(trial(TrialOutcome.INFEASIBLE, exact), feasibility=feasibility)
         if feasibility is Feasibility.OPEN:
             return trial(TrialOutcome.OPEN, self._all_series)
+        # Second, does the best plan that the solver finds happen to help?
         best = self._solve(changed)
         if self._helps(best, protected, running):
             return trial(TrialOutcome.HELPS, self._all_series, best)
+        # Third, force the subject and the protected pods into the plan, and compare it with the best one.
         forced = self._solve(replace(changed, asked=self._subject_keys, kept=protected))
         forced_tiers = [tier for tier in forced.tiers if tier.name in (KEPT, ASKED)]
         required_values = {KEPT: len(protected) - len(running), ASKED: 1}
@@ -243,6 +247,7 @@ class TrialRunner:
             return trial(TrialOutcome.OPEN, self._all_series)
         if is_also_best:
             return trial(TrialOutcome.HELPS, self._all_series, forced)
+        # Last, solve without the protection, to tell which of the two requirements made the plan worse.
         if protected:
             best_if_unprotected = _is_also_best(best, self._solve(replace(changed, asked=self._subject_keys)))
             if best_if_unprotected is not False:

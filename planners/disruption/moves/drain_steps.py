@@ -44,6 +44,7 @@ def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
     pod_counts = Counter(node_of.values())
     closed = set(task.cordoned)
     companions = {i for pods in task.gangs_elsewhere() for i in pods if not task.rolling}
+    # A node is being drained from its cordon or its first eviction until it is uncordoned.
     started: set[int] = set()
     finished: set[int] = set()
     for number, change in enumerate(changes):

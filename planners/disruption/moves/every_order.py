@@ -80,11 +80,8 @@ class EveryOrder:
 
     def successors(self, position: _Position) -> Iterator[tuple[Sequence[Change], _Position]]:
         """Try to bind, uncordon, evict and cordon, in that order."""
-        task, moving, unschedulable = (
-            self._task,
-            self._task.moving,
-            position.cordoned | (position.todo & self._cordoned),
-        )
+        task, moving = self._task, self._task.moving
+        unschedulable = position.cordoned | (position.todo & self._cordoned)
         uncordoned = moving.nodes_except(unschedulable)
         for new, node in product(sorted(position.pending), range(moving.cluster.n_nodes)):
             if node not in unschedulable and fits(moving, position.state, new, node, uncordoned):
@@ -95,6 +92,7 @@ class EveryOrder:
                     [Bind(new, node)],
                     position._replace(state=after, pending=rest, below_quorum=below_quorum),
                 )
+        # While a gang is only partly bound, bindings are the only valid steps.
         if position.below_quorum:
             return
         node_of = {pod: n for n in sorted(position.cordoned) for pod in task.movable_on(position.state, n)}

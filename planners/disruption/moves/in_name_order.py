@@ -79,9 +79,11 @@ class InNameOrder:
         for group in (nodes[first : first + size] for first in range(0, len(nodes), size)):
             if rolling:
                 self._cordon(group)
+            # Evict and schedule until neither makes progress. With `|`, both run in every iteration.
             while self._evict(group) | self._schedule():
                 pass
             remaining = [i for n in group for i in self._pods_on(n)]
+            # A live migration that found no target still occupies its source node.
             hosts = {node for pod, node in self._in_transit.values() if pod in self._rules.migrating}
             if remaining or hosts:
                 self._refuse(remaining)

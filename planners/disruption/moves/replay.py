@@ -187,6 +187,7 @@ class _ReplayState:
         return ""
 
     def _mark(self, pod: int) -> str:
+        """Start a pod's eviction. Return why that is invalid, or the empty string."""
         key = self._cluster.pods[pod].key
         if self.state.node_of[pod] < 0:
             return f"marks {key}, which is not running"

@@ -1,4 +1,8 @@
-"""List the reasons that concern a node's properties: taints, cordons, node selectors and node affinity."""
+"""List the reasons that concern a node's properties: taints, cordons, node selectors and node affinity.
+
+A `Reason` is one rule that may keep the queried pods from running, with a function that removes it from the
+snapshot. `subject.kinds` has one of the queried pods for each class of equivalent pods.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +29,7 @@ UNSCHEDULABLE = "node.kubernetes.io/unschedulable"
 
 
 def reasons(subject: Subject) -> Iterator[Reason]:
-    """Yield the rules between the pods and nodes."""
+    """Yield each taint, cordon, selector label and affinity requirement that may exclude a node."""
     if any(filters(subject, info, names.TAINT_TOLERATION) for info in subject.kinds):
         yield from _taints(subject)
     if any(filters(subject, info, names.NODE_UNSCHEDULABLE) for info in subject.kinds):
