@@ -33,6 +33,7 @@ class ClaimController:
         world.listeners.add(self._changed, "Pod", claiming=True)
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
+        """Create the claims of a new pod, and release those of a pod that has finished or was deleted."""
         item = new if new is not None else old
         if not isinstance(item, Pod) or not item.spec.resource_claims:
             return

@@ -64,6 +64,7 @@ class Controllers:
     # -- work queue ------------------------------------------------------------
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
+        """Queue the workloads that a changed pod or workload affects for reconciliation."""
         item = new if new is not None else old
         if isinstance(item, Pod):
             key = self._owned_pods.parent(item)
@@ -211,6 +212,7 @@ class Controllers:
             self._world.change(item, item.model_copy(update={"spec": spec}))
 
     def _reconcile_stateful_set(self, item: StatefulSet) -> None:
+        """Create missing pods and delete surplus ones. With OrderedReady, handle one pod at a time."""
         start = item.spec.ordinals.start if item.spec.ordinals is not None else 0
         in_order = item.spec.pod_management_policy == "OrderedReady"
         last = start + item.spec.replicas

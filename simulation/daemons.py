@@ -77,6 +77,7 @@ class Daemons:
     # -- work queue ------------------------------------------------------------
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
+        """Record the DaemonSets and nodes that a change affects, and schedule their reconciliation."""
         item = new if new is not None else old
         if isinstance(item, Pod):
             if old is not None and new is not None and not item.is_terminal:
@@ -110,6 +111,7 @@ class Daemons:
             self._world.agenda.after(0, self._run, LATE)
 
     def _run(self) -> None:
+        """Reconcile the changed DaemonSets on all nodes, and all DaemonSets on the changed nodes."""
         self._scheduled = False
         sets, self._dirty_sets = self._dirty_sets, {}
         nodes, self._dirty_nodes = self._dirty_nodes, {}

@@ -71,6 +71,7 @@ class Disruptions:
             self._dirty.update(dict.fromkeys(self._by_namespace.get(item.namespace, ())))
 
     def _budget_changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
+        """Recompute the pods that a new or edited PDB covers, or forget a deleted PDB."""
         if isinstance(new, PodDisruptionBudget):
             if isinstance(old, PodDisruptionBudget) and old.spec == new.spec:
                 return

@@ -62,6 +62,7 @@ def _expand_source(source: Source, file: str, location: str) -> Iterator[Instanc
 
 
 def _from_path(source: Source, file: str) -> Iterator[Instance]:
+    """Yield the instances of a path, a glob pattern or the name of a bundled instance."""
     pattern = source.path or ""
     location = resolve_path(file, pattern)
     if Path(location).exists() or Path(location).is_symlink():

@@ -112,6 +112,7 @@ def _locate(folder: Path, name: str) -> str:
 
 
 def _times(source: Source, end: int) -> list[int | None]:
+    """Return the times at which a trace is sampled; `[None]` means the whole trace as one batch."""
     if source.every is not None:
         step = _nanoseconds(source.every)
         if step <= 0:

@@ -49,6 +49,7 @@ def with_dependants_deferred(plan: Plan, snapshot: Snapshot) -> Plan:
 
 
 def _may_rely_on(pod: Pod, others: Collection[Pod]) -> bool:
+    """Whether a pod shares a group with one of `others`, or selects one by affinity or hard spread."""
     spec = pod.spec
     group = pod.namespace, spec.scheduling_group
     if spec.scheduling_group and any((p.namespace, p.spec.scheduling_group) == group for p in others):

@@ -113,6 +113,7 @@ def _renamed(file: str, moves: Moves, names: Mapping[str, str]) -> Moves:
 
 
 def _refuse_objects(file: str, execution: Execution) -> None:
+    """Raise if a name, UID or other string of the execution cannot safely be put into a script."""
     refuse_nodes(file, execution.nodes)
     for node in (
         *execution.emptied,

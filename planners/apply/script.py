@@ -142,6 +142,7 @@ def _function(request: Request) -> str:
 
 
 def _arguments(request: Request) -> list[str]:
+    """Return the arguments of the shell function that makes a request."""
     place = request.place
     target = [place.namespace, place.argument]
     if request.wait is not None:

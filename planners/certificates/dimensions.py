@@ -87,6 +87,7 @@ def _resources(cluster: Cluster, state: State) -> Iterator[Dimension]:
 
 
 def _ports(cluster: Cluster) -> Iterator[Dimension]:
+    """Yield a dimension for each host port that a pending pod requests; a node has one unit of it."""
     pods = cluster.pods
     requesters = [i for i in _filtered(cluster, names.NODE_PORTS) if pods[i].ports]
     holders = [i for i in cluster.bound if pods[i].ports]
@@ -100,6 +101,7 @@ def _ports(cluster: Cluster) -> Iterator[Dimension]:
 
 
 def _volumes(cluster: Cluster, state: State) -> Iterator[Dimension]:
+    """Yield a dimension for each CSI driver whose attachment limit can be reached on some node."""
     if state.volumes is None:
         return
     attachments = attachments_of(cluster)
@@ -178,6 +180,7 @@ def device_selections(cluster: Cluster, state: State) -> Iterator[DeviceSelectio
 
 
 def _devices(cluster: Cluster, state: State) -> Iterator[Dimension]:
+    """Yield the dimensions of each selection of devices: their number, or their shares if they are shared."""
     if (claims := state.claims) is None:
         return
     for number, (on_nodes, requests) in enumerate(device_selections(cluster, state)):

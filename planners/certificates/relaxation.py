@@ -276,6 +276,7 @@ class Relaxation(Program):
                     self.rows[f"capacity[{name},pool={pool}]"] = Row(terms, sum(usable.tolist())).reduced()
 
     def _add_gangs(self) -> None:
+        """Add rows that give each gang that has yet to start either minCount members or no new ones."""
         class_of = {i: cls for cls in self.classes for i in cls.pods}
         counted = {gang.members[0]: gang.tier for gang in weights_of(self.cluster).gangs}
         for group in groups(self.cluster):

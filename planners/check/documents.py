@@ -114,6 +114,7 @@ def check_comparison(snapshot: Snapshot, comparison: Comparison) -> list[Finding
 
 
 def _tables(comparison: Comparison) -> Iterator[Finding]:
+    """Check that a comparison's tables of tiers and pods match its two plans."""
     schedulers = (comparison.optimal.scheduler, comparison.greedy.scheduler)
     yield _same("the plans are from optimal and greedy", schedulers, ("optimal", "greedy"))
     greedy = {tier.name: tier.value for tier in comparison.greedy.tiers}

@@ -93,6 +93,7 @@ class ProofInput:
 def _selects(
     owner: Pod, term: PodAffinityTerm, other: Pod, labels: Mapping[str, str] | None, *, try_empty_labels: bool
 ) -> bool:
+    """Whether an affinity term of `owner` selects `other`; `labels` are those of the latter's namespace."""
     namespace_selector = term.namespace_selector
     listed = term.namespaces or (() if namespace_selector is not None else (owner.namespace,))
     in_namespaces = other.namespace in listed or (

@@ -68,6 +68,7 @@ def counting_errors(
 
 
 def _fixed_pod_errors(proof_input: ProofInput) -> Iterator[str]:
+    """Yield an error for each pod that the proof lists as staying, but that could leave or is not running."""
     for key in sorted(proof_input.unknown):
         yield f"{key} is listed as staying but is not in the input"
     max_priority = proof_input.max_preemptor_priority
@@ -156,6 +157,7 @@ def _of_selector(
 def _of_affinity(
     proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]
 ) -> str:
+    """Return why the node affinity does not exclude the node as claimed, or the empty string."""
     affinity = proof_input.pod.spec.affinity.node_affinity if proof_input.pod.spec.affinity else None
     if affinity is None or affinity.required is None:
         return "the pod has no required node affinity"
@@ -217,6 +219,7 @@ def _amount(resource: str, number: int) -> str:
 
 
 def _of_port(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
+    """Return why the host port does not exclude the node as claimed, or the empty string."""
     facts = reason["facts"]
     requested = (facts["port"], facts["protocol"])
     everywhere = {"", "0.0.0.0"}

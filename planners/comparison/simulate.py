@@ -70,6 +70,7 @@ class OptimalScheduler:
         self._world.agenda.at(-(-now // interval) * interval, self._round, LATE)
 
     def _round(self) -> None:
+        """Pop all pods from the queue, solve them as one round, and apply the plan."""
         self._round_scheduled = False
         items: list[QueuedPod] = []
         preempting: list[QueuedPod] = []

@@ -141,6 +141,7 @@ def is_tighter(sense: Sense, bound: int | None, other: int | None) -> bool:
 
 
 def _contradictions(recorded: Sequence[KnownTier], shared: Sequence[Tier], version: str) -> Iterator[str]:
+    """Yield a message for each new value beyond a stored bound, and each stored value beyond a new bound."""
     recorded_by_name = {tier.name: tier for tier in recorded}
     for current in shared:
         previous = recorded_by_name.get(current.name)

@@ -57,6 +57,7 @@ def placement_gap(best: Result, scored: Result) -> float:
 
 
 def _share(family: str | None, answers: Sequence[CaseResults], bootstrap: Bootstrap) -> GreedyShare:
+    """Summarise how often and how far one scheduler is behind the best plan on these instances."""
     valid = [answer for answer in answers if answer.scored.valid]
     equal = [answer for answer in valid if answer.best.vector == answer.scored.vector]
     optimal = sum(answer.best.proven for answer in equal)

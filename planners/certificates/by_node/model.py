@@ -139,6 +139,11 @@ class NodeModel:
         return gains
 
     def _evictions(self) -> dict[tuple[Eviction, ...], list[int]]:
+        """Group the evictable pods by the ways to evict them; a way lists the rows that it counts in.
+
+        An eviction either uses up the pod's PDBs or counts as a violation. A terminating pod counts in no
+        row.
+        """
         cluster, every_budget = self.cluster, budgets(self.cluster)
         equivalent = defaultdict(list)
         result: dict[tuple[Eviction, ...], list[int]] = defaultdict(list)

@@ -79,6 +79,7 @@ class NodeVerifier:
             raise InvalidCertificate("its multipliers do not prove the bound")
 
     def _lagrangian(self, tier: Tier, above: Sequence[Tier], multipliers: Mapping[str, int]) -> Lagrangian:
+        """Build the relaxation of a tier, given the plan's values in the tiers above."""
         modelled = [
             each for each in above if certifiable(self.model.cluster, each) or each.name in self.model.gains
         ]

@@ -134,6 +134,7 @@ class ClaimVariables:
             booleans.model.add(times <= max_uses * sum(nodes_with_access))
 
     def _may_serve(self, choice: RequestChoice, published: PublishedDevice) -> bool:
+        """Whether a device can serve a request. For a shared device, also record the amounts it would use."""
         devices, device_request = self._devices, choice.request
         if not (
             devices.matches(device_request, published)

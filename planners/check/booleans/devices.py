@@ -85,6 +85,7 @@ class _DeviceRows:
         return freed
 
     def _claims_of_pods(self) -> Iterator[ClaimVariables]:
+        """Yield the variables of each claim of a pending pod, and link them to the pods' placements."""
         booleans, index = self._booleans, self._index
         users: dict[str, list[int]] = {}
         for i in booleans.cluster.pending:
@@ -99,13 +100,13 @@ class _DeviceRows:
             freed = self._freed.get(key, 1)
             claim = ClaimVariables(booleans, self._devices, key, index.claims[key].spec.devices, pods)
             booleans.model.add(sum(claim.on_node.values()) <= (0 if self._is_refused(key) else freed))
-            accessible_nodes = self._reached_as_allocated(key)
+            accessible_nodes = self._nodes_with_allocated_devices(key)
             for i in pods:
                 for n in booleans.nodes_of(i):
                     retained = 1 - freed if n in accessible_nodes else 0
                     booleans.model.add(booleans.placement[i, n] <= sum(claim.on_node.values()) + retained)
             if len(pods) > 1:
-                self._reached_by_all(claim, pods)
+                self._require_access_for_all(claim, pods)
             yield claim
 
     def _is_refused(self, key: str) -> bool:
@@ -116,8 +117,8 @@ class _DeviceRows:
             alternative.error is not None or alternative.selection is None for alternative in alternatives
         )
 
-    def _reached_as_allocated(self, key: str) -> frozenset[int]:
-        """Return the nodes that reach the devices allocated to a claim in the input."""
+    def _nodes_with_allocated_devices(self, key: str) -> frozenset[int]:
+        """Return the nodes that can access the devices that a claim has in the input."""
         allocation = self._claims.allocations.get(key)
         if allocation is None:
             return frozenset()
@@ -126,7 +127,7 @@ class _DeviceRows:
             n for n in range(self._booleans.cluster.n_nodes) if accessible is None or accessible[n]
         )
 
-    def _reached_by_all(self, claim: ClaimVariables, pods: list[int]) -> None:
+    def _require_access_for_all(self, claim: ClaimVariables, pods: list[int]) -> None:
         """Require that every pod of a claim is on a node that can access its devices."""
         booleans = self._booleans
         nodes = {n for i in pods for n in booleans.nodes_of(i)}

@@ -56,12 +56,13 @@ def _uncordon_steps(inputs: MenuInputs) -> Iterator[Step]:
 
 
 def _force_delete_steps(inputs: MenuInputs) -> Iterator[Step]:
+    """Yield a step that force-deletes each terminating pod."""
     cost = inputs.costs.of(step_costs.TERMINATING)
     cluster = inputs.subject.cluster
     affects_pdbs = bool(inputs.snapshot.pod_disruption_budgets)
     may_harm = affects_pdbs or any(cluster.pods[i].terms.required_affinity for i in cluster.pending)
     may_harm_subject = affects_pdbs or any(info.terms.required_affinity for info in inputs.subject.infos)
-    for v in cluster.bound if cost is not None else ():
+    for v in cluster.bound:
         info = cluster.pods[v]
         if info.terminating and cost is not None:
             yield Step(
@@ -134,6 +135,7 @@ def _with_disruptions_allowed(key: str, allowed: int, snapshot: Snapshot) -> Sna
 
 
 def _add_node_steps(inputs: MenuInputs) -> Iterator[Step]:
+    """Yield a step that adds one node, for each node group or else for each distinct existing node."""
     cost = inputs.costs.of(step_costs.ADD_NODE)
     if cost is None:
         return

@@ -346,6 +346,7 @@ class SuggestQuestion:
             yield self._suggestion(trial, cheapest, f"suggestion-{number}")
 
     def _suggestion(self, trial: StepTrial, cheapest: bool, name: str) -> Suggestion:
+        """Convert a successful trial into a suggestion of the answer."""
         changes = replace(trial.changed, name=name, title="; ".join(step.text for step in trial.steps))
         placed, evicted = trial.placed, trial.evicted
         return Suggestion(

@@ -75,6 +75,7 @@ def _better(one: Tier, other: Tier) -> bool:
 
 
 def _placed(best: Plan, greedy: Plan, keys: frozenset[str]) -> dict[str, Any]:
+    """Return the answer's fields for pods that a plan places: their nodes, victims and greedy's outcome."""
     messages = {item.pod: item.message for item in greedy.unschedulable}
     victims = {item.pod: list(item.victims) for item in best.nominations}
     placed = {pod: node for pod, node in best.placed().items() if pod in keys}

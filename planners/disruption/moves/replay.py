@@ -226,6 +226,7 @@ class _ReplayState:
         return ""
 
     def _bind(self, pod: int, node: int) -> str:
+        """Bind a replacement or a pending pod. Return why that is invalid, or the empty string."""
         cluster, state = self._cluster, self.state
         action = f"binds {cluster.pods[pod].key} to {cluster.node_names[node]}"
         if pod in self._waiting:

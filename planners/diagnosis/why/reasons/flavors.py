@@ -33,6 +33,7 @@ def attributed(subject: Subject, reasons: Iterable[Reason]) -> list[Reason]:
 
 
 def _renamed(subject: Subject, reason: Reason, flavors: list[ResourceFlavor]) -> Reason:
+    """Describe a reason in terms of the ResourceFlavors that it comes from; others are unchanged."""
     facts = reason.facts
     key = facts.get("key", "")
     sources = [item for item in flavors if key in item.spec.node_labels]

@@ -99,6 +99,10 @@ def _cordons(subject: Subject) -> Iterator[Reason]:
 
 
 def _selectors(subject: Subject, info: PodInfo) -> Iterator[Reason]:
+    """Yield a reason for each nodeSelector label and each requirement of the required node affinity.
+
+    An affinity with several terms is a disjunction, so it is a single reason.
+    """
     if not filters(subject, info, names.NODE_AFFINITY):
         return
     spec, owner = info.pod.spec, f"Pod {info.key}"

@@ -73,6 +73,7 @@ def _profile(subject: Subject, info: PodInfo) -> Iterator[Reason]:
 
 
 def _group(subject: Subject, group: Group) -> Iterator[Reason]:
+    """Yield the reasons of a pod group: it is missing or not ready, its minCount, and its topology keys."""
     cluster = subject.cluster
     reference = group_name(cluster.pods[group.members[0]].pod)
     assert reference is not None

@@ -81,6 +81,7 @@ def _of_claim(
     claim: PersistentVolumeClaim | None,
     volumes: dict[str, PersistentVolume],
 ) -> Iterator[Reason]:
+    """Yield the reasons of a claim: it is missing or unbound, limited to some nodes, or exclusive."""
     if claim is None or claim.metadata.deletion_timestamp is not None:
         text = f"PersistentVolumeClaim {name} {'is being deleted' if claim else 'is not in the input'}"
         yield replace(_volume(info, volume, "volumeClaim", text), permanent=True)
