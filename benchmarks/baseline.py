@@ -8,8 +8,8 @@ from time import process_time
 from typing import Any
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.cycle.cycle import apply, schedule_one
+from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.definitions.status import Status
 from kubestow.framework.index.cluster import Cluster

@@ -6,9 +6,9 @@ from typing import Any
 import numpy as np
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.cycle.candidate_cost import Candidate, cost_of
 from kubestow.framework.cycle.cycle import apply, schedule_one
+from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.preemption import dry_run
 from kubestow.framework.cycle.runtime import Framework, framework_for
 from kubestow.framework.definitions.status import Code

@@ -17,8 +17,8 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from ..framework.build import build_cluster
-from ..framework.cycle.budget_ledger import PdbTracker
 from ..framework.cycle.cycle import Cycle
+from ..framework.cycle.pdb_tracker import PdbTracker
 from ..framework.dra.allocation import Allocation
 from ..framework.events.changes import identity
 from ..framework.index.group_names import GroupName, UnitName, group_name, parent_of

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, Self
 
 import numpy as np
 
-from ..framework.cycle.budget_ledger import PdbTracker
+from ..framework.cycle.pdb_tracker import PdbTracker
 from ..framework.cycle.runtime import existing_frameworks
 from ..framework.definitions import names
 from ..framework.definitions.arrays import Ints

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from ..index.cluster import Cluster
     from ..state.state import State
-    from .budget_ledger import PdbTracker
+    from .pdb_tracker import PdbTracker
 
 _MAX_CLASSES: Final = 64
 """The number of classes whose runs are cached; the least recently used are dropped first."""

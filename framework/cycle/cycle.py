@@ -20,8 +20,8 @@ from ..definitions.status import Code, Status
 from ..dra.allocation import Allocation
 from ..plugins.dynamic_resources import NO_STATE
 from ..state.state import NO_ALLOCATIONS
-from .budget_ledger import PdbTracker
 from .filter_result import FilterResult
+from .pdb_tracker import PdbTracker
 from .preemption import Preemption, preempt
 
 if TYPE_CHECKING:

@@ -26,9 +26,9 @@ from .quick_rejection import hopeless, located
 
 if TYPE_CHECKING:
     from ..state.state import State
-    from .budget_ledger import PdbTracker
     from .filter_result import FilterResult
     from .nominated_pods import RelevantPods
+    from .pdb_tracker import PdbTracker
     from .runtime import Framework
 
 _NONE: Final[Ints] = np.zeros(0, dtype=np.int64)

@@ -18,8 +18,8 @@ from .quick_rejection import relevant_nominees
 if TYPE_CHECKING:
     from ..plugins.base import FilterPlugin
     from ..state.state import State
-    from .budget_ledger import PdbTracker
     from .filter_result import FilterResult
+    from .pdb_tracker import PdbTracker
     from .runtime import Framework
 
 _MAX_RESOURCES = 30

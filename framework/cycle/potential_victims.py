@@ -18,7 +18,7 @@ from .reprieve_order import protected, violating
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
     from ..state.state import State
-    from .budget_ledger import PdbTracker
+    from .pdb_tracker import PdbTracker
 
 _MAX_PRIORITIES: Final = 8
 """The number of priorities cached; the least recently used are dropped first."""

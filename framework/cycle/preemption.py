@@ -22,13 +22,13 @@ from ..definitions.arrays import Bools, Ints
 from ..definitions.message import fit_error
 from ..definitions.status import Code, Status
 from ..rules.queue_preemption import preempts_by_priority
-from .budget_ledger import PdbTracker
 from .candidate_cost import Candidate, CandidateCost, cost_of
 from .dry_runs import DryRuns, screen
 from .failure_groups import failure_keys
 from .filter_result import FilterResult
 from .group_victims import nodes_with_atomic_groups, units_of
 from .node_filter import NodeFilter
+from .pdb_tracker import PdbTracker
 from .reprieve_order import protected, violating
 
 if TYPE_CHECKING:

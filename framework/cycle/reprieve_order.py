@@ -20,7 +20,7 @@ from ..rules.queue_preemption import victim_class
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
     from ..state.state import State
-    from .budget_ledger import PdbTracker
+    from .pdb_tracker import PdbTracker
 
 
 def _guarded(cluster: "Cluster", state: "State", lower: Sequence[int], priority: int) -> list[int]:

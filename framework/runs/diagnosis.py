@@ -5,9 +5,9 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..cycle.budget_ledger import PdbTracker
 from ..cycle.cycle import Cycle, run_post_filter, schedule_one
 from ..cycle.equivalent_pods import kind_of
+from ..cycle.pdb_tracker import PdbTracker
 from ..cycle.runtime import framework_for
 from ..definitions import names
 from ..definitions.arrays import Ints

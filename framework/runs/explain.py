@@ -17,9 +17,9 @@ from ...models.kubernetes.queueing import UNQUEUED
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
 from ..build import build_cluster
-from ..cycle.budget_ledger import PdbTracker
 from ..cycle.cycle import Cycle, apply, complete, schedule_one
 from ..cycle.filter_result import STATUS_OUTSIDE, FilterResult
+from ..cycle.pdb_tracker import PdbTracker
 from ..cycle.preemption import NOT_HELPFUL, dry_run
 from ..cycle.runtime import Framework, framework_for
 from ..definitions.status import Code, Status

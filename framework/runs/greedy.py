@@ -18,9 +18,9 @@ import numpy as np
 
 from ...models.memory import bulk_allocation, collect_young
 from ...models.progress import ProgressListener, ignore_progress
-from ..cycle.budget_ledger import PdbTracker
 from ..cycle.cycle import Cycle, apply, schedule_one
 from ..cycle.equivalent_pods import kind_of
+from ..cycle.pdb_tracker import PdbTracker
 from ..cycle.preemption import WAITING
 from ..cycle.runtime import framework_for
 from ..dra.index import claim_keys

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
 from ..build import build_cluster
-from ..cycle.budget_ledger import PdbTracker
 from ..cycle.cycle import Cycle, apply, complete, schedule_one
+from ..cycle.pdb_tracker import PdbTracker
 from ..cycle.runtime import framework_for
 from ..definitions.arrays import Bools
 from ..definitions.status import Status

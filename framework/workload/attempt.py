@@ -14,7 +14,7 @@ from .placement import Placement, PodGroupInfo
 from .variants import WorkloadCycleVariant
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import PdbTracker
+    from ..cycle.pdb_tracker import PdbTracker
     from ..index.cluster import Cluster
     from ..state.state import State
 

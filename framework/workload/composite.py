@@ -24,7 +24,7 @@ from .placement_cycle import feasible_attempts, generate
 from .variants import Candidate, WorkloadCycleVariant
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import PdbTracker
+    from ..cycle.pdb_tracker import PdbTracker
     from ..state.state import State
 
 

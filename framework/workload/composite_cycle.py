@@ -24,7 +24,7 @@ from .variant_selection import variant_of_trees
 from .variants import NONE_SCHEDULABLE
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import PdbTracker
+    from ..cycle.pdb_tracker import PdbTracker
     from ..index.cluster import Cluster
     from ..state.state import State
 

@@ -20,7 +20,7 @@ from .v1_36.variant import V1_36
 from .variant_selection import variant_for
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import PdbTracker
+    from ..cycle.pdb_tracker import PdbTracker
     from ..index.cluster import Cluster
     from ..state.state import State
 

@@ -10,7 +10,7 @@ from .placement import PodGroupInfo
 from .variants import WorkloadCycleVariant
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import PdbTracker
+    from ..cycle.pdb_tracker import PdbTracker
     from ..state.state import State
 
 

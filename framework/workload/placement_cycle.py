@@ -25,7 +25,7 @@ from .prefilter import GroupCapacity
 from .variants import Candidate, Rank, WorkloadCycleVariant
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import PdbTracker
+    from ..cycle.pdb_tracker import PdbTracker
     from ..state.state import State
 
 WAITING = "pod group is waiting for preemption to complete"

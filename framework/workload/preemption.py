@@ -34,7 +34,7 @@ from .placement import Assignment, PodGroupInfo
 from .variants import WorkloadCycleVariant
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import PdbTracker
+    from ..cycle.pdb_tracker import PdbTracker
     from ..state.state import State
 
 NO_PLUGIN: Final = "default preemption plugin is not registered, workload aware preemption is disabled"

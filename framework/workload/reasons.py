@@ -9,7 +9,7 @@ from .cycle import schedule_group
 from .outcome import GroupCycle, Member
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import PdbTracker
+    from ..cycle.pdb_tracker import PdbTracker
     from ..index.cluster import Cluster
     from ..state.state import State
 

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...framework.build import build_cluster
-from ...framework.cycle.budget_ledger import PdbTracker
 from ...framework.cycle.cycle import apply, find_node, schedule_one
+from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.runtime import framework_for
 from ...framework.state.moves import Bind, Cordon, Leave, Mark, Uncordon
 from ...framework.state.state import State

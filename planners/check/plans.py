@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ...framework.build import build_cluster
-from ...framework.cycle.budget_ledger import PdbTracker
 from ...framework.cycle.cycle import schedule_one
+from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.runtime import framework_for
 from ...framework.planning.measures.weights import placed_weight
 from ...framework.state.state import State

@@ -14,8 +14,8 @@ from itertools import count
 from typing import TYPE_CHECKING
 
 from ...framework.build import build_cluster
-from ...framework.cycle.budget_ledger import PdbTracker
 from ...framework.cycle.cycle import apply, schedule_one
+from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.runtime import framework_for
 from ...framework.state.state import State
 from ...instances.what_if.workloads import active_pods

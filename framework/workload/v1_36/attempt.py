@@ -18,7 +18,7 @@ from ...definitions.default_plugins import FILTER, PRE_FILTER, PRE_SCORE, SCORE
 from ..placement import Placement, PodGroupInfo
 
 if TYPE_CHECKING:
-    from ...cycle.budget_ledger import PdbTracker
+    from ...cycle.pdb_tracker import PdbTracker
     from ...state.state import State
     from .variant import V1_36
 

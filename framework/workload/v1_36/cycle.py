@@ -28,7 +28,7 @@ from .outcome import ExhaustiveCycle, GroupResult
 from .preemption import find_victims
 
 if TYPE_CHECKING:
-    from ...cycle.budget_ledger import PdbTracker
+    from ...cycle.pdb_tracker import PdbTracker
     from ...state.state import State
     from .variant import V1_36
 

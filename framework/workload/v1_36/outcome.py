@@ -28,8 +28,8 @@ from .preemption import PreemptionResult
 from .variant import V1_36
 
 if TYPE_CHECKING:
-    from ...cycle.budget_ledger import PdbTracker
     from ...cycle.filter_result import FilterResult
+    from ...cycle.pdb_tracker import PdbTracker
     from ...state.state import State
 
 

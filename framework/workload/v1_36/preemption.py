@@ -27,7 +27,7 @@ from .equivalent_members import EquivalentMembers
 from .messages import NO_VICTIMS, NOT_REGISTERED, NOT_WITH_CONSTRAINTS, unavailable
 
 if TYPE_CHECKING:
-    from ...cycle.budget_ledger import PdbTracker
+    from ...cycle.pdb_tracker import PdbTracker
     from ...index.cluster import Cluster
     from ...state.state import State
     from .variant import V1_36

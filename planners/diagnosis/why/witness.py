@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
-from ....framework.cycle.budget_ledger import PdbTracker
 from ....framework.cycle.cycle import schedule_one
+from ....framework.cycle.pdb_tracker import PdbTracker
 from ....framework.cycle.preemption import dry_run
 from ....framework.cycle.runtime import framework_for
 from ....framework.definitions.status import Code, Status

@@ -11,10 +11,10 @@ from support.paths import DATA
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle import load_cache as loads
-from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.cycle.class_view import ClassViews
 from kubestow.framework.cycle.cycle import apply, complete, find_node, schedule_one
 from kubestow.framework.cycle.load_cache import LoadCache
+from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.runtime import Framework, framework_for
 from kubestow.framework.definitions.status import Status
 from kubestow.framework.state.dirty_nodes import NEVER, DirtyNodes

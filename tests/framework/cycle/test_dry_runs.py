@@ -12,10 +12,10 @@ from support.paths import DATA
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle import runtime
-from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.cycle.candidate_cost import Candidate, cost_of
 from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.dry_runs import DryRuns
+from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.preemption import NOT_HELPFUL, dry_run, preempt
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.definitions.message import fit_error

@@ -4,7 +4,7 @@ import pytest
 from support.builders.core import budget, node, pod
 from support.runners.filters import PodProbe, profile, run_pass
 
-from kubestow.framework.cycle.budget_ledger import PdbTracker
+from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.rules.budgets import budgets_of
 
 BIG = pod("p").req(cpu="2").priority(500)

@@ -26,8 +26,8 @@ from support.builders.devices import (
 )
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.cycle.cycle import apply, schedule_one
+from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.definitions.status import Code
 from kubestow.framework.dra.allocation import Allocation, DeviceResult, write

@@ -12,10 +12,10 @@ from support.generators.rounds import SMALL, Size, generate
 from support.generators.volumes import small_volumes
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.filter_result import STATUS_OUTSIDE
 from kubestow.framework.cycle.node_filter import NodeFilter
+from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.runtime import Framework, framework_for
 from kubestow.framework.state.nominations import Nominees
 from kubestow.framework.state.state import State

@@ -19,7 +19,7 @@ from support.builders.devices import (
 )
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import PdbTracker
+from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.runs.trace import trace_cluster

@@ -8,7 +8,7 @@ from support.builders.core import budget, cluster, group, node, pod
 from support.runners.groups import GroupRound
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import PdbTracker
+from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.workload.placement import Placement, info_of
 from kubestow.framework.workload.units import initial_state

@@ -9,7 +9,7 @@ from support.paths import ROOT
 from support.runners.groups import CURRENT, GroupRound, profile, rack
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import PdbTracker
+from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.definitions import names
 from kubestow.framework.definitions.status import SUCCESS, Code, Status
 from kubestow.framework.planning.measures.group_rules import faults_of_groups

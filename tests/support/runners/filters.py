@@ -8,8 +8,8 @@ from dataclasses import replace
 import numpy as np
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.cycle.cycle import schedule_one
+from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.definitions.status import Code
 from kubestow.framework.runs.trace import trace_cluster

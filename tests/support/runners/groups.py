@@ -3,7 +3,7 @@
 import numpy as np
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import PdbTracker
+from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.runs.diagnosis import diagnose
 from kubestow.framework.runs.greedy import run_to_quiescence
