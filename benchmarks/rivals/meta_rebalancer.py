@@ -24,18 +24,20 @@ from kubestow.models.snapshot import Snapshot
 from kubestow.planners.disruption.rebalance.assignment import Relocations
 from kubestow.planners.disruption.rebalance.decoding import outcome_of, replay_error
 from kubestow.planners.disruption.rebalance.order import greedy_order
+from kubestow.planners.disruption.rebalance.placement import Placement
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.starts import try_moving
 from kubestow.planners.disruption.rebalance.value import free_nodes
 from kubestow.planners.packing.exclusion import conflicts
-from kubestow.planners.packing.placement import Placement
+from kubestow.planners.packing.priced_model import base_model
+from kubestow.solver.kernel.search import run_task
 
 
 def free(snapshot: Snapshot, seconds: float, python: str) -> str:
     """Describe the free nodes and moves of its assignment, and of the part that passes the replay."""
     round_ = move_round(snapshot, MoveRequest(goal="free-nodes"))
     move_spec = round_.mobility
-    placement = Placement(build_problem(round_.cluster, mobility=move_spec), 0)
+    placement = Placement(build_problem(round_.cluster, mobility=move_spec), run_task, 0)
     data = json.dumps({**_encode(placement, move_spec), "seconds": math.ceil(seconds)})
     with TemporaryDirectory() as folder:
         result, worker = Path(folder, "result.json"), Path(__file__).with_name("rebalancer_worker.py")
@@ -44,8 +46,10 @@ def free(snapshot: Snapshot, seconds: float, python: str) -> str:
         )
         if run.returncode:
             raise RuntimeError(f"rebalancer failed: {run.stderr[-2000:]}")
+        nodes = placement.origin.copy()
         for p, node in json.loads(result.read_text()).items():
-            placement.node[int(p)] = int(node)
+            nodes[int(p)] = int(node)
+    placement.assign(nodes)
     moves = _ordered(placement, move_spec)
     if error := replay_error(placement.problem, moves):
         raise RuntimeError(error)
@@ -57,11 +61,12 @@ def free(snapshot: Snapshot, seconds: float, python: str) -> str:
 
 def _encode(placement: Placement, move_spec: Mobility) -> dict[str, Any]:
     cluster, nodes = placement.problem.cluster, range(len(placement.open))
+    model = base_model(placement.problem)
+    demands = model.demand[placement.pod_class].T.astype(float)
     dimensions = [
         ({p: x / unit for p, x in enumerate(demand) if x}, dict(enumerate(capacity / unit)))
-        for demand, capacity, unit in zip(
-            placement.demand, placement.capacity, placement.demand.max(axis=1), strict=True
-        )
+        for demand, capacity, unit in zip(demands, model.capacity.T, demands.max(axis=1), strict=True)
+        if unit
     ]
     by_mask, anti_affinity = defaultdict(list), {}
     for k, (key, _, one, other) in enumerate(conflicts(placement.problem)):

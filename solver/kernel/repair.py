@@ -29,6 +29,7 @@ from .assignment import (
     within_limit,
 )
 from .search_state import (
+    EXTRA_MOVES,
     FOOTPRINT,
     JOURNALLED,
     LOGGED,
@@ -148,7 +149,7 @@ def _draw_peer(s: SearchArrays, item: int) -> int:
         budget = s.budgets.values[s.budgets.start[cls] + draw(s, budgets), 0]
         first = s.budget_items.start[budget]
         return int(s.budget_items.values[first + draw(s, s.budget_items.start[budget + 1] - first)])
-    if choice == 1 and s.home[item] != NONE and s.scalars[LOGGED]:
+    if choice == 1 and s.away_class[item] == NONE and s.scalars[LOGGED]:
         node = s.log[draw(s, s.scalars[LOGGED]), 1]  # a pod has left this node
         if node != NONE and s.evictions[node]:
             first = s.residents.start[node]
@@ -367,6 +368,7 @@ def insert(s: SearchArrays, item: int, tier: int, patience: int) -> bool:
         return False
     set_limit(s)
     s.limit[tier] -= 1
+    s.limit[-1] += s.scalars[EXTRA_MOVES]
     move(s, item, node, 0)
     valid = within_limit(s, tier)
     gained = valid and repair(s, tier, patience)

@@ -5,12 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from .assignment import (
-    admits,
     draw,
     finish,
     is_allowed,
     is_independent,
-    move,
     set_limit,
     set_node,
     undo,
@@ -25,9 +23,7 @@ from .victims import enforce_all_preemptors, enforce_preemptors, gang_items, rem
 if TYPE_CHECKING:
     from .tables import IntVector
 
-COUNT, ASSIGN, TRY_ASSIGN, ADMIT, PARK, FOLLOW, FILL, INSERT, REPLACE, CHAINS, SETTLE, REPAIR, MEND = range(
-    13
-)
+COUNT, ASSIGN, PARK, FOLLOW, FILL, INSERT, REPLACE, CHAINS, SETTLE, REPAIR, MEND = range(11)
 
 # Share of the ejection chains, in eighths, that start from a placed pod.
 _RELOCATIONS: Final = 3
@@ -40,31 +36,12 @@ def _count_fixed_pods(s: SearchArrays, pairs: IntVector) -> int:
     return 0
 
 
-def _assign(s: SearchArrays, items: IntVector, checked: bool) -> int:
-    """Give items their targets; if `checked`, only if that breaks no further constraint between pods."""
-    breaches = s.cost[0]
+def _assign(s: SearchArrays, items: IntVector) -> int:
+    """Give items their targets, without any check."""
     for item in items:
         if s.node[item] != s.target[item, 0] or s.cards[item] != s.target[item, 1]:
-            if checked:
-                move(s, item, s.target[item, 0], s.target[item, 1])
-            else:
-                set_node(s, item, s.target[item, 0], s.target[item, 1])
-    return int(finish(s, not checked or s.cost[0] <= breaches))
-
-
-def _admit(s: SearchArrays, nodes: IntVector, item: int, wanted: int) -> int:
-    """Move the first `wanted` nodes that the counters allow for an item to the front; return how many."""
-    node, cards, found = s.node[item], s.cards[item], 0
-    set_node(s, item, NONE, 0)
-    for k in range(len(nodes)):
-        was_open, s.open[nodes[k]] = s.open[nodes[k]], True
-        admitted = found < wanted and admits(s, item, nodes[k], NONE)
-        s.open[nodes[k]] = was_open
-        if admitted:
-            nodes[found] = nodes[k]
-            found += 1
-    set_node(s, item, node, cards)
-    return found
+            set_node(s, item, s.target[item, 0], s.target[item, 1])
+    return int(finish(s, True))
 
 
 def _park(s: SearchArrays, items: IntVector, tier: int) -> int:
@@ -209,10 +186,8 @@ def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: 
     """Carry out a task; its function describes the arguments and the result."""
     if task == COUNT:
         return _count_fixed_pods(s, items)
-    if task == ASSIGN or task == TRY_ASSIGN:  # noqa: SIM109
-        return _assign(s, items, task == TRY_ASSIGN)
-    if task == ADMIT:
-        return _admit(s, items, tier, steps)
+    if task == ASSIGN:
+        return _assign(s, items)
     if task == PARK:
         return _park(s, items, tier)
     if task == FOLLOW:

@@ -26,7 +26,8 @@ NO_PRIORITY: Final = -(2**62)
 
 # Entries of `SearchArrays.scalars`.
 SEED, STEPS, MOVES, OVERLOADED, LOGGED, JOURNALLED, OVERFLOW, WEIGHTED, CARDS, CHAIN, RELOCATING = range(11)
-N_SCALARS: Final = 11
+EXTRA_MOVES: Final = 11  # the running pods that one insertion may take off their nodes
+N_SCALARS: Final = 12
 
 # Entries of `SearchArrays.totals`: the overload of all nodes, the footprint of all present items, and its
 # limit.

@@ -120,7 +120,7 @@ class AggregateBounds(_PurchaseMethod):
         return optimum
 
 
-class NodeExchange(_PurchaseMethod):
+class PurchaseLocalSearch(_PurchaseMethod):
     """Local search: pack the purchases in `starts`, and exchange the nodes of the best."""
 
     name = "local search"
@@ -158,8 +158,8 @@ class NodeExchange(_PurchaseMethod):
             deadline = min(Deadline.after(budget), state.deadline)
             if not state.is_complete:
                 local.start_from(local.best, deadline.fraction(0.6))
-            floor = [state.bound(name, state.costs) for name in (PRICE, NODES)]
-            if not local.improve(floor, deadline):
+            floor = state.bound(PRICE, state.costs), state.bound(NODES, state.costs)
+            if not local.exchange_nodes(floor, deadline):
                 self._stalled_at = min(local.costs, state.costs)
         state.credit_plan(local.costs < before)
         return True

@@ -56,14 +56,13 @@ class PurchaseRelaxation(AggregateRelaxation):
     def __init__(self, supply: Supply, max_nodes: Counts) -> None:
         self._supply, self._types, sample = supply, _node_types(supply, max_nodes), supply.sample
         offers = {node_type.node: node_type.max_nodes for node_type in self._types}
-        prices, budget = np.zeros(sample.problem.cluster.n_nodes, dtype=np.int64), supply.limits.budget
-        prices[sample.nodes] = supply.prices
+        budget = supply.limits.budget
         nodes = np.array([*sample.existing, *offers], dtype=np.int64)
         choice = NodeChoice(
             names=[*supply.levels, tiers.PRICE, NODES],
             nodes=nodes,
             kept=np.isin(nodes, sample.existing),
-            prices=prices,
+            prices=supply.node_prices,
             limits=[] if budget is None else [({each.node: each.price for each in self._types}, budget)],
         )
         placeable = np.array([len(pods) for pods in sample.placeable], dtype=np.int64)

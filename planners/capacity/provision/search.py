@@ -17,7 +17,7 @@ from ...packing.priced_model import NODES
 from ..joint_search import JointModel
 from .estimate import EXPANDERS, Estimator
 from .master import PRICE
-from .methods import AggregateBounds, BestRound, NodeExchange, PricedPurchases
+from .methods import AggregateBounds, BestRound, PricedPurchases, PurchaseLocalSearch
 from .order import PurchaseLimits
 from .sample import sample
 from .state import PurchaseState
@@ -130,7 +130,7 @@ def methods(state: PurchaseState, starts: list[Packing]) -> list[Method]:
     """Return the methods; of those that are urgent, the first goes first."""
     return [
         AggregateBounds(state, starts),
-        NodeExchange(state, starts),
+        PurchaseLocalSearch(state, starts),
         JointModel(state),
         *PricedPurchases(state).methods(),
         BestRound(state),

@@ -17,7 +17,7 @@ from ...packing.exclusion import pod_limits
 from ...packing.priced_model import NODES, has_array_model
 from ..joint_search import BuyingState
 from .covering import Covering
-from .exchange import PurchaseSearch
+from .local_search import PurchaseSearch
 from .master import PurchaseMaster
 from .unhelped import accepting_offers
 

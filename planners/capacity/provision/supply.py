@@ -48,6 +48,9 @@ class Supply:
         The cluster's nodes in the sample.
     pod_class : int64[P]
     prices : int64[K]
+        By offer.
+    offer_of, node_prices : int64[N]
+        The offer and the price of each node of the sample; `OUT` and 0 for an existing node.
     """
 
     def __init__(self, provisioning: ProvisioningProblem, sample: Sample, limits: PurchaseLimits) -> None:
@@ -56,6 +59,10 @@ class Supply:
         self.existing = sample.existing
         self.pod_class = np.repeat(np.arange(len(problem.classes)), sample.sizes)
         self.prices = np.array([offer.price for offer in provisioning.catalogue.offers], dtype=np.int64)
+        self.offer_of = np.full(problem.cluster.n_nodes, OUT)
+        self.offer_of[sample.nodes] = np.arange(len(self.prices))
+        self.node_prices = np.zeros_like(self.offer_of)
+        self.node_prices[sample.nodes] = self.prices
         self.levels = [tiers.scheduled(level) for level in provisioning.levels]
         self._keys = [problem.cluster.pods[i].key for cls in problem.classes for i in cls.pods]
         self._level = np.array(
@@ -147,11 +154,11 @@ class Supply:
         self, names: Sequence[str], offers: Ints, *, is_fixed: bool, limits: Sequence[Limit]
     ) -> PricedModel:
         sample, nodes = self.sample, self.sample_nodes(offers)
-        prices = np.zeros(sample.problem.cluster.n_nodes, dtype=np.int64)
-        prices[sample.nodes] = self.prices
         kept = (np.arange(len(nodes)) < len(self.existing)) | is_fixed
         twins = dict(zip(sample.nodes.tolist(), sample.twins.tolist(), strict=True))
-        choice = NodeChoice(names=names, nodes=nodes, kept=kept, prices=prices, twins=twins, limits=limits)
+        choice = NodeChoice(
+            names=names, nodes=nodes, kept=kept, prices=self.node_prices, twins=twins, limits=limits
+        )
         return PricedModel(sample.problem, choice)
 
     def _limit_rows(self) -> Iterator[Limit]:
@@ -179,10 +186,8 @@ class Supply:
 
     def from_assignment(self, model: PricedModel, assignment: Assignment) -> Packing:
         """Return the packing of an assignment."""
-        offer_of = np.full(self.sample.problem.cluster.n_nodes, OUT)
-        offer_of[self.sample.nodes] = np.arange(len(self.prices))
         first, count = len(self.existing), len(self._keys)
-        packing = Packing(offer_of[model.choice.nodes[first:]], *(each[:count] for each in assignment))
+        packing = Packing(self.offer_of[model.choice.nodes[first:]], *(each[:count] for each in assignment))
         return self.changed(packing, np.flatnonzero(~model.in_use(assignment)[first:]), ())
 
 

@@ -19,7 +19,6 @@ from ..moves.assumptions import of_moves
 from .decoding import in_batches, outcome_of
 from .document import rebalancing, tiers_of
 from .front import front
-from .making_room import admit_greedily
 from .operator_conditions import operator_conditions
 from .round import MoveRequest, MoveRound, move_round
 from .search import MoveSearch
@@ -35,11 +34,9 @@ if TYPE_CHECKING:
     from ....solver.options import ProgressCallback
     from ....solver.plans.objective import ObjectiveVector
 
-# Shares of the time: for building and replaying the plan, for the frontier, and for a heuristic starting
-# plan.
+# Shares of the time: for building and replaying the plan, and for the frontier.
 _DOCUMENT_SHARE: Final = 0.1
 _FRONT_SHARE: Final = 0.5
-_START_SHARE: Final = 0.2
 
 #: The name of each goal's baseline.
 BASELINES: Final = {
@@ -102,12 +99,7 @@ def rebalance(
     search = MoveSearch(problem, search_options, progress, watch, start)
     search.state.offer(baseline)  # however early an interrupt comes, the answer is no worse
     try:
-        deadline = Deadline(start + _START_SHARE * search_options.time_limit)
-        search.run(
-            [outcome_of(problem, admit_greedily(problem, baseline.moves, deadline))[0]]
-            if request.goal == "admit"
-            else []
-        )
+        search.run()
     except BaseException as error:
         if not is_interrupt(error):
             raise

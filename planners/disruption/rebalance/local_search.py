@@ -1,156 +1,318 @@
-"""Free nodes by local search, and turn its placement into moves through the scheduler's filters."""
+"""Local search over placements: admit pending pods, free nodes, and cancel moves."""
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from typing import TYPE_CHECKING, Final
+from collections import defaultdict
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ....framework.planning.moves.placement import place_replacements
-from ....framework.planning.packing import choose_node, tightest
+from ....framework.planning.packing import tightest
+from ....models import tiers
 from ....solver.arrays.capacities import capacities_of
 from ....solver.arrays.model import OUT
-from ...packing.placement import Placement
-from ...packing.selection import NodeSelection
+from ...packing.node_exchange import Exchange, Layout, NodeExchange
+from ...packing.priced_model import base_model
+from .node_choice import eviction_limits
+from .placement import Placement
 from .starts import try_moving
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
     from ....encoders.problem import Problem
     from ....framework.definitions.arrays import Bools, Ints
-    from ....framework.state.moves import Move
-    from ....framework.state.state import State
     from ....solver.deadline import Deadline
+    from ....solver.kernel.compiler import Kernel
     from .relaxation import MoveRelaxation
 
-# Sets of nodes that are tried when unusual pods cannot leave some of them.
+# Repair steps without a gain after which an insertion fails, at effort 0. Each unit of effort doubles them.
+_PATIENCE: Final = 64
+_MAX_EFFORT: Final = 8
+# The effort of the first placement.
+_FIRST_EFFORT: Final = 4
+# Sets of nodes that are tried at the start, if cohorts cannot leave some of them.
 _STARTS: Final = 4
+# The patience of the repair after a pod returns to its node, at effort 0.
+_RETURN_PATIENCE: Final = 256
+# Share of the returns in which all pods of that node return, and the pods that came to it leave.
+_WHOLE_NODE: Final = 0.2
 
 
-class FreeingSearch:
-    """Local search that starts by emptying the nodes that the aggregate relaxation frees.
+class _Checkpoint(NamedTuple):
+    nodes: Ints
+    in_use: Bools
+    costs: tuple[int, ...]
+    absent: tuple[int, ...]
+    breaches: int
 
-    Gangs, pods that share a volume and pods with uncounted devices move beforehand, through the filters.
+
+class MoveLocalSearch(NodeExchange):
+    """A placement, and the steps that improve it. A step that fails leaves it unchanged.
+
+    The kernel does not know the rules of gangs, shared volumes and some devices. Running pods with such rules
+    move only in `start`, through the filters, together with their *cohort*.
+
+    Attributes
+    ----------
+    names : sequence of str
+        The tiers of `costs`.
     """
 
-    def __init__(self, problem: Problem, relaxation: MoveRelaxation, seed: int, deadline: Deadline) -> None:
+    def __init__(self, problem: Problem, relaxation: MoveRelaxation, kernel: Kernel, seed: int) -> None:
         assert problem.mobility is not None
-        self._problem, self._mobility = problem, problem.mobility
-        self._placement = placement = Placement(problem, seed)
-        self._position = {pod: p for p, pod in enumerate(placement.pods.tolist())}
-        self._original = {self._position[new]: old for old, new in self._mobility.successors.items()}
-        position = {old: p for p, old in self._original.items()}
-        limits = [(dict.fromkeys(job.pods, 1), job.retries) for job in self._mobility.retry_limits]
-        limits += [(dict(quota.growth), quota.free) for quota in self._mobility.rules.allowances.quotas]
-        entries = [(k, position[i], n) for k, (each, _) in enumerate(limits) for i, n in each.items()]
-        self._charges = np.array(entries, dtype=np.int64).reshape(-1, 3).T
+        self._problem, self._mobility, self._relaxation = problem, problem.mobility, relaxation
+        self.names, self._kept = relaxation.choice.names, relaxation.choice.kept
+        prices = relaxation.choice.prices
+        super().__init__(base_model(problem), prices if tiers.PRICE in self.names else prices * 0 + 1, seed)
+        self.placement = placement = Placement(problem, kernel, seed)
+        self._position = {old: placement.position[new] for old, new in self._mobility.successors.items()}
+        self._cohorts = self._find_cohorts()
+        placement.movable[[self._position[pod] for cohort in self._cohorts for pod in cohort]] = False
+        limits = list(eviction_limits(self._mobility))
+        charges = [(k, self._position[i], n) for k, (pods, _) in enumerate(limits) for i, n in pods.items()]
+        self._charges = np.array(charges, dtype=np.int64).reshape(-1, 3).T
         self._allowances = np.array([limit for _, limit in limits])
-        prices = self._mobility.prices
-        if prices is None or self._mobility.goal == "pack":
-            prices = np.ones_like(placement.open, dtype=np.int64)
-        self._state, self._prefix = self._start(relaxation, prices, deadline.fraction(0.7))
-        kept = relaxation.variables.kept.copy()
-        kept[placement.node[placement.pinned]] = True
-        self.selection = NodeSelection(placement, prices, kept, self._within_limits)
-        self.selection.construct(deadline)
+        self._steps = 0
 
-    def _start(
-        self, relaxation: MoveRelaxation, prices: Ints, deadline: Deadline
-    ) -> tuple[State, list[Move]]:
-        """Close nodes, and pin the unusual pods where the returned moves leave them."""
-        placement, rules, uncounted = (
-            self._placement,
-            self._mobility.rules,
-            capacities_of(self._problem).uncounted,
+    def _find_cohorts(self) -> list[list[int]]:
+        """Return the running pods that the kernel cannot move, by cohort, the largest first."""
+        placement, cohort_of = self.placement, self._mobility.rules.cohort
+        uncounted = capacities_of(self._problem).uncounted
+        cohorts: dict[int, list[int]] = defaultdict(list)
+        for old, new in self._mobility.successors.items():
+            if new in cohort_of or placement.pod_class[self._position[old]] in uncounted:
+                cohorts[cohort_of.get(new, new)].append(old)
+        return sorted(
+            cohorts.values(), key=lambda pods: -sum(placement.size[self._position[i]] for i in pods)
         )
-        by_cohort: dict[int, list[int]] = defaultdict(list)
-        for p in self._original:
-            if (pod := int(placement.pods[p])) in rules.cohort or placement.pod_class[p] in uncounted:
-                by_cohort[rules.cohort.get(pod, pod)].append(p)
-                placement.pinned[p] = True
-        cohorts = sorted(by_cohort.values(), key=lambda cohort: -placement.size[cohort].sum())
-        starts, blocked = [], list[int]()
+
+    @property
+    def costs(self) -> tuple[int, ...]:
+        """The value of each tier, negated if it is maximised."""
+        placement = self.placement
+        n_in_use = int(placement.open.sum())
+        costs = {
+            tiers.PRICE: int(self.prices @ placement.open),
+            tiers.FREE_NODES: n_in_use - len(placement.open),
+            "pack": n_in_use,
+            tiers.MOVES: placement.n_moves,
+        }
+        placed = np.bincount(placement.rank[placement.node != OUT], minlength=len(placement.absent))
+        costs.update(zip(placement.levels, (-placed[1:]).tolist(), strict=True))
+        return tuple(costs.get(name, 0) for name in self.names)
+
+    # -- starting points --
+
+    def start(self, deadline: Deadline) -> None:
+        """Start from the input: admit the pending pods, and free the nodes that the relaxation suggests."""
+        closing = [] if self._kept.all() else self._move_cohorts(deadline.fraction(0.5))
+        self.admit(deadline.fraction(0.5) if closing else deadline, _FIRST_EFFORT)
+        self._close_in_batches(closing, deadline)
+
+    def load(self, nodes: Ints, in_use: Bools) -> None:
+        """Continue from a plan, given the node of each pod and the nodes in use."""
+        self.placement.assign_accepted(nodes)
+        self.placement.open[:] = in_use
+
+    def _move_cohorts(self, deadline: Deadline) -> list[int]:
+        """Move the cohorts off a suggested set of nodes; return the nodes that none of them stays on."""
+        placement, blocked, starts = self.placement, list[int](), list[tuple["Bools", "Ints"]]()
         for _ in range(_STARTS):
-            free, in_use = relaxation.nodes_to_free(deadline, keep=blocked), np.ones_like(placement.open)
-            in_use[free] = False
-            starts.append((in_use, *self._move_cohorts(cohorts, in_use, deadline)))
-            blocked += [node for node in free if in_use[node]]
-            if not in_use[free].any() or deadline.expired:
+            suggested = self._relaxation.nodes_to_free(deadline, keep=blocked)
+            in_use = ~np.isin(np.arange(len(self._kept)), suggested)
+            starts.append((in_use, self._cohort_targets(in_use, deadline)))
+            blocked += [node for node in suggested if in_use[node]]
+            if not in_use[suggested].any() or deadline.expired:
                 break
-        placement.open, state, moves = min(starts, key=lambda start: (int(prices @ start[0]), len(start[2])))
-        targets = state.node_of[placement.pods]
-        placement.assign({p: int(targets[p]) for p in np.flatnonzero(targets != OUT).tolist()}, check=False)
-        np.maximum(placement.free, 0, out=placement.free)
-        return state, moves
+        in_use, targets = min(starts, key=lambda start: (self.prices @ start[0], (start[1] != OUT).sum()))
+        placement.assign_accepted(np.where(targets == OUT, placement.node, targets))
+        return [*np.flatnonzero(~in_use).tolist()]
 
-    def _move_cohorts(
-        self, cohorts: list[list[int]], in_use: Bools, deadline: Deadline
-    ) -> tuple[State, list[Move]]:
-        """Move pods off the unused nodes, with their cohort if need be; else their nodes stay in use."""
-        state, moves, origin = self._problem.state.copy(), list["Move"](), self._placement.origin
-        for cohort in cohorts:
-            on_unused, steps = [p for p in cohort if not in_use[origin[p]]], None
-            for members in [on_unused] if on_unused == cohort else [on_unused, cohort]:
+    def _cohort_targets(self, in_use: Bools, deadline: Deadline) -> Ints:
+        """Return the new nodes of the cohorts' pods that leave unused nodes; else those become `in_use`."""
+        problem, state, homes = self._problem, self._problem.state.copy(), self._problem.state.node_of
+        for cohort in self._cohorts:
+            leaving, steps = [pod for pod in cohort if not in_use[homes[pod]]], None
+            for pods in [leaving] if leaving == cohort else [leaving, cohort]:
                 if steps is None and not deadline.expired:
-                    pods = [self._original[p] for p in members]
-                    state, steps = try_moving(self._problem, state, pods, in_use, tightest)
-            in_use[origin[on_unused]] = steps is None
-            moves += steps or ()
-        return state, moves
+                    state, steps = try_moving(problem, state, pods, in_use, tightest)
+            in_use[homes[leaving]] = steps is None
+        return np.asarray(state.node_of[self.placement.pods], dtype=np.int64)
 
-    def _within_limits(self) -> bool:
-        moved, closed = self._placement.moved, ~self._placement.open
+    def _close_in_batches(self, nodes: Sequence[int], deadline: Deadline) -> None:
+        """Close some nodes at once. If their pods do not all fit elsewhere, try each half of them."""
+        pods = np.bincount(self.placement.node[self.placement.node != OUT], minlength=len(self._kept))
+        batches = [sorted(nodes, key=lambda node: int(pods[node]) / max(int(self.prices[node]), 1))]
+        while batches and not deadline.expired:
+            batch = batches.pop()
+            if not self._exchange(batch, [], _FIRST_EFFORT, deadline.fraction(0.6)) and len(batch) > 1:
+                batches += batch[len(batch) // 2 :], batch[: len(batch) // 2]
+
+    # -- pending pods --
+
+    def admit(self, deadline: Deadline, effort: int | None = None) -> bool:
+        """Try once to place each absent pending pod, the small ones first; return whether any is left.
+
+        A pod may go to a closed node, which opens it.
+        """
+        placement, effort = self.placement, self._next_effort() if effort is None else effort
+        for rank in range(1, len(placement.absent)):
+            for patience, extra_moves in _escalation(effort):
+                absent, failed = self._absent_pods(rank), set[int]()
+                noise = self.random.uniform(1, 1.5, len(self.model.size))[placement.pod_class[absent]]
+                for p in absent[np.argsort(placement.size[absent] * noise, kind="stable")].tolist():
+                    if deadline.expired:
+                        return True
+                    if placement.node[p] != OUT or placement.pod_class[p] in failed:
+                        continue
+                    before, placement.open[:] = self._checkpoint(), True
+                    spare_moves = self._mobility.limit - placement.n_moves
+                    placement.insert(np.array([p]), 0, patience, min(extra_moves, spare_moves), deadline)
+                    placement.open[:] = before.in_use
+                    placement.open[placement.node[placement.node != OUT]] = True
+                    if not self._commit(before) or placement.absent[rank] == before.absent[rank]:
+                        failed.add(placement.pod_class[p])
+        return bool(((placement.node == OUT) & placement.movable).any())
+
+    # -- nodes --
+
+    @property
+    def node_costs(self) -> tuple[int, int]:
+        """See `NodeExchange`. Without a tier for the price each node costs 1, and the moves break ties."""
+        return int(self.prices @ self.placement.open), self.placement.n_moves
+
+    def layout(self) -> Layout:
+        """See `NodeExchange`. Using a node saves the moves of the pods that are on it or can return to it."""
+        placement, count = self.placement, len(self._kept)
+        nodes, is_placed = np.flatnonzero(placement.open), placement.node != OUT
+        closable = ~self._kept
+        closable[placement.node[is_placed & ~placement.movable]] = False
+        is_running = (placement.origin != OUT) & placement.movable
+        saved = is_running & (~placement.moved | ~placement.open[placement.origin])
+        tie_costs = -np.bincount(placement.origin[saved], minlength=count)
+        if {tiers.PRICE, tiers.FREE_NODES} <= set(self.names):  # free nodes rank between price and moves
+            tie_costs += len(saved) + 1
+        return Layout(
+            nodes=nodes,
+            closable=closable[nodes],
+            pod_class=placement.pod_class[is_placed],
+            pod_position=np.searchsorted(nodes, placement.node[is_placed]),
+            stock=(~placement.open).astype(np.int64),
+            tie_costs=tie_costs,
+        )
+
+    def permits(self, layout: Layout, exchange: Exchange) -> bool:
+        """See `NodeExchange`."""
+        placement, in_use = self.placement, self.placement.open.copy()
+        in_use[layout.nodes[exchange.closing]], in_use[exchange.opening] = False, True
+        return self._within_limits(in_use, (placement.origin != OUT) & ~in_use[placement.origin])
+
+    def attempt(self, layout: Layout, exchange: Exchange, failures: int, deadline: Deadline) -> bool:
+        """See `NodeExchange`."""
+        closing = layout.nodes[exchange.closing].tolist()
+        return self._exchange(closing, exchange.opening, max(failures, self._next_effort()), deadline)
+
+    def _exchange(self, closing: list[int], opening: list[int], effort: int, deadline: Deadline) -> bool:
+        """Empty some nodes, and let the pods of others return; return whether that is no worse."""
+        placement, before = self.placement, self._checkpoint()
+        placement.open[closing], placement.open[opening] = False, True
+        nodes = np.where(np.isin(before.nodes, closing), OUT, before.nodes)
+        returning = np.isin(placement.origin, opening) & placement.movable
+        placement.assign(np.where(returning, placement.origin, nodes))
+        self._reinsert(before, effort, deadline)
+        return self._commit(before)
+
+    # -- moves --
+
+    def cancel_moves(self, deadline: Deadline) -> bool:
+        """Try once to return each moved pod whose node is in use; return whether there was such a pod."""
+        placement, effort = self.placement, self._next_effort()
+        moved = np.flatnonzero(placement.moved & placement.open[placement.origin] & placement.movable)
+        units = [[p] for p in self.random.permutation(moved).tolist()]
+        units += ([self._position[pod] for pod in cohort] for cohort in self._cohorts)
+        for pods in units:
+            if deadline.expired:
+                break
+            homes = placement.origin[pods]
+            if (placement.node[pods] == homes).all() or not placement.open[homes].all():
+                continue
+            before = self._checkpoint()
+            nodes = before.nodes.copy()
+            if len(pods) == 1 and self.random.random() < _WHOLE_NODE:
+                nodes[(nodes == homes[0]) & (placement.origin != homes[0]) & placement.movable] = OUT
+                nodes[(placement.origin == homes[0]) & placement.movable] = homes[0]
+            nodes[pods] = homes
+            placement.assign(nodes)
+            spare_moves = before.costs[-1] - placement.n_moves
+            if placement.repair(_RETURN_PATIENCE, 0) or placement.repair(
+                _RETURN_PATIENCE << effort, spare_moves
+            ):
+                self._reinsert(before, effort, deadline)
+                self._commit(before)
+            else:
+                placement.assign(before.nodes)
+        return bool(len(moved))
+
+    # -- steps --
+
+    def _next_effort(self) -> int:
+        """Return the next of 0, 1, 0, 2, 0, 1, 0, 3, ..., which gives each effort the same total time."""
+        self._steps += 1
+        return min((self._steps & -self._steps).bit_length() - 1, _MAX_EFFORT)
+
+    def _absent_pods(self, rank: int) -> Ints:
+        placement = self.placement
+        return np.flatnonzero((placement.node == OUT) & (placement.rank == rank) & placement.movable)
+
+    def _reinsert(self, before: _Checkpoint, effort: int, deadline: Deadline) -> None:
+        """Insert absent pods, the large ones first, until as many of each rank are placed as before."""
+        placement = self.placement
+        is_cheaper = self.prices @ placement.open < self.prices @ before.in_use
+        max_moves = self._mobility.limit if is_cheaper else before.costs[-1]
+        settings = list(_escalation(effort))
+        for rank, goal in enumerate(before.absent):
+            level = 0
+            while (n_absent := placement.absent[rank]) > goal:
+                pods, spare_moves = self._absent_pods(rank), max_moves - placement.n_moves
+                if level == len(settings) or spare_moves < 0 or not len(pods) or deadline.expired:
+                    return
+                pods = pods[np.lexsort((-placement.size[pods], before.nodes[pods] == OUT))]
+                patience, extra_moves = settings[level]
+                target = n_absent - 1 if extra_moves else goal  # the next pod may need no extra moves
+                placement.insert(pods, target, patience, min(extra_moves, spare_moves), deadline)
+                level = 0 if placement.absent[rank] < n_absent else level + 1
+
+    def _checkpoint(self) -> _Checkpoint:
+        placement = self.placement
+        nodes, in_use = placement.node.copy(), placement.open.copy()
+        return _Checkpoint(nodes, in_use, self.costs, placement.absent, placement.breaches)
+
+    def _commit(self, before: _Checkpoint) -> bool:
+        """Keep the placement if it is valid and no worse than a checkpoint; otherwise restore that."""
+        placement = self.placement
+        is_valid = not placement.absent[0] and placement.breaches <= before.breaches
+        if is_valid and self.costs <= before.costs and self._within_limits(placement.open, placement.moved):
+            return True
+        placement.open[:] = before.in_use
+        placement.assign(before.nodes)
+        return False
+
+    def _within_limits(self, in_use: Bools, moved: Bools) -> bool:
+        """Whether the limits on moves, on the sizes of node groups, and of Jobs and quotas all hold."""
         limits, pods, amounts = self._charges
         used = np.zeros(len(self._allowances), dtype=np.int64)
         np.add.at(used, limits, moved[pods] * amounts)
         return (
             int(moved.sum()) <= self._mobility.limit
-            and all(closed[list(nodes)].sum() <= limit for nodes, limit in self._mobility.floors)
+            and all((~in_use[list(nodes)]).sum() <= max_freed for nodes, max_freed in self._mobility.floors)
             and bool((used <= self._allowances).all())
         )
 
-    def plan(self, deadline: Deadline) -> list[Move]:
-        """Move the pods one at a time, and then bind the pending pods.
 
-        A pod that the filters keep off every planned node of its class takes any node in use, or stays.
-        """
-        placement, state, moves = self._placement, self._state.copy(), list(self._prefix)
-        targets: dict[int, Counter[int]] = defaultdict(Counter)
-        for p in np.flatnonzero((placement.node != placement.origin) & ~placement.pinned).tolist():
-            targets[placement.pod_class[p]][int(placement.node[p])] += 1
-        in_use, strict = placement.open.copy(), True
-
-        def choose(state: State, pod: int, nodes: Ints) -> int:
-            p, feasible = self._position[pod], set(nodes.tolist())
-            planned = targets[placement.pod_class[p]]
-            for node in (int(placement.node[p]), *planned):
-                if planned[node] and node in feasible:
-                    planned[node] -= 1
-                    return node
-            return OUT if strict else tightest(state, pod, nodes)
-
-        def place(state: State, pod: int, allowed: Bools) -> int:
-            node = choose_node(state, pod, choose, allowed & in_use, groups=False)
-            return node if node != OUT or strict else choose_node(state, pod, choose, allowed, groups=False)
-
-        queue = np.flatnonzero(placement.moved & ~placement.pinned).tolist()
-        queue.sort(key=lambda p: (not placement.open[placement.origin[p]], placement.origin[p]))
-        queue += sorted(
-            np.flatnonzero(placement.origin == OUT),
-            key=lambda p: -self._problem.classes[placement.pod_class[p]].priority,
-        )
-        while queue and not deadline.expired:
-            for p in queue:
-                if (
-                    p in self._original
-                    and not deadline.expired
-                    and (strict or not in_use[placement.origin[p]])
-                ):
-                    state, steps = try_moving(self._problem, state, [self._original[p]], in_use, choose)
-                    in_use[placement.origin[p]] |= steps is None and not strict
-                    moves += steps or ()
-            pending = {int(placement.pods[p]): OUT for p in queue if p not in self._original}
-            moves += place_replacements(self._mobility.rules, state, pending, place)
-            deferred = [p for p in queue if state.node_of[placement.pods[p]] == OUT and strict]
-            queue, strict = deferred, len(deferred) < len(queue)
-        return moves
+def _escalation(effort: int) -> Iterator[tuple[int, int]]:
+    """Yield the patience and the extra moves of successive insertions. The first ones move no further pod."""
+    yield _PATIENCE // 8, 0
+    yield _PATIENCE << effort, 0
+    for step in range(effort + 1):
+        yield _PATIENCE << step, 2 << step

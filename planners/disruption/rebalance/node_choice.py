@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
@@ -10,10 +10,14 @@ from ....models import tiers
 from ...packing.priced_model import NodeChoice
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
+    from ....encoders.mobility import Mobility
     from ....encoders.problem import Problem
     from ....framework.definitions.arrays import Bools
+
+PACKING_GOALS: Final = ("admit", "free-nodes", "cheapest", "pack")
+"""The goals that the array model describes."""
 
 
 def is_modelled(name: str) -> bool:
@@ -33,6 +37,14 @@ def move_choice(problem: Problem, names: Sequence[str]) -> NodeChoice:
         prices=np.zeros(count, dtype=np.int64) if mobility.prices is None else mobility.prices,
         limits=[(dict.fromkeys(nodes, -1), max_freed - len(nodes)) for nodes, max_freed in mobility.floors],
     )
+
+
+def eviction_limits(mobility: Mobility) -> Iterator[tuple[dict[int, int], int]]:
+    """Yield each retry limit of a Job and each quota, with the amount that moving each pod uses of it."""
+    for job in mobility.retry_limits:
+        yield dict.fromkeys(job.pods, 1), job.retries
+    for quota in mobility.rules.allowances.quotas:
+        yield dict(quota.growth), quota.free
 
 
 def _kept_nodes(problem: Problem) -> Bools:

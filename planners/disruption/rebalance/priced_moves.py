@@ -12,8 +12,7 @@ from ....models import tiers
 from ....solver.arrays.model import OUT
 from ...packing.priced_model import PricedModel, has_array_model
 from ...packing.priced_search import PricedSearch
-from .node_choice import is_modelled, move_choice
-from .value import free_nodes
+from .node_choice import PACKING_GOALS, is_modelled, move_choice
 
 if TYPE_CHECKING:
     from ....solver.arrays.model import Assignment
@@ -39,7 +38,7 @@ class PricedMoves(PricedSearch):
         assert mobility is not None
         name = state.names[tier]
         return (
-            mobility.goal in ("admit", "free-nodes", "cheapest", "pack")
+            mobility.goal in PACKING_GOALS
             and is_modelled(name)
             and tier <= state.names.index(tiers.MOVES)
             and state.large
@@ -54,16 +53,9 @@ class PricedMoves(PricedSearch):
     def assignment(self, tier: int) -> Assignment:
         """See `RelaxedProblem`."""
         problem, best = self.state.problem, self.state.incumbent.best
-        assert problem.mobility is not None
         pods = [pod for cls in problem.classes for pod in cls.pods]
         nodes = np.array([best.placed.get(pod, OUT) for pod in pods], dtype=np.int64)
-        end = self.state.end_of_best()
-        in_use = (
-            end.pod_count > 0
-            if problem.mobility.goal == "pack"
-            else ~free_nodes(problem.cluster, problem.mobility, end)
-        )
-        return self._model.assignment(nodes, in_use, best.victims)
+        return self._model.assignment(nodes, self.state.nodes_in_use(), best.victims)
 
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:
         """See `RelaxedProblem`."""

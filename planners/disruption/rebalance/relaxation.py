@@ -17,7 +17,7 @@ from ...packing.aggregate.coverage import Coverage
 from ...packing.aggregate.dimensions import capacity_dimensions
 from ...packing.aggregate.relaxation import AggregateRelaxation, Optimum
 from .evenness import min_squared_loads
-from .node_choice import move_choice
+from .node_choice import eviction_limits, move_choice
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -44,7 +44,7 @@ class MoveRelaxation(AggregateRelaxation):
     ) -> None:
         assert problem.mobility is not None
         self._mobility, choice = problem.mobility, move_choice(problem, names)
-        limits = [*_group_minima(problem, offers or {}), *_eviction_limits(problem)]
+        limits = [*_group_minima(problem, offers or {}), *_eviction_rows(problem)]
         super().__init__(problem, replace(choice, limits=limits), offers)
         if self._mobility.goal == "admit":
             self._add_admission_moves()
@@ -131,12 +131,10 @@ def _group_minima(problem: Problem, offers: Mapping[int, int]) -> Iterator[Limit
         yield dict.fromkeys(nodes, -1), -min(len(nodes) - max_freed, sum(offers.get(n, 1) for n in nodes))
 
 
-def _eviction_limits(problem: Problem) -> Iterator[Limit]:
+def _eviction_rows(problem: Problem) -> Iterator[Limit]:
     """Yield the retry limits of Jobs and the quotas. The pods of an unused node count against them."""
     assert problem.mobility is not None
-    limits = [(dict.fromkeys(job.pods, 1), job.retries) for job in problem.mobility.retry_limits]
-    limits += [(dict(quota.growth), quota.free) for quota in problem.mobility.rules.allowances.quotas]
-    for amounts, limit in limits:
+    for amounts, limit in eviction_limits(problem.mobility):
         weights = Counter[int]()
         for pod, amount in amounts.items():
             weights[int(problem.state.node_of[pod])] -= amount

@@ -6,6 +6,8 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+import numpy as np
+
 from ....framework.planning.measures.preferences import max_points
 from ....models import tiers
 from ....solver.deadline import Deadline
@@ -16,11 +18,12 @@ from .assignment import balanced
 from .decoding import decode, outcome_of, replay_error
 from .order import greedy_order
 from .relaxation import MoveRelaxation
-from .value import pending_by_priority, value_of
+from .value import free_nodes, pending_by_priority, value_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
+    from ....framework.definitions.arrays import Bools
     from ....framework.state.state import State
     from ....solver.model.solution import Solution
     from ....solver.plans.objective import ObjectiveVector
@@ -87,9 +90,14 @@ class MoveState(SearchState):
         attained = value.within_limits and [costs[n] for n in modelled] <= expected
         return Decoded.ATTAINED if attained else Decoded.FELL_SHORT
 
-    def end_of_best(self) -> State:
-        """Return the final state of the best plan."""
-        return outcome_of(self.problem, self.incumbent.best.moves)[1]
+    def nodes_in_use(self) -> Bools:
+        """Return the nodes that the best plan does not free. The goal `admit` frees none."""
+        cluster, mobility = self.problem.cluster, self.problem.mobility
+        assert mobility is not None
+        if mobility.goal == "admit":
+            return np.ones(cluster.n_nodes, dtype=np.bool_)
+        end = outcome_of(self.problem, self.incumbent.best.moves)[1]
+        return end.pod_count > 0 if mobility.goal == "pack" else ~free_nodes(cluster, mobility, end)
 
     def offer_placement(
         self, victims: Collection[int], counts: Mapping[tuple[int, int], int], deadline: Deadline

@@ -1,6 +1,5 @@
 """A replacement may return to its node with another device."""
 
-import pytest
 from support.builders.core import cluster, node
 from support.builders.devices import claim, device_class, gpu, model, request, slice_on, template, user
 
@@ -9,10 +8,7 @@ from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.solver.options import SolveOptions
 
 
-@pytest.mark.parametrize("heuristic", [True, False], ids=["heuristic", "CP-SAT"])
-def test_a_pod_gives_up_the_only_device_that_a_pending_pod_can_use(heuristic, monkeypatch):
-    if not heuristic:
-        monkeypatch.setattr(api, "admit_greedily", lambda problem, moves, until: moves)
+def test_a_pod_gives_up_the_only_device_that_a_pending_pod_can_use():
     snapshot = cluster(
         node("n"),
         slice_on("n", gpu("old", model="t4"), gpu("new", model="h100")),

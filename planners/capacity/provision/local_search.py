@@ -1,0 +1,165 @@
+"""Local search over purchases. Each candidate is packed by the local search of `solve`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ....solver.arrays.model import OUT
+from ....solver.deadline import Deadline
+from ....solver.local.search import LocalSearch
+from ...packing.node_exchange import Exchange, Layout, NodeExchange
+from ...packing.priced_model import base_model
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ....framework.definitions.arrays import Ints
+    from ....solver.kernel.compiler import Kernel
+    from .covering import Covering
+    from .supply import Packing, Supply
+
+# Seconds of a first attempt to pack a purchase: a base, and more for each pod. Each failure doubles them.
+_FIRST_ATTEMPT: Final = 0.02
+_ATTEMPT_PER_POD: Final = 2e-5
+# Blocking pods for which nodes are added, for each pending pod that no offer can run.
+_BLOCKING_PER_POD: Final = 4
+# A floor above every cost, so that a tier is not searched.
+_NO_GOAL: Final = 2**62
+
+
+class PurchaseSearch(NodeExchange):
+    """The best packing so far, with its `Supply.costs`. The tie cost is the number of new nodes."""
+
+    def __init__(self, supply: Supply, covering: Covering, start: Packing, kernel: Kernel) -> None:
+        model = base_model(supply.sample.problem)
+        super().__init__(model, supply.node_prices, supply.provisioning.options.seed)
+        self._supply, self._covering, self.kernel = supply, covering, kernel
+        self.best, self.costs = start, supply.costs(start)
+        self._n_levels = len(supply.levels)
+        self._all_placed = tuple(-n for n in supply.provisioning.max_placed)
+        self._attempt_seconds = _FIRST_ATTEMPT + _ATTEMPT_PER_POD * len(supply.pod_class)
+
+    def offer(self, packing: Packing) -> bool:
+        """Keep a packing if it is the best so far."""
+        costs = self._supply.costs(packing)
+        is_best = costs < self.costs and self._supply.limits.permit(self._supply.counts(packing.offers))
+        if is_best:
+            self.best, self.costs = packing, costs
+        return is_best
+
+    def restart(self, packing: Packing) -> None:
+        """Return to a worse packing, because the filters rejected the best."""
+        self.best, self.costs = packing, self._supply.costs(packing)
+        self.distrust_successes()
+
+    # -- placing more pods --
+
+    def start_from(self, hint: Packing, deadline: Deadline) -> bool:
+        """Pack a purchase, and add nodes while that places more pods; return whether that is the best.
+
+        If the new nodes of a zone leave most absent pods of a class absent, that class tries other zones. If
+        no offer is left for the absent pods, nodes are added once for the pods that block them.
+        """
+        supply, covering, levels = self._supply, self._covering, self._n_levels
+        current = self._pack(hint, self._all_placed, deadline.remaining / 2)
+        best, zones = current, self.zones[supply.sample.nodes]
+        allowed = np.ones(covering.pod_limits.shape, dtype=np.bool_)
+        has_gained, has_unblocked = False, False
+        while (absent := supply.absent(current)).any() and not self._is_too_expensive(current):
+            counts = supply.counts(current.offers)
+            added = covering.additional_nodes(counts, absent, allowed)
+            if not added and has_gained:  # drop the useless nodes, and give every zone another chance
+                current, has_gained, has_unblocked = supply.trimmed(best), False, False
+                allowed[:] = True
+                continue
+            if not added and not has_unblocked:
+                added = covering.additional_nodes(counts, self._blocking_pods(current, absent))
+                has_unblocked = True
+            if not added:
+                break
+            current = self._pack(supply.changed(current, (), added), self._all_placed, self._attempt_seconds)
+            allowed[np.ix_(2 * supply.absent(current) > absent, np.isin(zones, zones[added]))] = False
+            if supply.costs(current)[:levels] < supply.costs(best)[:levels]:
+                best, has_gained = current, not deadline.expired
+        return self._offer_trimmed(best)
+
+    def _blocking_pods(self, packing: Packing, absent: Ints) -> Ints:
+        """Count, by class, some pods that could leave an existing node which an absent pod may use."""
+        supply, model = self._supply, self.model
+        usable = np.logical_or.reduce([model.regions[k] for k in np.unique(model.region[absent > 0])])
+        blocking = np.isin(packing.nodes, np.flatnonzero(usable[supply.existing]))
+        pods = np.flatnonzero(blocking & self._covering.pod_limits[supply.pod_class].any(axis=1))
+        chosen = self.random.permutation(pods)[: _BLOCKING_PER_POD * absent.sum()]
+        return np.bincount(supply.pod_class[chosen], minlength=len(absent))
+
+    def _is_too_expensive(self, packing: Packing) -> bool:
+        """Whether the best packing places all pods, and costs no more than the used nodes of this one."""
+        price = self._supply.costs(self._supply.trimmed(packing))[self._n_levels]
+        return self.costs[: self._n_levels] == self._all_placed and price >= self.node_costs[0]
+
+    # -- exchanging nodes --
+
+    @property
+    def node_costs(self) -> tuple[int, int]:
+        """See `NodeExchange`."""
+        return self.costs[-2], self.costs[-1]
+
+    def layout(self) -> Layout:
+        """See `NodeExchange`. The existing nodes come first."""
+        supply, best = self._supply, self.best
+        nodes, is_placed = supply.sample_nodes(best.offers), best.nodes != OUT
+        return Layout(
+            nodes=nodes,
+            closable=np.arange(len(nodes)) >= len(supply.existing),
+            pod_class=supply.pod_class[is_placed],
+            pod_position=best.nodes[is_placed],
+            stock=np.where(supply.offer_of == OUT, 0, len(supply.pod_class)),
+            tie_costs=np.ones_like(self.prices),
+        )
+
+    def permits(self, layout: Layout, exchange: Exchange) -> bool:
+        """See `NodeExchange`."""
+        closing, opening = self._in_offers(exchange)
+        offers = np.append(np.delete(self.best.offers, closing), opening)
+        return self._supply.limits.permit(self._supply.counts(offers))
+
+    def attempt(self, layout: Layout, exchange: Exchange, failures: int, deadline: Deadline) -> bool:
+        """See `NodeExchange`."""
+        seconds = min(self._attempt_seconds * 2**failures, max(deadline.remaining, self._attempt_seconds))
+        hint = self._supply.changed(self.best, *self._in_offers(exchange))
+        return self._offer_trimmed(self._pack(hint, self.costs[: self._n_levels], seconds))
+
+    def _in_offers(self, exchange: Exchange) -> tuple[Ints, Ints]:
+        """Return the positions among the new nodes that an exchange closes, and the offers that it opens."""
+        closing = np.array(exchange.closing, dtype=np.int64) - len(self._supply.existing)
+        return closing, self._supply.offer_of[exchange.opening]
+
+    # -- packing --
+
+    def _offer_trimmed(self, packing: Packing) -> bool:
+        """Offer a packing without its empty nodes, unless they help as domains or through their daemons."""
+        trimmed = self._supply.trimmed(packing)
+        gained = self.offer(packing)
+        if len(trimmed.offers) < len(packing.offers):
+            gained |= self.offer(self._pack(trimmed, self._supply.costs(packing)[: self._n_levels], 0))
+        return gained
+
+    def _pack(self, hint: Packing, goal: Sequence[int], seconds: float) -> Packing:
+        """Place pods on the nodes of a hint, until each level reaches a cost or the time is up."""
+        supply = self._supply
+        if not len(supply.existing) + len(hint.offers):
+            return hint
+        priced = supply.fixed_model(hint.offers)
+        floors = [priced.cost(name, -cost) for name, cost in zip(supply.levels, goal, strict=True)]
+        local = LocalSearch(priced.model, self.kernel, int(self.random.integers(2**24)))
+        local.floor = lambda given: floors[len(given)] if len(given) < len(floors) else _NO_GOAL
+        deadline = Deadline.after(seconds)
+        local.construct(priced.assignment(hint.nodes, priced.choice.kept, cards=hint.cards), deadline)
+        for tier, floor in enumerate(floors, start=1):
+            if local.best is not None and local.best.costs[tier - 1] > floor and not deadline.expired:
+                local.improve(tier, deadline if tier == len(floors) else deadline.fraction(0.7))
+        if local.best is None:
+            return supply.empty(supply.counts(hint.offers))
+        return supply.from_assignment(priced, local.best.assignment)

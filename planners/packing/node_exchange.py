@@ -1,0 +1,292 @@
+"""Local search over the set of nodes in use: close some nodes, and open cheaper ones.
+
+This module only proposes exchanges. `provision` and `rebalance` each test a proposal by packing their pods
+with the compiled local search.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections import Counter
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import numpy as np
+
+from ...models.kubernetes.node import ZONE
+from ...solver.arrays.counters import CLUSTER_KEY
+from ...solver.work import MOVE, charge
+
+if TYPE_CHECKING:
+    from ...framework.definitions.arrays import Bools, Ints
+    from ...solver.arrays.model import ArrayModel
+    from ...solver.bounds.safe_bounds import Floats
+    from ...solver.deadline import Deadline
+
+# Failures after which an exchange is no longer proposed.
+_MAX_FAILURES: Final = 8
+# Exchanges that are compared before one is tried, and the draws in which they must be found.
+_CANDIDATES: Final = 8
+_DRAWS: Final = 400
+# The most nodes that a small exchange closes, and the most that it opens.
+_SMALL_EXCHANGE: Final = 4
+# Share of the draws that stay within one zone, if pods have constraints over zones.
+_WITHIN_ZONE: Final = 0.9
+# Share of the draws that replace many nodes by copies of one.
+_REPLACING_MANY: Final = 0.1
+# Powers of the closing weights, of which a draw at equal price takes one. A higher power is greedier.
+_GREEDINESS: Final = (1, 3, 8)
+
+_FailureKey = tuple[tuple[int, ...], ...]
+
+
+class Exchange(NamedTuple):
+    """Nodes to close, as positions in `Layout.nodes`, and nodes of the problem to open."""
+
+    closing: list[int]
+    opening: list[int]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Layout:
+    """The nodes in use and their pods. Several nodes in use may be copies of one node of the problem.
+
+    Attributes
+    ----------
+    nodes : int64[B]
+        The problem's node behind each node in use.
+    closable : bool[B]
+    pod_class, pod_position : int64[P]
+        Each placed pod's class, and the position of its node in `nodes`.
+    stock : int64[N]
+        How many further copies of each node of the problem can be opened.
+    tie_costs : int64[N]
+        What using a node adds to the cost that breaks ties in price. It may be negative, or an estimate.
+    """
+
+    nodes: Ints
+    closable: Bools
+    pod_class: Ints
+    pod_position: Ints
+    stock: Ints
+    tie_costs: Ints
+
+
+class NodeExchange(ABC):
+    """Lowers the price of the nodes in use, and then the tie cost. A subclass holds the best packing.
+
+    Parameters
+    ----------
+    prices : int64[N]
+    """
+
+    def __init__(self, model: ArrayModel, prices: Ints, seed: int) -> None:
+        self.model, self.prices, self.random = model, prices, np.random.default_rng(seed)
+        self.zones = model.problem.cluster.domains(ZONE).ids
+        keys = {counter.key for counter in (*model.counters, *model.gangs.counters)} - {CLUSTER_KEY}
+        self.has_zonal_rules = not all(map(model.keys.is_per_node, keys))
+        self._failures: Counter[_FailureKey] = Counter()
+        self._successes: set[_FailureKey] = set()
+        self._batch_size = 1
+
+    @property
+    @abstractmethod
+    def node_costs(self) -> tuple[int, int]:
+        """The price and the tie cost of the best packing."""
+
+    @abstractmethod
+    def layout(self) -> Layout:
+        """Describe the best packing."""
+
+    @abstractmethod
+    def permits(self, layout: Layout, exchange: Exchange) -> bool:
+        """Whether the nodes after an exchange respect the user's limits."""
+
+    @abstractmethod
+    def attempt(self, layout: Layout, exchange: Exchange, failures: int, deadline: Deadline) -> bool:
+        """Pack the pods after an exchange, keep the result if it is better, and return whether it is.
+
+        An exchange that has had more `failures` deserves more effort.
+        """
+
+    def exchange_nodes(self, floor: tuple[int, int], deadline: Deadline) -> bool:
+        """Try exchanges until `node_costs` reach a floor; return False if none is left to try."""
+        proposals = None
+        while not deadline.expired and self.node_costs > floor:
+            proposals = proposals or _Proposals(self, self.layout())
+            layout = proposals.layout
+            if (exchange := self._next_exchange(proposals, self.node_costs[0] - floor[0])) is None:
+                return False
+            key = _failure_key(layout, exchange)
+            if self.attempt(layout, exchange, self._failures[key], deadline):
+                self._successes.add(key)
+                self._batch_size *= 2
+                proposals = None
+            else:
+                self._failures[key] += 1
+                self._batch_size //= 2
+        return True
+
+    def distrust_successes(self) -> None:
+        """Count the successful exchanges as failures, because the scheduler's filters rejected the result."""
+        self._failures.update(dict.fromkeys(self._successes, _MAX_FAILURES // 2))
+        self._successes.clear()
+        self._batch_size = 0
+
+    def _next_exchange(self, proposals: _Proposals, max_saving: int) -> Exchange | None:
+        """Return a large exchange that is likely to succeed, or else a random one that has seldom failed."""
+        layout = proposals.layout
+
+        def failures(exchange: Exchange) -> int:
+            return self._failures[_failure_key(layout, exchange)]
+
+        for exchange in (proposals.downsizing, proposals.closing_emptiest(self._batch_size)):
+            if max_saving and exchange and not failures(exchange) and self.permits(layout, exchange):
+                return exchange
+        self._batch_size = max(self._batch_size, 1)
+        candidates: list[Exchange] = []
+        for _ in range(_DRAWS if layout.closable.any() else 0):
+            exchange = proposals.draw(max_saving)
+            if exchange and failures(exchange) < _MAX_FAILURES and self.permits(layout, exchange):
+                candidates.append(exchange)
+                if len(candidates) == _CANDIDATES or not failures(exchange):
+                    break
+        return min(candidates, key=failures, default=None)
+
+
+def _failure_key(layout: Layout, exchange: Exchange) -> _FailureKey:
+    """Identify an exchange by its nodes. Large ones of similar size and with the same nodes count as one."""
+    closed, opened = sorted(layout.nodes[exchange.closing].tolist()), sorted(exchange.opening)
+    if len(closed) <= _SMALL_EXCHANGE:
+        return tuple(closed), tuple(opened)
+    return (len(closed).bit_length(),), tuple(sorted(set(closed))), tuple(sorted(set(opened)))
+
+
+class _Proposals:
+    """The exchanges for one layout that lower its cost and leave enough capacity in total."""
+
+    def __init__(self, search: NodeExchange, layout: Layout) -> None:
+        self._search, self._random, self._prices = search, search.random, search.prices
+        self._model, self.layout = search.model, layout
+        self._closable, self._offers = np.flatnonzero(layout.closable), np.flatnonzero(layout.stock)
+        self._capacity = self._model.capacity[layout.nodes].astype(float)
+        self._load = np.zeros_like(self._capacity)
+        np.add.at(self._load, layout.pod_position, self._model.demand[layout.pod_class])
+        self._free = self._capacity - self._load
+        by_position = np.argsort(layout.pod_position, kind="stable")
+        starts = np.searchsorted(layout.pod_position[by_position], np.arange(1, len(layout.nodes)))
+        self._classes_on = np.split(layout.pod_class[by_position], starts)
+        # A node's size counts each dimension by a high power of its utilisation.
+        total_load = np.maximum(self._load.sum(axis=0), 1)
+        utilisation = total_load / np.maximum(self._capacity.sum(axis=0), 1)
+        size = self._model.capacity @ (utilisation**4 / total_load)
+        self._price_per_size = (self._prices + 1e-9) / (size + 1e-12)
+        self._closing_weights = self._rate_closable()
+        self.downsizing = self._downsizing()
+
+    def _rate_closable(self) -> Floats:
+        """Rate the closable nodes: low use, a high price per size and a high tie cost favour closing."""
+        nodes = self.layout.nodes[self._closable]
+        waste = 1 - (self._load / np.maximum(self._capacity, 1)).max(axis=1, initial=0)[self._closable]
+        waste = np.maximum(waste + 0.3 * waste.sum() / max(len(waste), 1), 1e-9)
+        ties = self.layout.tie_costs[nodes]
+        return np.asarray(waste * self._price_per_size[nodes] / (1 + ties.max(initial=0) - ties))
+
+    def _region(self, pod_class: int) -> Bools:
+        return self._model.regions[int(self._model.region[pod_class])]
+
+    def _downsizing(self) -> Exchange | None:
+        """Replace each node whose pods all fit on a cheaper one in its zone."""
+        zones, offers, stock = self._search.zones, self._offers, self.layout.stock.copy()
+        capacity, prices, exchange = self._model.capacity[offers], self._prices[offers], Exchange([], [])
+        for position in self._closable.tolist():
+            node = self.layout.nodes[position]
+            if not (suitable := prices < self._prices[node]).any():
+                continue
+            suitable &= (stock[offers] > 0) & (zones[offers] == zones[node])
+            suitable &= (capacity >= self._load[position]).all(axis=1)
+            for pod_class in np.unique(self._classes_on[position]) if suitable.any() else ():
+                suitable &= self._region(pod_class)[offers]
+            if suitable.any():
+                cheapest = int(offers[suitable][prices[suitable].argmin()])
+                exchange.closing.append(position)
+                exchange.opening.append(cheapest)
+                stock[cheapest] -= 1
+        return exchange if exchange.closing else None
+
+    def closing_emptiest(self, count: int) -> Exchange | None:
+        """Close at least two and at most `count` of the emptiest nodes, and open none."""
+        positions = self._closable[np.argsort(-self._closing_weights, kind="stable")[:count]]
+        is_spare = (np.cumsum(self._capacity[positions], axis=0) <= self._free.sum(axis=0)).all(axis=1)
+        return Exchange(positions[is_spare].tolist(), []) if is_spare.sum() > 1 else None
+
+    def draw(self, max_saving: int) -> Exchange | None:
+        """Draw an exchange among interchangeable nodes that lowers the price by at most `max_saving`."""
+        charge(2 * MOVE)
+        random, nodes = self._random, self.layout.nodes
+        power = 1 if max_saving else _GREEDINESS[random.integers(len(_GREEDINESS))]
+        keys = random.exponential(size=len(self._closable)) ** (1 / power) / self._closing_weights
+        positions = self._closable[np.argsort(keys)]
+        nearby = self._nearby_nodes(positions[0])
+        positions, offers = positions[nearby[nodes[positions]]], self._offers[nearby[self._offers]]
+        slack = self._free[nearby[nodes]].sum(axis=0)
+        if len(positions) > _SMALL_EXCHANGE and len(offers) and random.random() < _REPLACING_MANY:
+            return self._replace_many(positions, int(random.choice(offers)), slack, max_saving)
+        closing = positions[: random.integers(1, _SMALL_EXCHANGE + 1)]
+        return self._replace_few(closing, offers, slack, max_saving)
+
+    def _nearby_nodes(self, position: int) -> Bools:
+        """Return the problem's nodes that could take over from a node, judging by one of its pods."""
+        search, node = self._search, self.layout.nodes[position]
+        nearby = np.ones(len(self._prices), dtype=np.bool_)
+        if len(classes := self._classes_on[position]):
+            nearby &= self._region(self._random.choice(classes))
+        if search.has_zonal_rules and self._random.random() < _WITHIN_ZONE:
+            nearby &= search.zones == search.zones[node]
+        nearby[node] = True  # a running pod may be on a node that it could not enter now
+        return nearby
+
+    def _replace_few(self, closing: Ints, offers: Ints, slack: Floats, max_saving: int) -> Exchange | None:
+        """Close some nodes, and open random `offers` until the capacity suffices."""
+        random, prices, capacity = self._random, self._prices, self._model.capacity
+        layout, ties, opening = self.layout, self.layout.tie_costs, list[int]()
+        saving, tie_saving = int(prices[layout.nodes[closing]].sum()), int(ties[layout.nodes[closing]].sum())
+        slack = slack - self._capacity[closing].sum(axis=0)
+        for _ in range(_SMALL_EXCHANGE + 1):
+            is_valid = (saving, tie_saving) > (0, 0) and saving <= max_saving and (slack >= 0).all()
+            if is_valid and random.random() < (0.8 if opening else 0.5):
+                return Exchange(closing.tolist(), opening)
+            if not len(offers := offers[prices[offers] <= saving]):
+                break
+            gains = (prices[offers] < saving) | (ties[offers] < tie_saving)
+            sufficient = offers[gains & (capacity[offers] + slack >= 0).all(axis=1)]
+            if len(sufficient) and random.random() < 0.7:
+                node = self._best_of_sample(sufficient, ties)
+            else:
+                node = self._best_of_sample(offers, self._price_per_size)
+            opening.append(node)
+            saving, tie_saving = saving - int(prices[node]), tie_saving - int(ties[node])
+            slack = slack + capacity[node]
+            if opening.count(node) == layout.stock[node]:
+                offers = offers[offers != node]
+        return None
+
+    def _best_of_sample(self, nodes: Ints, costs: Ints | Floats) -> int:
+        """Return the node with the lowest cost in a random sample, which is usually small."""
+        size = int((2 * len(nodes)) ** self._random.random() ** 2)
+        sample = nodes[self._random.integers(len(nodes), size=size)]
+        return int(sample[costs[sample].argmin()])
+
+    def _replace_many(self, positions: Ints, offer: int, slack: Floats, max_saving: int) -> Exchange | None:
+        """Replace the first few of some nodes by copies of one offer. Another mix may pack better."""
+        positions = positions[self.layout.nodes[positions] != offer]
+        price = max(int(self._prices[offer]), 1)
+        closed_price = np.cumsum(self._prices[self.layout.nodes[positions]])
+        copies = np.minimum((closed_price - 1) // price, self.layout.stock[offer])
+        slack = slack + copies[:, None] * self._model.capacity[offer]
+        has_capacity = (slack >= np.cumsum(self._capacity[positions], axis=0)).all(axis=1)
+        valid = np.flatnonzero(has_capacity & (copies > 0) & (closed_price - copies * price <= max_saving))
+        if not len(valid):
+            return None
+        last = self._random.choice(valid)
+        return Exchange(positions[: last + 1].tolist(), [offer] * int(copies[last]))
