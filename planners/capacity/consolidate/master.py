@@ -14,6 +14,7 @@ from ....encoders.terms import Goal, Terms
 from ....models import tiers
 from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.model.round_model import RoundModel
+from ...disruption.rebalance.spread_rows import add_final_spread_rows
 from ...packing.priced_model import NODES
 from ..provision.master import purchase_rows, without_daemon_coupling
 
@@ -50,6 +51,7 @@ class ConsolidationMaster:
     def search(self, deadline: Deadline) -> tuple[LexicographicResult, Counts | None]:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
         model = RoundModel(self.problem, replace(self._provisioning.options, prefer="none"))
+        add_final_spread_rows(model.context)
         names = [*(tiers.scheduled(level) for level in self._provisioning.levels), tiers.PRICE, tiers.MOVES]
         goals = [
             model.goals.get(name) or Goal(name, "max" if name in names[:-2] else "min", Terms(), 0, 0)

@@ -18,6 +18,7 @@ from .assignment import balanced
 from .decoding import decode, outcome_of, replay_error
 from .order import greedy_order
 from .relaxation import MoveRelaxation
+from .spread_rows import add_final_spread_rows
 from .value import free_nodes, pending_by_priority, value_of
 
 if TYPE_CHECKING:
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 
     from ....framework.definitions.arrays import Bools
     from ....framework.state.state import State
+    from ....solver.model.round_model import RoundModel
     from ....solver.model.solution import Solution
     from ....solver.plans.objective import ObjectiveVector
     from ....solver.plans.outcome import Outcome
@@ -38,6 +40,14 @@ class MoveState(SearchState):
     def relaxation(self) -> MoveRelaxation:
         """The aggregate relaxation."""
         return MoveRelaxation(self.problem, self.names)
+
+    @property
+    def model(self) -> RoundModel:
+        """The encoders' model, with the rows that hold only for moves."""
+        is_new, model = not self.has_model, super().model
+        if is_new:
+            add_final_spread_rows(model.context)
+        return model
 
     @property
     def too_large(self) -> bool:
