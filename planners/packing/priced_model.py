@@ -78,9 +78,8 @@ def has_array_model(problem: Problem) -> bool:
 
 def base_model(problem: Problem) -> ArrayModel:
     """Return the model of a problem as it is, without costs."""
-    has_no_moves = (
-        problem.mobility is None
-    )  # the rules of moves for gangs and devices are left to the filters
+    # With moves, the rules for gangs and shared devices are left to the filters.
+    has_no_moves = problem.mobility is None
     return problem.memo(
         "priced base", lambda: build_model(problem, move_costs(problem), groups_and_shares=has_no_moves)
     )
@@ -123,6 +122,7 @@ class PricedModel:
         return offset + sign * unit * cost
 
     def _conversion(self, name: str) -> tuple[int, int, int]:
+        """Return the sign, offset and unit in: value = offset + sign * unit * cost."""
         choice = self.choice
         if name == tiers.PRICE:
             return 1, int(choice.prices[choice.nodes[choice.kept]].sum()), self.price_unit
@@ -173,6 +173,7 @@ class PricedModel:
         return demand, capacity
 
     def _group_nodes(self) -> list[Ints]:
+        """Group the optional nodes by offer, price, capacity and weight in each limit."""
         choice, groups = self.choice, defaultdict["Hashable", list[int]](list)
         keys: dict[int, Hashable] = {}
         for position in np.flatnonzero(~choice.kept).tolist():
@@ -196,6 +197,7 @@ class PricedModel:
         ]
 
     def _shifted(self, classes: Iterable[int]) -> list[int]:
+        """Renumber classes of the base model: the victims now follow the placeholders."""
         return [k if k < self._n_pods else k + len(self.groups) for k in classes]
 
     def _build(self) -> ArrayModel:
@@ -252,6 +254,7 @@ class PricedModel:
         )
 
     def _topology_keys(self) -> tuple[TopologyKeys, list[int]]:
+        """Return the model's keys, and the new number of each base key. Copies get their own hostname."""
         if not self.choice.twins:
             return self._base.keys, list(range(len(self._base.keys.domains)))
         nodes, keys, numbers = self.choice.nodes, TopologyKeys(len(self.choice.nodes)), []
@@ -266,14 +269,10 @@ class PricedModel:
 
     def _counter(self, counter: DomainCounter, keys: TopologyKeys, key_of: Sequence[int]) -> DomainCounter:
         """Copy a counter. It enters bounds only if it holds whichever of the optional nodes are bought."""
-        fixed, key, rule, necessary = (
-            counter.fixed_nodes,
-            key_of[counter.key],
-            counter.rule,
-            counter.necessary,
-        )
         if not self.choice.twins:
             return replace(counter, matching=self._shifted(counter.matching)) if self.groups else counter
+        fixed, key = counter.fixed_nodes, key_of[counter.key]
+        rule, necessary = counter.rule, counter.necessary
         if len(fixed):
             counts = np.bincount(fixed, minlength=len(self._position))[self.choice.nodes]
             fixed = np.repeat(np.arange(len(counts)), counts)
@@ -332,6 +331,7 @@ class PricedModel:
         return Costs(names, [0] * len(names), absence + evictions, {}, [], [], None, [], list(self._rows()))
 
     def _rows(self) -> Iterator[tuple[dict[int, int], int]]:
+        """Yield the limits on nodes, a replacement for each evicted pod, and the limit on moves."""
         problem, choice, offset = self.problem, self.choice, self._n_pods + len(self.groups)
         for weights, limit in choice.limits:
             total = sum(weights.get(node, 0) for node in choice.nodes.tolist())

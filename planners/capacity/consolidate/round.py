@@ -37,7 +37,7 @@ class ConsolidationRequest:
     provisioning : ProvisioningProblem
         The offers, with their limits reduced by the existing nodes.
     owned : mapping
-        Node that has a price -> place of its offer.
+        Node that has a price -> the index of its offer.
     minimum : mapping
         Group -> its minimum size, existing nodes included.
     moves : MoveOptions
@@ -108,7 +108,7 @@ class PurchaseRound:
     Attributes
     ----------
     counts : tuple of int
-    expanded : Bought
+    expanded : ExpandedCluster
     round : MoveRound
     """
 

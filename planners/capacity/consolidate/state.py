@@ -63,7 +63,7 @@ class ConsolidationState(BuyingState):
     Attributes
     ----------
     listener : ProgressListener
-        Unlike `listener`, it does not enforce the deadline.
+        Receives the progress of building rounds.
     starts : dict
         A plan for each purchase whose round is built.
     """
@@ -93,10 +93,8 @@ class ConsolidationState(BuyingState):
     def useful_nodes(self) -> Counts:
         """Each new node has a pod. Once no more pods can be placed, all cost no more than the best plan."""
         provisioning = self.request.provisioning
-        catalogue, pods = (
-            provisioning.catalogue,
-            len(provisioning.pending) + len(self.best.round.round.mobility.successors),
-        )
+        catalogue = provisioning.catalogue
+        pods = len(provisioning.pending) + len(self.best.round.round.mobility.successors)
         is_complete = not any(self.gaps()[: len(provisioning.levels)])
         group_limits = {item.name: item.maximum for item in catalogue.limits}
         max_nodes = []

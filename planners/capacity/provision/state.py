@@ -166,9 +166,8 @@ class PurchaseState(BuyingState):
             trial = self.try_purchase(counts, trial.plan.placed())
             if trial.placed <= before.placed:
                 return
-            if len((trimmed := supply.trimmed(supply.packing(counts, trial.plan.placed()))).offers) < sum(
-                counts
-            ):
+            trimmed = supply.trimmed(supply.packing(counts, trial.plan.placed()))
+            if len(trimmed.offers) < sum(counts):
                 smaller = self.try_purchase(supply.counts(trimmed.offers), supply.placed(trimmed))
                 trial = smaller if smaller.placed >= trial.placed else trial
 

@@ -152,13 +152,12 @@ class ProvisioningProblem:
         expanded = self.expanded((probes,) * len(self.catalogue.offers))
         pairs = zip(self.catalogue.offers, expanded.nodes, strict=True)
         offer_of = {name: offer.name for offer, names in pairs for name in names}
-        return {
-            offer_of[
-                target_node(pod)
-            ]: f"too small for {' '.join(owner_key(pod)) if is_daemon(pod) else 'its static pods'}"
-            for pod in expanded.snapshot.pods[len(self.snapshot.pods) :]
-            if not pod.spec.node_name
-        }
+        reasons = {}
+        for pod in expanded.snapshot.pods[len(self.snapshot.pods) :]:
+            if not pod.spec.node_name:
+                owner = " ".join(owner_key(pod)) if is_daemon(pod) else "its static pods"
+                reasons[offer_of[target_node(pod)]] = f"too small for {owner}"
+        return reasons
 
     @cached_property
     def pending(self) -> dict[str, int]:
@@ -209,7 +208,7 @@ class ProvisioningProblem:
         They would need evictions, so no plan of these rounds places them.
         """
         expanded = self.expanded(counts)
-        daemons = {pod for pod in expanded.daemons}
+        daemons = set(expanded.daemons)
         pods = tuple(pod for pod in expanded.snapshot.pods if pod.spec.node_name or pod.key not in daemons)
         return replace(expanded, snapshot=replace(expanded.snapshot, pods=pods))
 

@@ -64,7 +64,9 @@ class MoveLocalSearch(NodeExchange):
         self._problem, self._mobility, self._relaxation = problem, problem.mobility, relaxation
         self.names, self._kept = relaxation.choice.names, relaxation.choice.kept
         prices = relaxation.choice.prices
-        super().__init__(base_model(problem), prices if tiers.PRICE in self.names else prices * 0 + 1, seed)
+        super().__init__(
+            base_model(problem), prices if tiers.PRICE in self.names else np.ones_like(prices), seed
+        )
         self.placement = placement = Placement(problem, kernel, seed)
         self._position = {old: placement.position[new] for old, new in self._mobility.successors.items()}
         self._cohorts = self._find_cohorts()

@@ -75,9 +75,8 @@ def try_moving(
     """Move all of these pods or none; return the state afterwards, which may be the same object."""
     assert problem.mobility is not None
     devices = device_index(problem.cluster)
-    if devices is not None and any(
-        map(devices.requests_devices, pods)
-    ):  # a released claim cannot simply be restored
+    # A released claim cannot simply be restored, so pods with devices move in a copy of the state.
+    if devices is not None and any(map(devices.requests_devices, pods)):
         trial = state.copy()
         steps = move_in_batches(problem, trial, pods, within, choose)
         return (state if steps is None else trial), steps

@@ -59,7 +59,7 @@ class MoveState(SearchState):
         if self._model is None:
             return self._bound_without_model(name)
         goal = self.model.goals.get(name)
-        if goal is None:  # nobody may move or come
+        if goal is None:  # no movable or pending pods
             return self.value(name)
         return goal.high if goal.sense == "max" else goal.low
 
