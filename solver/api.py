@@ -25,7 +25,7 @@ from .backends.interrupts import run_to_the_end
 from .deadline import Deadline, monotonic
 from .failures import collected, contained
 from .options import ProgressCallback, SolveOptions
-from .ordering.honouring import compliant_victims_first
+from .ordering.pdb_order import compliant_victims_first
 from .plans.document import build_plan
 from .plans.effort import Duration, seconds_to_finish
 from .plans.greedy_baseline import greedy_outcome

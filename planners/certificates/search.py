@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...models.certificate import Case, Certificate
-from ...solver.bounds import integer_program
+from ...solver.bounds.lp_relaxation import solve_inequalities
 from .program import Row
 from .rounding import SCALE, units, victims_in
 from .verifier import Verifier, cost_of
@@ -101,14 +101,13 @@ class _BranchAndCut:
         blocks = [
             Row(dict.fromkeys(variables, 1), limit) for variables, limit in model.blocks if len(variables) > 1
         ]
-        program, slack = integer_program.IntegerProgram(), len(model.upper)
-        program.upper = [*model.upper, 2**31]
+        slack, upper = len(model.upper), [*model.upper, 2**31]
         # Only rows that exclude the empty plan can make the program infeasible.
         elastic = [Row({**r.terms, slack: -1}, r.limit) if r.limit < 0 else r for r in rows.values()]
-        program.rows = [integer_program.Row(r.terms, min(r.limit, 2**62)) for r in (*elastic, *blocks)]
+        inequalities = [(r.terms, min(r.limit, 2**62)) for r in (*elastic, *blocks)]
         penalty = _PENALTY * max(map(abs, cost.values()), default=1)
-        solution = program.minimise({**cost, slack: penalty}, (), self._deadline)
-        if solution is None or solution.values is None or solution.duals is None:
+        solution = solve_inequalities(inequalities, upper, {**cost, slack: penalty}, self._deadline.remaining)
+        if solution.values is None or solution.duals is None:
             return None
         return solution.values, {
             name: -y for name, y in zip(rows, solution.duals.tolist(), strict=False) if y < -1e-20

@@ -15,7 +15,7 @@ linear programming.
 
 from __future__ import annotations
 
-import math
+from itertools import chain
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -23,11 +23,14 @@ import numpy as np
 from ...encoders.linear import HIGHEST, LOWEST
 from ..backends.lp import solve_rows
 from ..backends.sparse_rows import Rows, Sparse
-from .safe_bounds import min_products, reduced_costs, sum_below, usable
+from .safe_bounds import safe_bound
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
     from ortools.util.python.solve_interrupter import SolveInterrupter
 
+    from ..backends.lp import LinearSolution
     from ..backends.sparse_rows import Ints
     from .safe_bounds import Floats
 
@@ -44,6 +47,38 @@ def relaxed(
 def point(rows: Rows, cost: Ints, seconds: float) -> Floats | None:
     """Return an approximate LP solution, for use as a starting point only."""
     return solve_rows(linear(rows), cost, seconds, simplex=True).values
+
+
+def solve_inequalities(
+    rows: Sequence[tuple[Mapping[int, int], int]],
+    upper: Sequence[int],
+    cost: Mapping[int, int],
+    seconds: float,
+) -> LinearSolution:
+    """Minimise `cost` over real variables between zero and `upper`.
+
+    Each row is a pair `(coefficient by variable, limit)` and requires `Σ coefficient·variable <= limit`.
+    """
+    columns = np.fromiter(chain.from_iterable(terms for terms, _ in rows), np.int64)
+    coefficients = np.fromiter(chain.from_iterable(terms.values() for terms, _ in rows), np.int64)
+    starts = np.cumsum([0, *(len(terms) for terms, _ in rows)])
+    order = np.argsort(np.repeat(np.arange(len(rows)), np.diff(starts)) * len(upper) + columns)
+    matrix = Rows(
+        low=np.zeros(len(upper), dtype=np.int64),
+        high=np.array(upper, dtype=np.int64),
+        terms=Sparse(starts, columns[order], coefficients[order]),
+        floor=np.full(len(rows), LOWEST),
+        ceiling=np.array([limit for _, limit in rows], dtype=np.int64),
+        literals=_no_literals(len(rows)),
+    )
+    objective = np.zeros(len(upper), dtype=np.int64)
+    objective[list(cost)] = list(cost.values())
+    return solve_rows(matrix, objective, seconds)
+
+
+def _no_literals(n_rows: int) -> Sparse:
+    starts = np.zeros(n_rows + 1, dtype=np.int64)
+    return Sparse(starts, starts[:0], starts[:0])
 
 
 def linear_origins(rows: Rows) -> tuple[Ints, Ints, Ints]:
@@ -63,14 +98,13 @@ def linear(rows: Rows) -> Rows:
     below = np.minimum(lowest[lower] - rows.floor[lower], 0)
     ceiling_terms, ceiling = _slack(rows, upper, rows.ceiling[upper], above)
     floor_terms, floor = _slack(rows, lower, rows.floor[lower], below)
-    none = np.zeros(len(plain) + len(upper) + len(lower) + 1, dtype=np.int64)
     return Rows(
         low=rows.low,
         high=rows.high,
         terms=rows.terms.take(plain).stacked(ceiling_terms, floor_terms).canonical(),
         floor=np.concatenate((rows.floor[plain], np.full(len(upper), LOWEST), floor)),
         ceiling=np.concatenate((rows.ceiling[plain], ceiling, np.full(len(lower), HIGHEST))),
-        literals=Sparse(none, none[:0], none[:0]),
+        literals=_no_literals(len(plain) + len(upper) + len(lower)),
     )
 
 
@@ -90,13 +124,3 @@ def _slack(rows: Rows, chosen: Ints, sides: Ints, slack: Ints) -> tuple[Sparse, 
     slack_terms = Sparse(literals.start, literals.column, signed)
     positive = Sparse(literals.start, literals.column, literals.value).times(np.ones_like(rows.low))
     return rows.terms.take(chosen).with_entries_of(slack_terms), sides + slack * positive
-
-
-def safe_bound(rows: Rows, cost: Ints, duals: Floats) -> int:
-    """Return an exact lower bound on `cost` (variables,) over rows without literals.
-
-    Any `duals` (rows,) are valid; a positive one selects the row's floor.
-    """
-    y, sides = usable(rows, duals)
-    reduced = reduced_costs(rows.terms.transposed(len(rows.low)), cost, y)
-    return math.ceil(sum_below(np.concatenate((y * sides, min_products(rows.low, rows.high, reduced)))))

@@ -24,6 +24,16 @@ if TYPE_CHECKING:
 EPSILON = 2.0**-52
 
 
+def safe_bound(rows: Rows, cost: Ints, duals: Floats) -> int:
+    """Return an exact lower bound on `cost` (variables,) over rows without literals.
+
+    Any `duals` (rows,) are valid; a positive one selects the row's floor.
+    """
+    y, sides = usable(rows, duals)
+    reduced = reduced_costs(rows.terms.transposed(len(rows.low)), cost, y)
+    return math.ceil(sum_below(np.concatenate((y * sides, min_products(rows.low, rows.high, reduced)))))
+
+
 def usable(rows: Rows, duals: Floats) -> tuple[Floats, Floats]:
     """Duals whose row has a limit on the side of their sign, zero for the others; and these limits."""
     sides = np.where(duals > 0, limits(rows.floor), limits(rows.ceiling))

@@ -45,11 +45,6 @@ def engine_for(options: SolveOptions, n_tasks: int, *, isolated: bool = False) -
         yield Processes(max(slots, 1)) if isolated or slots > 1 else InProcess()
 
 
-def may_start_processes() -> bool:
-    """Whether this process may have children; a worker of Dask or of a process pool may not."""
-    return not multiprocessing.current_process().daemon
-
-
 class InProcess:
     """Runs one task after another, in this process."""
 
@@ -209,7 +204,8 @@ class _ParentChannel:
 def _serve(connection: Connection, work: Work, shared: Any, task: Any) -> None:
     """Run a task in this child process, and send the result or the error."""
     channel = _ParentChannel(connection)
-    multiprocessing.current_process().daemon = False  # local search forks short-lived processes
+    # A daemon may have no children, but a task of a study may solve its components in further processes.
+    multiprocessing.current_process().daemon = False
     if hasattr(os, "setpgrp"):
         os.setpgrp()  # Ctrl-C in a terminal reaches the parent only, which passes it on once
     try:

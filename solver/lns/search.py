@@ -118,11 +118,6 @@ class LargeNeighbourhoodSearch:
         return np.where(lowest == highest, lowest, -1)
 
     @property
-    def stall_limit(self) -> int:
-        """Steps without an improvement in a row after which small neighbourhoods are exhausted."""
-        return self._neighbourhoods.stall_limit
-
-    @property
     def point(self) -> Ints:
         """Values of all variables at the current point."""
         return self._submodels.x

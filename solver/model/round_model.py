@@ -34,8 +34,7 @@ if TYPE_CHECKING:
 
     from ..backends.sparse_rows import Ints
     from ..options import SolveOptions
-    from .component import Component
-    from .solution import Solution
+    from .solution import Component, Solution
 
 # Weighted sums of tiers stay below this: every weight and every sum is exact in CP-SAT and in a float.
 WEIGHT_LIMIT = 2**40

@@ -19,3 +19,23 @@ class Solution:
     evictions: Mapping[int, int]
     goals: Mapping[str, int]
     devices: DeviceSolution | None = None
+
+
+@dataclass(frozen=True)
+class Component:
+    """Classes and victim classes, by index, whose filters depend on each other.
+
+    `choosing` is set if a filter also depends on a family's own variables, such as the chosen devices.
+    """
+
+    classes: frozenset[int]
+    victims: frozenset[int]
+    choosing: bool = False
+
+    def __or__(self, other: Component) -> Component:
+        return Component(
+            self.classes | other.classes, self.victims | other.victims, self.choosing or other.choosing
+        )
+
+
+EMPTY = Component(frozenset(), frozenset())

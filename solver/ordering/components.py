@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from ...encoders import ENCODERS
 from ...models.checkpoints import checked
 from ...models.disjoint_sets import DisjointSets
-from ..model.component import Component
+from ..model.solution import Component
 
 if TYPE_CHECKING:
     from ...encoders.family import Relation

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ...framework.rules.composites import gang_of
 from ...framework.rules.eviction_units import preemptor_nodes
 from ...framework.state.moves import Leave, Mark
 from ..plans.apply import apply_moves, deallocate, fits
@@ -11,9 +12,10 @@ from ..plans.preemptors import serves
 from .components import relations_of
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterable
+    from collections.abc import Hashable, Iterable, Mapping
 
     from ...encoders.problem import Problem
+    from ...framework.index.cluster import Cluster
     from ...framework.state.moves import Move
     from ...framework.state.state import State
     from .assignment import Assignment
@@ -70,3 +72,38 @@ class OrderContext:
     def serves(self, pod: int, victim: int) -> bool:
         """Whether a pod on one of the victim's `nodes_of_preemptors` may be its preemptor."""
         return serves(self.cluster, pod, victim)
+
+
+class Gangs:
+    """The gangs of an assignment while it is put in order."""
+
+    def __init__(self, cluster: Cluster, placed: Mapping[int, int]) -> None:
+        self._gang = {i: gang for i in placed if (gang := gang_of(cluster, i)) is not None}
+        self._bound: dict[int, int] = dict.fromkeys(self._gang.values(), 0)
+        self.nodes: dict[int, set[int]] = {}
+        for i, gang in self._gang.items():
+            self.nodes.setdefault(gang, set()).add(placed[i])
+
+    def begin(self, pod: int) -> None:
+        """Note that a pod was bound."""
+        if pod in self._gang:
+            self._bound[self._gang[pod]] += 1
+
+    def undo(self, pod: int) -> None:
+        """Undo `begin`."""
+        if pod in self._gang:
+            self._bound[self._gang[pod]] -= 1
+
+    def begun(self, pod: int) -> bool:
+        """Whether a member of the pod's gang is bound already."""
+        return pod in self._gang and self._bound[self._gang[pod]] > 0
+
+    def same(self, pod: int, other: int | None) -> bool:
+        """Whether two pods are of one gang."""
+        return other is not None and pod in self._gang and self._gang[pod] == self._gang.get(other)
+
+    def closing(self, pod: int, node: int) -> set[int]:
+        """Nodes whose victims could lose a preemptor if the pod is bound to the node now."""
+        if pod in self._gang and not self.begun(pod):
+            return self.nodes[self._gang[pod]]
+        return {node}

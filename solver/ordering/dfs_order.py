@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from ...framework.state.moves import Bind, Mark
 from ..plans.apply import deallocate
+from .context import Gangs
 from .depth_first import DfsResult, Verdict, depth_first
-from .gangs import Gangs
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Iterator
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ...framework.state.moves import Move
     from ...framework.state.state import State
     from ..deadline import Deadline
-    from ..model.component import Component
+    from ..model.solution import Component
     from .assignment import Assignment
     from .context import OrderContext
 

@@ -8,7 +8,7 @@ from heapq import heapify, heappop, heappush
 from typing import TYPE_CHECKING, Final
 
 from ...framework.state.moves import Bind
-from .gangs import Gangs
+from .context import Gangs
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable

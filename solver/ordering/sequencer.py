@@ -11,11 +11,10 @@ from typing import TYPE_CHECKING
 
 from ...framework.state.moves import Bind, Deallocate, bound_nodes
 from ...models.disjoint_sets import DisjointSets
-from ..model.component import EMPTY, Component
-from .context import OrderContext
+from ..model.solution import EMPTY, Component
+from .context import Gangs, OrderContext
 from .depth_first import DfsResult, Verdict
 from .dfs_order import DfsOrder
-from .gangs import Gangs
 from .greedy_order import GreedyOrder
 
 if TYPE_CHECKING:

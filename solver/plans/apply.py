@@ -65,7 +65,12 @@ def unallocated_claims(cluster: Cluster, state: State, pod: int) -> tuple[str, .
     if index is None or state.claims is None or not index.needs_devices(pod):
         return ()
     claims = [c.key for c in index.claims_of(pod) if c.key not in state.claims.allocations]
-    return (*claims, f"{cluster.pods[pod].key}-extended-resources")
+    return (*claims, generated_claim_key(cluster, pod))
+
+
+def generated_claim_key(cluster: Cluster, pod: int) -> str:
+    """Return the key of the ResourceClaim that is generated for a pod's extended resources (KEP-5004)."""
+    return f"{cluster.pods[pod].key}-extended-resources"
 
 
 def fits(
@@ -91,7 +96,7 @@ def device_rejection(
             return f"different devices for claim {claim.key}, which must be deallocated first"
     allocations = devices_for(cluster, state, pod, node, chosen)
     claims = [(index.spec(c.key), c.key) for c in index.claims_of(pod) if c.key in allocations]
-    generated = f"{cluster.pods[pod].key}-extended-resources"
+    generated = generated_claim_key(cluster, pod)
     if generated in allocations:
         resources = served_resources(cluster, pod, node)
         claims.append((index.specs.of(claim_for(cluster.pods[pod].pod, resources)), generated))

@@ -8,6 +8,7 @@ from ...framework.dra.allocation import reread
 from ...framework.dra.checker import NewAllocation, faults
 from ...framework.dra.extended import claim_for, served_resources
 from ...framework.dra.index import device_index
+from .apply import generated_claim_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -87,7 +88,6 @@ def _requests_of(cluster: Cluster, end: State, key: str, node: int) -> DeviceCla
     if key in index.claims:
         return index.claims[key].spec.devices
     for i in end.pods_on(node):
-        pod = cluster.pods[i].pod
-        if key == f"{pod.key}-extended-resources":
-            return claim_for(pod, served_resources(cluster, i, node))
+        if key == generated_claim_key(cluster, i):
+            return claim_for(cluster.pods[i].pod, served_resources(cluster, i, node))
     return None

@@ -13,6 +13,7 @@ from ...framework.volumes.storage import storage_of
 from ...models.kubernetes.annotations import NEEDS_ADMISSION
 from ...models.plan import in_request_order
 from ...models.plan_objects import PlanObjects, Reservation, TouchedClaim, TouchedPod, TouchedVolumeClaim
+from .apply import generated_claim_key
 from .claim_status import ClaimStatuses, written_spec
 
 if TYPE_CHECKING:
@@ -24,9 +25,6 @@ if TYPE_CHECKING:
     from ...framework.state.state import State
     from ...models.kubernetes.scheduling import PodGroup
     from ...models.plan import Step
-
-EXTENDED = "-extended-resources"
-"""The key suffix of a claim that is generated for a pod's extended resources."""
 
 
 def objects_of(
@@ -143,7 +141,7 @@ def _reservations(cluster: Cluster, i: int, allocations: Mapping[str, Allocation
     if index is None:
         return ()
     pod = cluster.pods[i].pod
-    generated = [key for key in (f"{pod.key}{EXTENDED}",) if key in allocations]
+    generated = [key for key in (generated_claim_key(cluster, i),) if key in allocations]
     groups = _pod_groups_by_key(cluster)
     reservations = []
     for key, consumer in index.consumers_of(i, generated):

@@ -21,7 +21,7 @@ from kubestow.framework.hints.registry import HINT_PLUGINS, check_hints
 from kubestow.framework.plugins import FACTORIES, check_factories
 from kubestow.framework.runs.explain import explain
 from kubestow.solver.decomposition.components import find_parts
-from kubestow.solver.model.component import Component
+from kubestow.solver.model.solution import Component
 from kubestow.solver.ordering.components import Relations
 
 NO_LEADER = "node(s) are out of sight of the pod's leader"

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from ....encoders.moves import movable_by_class
 from ....framework.state.moves import Leave, Mark, bound_nodes, pods_leaving
 from ....solver.deadline import NEVER, Deadline
-from ....solver.model.component import Component
+from ....solver.model.solution import Component
 from ....solver.ordering.components import relations_of
 from ....solver.ordering.decoding import counted
 from ....solver.ordering.depth_first import Verdict

@@ -16,7 +16,8 @@ from ....models import tiers
 from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.backends.lp import solve_rows
 from ....solver.backends.sparse_rows import rows_of
-from ....solver.bounds.lp_relaxation import linear, safe_bound
+from ....solver.bounds.lp_relaxation import linear
+from ....solver.bounds.safe_bounds import safe_bound
 from ..priced_model import NODES
 from .coverage import Coverage
 from .dimensions import capacity_dimensions, counting_dimensions

@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 
 from kubestow.encoders.linear import HIGHEST, LOWEST
 from kubestow.solver.backends.sparse_rows import Rows, Sparse
-from kubestow.solver.bounds.lp_relaxation import linear, relaxed, safe_bound
-from kubestow.solver.bounds.safe_bounds import reduced_costs
+from kubestow.solver.bounds.lp_relaxation import linear, relaxed
+from kubestow.solver.bounds.safe_bounds import reduced_costs, safe_bound
 
 sizes = st.integers(1, 5)
 
