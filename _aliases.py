@@ -485,7 +485,7 @@ RENAMED: Final[dict[str, str]] = {
     "solver.lns.neighbourhoods:Way": "NeighbourhoodOperator",
     "solver.model.submodel:Excerpt": "Submodel",
     "solver.model.variable_index:Places": "VariableIndex",
-    "solver.model:COMPLETING": "solver.model.round_model:COMPLETING",
+    "solver.model:COMPLETING": "solver.model.round_model:COMPLETION_SHARE",
     "solver.model:RoundModel": "solver.model.round_model:RoundModel",
     "solver.model:SearchResult": "solver.model.round_model:SearchResult",
     "solver.model:WEIGHT_LIMIT": "solver.model.round_model:WEIGHT_LIMIT",

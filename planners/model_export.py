@@ -12,7 +12,7 @@ import numpy as np
 from ..encoders.build import build_problem
 from ..encoders.linear import HIGHEST, LOWEST
 from ..models.errors import KubestowError
-from ..solver.bounds.lp_relaxation import linear, linear_origins
+from ..solver.bounds.lp_relaxation import linearise, row_origins
 from ..solver.model.round_model import RoundModel
 
 if TYPE_CHECKING:
@@ -59,11 +59,11 @@ def _mps(model: RoundModel, tier: str) -> Iterator[str]:
 
     Conditional constraints become big-M rows, which are exact for integers.
     """
-    proto, goal, rows = model.context.model.proto, model.goals[tier], linear(model.rows)
+    proto, goal, rows = model.context.model.proto, model.goals[tier], linearise(model.rows)
     row_names = [
         c.name for c in proto.constraints for _ in (c.bool_and.literals if c.has_bool_and() else [0])
     ]
-    names = _unique(row_names[r] or "row" for r in np.concatenate(linear_origins(model.rows)))
+    names = _unique(row_names[r] or "row" for r in np.concatenate(row_origins(model.rows)))
     variables = _unique(variable.name or "x" for variable in proto.variables)
     sides = list(zip(names, rows.floor.tolist(), rows.ceiling.tolist(), strict=True))
     yield from (f"NAME {tier}", "OBJSENSE", f"    {goal.sense.upper()}", "ROWS", " N objective")

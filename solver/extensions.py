@@ -1,4 +1,4 @@
-"""Users' plugins: their registration in this process, and in the workers that run its tasks."""
+"""Register users' scheduler plugins, in this process and in the workers that run its tasks."""
 
 from __future__ import annotations
 
@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Extension:
-    """A plugin, with its encoder if it filters. Copies in other processes compare equal."""
+    """A user's plugin. A filter plugin also has a `family`, which encodes it in the CP-SAT model.
+
+    `identity` makes a copy in another process compare equal to the original.
+    """
 
     entry: PluginEntry
     plugin: type[Plugin] = field(compare=False)
@@ -30,6 +33,7 @@ class Extension:
 
 
 ACTIVE: list[Extension] = []
+"""The extensions that are registered in this process."""
 
 
 @contextmanager
@@ -53,30 +57,34 @@ def registered(extension: Extension) -> Iterator[None]:
 
 
 class _Worker:
-    """The threads of a worker share the registries, so tasks with different extensions take turns."""
+    """Registers the extensions of the tasks that a worker process runs.
+
+    The registries are global to the process, so a task waits while tasks with other extensions are running.
+    """
 
     def __init__(self) -> None:
-        self._turn = threading.Condition()
-        self._tasks = 0
+        self._condition = threading.Condition()
+        self._running_tasks = 0
         self._registered = ExitStack()
 
     @contextmanager
     def using(self, extensions: Sequence[Extension]) -> Iterator[None]:
-        with self._turn, ExitStack() as added:
-            self._turn.wait_for(lambda: not self._tasks or list(extensions) == ACTIVE)
+        """Register a task's extensions; they are removed when no task is running any more."""
+        with self._condition, ExitStack() as added:
+            self._condition.wait_for(lambda: not self._running_tasks or list(extensions) == ACTIVE)
             for extension in extensions:
                 if extension not in ACTIVE:
                     added.enter_context(registered(extension))
             self._registered.push(added.pop_all())
-            self._tasks += 1
+            self._running_tasks += 1
         try:
             yield
         finally:
-            with self._turn:
-                self._tasks -= 1
-                if not self._tasks:
+            with self._condition:
+                self._running_tasks -= 1
+                if not self._running_tasks:
                     self._registered.close()
-                    self._turn.notify_all()
+                    self._condition.notify_all()
 
 
 using = _Worker().using

@@ -71,7 +71,7 @@ class SolveOptions:
     limits: EvictionLimits = field(default_factory=EvictionLimits)
 
     def applied_to(self, snapshot: Snapshot) -> Snapshot:
-        """Return the snapshot with the options that define the round, not its search."""
+        """Return the snapshot with these options' eviction limits, if any are set."""
         return replace(snapshot, limits=self.limits) if self.limits else snapshot
 
     def __post_init__(self) -> None:

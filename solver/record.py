@@ -18,7 +18,7 @@ MAX_POINTS: Final = 64
 
 
 class Record:
-    """Collects points during a search, in seconds since `start` on a monotonic `clock`."""
+    """Collects the search history. Each point is timed in seconds since `start`, on a monotonic `clock`."""
 
     def __init__(self, start: float, clock: Callable[[], float] = monotonic) -> None:
         self._start = start
@@ -39,7 +39,7 @@ class Record:
 
 
 def thinned(points: Sequence[SearchPoint], max_points: int = MAX_POINTS) -> list[SearchPoint]:
-    """Keep at most `max_points`: the first point, and the last one in each of some equal time slices."""
+    """Keep at most `max_points`: the first point, and the last point in each of equally long time slices."""
     if len(points) <= max_points:
         return list(points)
     first, *others = points

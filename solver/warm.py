@@ -1,13 +1,13 @@
-"""Warm starts: reuse of one round's results in a similar round.
+"""Warm starts: reuse the results of one round in a similar round.
 
 Successive rounds of a simulation, and variants of one instance, share most objects. They reuse:
 
-- *The index* entries of unchanged pods (`Cluster`, `like`).
-- *The plan*, mapped by name. The search keeps the steps that pass the filters, completes them
-  (`search.construction`) and treats the result like any other candidate.
-- *Bounds*, if the new round is a *restriction*: identical, except that some pending pods outside groups are
-  gone. Each of its plans is a plan of the earlier round with equal tier values, so the bounds hold. None are
-  reused if the earlier result was an inadmissible outcome of kube-scheduler.
+- *The index entries* of unchanged pods, through the `like` argument of `build_cluster`.
+- *The plan*, whose pods and nodes are matched by name. The search keeps the steps that pass the filters,
+  completes them (`search.construction`) and treats the result like any other candidate.
+- *The bounds*, if the new round is a *restriction* of the earlier one: identical, except that some pending
+  pods outside groups are gone. Each of its plans is then a plan of the earlier round with equal tier values,
+  so the bounds hold. None are reused if the earlier result was an inadmissible outcome of kube-scheduler.
 
 Source: docs/algorithms.md.
 """
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class KnownBound:
-    """A bound of a tier, of every plan whose first tiers cost no more than `given` (all plans if empty)."""
+    """A bound on a tier. It holds for plans whose earlier tiers cost at most `given`, or for all if empty."""
 
     tier: str
     value: int
@@ -63,7 +63,10 @@ COLD: Final = WarmStart()
 
 
 def start_from(before: SolvedRound, cluster: Cluster) -> Outcome | None:
-    """Map an earlier plan to a round, possibly inadmissibly; None if none of its pods is still pending."""
+    """Map an earlier plan to a new round; None if none of the pods that it binds is still pending.
+
+    The result may be inadmissible.
+    """
     pending = frozenset(cluster.pending)
     moves = [move for old in before.outcome.moves if (move := _mapped(before, cluster, old)) is not None]
     moves = [move for move in moves if not isinstance(move, Bind) or move.pod in pending]
@@ -110,9 +113,9 @@ def _cost(tier: Tier) -> int:
     return -tier.value if tier.sense == "max" else tier.value
 
 
-def is_restriction(cluster: Cluster, of: Cluster) -> bool:
+def is_restriction(cluster: Cluster, previous: Cluster) -> bool:
     """Whether a round equals another except for the removal of pending pods outside groups."""
-    snapshot, earlier = cluster.snapshot, of.snapshot
+    snapshot, earlier = cluster.snapshot, previous.snapshot
     if any(
         getattr(snapshot, item.name) is not getattr(earlier, item.name)
         and getattr(snapshot, item.name) != getattr(earlier, item.name)
@@ -122,20 +125,20 @@ def is_restriction(cluster: Cluster, of: Cluster) -> bool:
         return False
     if snapshot.now != earlier.now and _depends_on_time(earlier):
         return False
-    pending, was_pending = frozenset(cluster.pending), frozenset(of.pending)
-    if len(of.pods) - len(cluster.pods) != len(was_pending) - len(pending):
+    pending, was_pending = frozenset(cluster.pending), frozenset(previous.pending)
+    if len(previous.pods) - len(cluster.pods) != len(was_pending) - len(pending):
         return False
-    if len(pending) < len(was_pending) and (groups(of) or cluster.levels != of.levels):
+    if len(pending) < len(was_pending) and (groups(previous) or cluster.levels != previous.levels):
         return False
     for info in cluster.pods:
-        earlier_index = of.pod_index.get(info.key)
+        earlier_index = previous.pod_index.get(info.key)
         if earlier_index is None or (info.index in pending) != (earlier_index in was_pending):
             return False
-        if not _equivalent(info, of.pods[earlier_index], runs=info.index not in pending):
+        if not _equivalent(info, previous.pods[earlier_index], is_running=info.index not in pending):
             return False
         # A terminating pod becomes stuck as time passes.
         if info.initial_node >= 0 and (
-            min_preemptor_priority(cluster, info.index) != min_preemptor_priority(of, earlier_index)
+            min_preemptor_priority(cluster, info.index) != min_preemptor_priority(previous, earlier_index)
         ):
             return False
     return True
@@ -146,21 +149,21 @@ _MAY_DIFFER: Final = ("name", "now", "pods")
 
 
 def _depends_on_time(snapshot: Snapshot) -> bool:
-    """Whether device or eviction deadlines depend on the time, which `PodInfo` does not capture."""
+    """Whether the round has device or eviction deadlines, whose expiry `PodInfo` does not record."""
     budgets = snapshot.pod_disruption_budgets
     return bool(snapshot.resource_claims) or any(budget.status.disrupted_pods for budget in budgets)
 
 
-def _equivalent(one: PodInfo, other: PodInfo, *, runs: bool) -> bool:
+def _equivalent(one: PodInfo, other: PodInfo, *, is_running: bool) -> bool:
     """Whether a pod and its time-dependent state are equal in two rounds."""
     if one.held != other.held or one.nominated != other.nominated or one.created != other.created:
         return False
-    if runs:
+    if is_running:
         return one.pod is other.pod and one.start == other.start
     pod, other_pod = one.pod, other.pod
-    return pod is other_pod or _unconditioned(pod) == _unconditioned(other_pod)
+    return pod is other_pod or _without_conditions(pod) == _without_conditions(other_pod)
 
 
-def _unconditioned(pod: Pod) -> Pod:
-    """Strip a pod's conditions, which every attempt rewrites; `held` captures their effect."""
+def _without_conditions(pod: Pod) -> Pod:
+    """Remove a pod's conditions, which every scheduling attempt rewrites; `PodInfo.held` has their effect."""
     return pod.model_copy(update={"status": pod.status.model_copy(update={"conditions": ()})})

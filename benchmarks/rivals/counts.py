@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.ordering.decoding import assign
+from kubestow.solver.ordering.decoding import assign_pods
 
 from . import RivalResult
 
@@ -36,7 +36,7 @@ def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
             proven = False
             break
         model.fix(goal.name, result.solution.goals[goal.name])
-        best = assign(problem, result.solution)
+        best = assign_pods(problem, result.solution)
     return RivalResult(best, bounds, proven, "" if best else "no solution in time")
 
 

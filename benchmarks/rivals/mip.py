@@ -14,7 +14,7 @@ import numpy as np
 
 from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.ordering.decoding import assign
+from kubestow.solver.ordering.decoding import assign_pods
 
 from . import RivalResult
 
@@ -72,7 +72,7 @@ def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
     if values is None:
         return RivalResult(None, bounds, False, "no solution in time")
     solution = model.variable_index.solution(values)
-    return RivalResult(assign(problem, solution), bounds, proven)
+    return RivalResult(assign_pods(problem, solution), bounds, proven)
 
 
 def _round_bound(bound: float, goal: Goal) -> int:

@@ -17,7 +17,7 @@ from ...framework.state.moves import Bind, Leave
 from ...models import tiers
 from ...solver.api import solve_round
 from ...solver.plans.outcome import Outcome
-from ...solver.plans.replay import follow, inadmissible
+from ...solver.plans.replay import inadmissible, replay_moves
 
 if TYPE_CHECKING:
     from ...framework.state.moves import Move
@@ -110,5 +110,5 @@ def _with_gangs(
     nodes = {move.pod: move.node for move in moves if isinstance(move, Bind)}
     victims = dict.fromkeys(move.pod for move in moves if isinstance(move, Leave))
     outcome = Outcome(tuple(moves), nodes, {}, victims, solved.outcome.allocations, admissible=True)
-    error = follow(cluster, moves, outcome.allocations).error or next(inadmissible(cluster, moves), "")
+    error = replay_moves(cluster, moves, outcome.allocations).error or next(inadmissible(cluster, moves), "")
     return None if error else outcome

@@ -23,7 +23,7 @@ from ...models.plan import Plan, Stats, Step
 from ...solver.plans.device_allocations import allocation_documents, chosen_devices
 from ...solver.plans.nominations import derive_nominations
 from ...solver.plans.objective import evaluate_outcome
-from ...solver.plans.replay import ReplayFailure, follow, inadmissible, moves_of, outcome_of
+from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay_moves
 from ..diagnosis.why.domains import counting_proof_of_group, domain_counts
 from ..diagnosis.why.reasons import lifted, reasons_of
 from ..diagnosis.why.spread_counts import counts_of
@@ -260,7 +260,7 @@ def _step_error(cluster: Cluster, evidence: Mapping[str, Any]) -> str:
         allocation_documents(outcome.allocations)
     ):
         return "allocations do not match the input's devices or the steps"
-    run = follow(cluster, outcome.moves, outcome.allocations)
+    run = replay_moves(cluster, outcome.moves, outcome.allocations)
     error = run.error or next(inadmissible(cluster, outcome.moves), "")
     if not error and cluster.asked and cluster.asked.isdisjoint(outcome.placed):
         return "the steps do not place it"

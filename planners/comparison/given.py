@@ -23,7 +23,7 @@ from ...solver.plans.nominations import derive_nominations
 from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.outcome import SolvedRound
 from ...solver.plans.preemptors import preemptors
-from ...solver.plans.replay import ReplayFailure, follow, inadmissible, moves_of, replay
+from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, replay, replay_moves
 from .given_order import GivenOrder
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOpti
     else:
         source, notes = given.source, list(given.notes)
         moves = _steps(cluster, given, devices, Deadline.after(options.time_limit), notes)
-    run, initial, evicted = follow(cluster, moves, devices), State.initial(cluster), pods_leaving(moves)
+    run, initial, evicted = replay_moves(cluster, moves, devices), State.initial(cluster), pods_leaving(moves)
     if run.error:
         raise ReplayFailure("; ".join([f"{source}: no valid order found: {run.error}", *notes]))
     outcome = derive_nominations(cluster, initial, moves, new_allocations(initial, run.end))

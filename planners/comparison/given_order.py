@@ -11,7 +11,7 @@ from ...framework.rules.eviction_units import unit_group
 from ...framework.state.moves import Bind, Leave, Mark, Move
 from ...framework.state.state import State
 from ...solver.plans.apply import apply_moves, deallocate, fits
-from ...solver.plans.preemptors import serves
+from ...solver.plans.preemptors import may_preempt
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -69,7 +69,7 @@ class GivenOrder:
         candidates = [
             v
             for v in self.state.pods_on(node)
-            if pods[v].initial_node == node and serves(cluster, pod, v)
+            if pods[v].initial_node == node and may_preempt(cluster, pod, v)
             if pods[v].terminating or (running and (never_evict is None or not never_evict[v]))
         ]
         candidates.sort(key=lambda v: (-pods[v].priority, pods[v].start))

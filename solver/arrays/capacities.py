@@ -1,11 +1,12 @@
-"""Everything that a node has a countable amount of: resources, pod slots, volumes and devices.
+"""Node capacities of the array model: resources, pod slots, volumes and devices.
 
-Every admissible plan satisfies, for each dimension d and node n,
+Each countable quantity of a node is a *dimension*. Every admissible plan satisfies, for each dimension d and
+node n,
 
     Σ_c demand[c, d]·placed[c, n] − Σ_{v on n} release[v, d]·evicted[v] <= max(free[d, n], 0)
 
-Demands that cannot be counted (shared volumes, shared devices) are left out, and releases are
-rounded up, so the rows are a relaxation whatever else constrains the round.
+where c is a pod class and v a victim class. Demands that cannot be counted (shared volumes, shared devices)
+are omitted, and releases are rounded up, so these rows never exclude an admissible plan.
 """
 
 from __future__ import annotations
@@ -34,13 +35,16 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Capacities:
-    """The dimensions that can bind.
+    """The dimensions in which some node cannot hold all pending pods.
 
     Attributes
     ----------
     free : int64[D, N]
+        The free capacity of each node, capped at the total demand.
     demand : int64[C, D]
+        The amount that one pod of each pod class uses.
     release : int64[V, D]
+        The amount that evicting one pod of each victim class frees.
     uncounted : frozenset of int
         Classes with device requests that no dimension describes.
     """
@@ -69,17 +73,17 @@ def _build(problem: Problem) -> Capacities:
         dimensions += _devices(problem, problem.devices, uncounted)
     sizes = [cls.size for cls in problem.classes]
     totals = [int(np.dot(sizes, dimension.demand)) for dimension in dimensions]
-    binding = [
+    tight = [  # the other dimensions can never be exceeded
         (d, total) for d, total in zip(dimensions, totals, strict=True) if total and (d.free < total).any()
     ]
 
     def table(rows: Sequence[Sequence[int] | Ints], width: int) -> Ints:
-        return np.array(rows, dtype=np.int64).reshape(len(binding), width)
+        return np.array(rows, dtype=np.int64).reshape(len(tight), width)
 
     return Capacities(
-        free=table([np.minimum(d.free, total) for d, total in binding], problem.cluster.n_nodes),
-        demand=table([d.demand for d, _ in binding], len(sizes)).T,
-        release=table([d.release for d, _ in binding], len(problem.victims)).T,
+        free=table([np.minimum(d.free, total) for d, total in tight], problem.cluster.n_nodes),
+        demand=table([d.demand for d, _ in tight], len(sizes)).T,
+        release=table([d.release for d, _ in tight], len(problem.victims)).T,
         uncounted=frozenset(uncounted),
     )
 
@@ -93,6 +97,7 @@ def _resources(problem: Problem) -> Iterator[_Dimension]:
 
 
 def _attachments(problem: Problem) -> Iterator[_Dimension]:
+    """Yield a dimension for the volume attachment limit of each CSI driver."""
     if problem.state.volumes is None:
         return
     attachments = attachments_of(problem.cluster)
@@ -109,7 +114,7 @@ def _attachments(problem: Problem) -> Iterator[_Dimension]:
 
 
 def _static_volumes(problem: Problem) -> Iterator[_Dimension]:
-    """Yield a dimension for each set of available PersistentVolumes that claims need and cannot provision."""
+    """Yield a dimension for each set of PersistentVolumes that claims without dynamic provisioning match."""
     cluster = problem.cluster
     claims: dict[VolumeRequirements, Counter[int]] = {}
     for cls in checked(problem.classes):
@@ -131,13 +136,21 @@ def _static_volumes(problem: Problem) -> Iterator[_Dimension]:
 
 
 def device_requests(devices: DeviceProblem, cls: PodClass) -> tuple[list[Sequence[Alternative]], bool]:
-    """Return the alternatives of each private request for a number of devices, and whether that is all."""
+    """Return a class's countable device requests, and whether it has no others.
+
+    Each request is given as its alternatives. It is countable if it asks for a fixed number of devices,
+    without admin access, in a claim that no other pod uses.
+    """
     keys = devices.private.get(cls.pod, ())
     requests = [request.alternatives for key in keys for request in devices.spec(key).requests]
     countable: list[Sequence[Alternative]] = [
-        each
-        for each in requests
-        if each and not any(w.selection is None or w.all_devices or w.admin for w in each)
+        alternatives
+        for alternatives in requests
+        if alternatives
+        and not any(
+            alternative.selection is None or alternative.all_devices or alternative.admin
+            for alternative in alternatives
+        )
     ]
     claims = devices.cluster.pods[cls.pod].pod.spec.resource_claims
     return countable, len(countable) == len(requests) and len(keys) == len(claims) and not cls.served
@@ -164,12 +177,12 @@ def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> I
                 w.count for w in alternatives
             )
     victim_of = {pod: v for v in problem.victims for pod in v.pods}
-    for pairs, counts in demand_by_devices.items():
-        if any(k in uncountable for _, k in pairs):
+    for device_set, counts in demand_by_devices.items():
+        if any(k in uncountable for _, k in device_set):
             uncounted.update(counts)
             continue
         free, release = np.zeros(problem.cluster.n_nodes, dtype=np.int64), [0] * len(problem.victims)
-        for node, k in checked(pairs):
+        for node, k in checked(device_set):
             kind = devices.kinds[k]
             holders = [
                 i
@@ -177,10 +190,12 @@ def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> I
                 if isinstance(i, int) and problem.cluster.pods[i].initial_node == node
             ]
             if not holders:
-                free[node] += len(kind.devices) * (problem.mobility is not None or devices.may_be_free(kind))
+                if problem.mobility is not None or devices.may_be_free(kind):
+                    free[node] += len(kind.devices)
             elif all(i in victim_of for i in holders):
                 release[victim_of[min(holders)].index] += len(kind.devices)
-        within = sum(
-            (others for subset, others in demand_by_devices.items() if subset <= pairs), Counter[int]()
+        # Requests that select a subset of these devices compete for them too.
+        demand = sum(
+            (others for subset, others in demand_by_devices.items() if subset <= device_set), Counter[int]()
         )
-        yield _Dimension(free, [within[c.index] for c in problem.classes], release)
+        yield _Dimension(free, [demand[c.index] for c in problem.classes], release)

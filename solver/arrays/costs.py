@@ -1,7 +1,8 @@
-"""The tiers of a round as costs of absent pods and of exceeded PodDisruptionBudgets.
+"""The objective of the array model: each tier as a cost to minimise.
 
-Every cost is zero if all pending pods are placed and nobody is evicted. Position 0 counts breaches of hard
-limits; position t is the t-th tier, down to `fallback`.
+Costs come from unscheduled pods, evictions and exceeded PodDisruptionBudgets (PDBs), so all are zero if every
+pending pod is placed and no pod is evicted. Tiers are numbered by *position*, from 1 down to the `fallback`
+tier. Position 0, `FORBIDDEN`, counts breaches of hard limits.
 """
 
 from __future__ import annotations
@@ -48,15 +49,18 @@ class Costs:
     ideal : sequence of int
         Each tier's value at zero cost.
     absence : sequence of Cost
-        By class: one pod is not placed, or is evicted.
+        For each class, the cost of leaving one pod unscheduled or of evicting it.
     violation : mapping
-        By victim class under a binding PDB: what changes if an eviction is a violation. Classes that may
-        never violate are omitted.
-    budgets, limits : sequence of Allowance
-        The binding PDBs, and the limit on all evictions.
+        For each victim class under a PDB that can be exceeded, the additional cost if an eviction violates
+        it. Classes that may never violate are omitted.
+    budgets : sequence of Allowance
+        The PDBs that can be exceeded.
+    limits : sequence of Allowance
+        The limit on the total number of evictions, if there is one.
     max_violations : int or None
     gang_tiers : sequence of (int, list of int, int)
-        For each gang that counts as a whole: its tier, its classes, and the pods that start it.
+        For each gang that a tier counts as a whole: the tier's position, the gang's classes, and the number
+        of its pods that must be placed.
     rows : sequence of (mapping, int)
         Further constraints for the relaxation: a coefficient for the placed or evicted pods of some classes,
         and the limit on the sum. Local search ignores them.
@@ -110,17 +114,20 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
             if (level := levels[v.priority, v.guard]) is not None:
                 violation[offset + v.index] = ((position[tiers.violations(level)], 1),)
                 if level != levels[v.priority, None]:
-                    moved = (
+                    # A violation moves the eviction of a guarded victim to the level of its guard.
+                    level_change = (
                         (position[tiers.evicted(level, v.priority)], 1),
                         (absence[offset + v.index][0][0], -1),
                     )
-                    violation[offset + v.index] += moved
+                    violation[offset + v.index] += level_change
         classes = [offset + v.index for v in victims]
         hard = limits.violations is not None or not all(k in violation for k in classes)
         excess_cost = ((FORBIDDEN, 1),) if hard else min(violation[k] for k in classes)
         budgets.append(Allowance(max(budget.allowed, 0), classes, excess_cost))
     costly = [offset + v.index for v in problem.victims if not v.free]
-    overall = [] if limits.evictions is None else [Allowance(limits.evictions, costly, ((FORBIDDEN, 1),))]
+    eviction_limits = (
+        [] if limits.evictions is None else [Allowance(limits.evictions, costly, ((FORBIDDEN, 1),))]
+    )
     class_of = {pod: cls.index for cls in problem.classes for pod in cls.pods} if weights.gangs else {}
     gang_tiers = [
         (position[gang.tier], sorted({class_of[pod] for pod in gang.members}), gang.needed)
@@ -128,7 +135,15 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
     ]
     ideal, quotas = [trivial_bound(cluster, name) for name in names], quota_rows(problem)
     return Costs(
-        names, ideal, absence, violation, budgets, overall, limits.violations, gang_tiers, quotas=quotas
+        names,
+        ideal,
+        absence,
+        violation,
+        budgets,
+        eviction_limits,
+        limits.violations,
+        gang_tiers,
+        quotas=quotas,
     )
 
 

@@ -1,7 +1,8 @@
 """Topology spread, pod affinity, anti-affinity and host ports as counters per topology domain.
 
-A counter counts the *matching* pods in each domain, and constrains the domains that hold one of its
-*carriers*. Classes are numbered as in the array model: pending classes first, then victim classes.
+A pod that has a constraint is its *carrier*, and a pod that the constraint selects is *matching*. A counter
+counts the matching pods in each domain, and restricts that count in every domain that contains a carrier.
+Classes are numbered as in the array model: pending classes first, then victim classes.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ if TYPE_CHECKING:
     from ...framework.rules.spread import SpreadConstraint
 
 CLUSTER_KEY, NODE_KEY = range(2)
-"""The topology keys with one domain, and with a domain for each node."""
+"""Two built-in topology keys: the whole cluster as one domain, and each node as its own domain."""
 
 _NO_NODES: Final = np.zeros(0, dtype=np.int64)
 
@@ -48,7 +49,7 @@ class Rule(IntEnum):
     CEILING = 0
     """A domain with a carrier has at most `limit` matching pods."""
     SPREAD = 1
-    """The same, above the minimum over all domains."""
+    """A domain with a carrier has at most `limit` more matching pods than the domain with the fewest."""
     AFFINITY = 2
     """A domain with a carrier has a matching pod."""
     COLOCATION = 3
@@ -62,7 +63,9 @@ class DomainCounter:
     Attributes
     ----------
     key : int
-        The row of `TopologyKeys`.
+        The number of its topology key in `TopologyKeys`.
+    carriers, matching : sequence of int
+        Classes of pending pods and victims.
     fixed_nodes : int64[K]
         The node of each matching pod that runs in every plan.
     spread : bool
@@ -88,7 +91,11 @@ class DomainCounter:
 
 
 class TopologyKeys:
-    """The distinct partitions of the nodes. Domains are numbered from zero; -1 is outside all."""
+    """Numbers the distinct partitions of the nodes into domains; each is called a *key*.
+
+    `domains[key]` is the domain of each node, counted from zero, or -1 if the node is in none. `sizes[key]`
+    is the number of domains.
+    """
 
     def __init__(self, n_nodes: int) -> None:
         self.domains: list[NDArray[np.int32]] = []
@@ -145,7 +152,10 @@ class _CounterBuilder:
         return {c.index for c in self._problem.asking(plugin, self._problem.classes)}
 
     def anti_affinity(self) -> Iterator[DomainCounter]:
-        """Pending carriers avoid all matching pods; matching pending pods avoid running carriers."""
+        """Yield the counters of required anti-affinity, which applies in both directions.
+
+        A pending carrier avoids all matching pods, and a matching pending pod avoids the running carriers.
+        """
         problem, cluster, filtered = self._problem, self._cluster, self._filtered(names.INTER_POD_AFFINITY)
         pending: dict[AffinityTerm, list[int]] = defaultdict(list)
         victims: dict[AffinityTerm, list[VictimClass]] = defaultdict(list)
@@ -173,15 +183,24 @@ class _CounterBuilder:
                 yield DomainCounter(Rule.CEILING, key, 0, repelled, self._ids((), victims[term]), nodes)
             matching, carriers = self._ids(matched.classes, matched.victims), pending.get(term, ())
             necessary = len(repelled) == len(matched.classes) and filtered.issuperset(carriers)
-            self_matching = set(matching)
+            matching_set = set(matching)
+            # A carrier that matches its own term counts itself, so its limit is 1 instead of 0.
             for limit in (0, 1) if matching or len(matched.fixed_nodes) else ():
-                if own := [c for c in carriers if (c in self_matching) == limit]:
+                if limited_carriers := [c for c in carriers if (c in matching_set) == limit]:
                     nodes = matched.fixed_nodes
                     yield DomainCounter(
-                        Rule.CEILING, key, limit, own, matching, nodes, necessary=necessary, source=term
+                        Rule.CEILING,
+                        key,
+                        limit,
+                        limited_carriers,
+                        matching,
+                        nodes,
+                        necessary=necessary,
+                        source=term,
                     )
 
     def host_ports(self) -> Iterator[DomainCounter]:
+        """Yield a counter for each host port of a pending pod, which allows one user of the port per node."""
         problem, pods, filtered = self._problem, self._cluster.pods, self._filtered(names.NODE_PORTS)
         if not any(pods[c.pod].ports for c in problem.classes):
             return
@@ -205,12 +224,14 @@ class _CounterBuilder:
                 yield DomainCounter(Rule.CEILING, NODE_KEY, 1, carriers, matching, nodes, necessary=necessary)
 
     def spread(self) -> Iterator[DomainCounter]:
+        """Yield the counters of hard spread constraints, including those that became soft (KEP-3990)."""
         for constraints, soft in ((hard_constraints, False), (fallen_back_constraints, True)):
             for group in spread_groups(self._problem, constraints):
                 matched = group.matching
                 key = self._keys.number(np.where(group.eligible, group.domain_of, -1))
                 pods = len(matched.fixed_nodes) + sum(c.size for c in matched.classes)
                 pods += sum(v.size for v in matched.victims)
+                # With fewer pods than domains, some domain stays empty and the minimum is zero.
                 from_zero = group.counts_from_zero or pods < self._keys.sizes[key]
                 yield DomainCounter(
                     Rule.CEILING if from_zero else Rule.SPREAD,
@@ -226,7 +247,11 @@ class _CounterBuilder:
                 )
 
     def affinity(self) -> Iterator[DomainCounter]:
-        """Carriers need another matching pod, unless they are the first and so choose the domain."""
+        """Yield the counters of required affinity.
+
+        A carrier needs another matching pod in its domain. If only the carriers themselves match, the first
+        may go anywhere and the others must join it.
+        """
         problem, cluster = self._problem, self._cluster
         by_terms: dict[tuple[AffinityTerm, ...], list[PodClass]] = defaultdict(list)
         for cls in problem.asking(names.INTER_POD_AFFINITY, problem.classes):

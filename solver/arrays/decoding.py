@@ -1,4 +1,7 @@
-"""Convert between assignments and plans. The framework's filters verify every binding on the way."""
+"""Convert between assignments of the array model and plans.
+
+Decoding passes every binding through the framework's filters.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +45,11 @@ def assignment_of(model: ArrayModel, plan: Outcome) -> Assignment:
 
 
 def decode(model: ArrayModel, assignment: Assignment, pinned: Bools, base: Outcome) -> Attempt:
-    """Evict all victims, then bind the pods of the `pinned` classes as `base` does, and then the others."""
+    """Turn an assignment into steps, and apply them through the filters.
+
+    All victims are evicted first. The pods of `pinned` classes are then bound as in the plan `base`, and the
+    other pods last.
+    """
     problem, cluster = model.problem, model.problem.cluster
     absent = np.bincount(model.item_class[assignment.nodes == OUT], minlength=len(model.size))
     evicted = absent[model.n_pending :]
@@ -50,9 +57,9 @@ def decode(model: ArrayModel, assignment: Assignment, pinned: Bools, base: Outco
     for victims in sorted((problem.victims[v] for v in np.flatnonzero(evicted)), key=lambda v: v.priority):
         for pod in victims.pods[: evicted[victims.index]]:
             moves += [Leave(pod)] if victims.free else [Mark(pod), Leave(pod)]
-    kept = {pod for c in np.flatnonzero(pinned[: model.n_pending]) for pod in problem.classes[c].pods}
-    moves += [move for move in base.moves if isinstance(move, Deallocate) or move.pod in kept]
-    claims = {key for pod in kept for key in unallocated_claims(cluster, problem.state, pod)}
+    pinned_pods = {pod for c in np.flatnonzero(pinned[: model.n_pending]) for pod in problem.classes[c].pods}
+    moves += [move for move in base.moves if isinstance(move, Deallocate) or move.pod in pinned_pods]
+    claims = {key for pod in pinned_pods for key in unallocated_claims(cluster, problem.state, pod)}
     allocations: dict[str, Allocation] = {
         k: devices for k, devices in base.allocations.items() if k in claims
     }
@@ -66,25 +73,28 @@ def decode(model: ArrayModel, assignment: Assignment, pinned: Bools, base: Outco
 def _bindings(
     model: ArrayModel, assignment: Assignment, pinned: Bools
 ) -> Iterator[tuple[int, int, int, int]]:
-    """Yield the class, pod, node and cards of each binding. The first pods of a class are the placed ones.
+    """Yield the class, pod, node and cards of each binding, taking the pods of a class in queue order.
 
-    Pods with device alternatives come last: they are counted by the smallest, but take the first that fits.
+    Pods with device alternatives come last. The model reserves their smallest alternative, but the allocator
+    gives them the first that fits, which could take another pod's devices.
     """
     problem, classes = model.problem, model.item_class
     items = np.flatnonzero((assignment.nodes != OUT) & (classes < model.n_pending) & ~pinned[classes])
-    last = np.array([_has_alternatives(problem, cls.pod) for cls in problem.classes], dtype=np.bool_)
+    has_alternatives = np.array(
+        [_has_alternatives(problem, cls.pod) for cls in problem.classes], dtype=np.bool_
+    )
     priority = np.array([cls.priority for cls in problem.classes], dtype=np.int64)
     classes, nodes = classes[items], assignment.nodes[items]
-    turns = _turns(model, assignment.nodes)[items]
-    order = np.lexsort((nodes, classes, turns, -priority[classes], last[classes]))
+    ranks = _round_robin_ranks(model, assignment.nodes)[items]
+    order = np.lexsort((nodes, classes, ranks, -priority[classes], has_alternatives[classes]))
     queues = [iter(cls.pods) for cls in problem.classes]
     for cls, node, cards in np.column_stack((classes, nodes, assignment.cards[items]))[order].tolist():
         yield cls, next(queues[cls]), node, cards
 
 
-def _turns(model: ArrayModel, nodes: Ints) -> Ints:
-    """Rank the items so that pods with a spread constraint take turns over their domains."""
-    turns = np.zeros(len(nodes), dtype=np.int64)
+def _round_robin_ranks(model: ArrayModel, nodes: Ints) -> Ints:
+    """Rank the items so that pods with a spread constraint are bound round-robin over their domains."""
+    ranks = np.zeros(len(nodes), dtype=np.int64)
     for counter in model.counters:
         if counter.rule is Rule.SPREAD and not counter.soft:
             domains, items = model.keys.domains[counter.key], np.array(model.items_of(counter.matching), int)
@@ -93,8 +103,8 @@ def _turns(model: ArrayModel, nodes: Ints) -> Ints:
             counts = Counter(domains[np.concatenate((counter.fixed_nodes, nodes[items[running]]))].tolist())
             for item, domain in zip(items[~running], domains[nodes[items[~running]]].tolist(), strict=True):
                 counts[domain] += 1
-                turns[item] += counts[domain]
-    return turns
+                ranks[item] += counts[domain]
+    return ranks
 
 
 def _has_alternatives(problem: Problem, pod: int) -> bool:

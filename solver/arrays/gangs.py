@@ -1,4 +1,7 @@
-"""Pod groups, trees of groups and groups that are evicted whole, as gangs of classes."""
+"""The gangs of the array model: sets of pods that are placed or evicted together.
+
+A gang comes from a pending pod group, a tree of pod groups, or a running group that is evicted whole.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Leaf:
-    """The classes of one pod group. They share a domain of `key`, among the `nodes` if given."""
+    """The classes of one pod group. Its pods share a domain of `key`, and use only `nodes` if given."""
 
     classes: list[int]
     key: int = CLUSTER_KEY
@@ -30,10 +33,11 @@ class Leaf:
 
 @dataclass(frozen=True)
 class Gang:
-    """Pods of which none or at least `quorum` are on nodes, all within one domain of `key`.
+    """A set of pods of which either none or at least `quorum` are on nodes, all in one domain of `key`.
 
-    A pending pod group has one leaf, and so has a running group that is evicted whole. A tree of groups has
-    a leaf for each pod group, and is placed completely or not at all.
+    A pending pod group has one leaf, and so has a running group that is evicted whole. A tree of groups has a
+    leaf for each pod group, and is placed completely or not at all. A `blocked` gang cannot be scheduled in
+    this round.
     """
 
     quorum: int
@@ -45,7 +49,11 @@ class Gang:
 
 @dataclass
 class Gangs:
-    """The gangs of a round, the counters that keep them in their domains, and victims that must stay."""
+    """The gangs of a round.
+
+    `counters` keep each group in one domain. `running_members` are the victim classes that belong to a
+    pending gang; its quorum counts on them, so they must not be evicted.
+    """
 
     gangs: list[Gang] = field(default_factory=list)
     counters: list[DomainCounter] = field(default_factory=list)
@@ -73,7 +81,8 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
         return joint_keys[labels]
 
     for root in roots.values():
-        leaves, colocated = [], dict[int, tuple[int, list[int]]]()
+        leaves = []
+        colocated: dict[int, tuple[int, list[int]]] = {}  # group -> its key, and the classes below it
         for group in leaves_of(root):
             if classes := list(dict.fromkeys(class_of[pod] for pod in group.pending if pod in class_of)):
                 levels = [level for level in (group, *above(cluster, group)) if level.topology_keys]
@@ -88,7 +97,9 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
         quorum = size if is_tree else max(root.quorum - len(root.running), 1)
         result.gangs.append(Gang(quorum, leaves, key_of(root), bool(root.waits), is_tree))
         result.running_members.update(victim_of[pod] for pod in root.running if pod in victim_of)
-        none = np.zeros(0, dtype=np.int64)
+        no_nodes = np.zeros(0, dtype=np.int64)
         for key, classes in colocated.values():
-            result.counters.append(DomainCounter(Rule.COLOCATION, key, 0, (), classes, none, necessary=False))
+            result.counters.append(
+                DomainCounter(Rule.COLOCATION, key, 0, (), classes, no_nodes, necessary=False)
+            )
     return result

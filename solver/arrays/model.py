@@ -1,8 +1,9 @@
-"""The array model of a round.
+"""The array model: a round as flat arrays, for local search and the node relaxation.
 
-Its classes are the problem's C pod classes followed by its V victim classes. Its *items* are their pods,
-class by class. A solution gives each item a node or `OUT`: a pending pod is then unscheduled, and a victim
-evicted.
+Its classes are the problem's C pod classes followed by its V victim classes. Its I *items* are their pods,
+class by class. A solution gives each item a node or `OUT`, which means that a pending pod is unscheduled or a
+victim is evicted. There are N nodes and D capacity dimensions (see `capacities`). A *card* is a device that
+pods share (see `shares`).
 """
 
 from __future__ import annotations
@@ -33,14 +34,14 @@ OUT: Final = -1
 
 
 class Assignment(NamedTuple):
-    """A solution: each item's node, and the bits of its shared devices on that node; int64[I] both."""
+    """A solution: for each item, its node and a bit mask of the cards that it uses there (both int64[I])."""
 
     nodes: Ints
     cards: Ints
 
 
 class Regions:
-    """Distinct sets of nodes."""
+    """Numbers the distinct sets of feasible nodes, so that classes with the same set share one mask."""
 
     def __init__(self) -> None:
         self.masks: list[Bools] = []
@@ -61,17 +62,18 @@ class ArrayModel:
     Attributes
     ----------
     size : int64[C + V]
+        The number of pods in each class.
     home : int64[C + V]
         The node of a victim class; `OUT` for a pod class.
     demand : int64[C + V, D]
-        What one pod takes, or gives back if it is evicted. The last dimension sums the cards, if there are
-        any.
+        The capacity that one pod uses, or frees if it is evicted. If there are cards, the last dimension is
+        the total over a node's cards.
     capacity : int64[N, D]
         Free capacity once all victims have left.
     overcommitted : bool[N, D]
         Dimensions in which running pods exceed the capacity, so that `capacity` is too large.
     region : int64[C]
-        The entry of `regions` that holds a class's nodes.
+        For each pod class, the index in `regions` of the mask of its feasible nodes.
     """
 
     problem: Problem
@@ -122,7 +124,8 @@ class ArrayModel:
 
 def build_model(problem: Problem, costs: Costs, *, groups_and_shares: bool = True) -> ArrayModel:
     """Build the model of a problem whose amounts fit in 64 bits, optionally without groups and shares."""
-    capacities, shares = capacities_of(problem), (build_shares if groups_and_shares else no_shares)(problem)
+    capacities = capacities_of(problem)
+    shares = build_shares(problem) if groups_and_shares else no_shares(problem)
     size = np.array([*(c.size for c in problem.classes), *(v.size for v in problem.victims)], dtype=np.int64)
     home = np.array([*[OUT] * len(problem.classes), *(v.node for v in problem.victims)], dtype=np.int64)
     demand, free = np.vstack((capacities.demand, capacities.release)), capacities.free.T

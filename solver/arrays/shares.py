@@ -1,7 +1,8 @@
-"""Shares of node-local devices with one consumable capacity (KEP-5075), as bins within a node.
+"""Shared devices in the array model, such as GPUs whose memory is divided among pods (KEP-5075).
 
-Each such device is a *card*. A class is described here if it requests a fixed share of a fixed number of
-cards, and may use all cards of a node or none. Other classes are left to the filters.
+A *card* is a node-local device with one consumable capacity, and is modelled as a bin within its node. A
+class is supported if it requests a fixed share of a fixed number of cards, and on each node may use either
+all cards or none. The device requests of other classes are checked only by the filters.
 """
 
 from __future__ import annotations
@@ -35,19 +36,20 @@ _MAX_AMOUNT: Final = 2**48
 
 @dataclass(frozen=True)
 class Shares:
-    """The cards of a round, in a common integer unit.
+    """The cards of a round, with amounts scaled to integers. G is the largest number of cards on a node.
 
     Attributes
     ----------
     cards : mapping
         The devices of each node that has any.
     free : int64[N, G]
+        The free capacity of each card.
     release : int64[V, G]
-        What one victim of each class gives back.
+        The capacity that evicting one pod of a victim class frees on each card of its node.
     size, count : int64[C]
-        One pod takes `size` on each of `count` cards.
+        One pod uses `size` on each of `count` cards.
     requests : mapping
-        The request of each class that is described.
+        The device request of each supported class.
     """
 
     cards: Mapping[int, list[Device]]
@@ -75,26 +77,27 @@ class Shares:
 
 def build_shares(problem: Problem) -> Shares:
     """Describe the shared devices of a round; there are no cards if no class is supported."""
-    devices, cards, requests = problem.devices, dict[int, "list[Device]"](), {}
-    if devices is not None:
-        cards = _cards(devices)
-        requests = dict(_requests(problem, devices, cards)) if cards else {}
-    if devices is None or not requests:
+    devices = problem.devices
+    if devices is None:
+        return no_shares(problem)
+    cards = _cards(devices)
+    requests = dict(_requests(problem, devices, cards)) if cards else {}
+    if not requests:
         return no_shares(problem)
     free, released = _occupancy(problem, devices, cards)
     sizes = [size for _, size in requests.values()]
-    unit = lcm(*(amount.denominator for amount in (*free.values(), *released.values(), *sizes)))
-    if max(*free.values(), *released.values(), *sizes) * unit > _MAX_AMOUNT:
+    scale = lcm(*(amount.denominator for amount in (*free.values(), *released.values(), *sizes)))
+    if max(*free.values(), *released.values(), *sizes) * scale > _MAX_AMOUNT:
         return no_shares(problem)
     width = max(map(len, cards.values()))
     shares = no_shares(problem, width)
     for amounts, table in ((free, shares.free), (released, shares.release)):
         for position, amount in amounts.items():
-            table[position] = max(int(amount * unit), 0)
+            table[position] = max(int(amount * scale), 0)
     for c, (request, size) in requests.items():
-        shares.size[c], shares.count[c] = int(size * unit), request.count
-    wants = {c: request for c, (request, _) in requests.items()}
-    return Shares(cards, shares.free, shares.release, shares.size, shares.count, wants)
+        shares.size[c], shares.count[c] = int(size * scale), request.count
+    class_requests = {c: request for c, (request, _) in requests.items()}
+    return Shares(cards, shares.free, shares.release, shares.size, shares.count, class_requests)
 
 
 def no_shares(problem: Problem, width: int = 0) -> Shares:
@@ -142,8 +145,12 @@ def _requests(
 def _share_size(
     devices: DeviceProblem, request: Alternative, node: int, cards: list[Device]
 ) -> Fraction | None:
-    """Return what a request takes of any card of a node; None if that varies, or it has other devices."""
-    usable = [device for _, some in devices.options(request, node) for device in some]
+    """Return the amount that a request uses on each card of a node.
+
+    The result is None if the amount differs between cards, or if the request does not select exactly the
+    node's cards.
+    """
+    usable = [device for _, kind_devices in devices.options(request, node) for device in kind_devices]
     if {device.number for device in usable} != {device.number for device in cards}:
         return None
     amounts = {amount for device in usable for amount in (request.consumption(device) or {}).values()}
@@ -155,7 +162,7 @@ def _occupancy(
 ) -> tuple[dict[tuple[int, int], Fraction], dict[tuple[int, int], Fraction]]:
     """Return the free capacity by node and card, and the releases by victim class and card.
 
-    Both err upwards: a claim without a running consumer on the node counts as deallocated.
+    Both may be overestimates: a claim without a running consumer on the node counts as deallocated.
     """
     position, free = {}, {}
     for node, on_node in cards.items():
@@ -163,7 +170,8 @@ def _occupancy(
             [capacity] = capacities(device.spec, device.id.driver).values()
             position[device.identity], free[node, bit] = (node, bit), capacity.value
     victim_of = {pod: v.index for v in problem.victims for pod in v.pods}
-    pods, released = problem.cluster.pods, dict[tuple[int, int], Fraction]()
+    pods = problem.cluster.pods
+    released: dict[tuple[int, int], Fraction] = {}
     for key, allocation in checked(devices.claims.allocations.items()):
         consumers = [i for i in devices.claims.reserved.get(key, ()) if isinstance(i, int)]
         for result in allocation.results:

@@ -1,16 +1,10 @@
-"""Bounds from linear relaxations that hold exactly, whatever a solver's tolerances.
+"""Solve the linear relaxation of a model, to get a lower bound or a starting point.
 
-A relaxation of the whole model is solved by GLOP, or by PDLP if it is large. Only its duals y are used
-for the bound, and any y would do: the Lagrangian
+GLOP solves the relaxation, or PDLP if it is large. A bound is computed from the dual values alone
+(`solver.bounds.safe_bounds`), so it holds whatever the solver's tolerances.
 
-    Σ_r (y_r·floor_r if y_r > 0 else y_r·ceiling_r) + Σ_j min(d_j·low_j, d_j·high_j),    d = c − Aᵀy
-
-is a lower bound of c·x. It is evaluated with all rounding errors on the safe side
-(`solver.bounds.safe_bounds`).
-
-A row that literals enforce gets the smallest constant that makes it vacuous if one of them does not hold.
-Source: docs/model.md; Neumaier and Shcherbina, Safe bounds in linear and mixed-integer
-linear programming.
+CP-SAT rows may have enforcement literals. Such a row is linearised with the smallest big-M that makes it
+redundant when one of its literals is false. Source: docs/model.md.
 """
 
 from __future__ import annotations
@@ -35,18 +29,18 @@ if TYPE_CHECKING:
     from .safe_bounds import Floats
 
 
-def relaxed(
+def lp_bound(
     rows: Rows, cost: Ints, seconds: float, interrupter: SolveInterrupter | None = None
 ) -> int | None:
-    """Return the LP lower bound on `cost` (variables,); None if the solver gives no duals."""
-    plain = linear(rows)
-    solution = solve_rows(plain, cost, seconds, interrupter)
-    return None if solution.duals is None else safe_bound(plain, cost, solution.duals)
+    """Return the LP lower bound on `cost`, which has an entry per variable; None without dual values."""
+    linear_rows = linearise(rows)
+    solution = solve_rows(linear_rows, cost, seconds, interrupter)
+    return None if solution.duals is None else safe_bound(linear_rows, cost, solution.duals)
 
 
-def point(rows: Rows, cost: Ints, seconds: float) -> Floats | None:
+def approximate_solution(rows: Rows, cost: Ints, seconds: float) -> Floats | None:
     """Return an approximate LP solution, for use as a starting point only."""
-    return solve_rows(linear(rows), cost, seconds, simplex=True).values
+    return solve_rows(linearise(rows), cost, seconds, simplex=True).values
 
 
 def solve_inequalities(
@@ -81,8 +75,11 @@ def _no_literals(n_rows: int) -> Sparse:
     return Sparse(starts, starts[:0], starts[:0])
 
 
-def linear_origins(rows: Rows) -> tuple[Ints, Ints, Ints]:
-    """Return the rows that `linear` writes, in its order: plain ones, enforced ceilings, enforced floors."""
+def row_origins(rows: Rows) -> tuple[Ints, Ints, Ints]:
+    """Return the original index of each row of `linearise`, in its three blocks.
+
+    The blocks are the rows without literals, the upper limits of enforced rows, and their lower limits.
+    """
     enforced = np.diff(rows.literals.start) > 0
     plain = np.flatnonzero(~enforced)
     upper = np.flatnonzero(enforced & (rows.ceiling != HIGHEST))
@@ -90,14 +87,14 @@ def linear_origins(rows: Rows) -> tuple[Ints, Ints, Ints]:
     return plain, upper, lower
 
 
-def linear(rows: Rows) -> Rows:
-    """Relax the rows that literals enforce to rows without literals."""
-    plain, upper, lower = linear_origins(rows)
-    lowest, highest = _reach(rows)
+def linearise(rows: Rows) -> Rows:
+    """Replace the enforcement literals of all rows by big-M terms."""
+    plain, upper, lower = row_origins(rows)
+    lowest, highest = _activity_range(rows)
     above = np.maximum(highest[upper] - rows.ceiling[upper], 0)
     below = np.minimum(lowest[lower] - rows.floor[lower], 0)
-    ceiling_terms, ceiling = _slack(rows, upper, rows.ceiling[upper], above)
-    floor_terms, floor = _slack(rows, lower, rows.floor[lower], below)
+    ceiling_terms, ceiling = _with_big_m(rows, upper, rows.ceiling[upper], above)
+    floor_terms, floor = _with_big_m(rows, lower, rows.floor[lower], below)
     return Rows(
         low=rows.low,
         high=rows.high,
@@ -108,7 +105,7 @@ def linear(rows: Rows) -> Rows:
     )
 
 
-def _reach(rows: Rows) -> tuple[Ints, Ints]:
+def _activity_range(rows: Rows) -> tuple[Ints, Ints]:
     """Return each row's minimum and maximum activity."""
     column, value = rows.terms.column, rows.terms.value
     ends = value * rows.low[column], value * rows.high[column]
@@ -117,10 +114,10 @@ def _reach(rows: Rows) -> tuple[Ints, Ints]:
     return low.times(ones), high.times(ones)
 
 
-def _slack(rows: Rows, chosen: Ints, sides: Ints, slack: Ints) -> tuple[Sparse, Ints]:
-    """Add the slack of each literal that does not hold to its row (big M); return its terms and its limit."""
+def _with_big_m(rows: Rows, chosen: Ints, limits: Ints, big_m: Ints) -> tuple[Sparse, Ints]:
+    """Return the terms and limits of the `chosen` rows, each relaxed by `big_m` for every false literal."""
     literals = rows.literals.take(chosen)
-    signed = np.where(literals.value > 0, 1, -1) * slack[literals.row]
-    slack_terms = Sparse(literals.start, literals.column, signed)
+    signed = np.where(literals.value > 0, 1, -1) * big_m[literals.row]
+    big_m_terms = Sparse(literals.start, literals.column, signed)
     positive = Sparse(literals.start, literals.column, literals.value).times(np.ones_like(rows.low))
-    return rows.terms.take(chosen).with_entries_of(slack_terms), sides + slack * positive
+    return rows.terms.take(chosen).with_entries_of(big_m_terms), limits + big_m * positive

@@ -1,4 +1,11 @@
-"""Lagrangian bounds that are exact because every rounding error is subtracted.
+"""Lower bounds from dual values that remain valid despite floating-point rounding.
+
+For any dual values y, the Lagrangian
+
+    Σ_r (y_r·floor_r if y_r > 0 else y_r·ceiling_r) + Σ_j min(d_j·low_j, d_j·high_j),    d = c − Aᵀy
+
+is a lower bound on c·x. It is evaluated in floating point, and the largest possible rounding error is
+subtracted.
 
 Source: Neumaier and Shcherbina, Safe bounds in linear and mixed-integer linear programming; Higham, Accuracy
 and Stability of Numerical Algorithms (errors of sums).
@@ -25,39 +32,42 @@ EPSILON = 2.0**-52
 
 
 def safe_bound(rows: Rows, cost: Ints, duals: Floats) -> int:
-    """Return an exact lower bound on `cost` (variables,) over rows without literals.
+    """Return an exact lower bound on `cost` over rows without enforcement literals.
 
-    Any `duals` (rows,) are valid; a positive one selects the row's floor.
+    `cost` has an entry per variable, and `duals` one per row. Any dual values are valid: a positive one
+    applies to the row's floor, and a negative one to its ceiling.
     """
-    y, sides = usable(rows, duals)
+    y, sides = _usable_duals(rows, duals)
     reduced = reduced_costs(rows.terms.transposed(len(rows.low)), cost, y)
-    return math.ceil(sum_below(np.concatenate((y * sides, min_products(rows.low, rows.high, reduced)))))
+    return math.ceil(
+        _sum_lower_bound(np.concatenate((y * sides, _min_products(rows.low, rows.high, reduced))))
+    )
 
 
-def usable(rows: Rows, duals: Floats) -> tuple[Floats, Floats]:
-    """Duals whose row has a limit on the side of their sign, zero for the others; and these limits."""
+def _usable_duals(rows: Rows, duals: Floats) -> tuple[Floats, Floats]:
+    """Return the dual values and the row limits that they apply to; both are zero if a limit is infinite."""
     sides = np.where(duals > 0, limits(rows.floor), limits(rows.ceiling))
-    good = np.isfinite(sides) & (duals != 0)
-    return np.where(good, duals, 0.0), np.where(good, sides, 0.0)
+    is_usable = np.isfinite(sides) & (duals != 0)
+    return np.where(is_usable, duals, 0.0), np.where(is_usable, sides, 0.0)
 
 
 def reduced_costs(columns: Sparse, cost: Ints, duals: Floats) -> tuple[Floats, Floats]:
     """Bound c − Aᵀy from below and above; `columns` is Aᵀ."""
-    along, size = columns.row, len(cost)
+    variable, size = columns.row, len(cost)
     products = columns.value.astype(float) * duals[columns.column]
-    reduced = cost - np.bincount(along, weights=products, minlength=size)
-    magnitude = np.abs(cost) + np.bincount(along, weights=np.abs(products), minlength=size)
+    reduced = cost - np.bincount(variable, weights=products, minlength=size)
+    magnitude = np.abs(cost) + np.bincount(variable, weights=np.abs(products), minlength=size)
     error = EPSILON * (np.diff(columns.start) + 4) * magnitude
     return reduced - error, reduced + error
 
 
-def min_products(low: Ints, high: Ints, reduced: tuple[Floats, Floats]) -> Floats:
-    """Bound d·x from below for x from its domain, d between its bounds; each a product yet to be summed."""
+def _min_products(low: Ints, high: Ints, reduced: tuple[Floats, Floats]) -> Floats:
+    """Return the minimum of d·x for each variable, given the range of x and of its reduced cost d."""
     corners: Floats = np.minimum.reduce([d * x for d in reduced for x in (low, high)])
     return corners
 
 
-def sum_below(parts: Floats) -> float:
-    """Return a number not above the sum of products that are rounded once each."""
+def _sum_lower_bound(parts: Floats) -> float:
+    """Return a lower bound on the exact sum of `parts`, each of which is a product that was rounded once."""
     total = math.fsum(parts)
     return total - EPSILON * (math.fsum(np.abs(parts)) + abs(total))

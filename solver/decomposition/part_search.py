@@ -9,7 +9,7 @@ from ...framework.build import build_cluster
 from ..deadline import Deadline, OutOfTime, monotonic
 from ..failures import collected
 from ..plans.objective import evaluate_outcome
-from ..plans.replay import follow, inadmissible
+from ..plans.replay import inadmissible, replay_moves
 from ..search.tier_search import RoundSearch
 from ..warm import COLD, WarmStart
 from .unsearched import build_with_grace, unsearched
@@ -118,7 +118,7 @@ def in_part(cluster: Cluster, greedy: Outcome) -> Outcome:
     """
     if greedy.admissible:
         return greedy
-    run = follow(cluster, greedy.moves, greedy.allocations)
+    run = replay_moves(cluster, greedy.moves, greedy.allocations)
     is_admissible = (
         not run.error
         and evaluate_outcome(cluster, greedy, end=run.end).within_limits

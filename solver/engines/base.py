@@ -1,10 +1,13 @@
-"""The interface of engines, which run independent tasks and know nothing of rounds.
+"""The interface of engines, which run independent tasks in this process, in child processes or on Dask.
+
+An engine calls
 
     work(shared, task, report) -> result
 
-Deterministic work gives the same results in every engine. An exception in `work` ends the run. If a process
-dies, its result is `Lost` and the others continue. Engines that support progress forward each
-`report(progress)` call to `listener(number, progress)`.
+for each task, where `shared` is the input common to all tasks. Deterministic work gives the same results in
+every engine. An exception in `work` ends the run. If a process dies, its result is `Lost` and the others
+continue. Engines that support progress forward each `report(progress)` call to `listener(task number,
+progress)`.
 """
 
 from __future__ import annotations

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from .base import PartListener, Work
 
 # Seconds to wait for an existing scheduler.
-PATIENCE = 10.0
+CONNECT_TIMEOUT = 10.0
 
 
 def require_dask(address: str | None) -> Any:
@@ -32,8 +32,8 @@ def require_dask(address: str | None) -> Any:
         return distributed
     try:
         identity = import_module("distributed.utils").LoopRunner().run_sync(_identity, distributed, address)
-    except Exception as error:  # each scheme of addresses has errors of its own
-        reason = str(error) or f"no answer in {PATIENCE:g} s"
+    except Exception as error:  # the type of error depends on the address's scheme
+        reason = str(error) or f"no answer in {CONNECT_TIMEOUT:g} s"
         raise KubestowError(
             f"--dask: {address}: cannot be reached (expected an address such as tcp://host:8786): {reason}"
         ) from None
@@ -47,9 +47,9 @@ def require_dask(address: str | None) -> Any:
 async def _identity(distributed: Any, address: str) -> Mapping[str, Any]:
     """Query a server's identity; a Dask client would wait forever for an unresponsive one."""
     arguments = distributed.Security().get_connection_args("client")
-    server = distributed.rpc(address, timeout=PATIENCE, connection_args=arguments)
+    server = distributed.rpc(address, timeout=CONNECT_TIMEOUT, connection_args=arguments)
     try:
-        answer: Mapping[str, Any] = await wait_for(server.identity(), PATIENCE)
+        answer: Mapping[str, Any] = await wait_for(server.identity(), CONNECT_TIMEOUT)
         return answer
     finally:
         await server.close_rpc()
@@ -60,7 +60,7 @@ def open_dask(address: str | None, slots: int) -> Iterator[DaskEngine]:
     """Connect to a scheduler or start `slots` local processes; raises like `require_dask`."""
     distributed = require_dask(address)
     if address is not None:
-        with distributed.Client(address, timeout=PATIENCE, set_as_default=False) as client:
+        with distributed.Client(address, timeout=CONNECT_TIMEOUT, set_as_default=False) as client:
             yield DaskEngine(client, sum(client.nthreads().values()))
         return
     with (
@@ -70,7 +70,7 @@ def open_dask(address: str | None, slots: int) -> Iterator[DaskEngine]:
             processes=True,
             host="127.0.0.1",
             dashboard_address=None,
-            # the log of ending processes is of no use: after Ctrl-C some are killed while they work
+            # After Ctrl-C, busy workers are killed and would log misleading errors.
             silence_logs=logging.CRITICAL,
         ) as cluster,
         distributed.Client(cluster, set_as_default=False) as client,
@@ -89,28 +89,28 @@ class DaskEngine:
         self, work: Work, shared: Any, tasks: Iterable[Any], listener: PartListener
     ) -> Iterator[tuple[int, Any]]:
         """See `Engine`."""
-        # A task, because the scheduler can repeat it; scattered data is lost with the last worker.
+        # Submit the shared data as a task, which Dask can rerun. Scattered data is lost with its last worker.
         shared_future = self._submit(bytes, pack(shared))
-        waiting = enumerate(tasks)
-        working: dict[str, tuple[int, Any]] = {}
+        queue = enumerate(tasks)
+        running: dict[str, tuple[int, Any]] = {}
         completed = import_module("distributed").as_completed(loop=self._client.loop)
         try:
             while True:
-                while len(working) < self.slots:
-                    following = next(waiting, None)
-                    if following is None:
+                while len(running) < self.slots:
+                    next_task = next(queue, None)
+                    if next_task is None:
                         break
-                    number, task = following
+                    number, task = next_task
                     future = self._submit(run_task, shared_future, pack_task(work, task))
-                    working[future.key] = number, future
+                    running[future.key] = number, future
                     completed.add(future)
-                if not working:
+                if not running:
                     return
                 future = next(completed)
-                number, _ = working.pop(future.key)
+                number, _ = running.pop(future.key)
                 yield number, _result(future)
         except KeyboardInterrupt:
-            self._client.cancel([future for _, future in working.values()])
+            self._client.cancel([future for _, future in running.values()])
 
     def _submit(self, *call: Any) -> Any:
         with warnings.catch_warnings():

@@ -75,14 +75,14 @@ class Processes:
         self, work: Work, shared: Any, tasks: Iterable[Any], listener: PartListener
     ) -> Iterator[tuple[int, Any]]:
         """See `Engine`."""
-        waiting = enumerate(tasks)
-        with self._passing_on_interrupts():
+        queue = enumerate(tasks)
+        with self._forwarding_interrupts():
             while True:
                 while not self._interrupted and len(self._running) < self.slots:
-                    following = next(waiting, None)
-                    if following is None:
+                    next_task = next(queue, None)
+                    if next_task is None:
                         break
-                    self._start(work, shared, *following)
+                    self._start(work, shared, *next_task)
                 if not self._running:
                     return
                 ready = set(wait(list(self._running)))
@@ -90,24 +90,24 @@ class Processes:
                     yield from self._receive(connection, listener)
 
     @contextmanager
-    def _passing_on_interrupts(self) -> Iterator[None]:
-        """Pass Ctrl-C on to the processes at a safe point, and leave none behind."""
+    def _forwarding_interrupts(self) -> Iterator[None]:
+        """Forward Ctrl-C to the child processes during the block, and kill any that remain at its end."""
         self._interrupted = False
         self._signalled.clear()
         is_main_thread = threading.current_thread() is threading.main_thread()
-        before = signal.signal(signal.SIGINT, self._pass_on) if is_main_thread else None
+        previous_handler = signal.signal(signal.SIGINT, self._forward_interrupt) if is_main_thread else None
         try:
             yield
         finally:
             if is_main_thread:
-                signal.signal(signal.SIGINT, before)
+                signal.signal(signal.SIGINT, previous_handler)
             for connection, (_, process) in self._running.items():
                 process.kill()
                 process.join()
                 connection.close()
             self._running.clear()
 
-    def _pass_on(self, number: int, frame: FrameType | None) -> None:
+    def _forward_interrupt(self, number: int, frame: FrameType | None) -> None:
         self._interrupted = True
         for connection, (_, process) in list(self._running.items()):
             self._signalled.add(connection)
@@ -164,7 +164,7 @@ def _interrupts_blocked() -> Iterator[None]:
 
 
 class _ParentChannel:
-    """A process's connection to its parent; Ctrl-C never cuts a message in two."""
+    """A child process's connection to its parent. Ctrl-C is deferred while a message is being sent."""
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
@@ -174,7 +174,7 @@ class _ParentChannel:
         # SIGTERM kills the child instead of interrupting it, so the parent sees a lost task.
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
 
-    def listen(self) -> None:
+    def unblock_interrupts(self) -> None:
         """Unblock the interrupts that were deferred during startup."""
         if hasattr(signal, "pthread_sigmask"):
             signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})
@@ -195,7 +195,7 @@ class _ParentChannel:
             raise KeyboardInterrupt
 
     def send_last(self, kind: str, content: Any = None) -> None:
-        """Send the last message; interruptions no longer matter."""
+        """Send the final message, and ignore Ctrl-C from now on."""
         self._sending = True
         self._connection.send((kind, content))
         self._connection.close()
@@ -209,7 +209,7 @@ def _serve(connection: Connection, work: Work, shared: Any, task: Any) -> None:
     if hasattr(os, "setpgrp"):
         os.setpgrp()  # Ctrl-C in a terminal reaches the parent only, which passes it on once
     try:
-        channel.listen()
+        channel.unblock_interrupts()
         result = work(shared, task, channel.send_progress)
     except KeyboardInterrupt:
         channel.send_last("interrupted")

@@ -1,4 +1,4 @@
-"""Tasks for processes that share no memory with this one. Users' plugins travel with each task."""
+"""Serialise tasks, with the user's plugins, for processes that share no memory with this one."""
 
 from __future__ import annotations
 
@@ -48,5 +48,8 @@ def run_task(shared: bytes, task: bytes, report: Callable[[Any], None] = lambda 
 
 @lru_cache(maxsize=1)
 def _unpack_once(shared: bytes, *extensions: Extension) -> Any:
-    """Keep shared data between tasks, because it caches the cluster index. That depends on the plugins."""
+    """Unpack the shared data, and reuse it for later tasks so that its cluster index is built only once.
+
+    The index depends on the plugins, so `extensions` are part of the cache key.
+    """
     return unpack(shared)

@@ -1,4 +1,6 @@
-"""Operators that choose which nodes a step of large-neighbourhood search frees, weighted by past success.
+"""Choose the nodes whose variables a step of large-neighbourhood search may change.
+
+Each *operator* chooses nodes in a different way:
 
     any        nodes drawn uniformly
     scarce     nodes with the most free capacity for a class with unscheduled pods
@@ -7,8 +9,8 @@
     domain     nodes of one domain of a topology key that a constraint or a group names
     group      one or two whole domains, for a pod group
 
-Operators are drawn in proportion to their improvements per second. Each adapts the number of nodes it frees
-so that the submodel can be solved within `sub_limit`.
+Operators are drawn in proportion to their improvements per second. Each adapts the number of nodes that it
+chooses so that the submodel can be solved in about `step_seconds`.
 """
 
 from __future__ import annotations
@@ -32,7 +34,7 @@ if TYPE_CHECKING:
 
 @dataclass
 class NeighbourhoodOperator:
-    """A way to draw `size` nodes; `gains` and `seconds` record its results with exponential decay."""
+    """A way to draw `size` nodes; `improvements` and `seconds` record its results with exponential decay."""
 
     name: str
     draw: Callable[[int], Ints]
@@ -40,40 +42,40 @@ class NeighbourhoodOperator:
 
     def __post_init__(self) -> None:
         self.size: float = self.params.first_size
-        self.gains, self.seconds = self.params.prior_gains, self.params.prior_seconds
+        self.improvements, self.seconds = self.params.prior_gains, self.params.prior_seconds
 
-    def learn(self, gain: bool, seconds: float, sub_limit: float, *, proven: bool) -> None:
+    def learn(self, improved: bool, seconds: float, step_seconds: float, *, proven: bool) -> None:
         """Record a step; grow the size after a quick proof, shrink it after a slow or unfinished search."""
         params = self.params
-        self.gains = params.decay * self.gains + gain
+        self.improvements = params.decay * self.improvements + improved
         self.seconds = params.decay * self.seconds + seconds
-        if proven and seconds < sub_limit:
+        if proven and seconds < step_seconds:
             self.size = min(self.size * params.growth, params.max_size)
-        elif not proven or seconds > params.slow_factor * sub_limit:
+        elif not proven or seconds > params.slow_factor * step_seconds:
             self.size = max(self.size * params.shrinkage, params.min_size)
 
 
 @dataclass
 class Neighbourhoods:
-    """Draws nodes given the current solution; `sub_limit` is a step's target time in seconds."""
+    """Draws nodes given the current solution; `step_seconds` is a step's target time in seconds."""
 
     variable_index: VariableIndex
     seed: int
     params: LnsParams = DEFAULT
-    sub_limit: float = field(init=False)
+    step_seconds: float = field(init=False)
     operators: list[NeighbourhoodOperator] = field(init=False)
 
     def __post_init__(self) -> None:
-        self.sub_limit = self.params.sub_limit
+        self.step_seconds = self.params.step_seconds
         problem = self.variable_index.problem
         self._random = np.random.default_rng(self.seed)
-        # amounts may be beyond 64 bits, and only ratios of them matter here
+        # Floats, because amounts may exceed 64 bits and only their ratios matter here.
         self._request = np.array([c.request for c in problem.classes], dtype=float)
         self._request = self._request.reshape(len(problem.classes), -1)
         self._sizes = np.array([c.size for c in problem.classes], dtype=np.int64)
         usage = [-v.usage for v in problem.victims]
         self._usage = np.array([*self._request, *usage], dtype=float)
-        self._idle = 0
+        self._steps_since_improvement = 0
         self._domains = self._domain_keys()
         self._groups = self._group_domains()
         draws: list[Callable[[int], Ints]] = [self._any, self._scarce, self._occupied]
@@ -85,18 +87,18 @@ class Neighbourhoods:
         ]
 
     def start(self, x: Ints) -> None:
-        """Begin at a point; every later change to it in place is passed to `follow`."""
+        """Start from the variable values `x`. The caller changes them in place and reports it to `update`."""
         self._x = x
         self._unplaced = self._sizes.copy()
         self._capacity = self.variable_index.problem.free_now.astype(float)
-        decisive = self.variable_index.decisive
-        nonzero = decisive[x[decisive] != 0]
-        self.follow(nonzero, x[nonzero])
+        variables = self.variable_index.decision_variables
+        nonzero = variables[x[variables] != 0]
+        self.update(nonzero, x[nonzero])
 
-    def follow(self, variables: Ints, change: Ints) -> None:
-        """Record the change of some counts and evictions."""
+    def update(self, variables: Ints, change: Ints) -> None:
+        """Update the unscheduled pods and the free capacity after some counts and evictions changed."""
         index = self.variable_index
-        row = index.row_of(variables)
+        row = index.class_of(variables)
         node, is_placement = index.node_of(variables), row < len(self._sizes)
         np.subtract.at(self._unplaced, row[is_placement], change[is_placement])
         for r, request in enumerate(self._usage.T):
@@ -104,7 +106,7 @@ class Neighbourhoods:
 
     def draw(self) -> tuple[NeighbourhoodOperator, Ints]:
         """Choose an operator and let it choose nodes."""
-        rates = np.array([operator.gains / operator.seconds for operator in self.operators])
+        rates = np.array([operator.improvements / operator.seconds for operator in self.operators])
         uniform = self.params.exploration
         chances = (1 - uniform) * rates / rates.sum() + uniform / len(rates)
         operator = self.operators[int(self._random.choice(len(self.operators), p=chances))]
@@ -112,24 +114,24 @@ class Neighbourhoods:
 
     @property
     def stall_limit(self) -> int:
-        """Steps without an improvement in a row after which larger neighbourhoods are searched."""
+        """The number of consecutive steps without an improvement after which neighbourhoods grow."""
         params = self.params
         return params.stall_sweeps * len(self.variable_index.nodes) // params.first_size + params.stall_steps
 
     @property
     def step_time_limit(self) -> float:
         """Seconds after which a step is given up."""
-        return self.params.step_time_factor * self.sub_limit
+        return self.params.step_time_factor * self.step_seconds
 
-    def learn(self, operator: NeighbourhoodOperator, seconds: float, *, gain: bool, proven: bool) -> None:
+    def learn(self, operator: NeighbourhoodOperator, seconds: float, *, improved: bool, proven: bool) -> None:
         """Record a step; after a stall, allow larger neighbourhoods."""
         params = self.params
-        operator.learn(gain, seconds, self.sub_limit, proven=proven)
-        self._idle = 0 if gain else self._idle + 1
-        if gain:
-            self.sub_limit = max(self.sub_limit / params.sub_limit_shrinkage, params.sub_limit)
-        elif self._idle % self.stall_limit == 0:
-            self.sub_limit = min(params.sub_limit_growth * self.sub_limit, params.max_sub_limit)
+        operator.learn(improved, seconds, self.step_seconds, proven=proven)
+        self._steps_since_improvement = 0 if improved else self._steps_since_improvement + 1
+        if improved:
+            self.step_seconds = max(self.step_seconds / params.step_seconds_shrinkage, params.step_seconds)
+        elif self._steps_since_improvement % self.stall_limit == 0:
+            self.step_seconds = min(params.step_seconds_growth * self.step_seconds, params.max_step_seconds)
 
     # -- operators --
 
@@ -158,17 +160,19 @@ class Neighbourhoods:
     def _domain(self, size: int) -> Ints:
         ids = self._domains[int(self._random.integers(len(self._domains)))]
         domains = ids[self.variable_index.nodes]
-        domain = self._random.choice(self._reached(ids))
+        domain = self._random.choice(self._domains_in_model(ids))
         return self._sample(self.variable_index.nodes[domains == domain], size)
 
     def _group(self, size: int) -> Ints:
-        """One or two whole domains that a group may choose; groups with unplaced members are preferred."""
+        """Draw one or two whole domains that a group may use, preferring groups with unplaced members."""
         incomplete = [k for k, (classes, _) in enumerate(self._groups) if self._unplaced[classes].any()]
-        every = list(range(len(self._groups)))
-        pool = incomplete if incomplete and self._random.random() < self.params.group_preference else every
+        all_groups = list(range(len(self._groups)))
+        pool = (
+            incomplete if incomplete and self._random.random() < self.params.group_preference else all_groups
+        )
         _, ids = self._groups[pool[int(self._random.integers(len(pool)))]]
         domains = ids[self.variable_index.nodes]
-        chosen = self._sample(self._reached(ids), 1 + int(self._random.integers(2)))
+        chosen = self._sample(self._domains_in_model(ids), 1 + int(self._random.integers(2)))
         return self.variable_index.nodes[np.isin(domains, chosen)][: self.params.max_size]
 
     def _unplaced_class(self) -> int | None:
@@ -185,9 +189,8 @@ class Neighbourhoods:
         nodes = np.flatnonzero(self.variable_index.problem.classes[cls].mask)
         share = np.ones(len(nodes))
         if len(requested):
-            share = np.minimum(self._capacity[np.ix_(requested, nodes)] / request[requested, None], 1.0).min(
-                axis=0
-            )
+            by_resource = self._capacity[np.ix_(requested, nodes)] / request[requested, None]
+            share = np.minimum(by_resource, 1.0).min(axis=0)
         share += self._random.gumbel(size=len(nodes)) * self._random.choice(self.params.noises)
         return nodes[np.argsort(-share, kind="stable")[:size]]
 
@@ -198,21 +201,25 @@ class Neighbourhoods:
         return self._random.choice(nodes, size=min(size, len(nodes)), replace=False)
 
     def _domain_keys(self) -> list[Ints]:
-        """Domains by node, of each topology key whose domains have more than a node or two."""
+        """Return each node's domain, for every topology key whose domains average more than two nodes."""
         problem = self.variable_index.problem
         cluster = problem.cluster
         keys = {c.topology_key for cls in problem.classes for c in hard_constraints(cluster, cls.pod)}
         keys |= {key for group in groups(cluster) for key in group.topology_keys}
         divisions = [np.asarray(cluster.domains(key).ids, dtype=np.int64) for key in sorted(keys)]
-        return [ids for ids in divisions if 1 < len(self._reached(ids)) < len(self.variable_index.nodes) / 2]
+        return [
+            ids
+            for ids in divisions
+            if 1 < len(self._domains_in_model(ids)) < len(self.variable_index.nodes) / 2
+        ]
 
-    def _reached(self, ids: Ints) -> Ints:
+    def _domains_in_model(self, ids: Ints) -> Ints:
         """Return the domains that contain a node of the model."""
         domains = ids[self.variable_index.nodes]
         return np.unique(domains[domains >= 0])
 
     def _group_domains(self) -> list[tuple[Ints, Ints]]:
-        """Classes of each group that has pending pods and a topology key, and the domains by node."""
+        """Return, for each pending group and topology key, the group's classes and each node's domain."""
         problem = self.variable_index.problem
         class_of = {i: c.index for c in problem.classes for i in c.pods}
         group_domains = []
@@ -220,6 +227,6 @@ class Neighbourhoods:
             classes = sorted({class_of[i] for i in group.pending if i in class_of})
             for key in group.topology_keys if classes else ():
                 ids = np.asarray(problem.cluster.domains(key).ids, dtype=np.int64)
-                if len(self._reached(ids)):
+                if len(self._domains_in_model(ids)):
                     group_domains.append((np.array(classes, dtype=np.int64), ids))
         return group_domains

@@ -1,4 +1,4 @@
-"""Limits of large-neighbourhood search."""
+"""The tuning parameters of large-neighbourhood search."""
 
 from __future__ import annotations
 
@@ -8,31 +8,34 @@ from typing import Final
 
 @dataclass(frozen=True, kw_only=True)
 class LnsParams:
-    """Sizes are in nodes and limits in seconds."""
+    """The parameters. A size is the number of nodes that a step may change, and times are in seconds."""
 
     first_size: int = 4
     min_size: int = 2
     max_size: int = 400
-    growth: float = 1.02  # of an operator's size after a step that was proven within `sub_limit`
-    shrinkage: float = 0.9  # after a step that was not proven, or took `slow_factor` times as long
+    growth: float = 1.02  # factor on an operator's size after a step is solved optimally within its target
+    shrinkage: float = (
+        0.9  # factor after a step is not solved optimally, or takes `slow_factor` times as long
+    )
     slow_factor: float = 3
-    sub_limit: float = 0.02  # target time of a step; it grows at a stall and shrinks after a gain
-    max_sub_limit: float = 0.5
-    sub_limit_growth: float = 2
-    sub_limit_shrinkage: float = 1.5
-    step_time_factor: float = 4  # multiple of `sub_limit` at which a step is abandoned
-    stall_sweeps: int = 10  # a stall is this many idle steps per `first_size` nodes, plus `stall_steps`
+    step_seconds: float = 0.02  # target time of a step; grows at a stall, shrinks after an improvement
+    max_step_seconds: float = 0.5
+    step_seconds_growth: float = 2
+    step_seconds_shrinkage: float = 1.5
+    step_time_factor: float = 4  # multiple of the target time at which a step is abandoned
+    # The search has stalled after stall_sweeps * nodes / first_size + stall_steps steps without improvement.
+    stall_sweeps: int = 10
     stall_steps: int = 50
-    decay: float = 0.98  # of an operator's record at each of its steps
-    prior_gains: float = 1.0  # the record that each operator starts with
+    decay: float = 0.98  # factor on an operator's recorded improvements and time at each of its steps
+    prior_gains: float = 1.0  # the improvements and time that each operator starts with
     prior_seconds: float = 2.0
-    exploration: float = 0.2  # share of uniform draws
+    exploration: float = 0.2  # chance of choosing an operator uniformly instead of by its success
     group_preference: float = 0.8  # chance of drawing a group with unplaced members
     noises: tuple[float, ...] = (0.1, 0.3)  # scales of the noise on free capacity
-    max_free: int = 20_000  # auxiliary variables that a step frees
-    max_distance: int = 4  # rows between a freed node and such a variable
+    max_free: int = 20_000  # a step frees auxiliary variables only up to this total of free variables
+    max_distance: int = 4  # longest chain of rows from a chosen node to a freed auxiliary variable
     unhinted_every: int = 2  # every n-th step drops the hint, to diversify
-    max_empty_draws: int = 50  # neighbourhoods without a choice after which the search ends
+    max_empty_draws: int = 50  # the search ends after this many neighbourhoods with nothing to change
 
 
 DEFAULT: Final = LnsParams()

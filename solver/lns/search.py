@@ -1,10 +1,12 @@
-"""Large-neighbourhood search: CP-SAT solves the submodel of a few nodes, all other variables are fixed.
+"""Large-neighbourhood search: CP-SAT optimises a few nodes at a time while all other variables are fixed.
 
-A step frees the counts and evictions on some nodes (`solver.lns.neighbourhoods`) and all other variables that
-depend on them through rows, so every constraint family stays exact. CP-SAT searches the submodel
-(`solver.model.submodel`); its solution is accepted if all rows hold and the objective vector is no worse.
-Steps run in parallel threads, each with one CP-SAT worker; if the plan changed during a step, the solution is
-checked against all rows that it touches.
+A step chooses some nodes (`solver.lns.neighbourhoods`) and frees their *decision variables*, the pod counts
+and evictions. It also frees the *auxiliary variables* that rows link to them, so every constraint stays
+exact. CP-SAT searches this submodel (`solver.model.submodel`), and its solution is accepted if all rows hold
+and the objective vector is no worse.
+
+Steps run in parallel threads, each with one CP-SAT worker. The current solution may change during a step, so
+the step's result is checked against all rows that it touches.
 """
 
 from __future__ import annotations
@@ -85,29 +87,32 @@ class LargeNeighbourhoodSearch:
         seconds: float,
         vector: Sequence[str] = (),
     ) -> bool:
-        """Begin at a plan, to improve neighbouring tiers (`weights` must be in range).
+        """Start from a plan's counts and evictions, to improve the adjacent tiers `names` as one sum.
 
-        A step is accepted only if it leaves the tiers of `vector` lexicographically no worse.
-        Returns whether the plan's other variables could be completed in time.
+        The caller keeps that sum within `WEIGHT_LIMIT`. A step is accepted only if it leaves the tiers of
+        `vector` lexicographically no worse. Returns whether values for the auxiliary variables were found in
+        time.
         """
         model = self._model
         if self._rows is not model.rows:
             self._rows = model.rows
-            self._decisive = np.zeros(len(self._rows.low), dtype=bool)
-            self._decisive[self.variable_index.decisive] = True
-            self._auxiliary = _columns(self._rows, ~self._decisive)
-            self._home = self._homes(self._rows)
+            self._is_decision = np.zeros(len(self._rows.low), dtype=bool)
+            self._is_decision[self.variable_index.decision_variables] = True
+            self._auxiliary = _columns(self._rows, ~self._is_decision)
+            self._auxiliary_node = self._auxiliary_nodes(self._rows)
         self._cost = model.sum_of(names)
         self._tiers = np.array([model.cost(name) for name in vector or names if name in model.goals])
-        below = list(vector)[list(vector).index(names[-1]) + 1 :] if vector and names else []
-        self._below = [model.cost(name) for name in below if name in model.goals and OF_LEVEL.fullmatch(name)]
+        below = vector[vector.index(names[-1]) + 1 :] if vector and names else ()
+        self._lower_tier_costs = [
+            model.cost(name) for name in below if name in model.goals and OF_LEVEL.fullmatch(name)
+        ]
         if model.complete(counts, evictions, names, seconds) is not Completion.COMPLETE:
             return False
         self._submodels = model.submodels
         self._neighbourhoods.start(self.point)
         return True
 
-    def _homes(self, rows: Rows) -> Ints:
+    def _auxiliary_nodes(self, rows: Rows) -> Ints:
         """Return the node of each auxiliary variable that rows link to a single node, else -1."""
         nodes = self.variable_index.node_of(rows.terms.column)
         has_node = nodes >= 0
@@ -119,12 +124,12 @@ class LargeNeighbourhoodSearch:
 
     @property
     def point(self) -> Ints:
-        """Values of all variables at the current point."""
+        """The values of all variables in the current solution."""
         return self._submodels.x
 
     @property
     def solution(self) -> Solution:
-        """The current point as a solution."""
+        """The current solution, by class and node."""
         return self.variable_index.solution(self._submodels.x)
 
     def run(self, deadline: Deadline) -> Generator[bool, None, None]:
@@ -144,7 +149,7 @@ class LargeNeighbourhoodSearch:
                     return
                 done, _ = wait(running, timeout=max(deadline.remaining, 0.0), return_when=FIRST_COMPLETED)
                 for future in done:
-                    yield self._take(running.pop(future), future.result())
+                    yield self._accept(running.pop(future), future.result())
         finally:
             self._stopped.set()
             for step in running.values():
@@ -152,11 +157,11 @@ class LargeNeighbourhoodSearch:
             pool.shutdown()
 
     def _draw(self, seconds: float) -> _Step | None:
-        """Prepare a step; None if no neighbourhood leaves a choice."""
+        """Prepare a step; None if the neighbourhoods that were drawn have no variable that can change."""
         self._steps += 1
         for _ in range(self._params.max_empty_draws if len(self.variable_index.nodes) else 0):
             operator, nodes = self._neighbourhoods.draw()
-            submodel = self._submodels.extract(self.free(nodes))
+            submodel = self._submodels.extract(self.variables_to_free(nodes))
             if submodel is not None and (submodel.low < submodel.high).any():
                 return self._step(operator, submodel, seconds)
         return None
@@ -175,11 +180,11 @@ class LargeNeighbourhoodSearch:
 
     def _objective(self, submodel: Submodel) -> Ints:
         """Return the cost of the tiers being searched, with the tiers below as a tie-break."""
-        if not self._below:
+        if not self._lower_tier_costs:
             return self._cost
         variables, span = submodel.variables, submodel.high - submodel.low
         lower_tiers = np.sum(
-            [rank * cost[variables] for rank, cost in enumerate(reversed(self._below), 1)], axis=0
+            [rank * cost[variables] for rank, cost in enumerate(reversed(self._lower_tier_costs), 1)], axis=0
         )
         scale = int(np.abs(lower_tiers) @ span) + 1
         if scale * max(1, int(np.abs(self._cost[variables]) @ submodel.high)) >= 2**53:
@@ -193,55 +198,59 @@ class LargeNeighbourhoodSearch:
         deltas = (int(cost[variables] @ change) for cost in self._tiers)
         return next(filter(None, deltas), 0) > 0
 
-    def free(self, nodes: Ints) -> Ints:
-        """Counts and evictions on nodes, and the variables that depend on them, the nearest first.
+    def variables_to_free(self, nodes: Ints) -> Ints:
+        """Return the variables to free: those on `nodes`, then linked auxiliary ones, nearest first.
 
-        Variables of other nodes stay fixed: violations there depend on evictions there. If a group is
-        evicted whole, the evictions of its members elsewhere are free, too.
+        Auxiliary variables of other nodes stay fixed, such as their PDB violations, which depend on the
+        evictions there. If a group is evicted whole, the evictions of its members on other nodes are freed
+        too.
         """
         unit_evictions, elsewhere = self.variable_index.unit_evictions(nodes)
-        free = self.variable_index.on(nodes)
-        free = ring = np.concatenate((free, np.setdiff1d(unit_evictions, free)))
+        free = self.variable_index.variables_on(nodes)
+        free = frontier = np.concatenate((free, np.setdiff1d(unit_evictions, free)))
         is_freed = np.zeros(self.variable_index.problem.cluster.n_nodes + 1, dtype=bool)
-        is_freed[nodes] = is_freed[elsewhere] = is_freed[-1] = True
+        is_freed[nodes] = is_freed[elsewhere] = True
+        is_freed[-1] = True  # variables that belong to no single node
         for _ in range(self._params.max_distance):
-            positions, _ = entries(self._auxiliary.start, self._submodels.rows_at(ring))
-            ring = np.setdiff1d(self._auxiliary.column[positions], free)
-            ring = ring[is_freed[self._home[ring]]]
-            if len(ring) == 0 or len(free) + len(ring) > self._params.max_free:
+            positions, _ = entries(self._auxiliary.start, self._submodels.rows_with(frontier))
+            frontier = np.setdiff1d(self._auxiliary.column[positions], free)
+            frontier = frontier[is_freed[self._auxiliary_node[frontier]]]
+            if len(frontier) == 0 or len(free) + len(frontier) > self._params.max_free:
                 break
-            free = np.concatenate((free, ring))
+            free = np.concatenate((free, frontier))
         return free
 
     def _search(self, step: _Step) -> StepResult:
         return StepResult(None) if self._stopped.is_set() else step.search()
 
-    def _take(self, step: _Step, result: StepResult) -> bool:
+    def _accept(self, step: _Step, result: StepResult) -> bool:
         """Accept a solution that is no worse; return whether it is better."""
         values = result.values
-        gain = False
+        improved = False
         if values is not None:
             changed = np.flatnonzero(values != step.base)
             variables = step.submodel.variables[changed]
-            better = int(self._cost[variables] @ (values - step.base)[changed])
-            worse = self._worsens(variables, (values - step.base)[changed])
-            if len(changed) and not worse and (self.point[variables] == step.base[changed]).all():
+            delta = (values - step.base)[changed]
+            is_stale = (self.point[variables] != step.base[changed]).any()  # another step changed them
+            if len(changed) and not is_stale and not self._worsens(variables, delta):
                 rows = self._submodels.move(variables, values[changed])
-                if len(self._submodels.broken(rows)):
+                if len(self._submodels.violated_rows(rows)):
                     self._submodels.move(variables, step.base[changed])
                 else:
-                    gain = better < 0
-                    self._follow(variables, (values - step.base)[changed])
-        self._neighbourhoods.learn(step.operator, cpsat.spent(step.solver), gain=gain, proven=result.proven)
-        return gain
+                    improved = int(self._cost[variables] @ delta) < 0
+                    self._update_neighbourhoods(variables, delta)
+        self._neighbourhoods.learn(
+            step.operator, cpsat.spent(step.solver), improved=improved, proven=result.proven
+        )
+        return improved
 
-    def _follow(self, variables: Ints, change: Ints) -> None:
-        is_decisive = self._decisive[variables]
-        self._neighbourhoods.follow(variables[is_decisive], change[is_decisive])
+    def _update_neighbourhoods(self, variables: Ints, change: Ints) -> None:
+        is_decision = self._is_decision[variables]
+        self._neighbourhoods.update(variables[is_decision], change[is_decision])
 
 
 def _columns(rows: Rows, selected: np.ndarray) -> Sparse:
-    """Return the kept variables of each row, from both terms and conditions."""
+    """Return the `selected` variables of each row, from both its terms and its enforcement literals."""
     row = np.concatenate((rows.terms.row, rows.literals.row))
     column = np.concatenate((rows.terms.column, rows.literals.column))
     is_selected = selected[column]

@@ -1,7 +1,9 @@
-"""Turn a solution's device counts into an allocation for each claim.
+"""Turn a solution's device counts into an allocation for each ResourceClaim.
 
-Devices of a kind are interchangeable, as are pods of a class with equal private claims, so any distribution
-of the counted devices satisfies every pod (`encoders.device_problem.may_merge`).
+The model decides only how many devices of each *kind* (a set of interchangeable devices) the pods of a class
+get on a node. A *private* claim belongs to one pod, and a *common* claim is shared by several. Pods of a
+class have equal private claims, so any distribution of the counted devices satisfies every pod
+(`encoders.device_problem.may_merge`).
 """
 
 from __future__ import annotations
@@ -27,23 +29,36 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class ChoiceSolution:
-    """The counts of one assignment: pods by (value, request, rank), devices as in its `device_counts`."""
+class ClaimSolution:
+    """The values of the variables of one `ClaimAssignment`.
 
-    choice: ClaimAssignment
+    `pods` is the number of pods that take each alternative, by `_AlternativeKey`. `device_counts` pairs each
+    of the assignment's nonzero device counts with its value.
+    """
+
+    assignment: ClaimAssignment
     pods: Mapping[tuple[Any, int, int], int]
     device_counts: tuple[tuple[DeviceCount, int], ...]
 
 
 @dataclass(frozen=True)
 class DeviceSolution:
-    """All choices of a solution that serve some pod, and the claims that are deallocated.
+    """The device decisions of a solution.
 
-    `values` are those of the deciding variables.
+    Attributes
+    ----------
+    private : mapping
+        By (class, node), the solution of each private claim of those pods.
+    common : mapping
+        The solution of each common claim that is allocated.
+    released : frozenset of str
+        The claims that are deallocated.
+    values : tuple of int
+        The values of `DeviceVariables.decision_variables`, for nogoods.
     """
 
-    private: Mapping[tuple[int, int], list[ChoiceSolution]]
-    common: Mapping[str, ChoiceSolution]
+    private: Mapping[tuple[int, int], list[ClaimSolution]]
+    common: Mapping[str, ClaimSolution]
     released: frozenset[str]
     values: tuple[int, ...] = ()
 
@@ -51,12 +66,15 @@ class DeviceSolution:
 def read_devices(
     variables: DeviceVariables, value: Callable[[Terms], int], counts: Mapping[tuple[int, int], int]
 ) -> DeviceSolution:
-    """Read device choices with the evaluator `value`, skipping (class, node) pairs without pods."""
+    """Read the device decisions, given `value`, which evaluates a linear expression in the solution.
 
-    def read(choice: ClaimAssignment) -> ChoiceSolution:
+    `counts` has the pods of each (class, node) pair; pairs without pods are skipped.
+    """
+
+    def read(choice: ClaimAssignment) -> ClaimSolution:
         pods = {key: value(terms) for key, terms in choice.alternatives.items()}
         device_counts = tuple((t, n) for t in choice.device_counts if (n := value(t.count)))
-        return ChoiceSolution(choice, {key: n for key, n in pods.items() if n}, device_counts)
+        return ClaimSolution(choice, {key: n for key, n in pods.items() if n}, device_counts)
 
     def holds(literal: cp_model.IntVar) -> bool:
         return value(Terms().add(literal, 1)) == 1
@@ -90,30 +108,33 @@ def allocate_devices(
     """Return each claim's allocation, and the claims to deallocate explicitly (indices in `claim_keys`)."""
     names = problem.cluster.node_names
     class_of = {i: c.index for c in problem.classes for i in c.pods}
-    on: dict[tuple[int, int], list[int]] = {}
+    pods_on: dict[tuple[int, int], list[int]] = {}
     for pod, node in placed.items():
-        on.setdefault((class_of[pod], node), []).append(pod)
+        pods_on.setdefault((class_of[pod], node), []).append(pod)
     pool = _DevicePool(devices)
-    private = {key: pool.take(choices) for key, choices in solution.private.items() if key in on}
+    private = {key: pool.take(choices) for key, choices in solution.private.items() if key in pods_on}
     common = {key: pool.take([choice]) for key, choice in solution.common.items()}
-    # devices for `adminAccess` are taken from no other claim, and are chosen last
+    # Admin access does not take a device away from other claims, so these devices are chosen last.
     for stocks in (*private.values(), *common.values()):
         pool.take_for_admin(stocks)
     allocations: dict[str, Allocation] = {}
     for (cls, node), stocks in private.items():
-        served = [stock.serve() for stock in stocks]
-        for pod in on[cls, node]:
-            for key, picks in zip(devices.private_keys(pod, node), served, strict=True):
+        picks_by_claim = [stock.distribute() for stock in stocks]
+        for pod in pods_on[cls, node]:
+            for key, picks in zip(devices.private_keys(pod, node), picks_by_claim, strict=True):
                 allocations[key] = write(key, next(picks), names[node])
     for key, [stock] in common.items():
-        allocations[key] = write(key, next(stock.serve()), names[stock.node])
+        allocations[key] = write(key, next(stock.distribute()), names[stock.node])
     return allocations, _deallocated(problem, devices, solution, victims)
 
 
 def _deallocated(
     problem: Problem, devices: DeviceProblem, solution: DeviceSolution, victims: frozenset[int]
 ) -> tuple[int, ...]:
-    """Leave out claims whose devices no pod needs, and those that leaving pods deallocate."""
+    """Return the released claims that need a `Deallocate` step.
+
+    A claim needs none if no pod needs its devices, or if evicting its consumers deallocates it anyway.
+    """
     needed_claims = {
         t.kind.holder
         for solutions in solution.private.values()
@@ -124,26 +145,26 @@ def _deallocated(
     needed_claims |= set(solution.common)
     has_shared = any(kind.shared for kind in devices.kinds) or any(k.device.counters for k in devices.kinds)
     keys = claim_keys(problem.cluster)
-    chosen = []
+    claim_indices = []
     for key in sorted(solution.released):
         consumers = devices.claims.reserved.get(key, frozenset())
         is_implicit = bool(consumers) and consumers <= victims
         if (key in needed_claims or has_shared) and not is_implicit:
-            chosen.append(keys.index(key))
-    return tuple(chosen)
+            claim_indices.append(keys.index(key))
+    return tuple(claim_indices)
 
 
-_Key = tuple[Any, int, int]
-"""Value of the common attribute, place of the request, rank of the alternative."""
+_AlternativeKey = tuple[Any, int, int]
+"""The value of the attribute that the devices must share, the request's index and the alternative's rank."""
 
 
-class _Stock:
-    """The devices for one claim of some pods, and how many pods take which alternative."""
+class _ClaimDevices:
+    """The devices set aside for one claim of the pods of a class on a node, to be distributed among them."""
 
-    def __init__(self, solution: ChoiceSolution) -> None:
+    def __init__(self, solution: ClaimSolution) -> None:
         self.solution = solution
-        self.node = solution.choice.node
-        self.devices: dict[_Key, deque[Pick]] = {}
+        self.node = solution.assignment.node
+        self.devices: dict[_AlternativeKey, deque[Pick]] = {}
 
     def add(self, count: DeviceCount, device: Device) -> None:
         """Add a device."""
@@ -153,28 +174,28 @@ class _Stock:
         self.devices.setdefault((count.value, count.request, count.rank), deque()).append(pick)
 
     def has(self, device: Device) -> bool:
-        """Whether the device is for this claim."""
+        """Whether the device is set aside for this claim."""
         return any(pick.device is device for picks in self.devices.values() for pick in picks)
 
-    def gives(self, device: Device) -> bool:
-        """Whether the claim takes the device from others."""
+    def consumes(self, device: Device) -> bool:
+        """Whether this claim uses the device other than through admin access."""
         return any(
             pick.device is device and not pick.alternative.admin
             for picks in self.devices.values()
             for pick in picks
         )
 
-    def serve(self) -> Iterator[list[Pick]]:
-        """Yield the devices of one pod after the other."""
-        requests = range(len(self.solution.choice.spec.requests))
+    def distribute(self) -> Iterator[list[Pick]]:
+        """Yield the devices of each pod in turn."""
+        requests = range(len(self.solution.assignment.spec.requests))
         remaining = dict(self.solution.pods)
         for value in list(dict.fromkeys(value for value, _, _ in remaining)):
             first = next(r for v, r, _ in remaining if v == value)
             pods = sum(n for (v, r, _), n in remaining.items() if v == value and r == first)
             for _ in range(pods):
-                yield [pick for r in requests for pick in self._request(remaining, value, r)]
+                yield [pick for r in requests for pick in self._take_request(remaining, value, r)]
 
-    def _request(self, remaining: dict[_Key, int], value: Any, r: int) -> list[Pick]:
+    def _take_request(self, remaining: dict[_AlternativeKey, int], value: Any, r: int) -> list[Pick]:
         """Give one pod the devices of a request, from the first alternative that still has pods to serve.
 
         A device's shares are consecutive. If a request may not use a device twice, the device has at most one
@@ -193,30 +214,35 @@ class _Stock:
 
 
 class _DevicePool:
-    """Free devices of each kind, taken one by one."""
+    """Hands out the free devices of each kind."""
 
     def __init__(self, devices: DeviceProblem) -> None:
         self._devices = devices
-        self._given: set[int] = set()
+        self._used: set[int] = set()
 
-    def take(self, solutions: Sequence[ChoiceSolution]) -> list[_Stock]:
-        """Take the devices for all claims that a pod brings, without those for `adminAccess`."""
-        stocks = [_Stock(solution) for solution in solutions]
+    def take(self, solutions: Sequence[ClaimSolution]) -> list[_ClaimDevices]:
+        """Set aside the devices for all claims of some equivalent pods, except those for admin access."""
+        stocks = [_ClaimDevices(solution) for solution in solutions]
         for stock in stocks:
             for count, number in stock.solution.device_counts:
                 if not count.alternative.admin:
                     self._take(stock, count, number)
         return stocks
 
-    def _take(self, stock: _Stock, count: DeviceCount, number: int) -> None:
-        free = [d for d in self._of(count, stock.node) if count.kind.shared or d.number not in self._given]
+    def _take(self, stock: _ClaimDevices, count: DeviceCount, number: int) -> None:
+        free = [
+            d for d in self._matching(count, stock.node) if count.kind.shared or d.number not in self._used
+        ]
         for k in range(number):
             device = free[0] if count.kind.shared else free[k]
-            self._given.add(device.number)
+            self._used.add(device.number)
             stock.add(count, device)
 
-    def take_for_admin(self, stocks: Sequence[_Stock]) -> None:
-        """Choose devices for `adminAccess`: none twice, none of later claims, unallocated ones first."""
+    def take_for_admin(self, stocks: Sequence[_ClaimDevices]) -> None:
+        """Choose the devices for admin access, preferring unallocated ones.
+
+        An exclusive device is skipped if the same claim already has it, or a later claim of the pod uses it.
+        """
         for k, stock in enumerate(stocks):
             for count, number in stock.solution.device_counts:
                 if not count.alternative.admin:
@@ -224,13 +250,13 @@ class _DevicePool:
                 for _ in range(number):
                     available = [
                         d
-                        for d in self._of(count, stock.node)
+                        for d in self._matching(count, stock.node)
                         if count.kind.shared
-                        or not (stock.has(d) or any(later.gives(d) for later in stocks[k + 1 :]))
+                        or not (stock.has(d) or any(later.consumes(d) for later in stocks[k + 1 :]))
                     ]
-                    stock.add(count, min(available, key=lambda d: (d.number in self._given, d.number)))
+                    stock.add(count, min(available, key=lambda d: (d.number in self._used, d.number)))
 
-    def _of(self, count: DeviceCount, node: int) -> list[Device]:
+    def _matching(self, count: DeviceCount, node: int) -> list[Device]:
         """Return a kind's devices on the node that match the request."""
         return [
             d for d in self._devices.matching(count.alternative, node) if self._devices.kind(d) is count.kind

@@ -1,8 +1,8 @@
-"""The CP-SAT model of a round, which is solved repeatedly with other tier ranges, cuts and hints.
+"""The CP-SAT model of a round, which is solved repeatedly with different tier ranges, nogoods and hints.
 
-The known problems of CP-SAT 9.15 are handled here and nowhere else (docs/dependencies.md): the presolve
-setting that keeps enforced rows, the symmetry setting that keeps a complete hint, integers read from
-variables.
+A *goal* is the linear expression of one tier. Adjacent tiers can be optimised together as a weighted sum that
+preserves their order. The solver's settings, which work around known problems of CP-SAT 9.15, come from
+`backends.cpsat` (docs/dependencies.md).
 """
 
 from __future__ import annotations
@@ -39,10 +39,10 @@ if TYPE_CHECKING:
 # Weighted sums of tiers stay below this: every weight and every sum is exact in CP-SAT and in a float.
 WEIGHT_LIMIT = 2**40
 
-# Share of the time for the variables that follow from a plan: they are few, or quickly determined.
-COMPLETING = 0.1
+# The share of the time that `complete` may use. The variables that it solves for are few, or easy.
+COMPLETION_SHARE = 0.1
 
-_ANY = (LOWEST, HIGHEST)
+_UNBOUNDED = (LOWEST, HIGHEST)
 
 
 class Completion(Enum):
@@ -50,7 +50,7 @@ class Completion(Enum):
 
     COMPLETE = auto()
     REFUSED = auto()
-    """No values exist: the plan breaks a condition that the model calls necessary."""
+    """The plan violates a constraint of the model."""
     OUT_OF_TIME = auto()
 
 
@@ -58,8 +58,14 @@ class Completion(Enum):
 class SearchResult:
     """The result of one search.
 
-    `bound` is a proven bound of the first goal searched for; `optimal` says that all goals searched for are
-    proven at the values of `solution`; `infeasible` that no solution is left at all.
+    Attributes
+    ----------
+    bound : int or None
+        A proven bound on the first of the tiers that were searched.
+    optimal : bool
+        Whether `solution` is proven optimal in all of those tiers.
+    infeasible : bool
+        Whether the model, with its ranges and nogoods, has no solution.
     """
 
     solution: Solution | None
@@ -71,10 +77,11 @@ class SearchResult:
 
 @dataclass
 class RoundModel:
-    """The model of one round and the constraints added to it since.
+    """The model of one round, including the constraints that the search has added.
 
-    `values` assigns all variables for the last completed plan. `reading_seconds` is the time taken to convert
-    the model to rows; uninterruptible steps take a multiple of it.
+    `values` has the value of every variable in the plan that was last passed to `complete`. `reading_seconds`
+    is the time taken to convert the model to rows; callers use it to estimate steps that cannot be
+    interrupted.
     """
 
     problem: Problem
@@ -105,7 +112,7 @@ class RoundModel:
 
     @property
     def rows(self) -> Rows:
-        """The model as sparse rows, with all that was added to it so far."""
+        """The model as sparse rows, including all constraints added so far."""
         rows, first = self._rows, self._read_constraints
         if rows is None or first < self.constraints:
             n_read = 0 if rows is None else len(rows.low)
@@ -117,7 +124,7 @@ class RoundModel:
         return rows
 
     def cost(self, name: str) -> Ints:
-        """Coefficient of each variable in a tier, to be minimised; the tier's constant is not in it."""
+        """Return each variable's coefficient in a tier, as a cost to minimise. The constant is omitted."""
         terms, sign = self.goals[name].terms, -1 if self.goals[name].sense == "max" else 1
         cost = np.zeros(self.variables, dtype=np.int64)
         np.add.at(cost, [v.index for v in terms.variables], [sign * c for c in terms.coefficients])
@@ -131,12 +138,12 @@ class RoundModel:
         model.add(expression >= value if goal.sense == "max" else expression <= value)
 
     def set_ranges(self, ranges: Mapping[str, tuple[int | None, int | None]]) -> None:
-        """Keep some tiers within (lowest, highest) values, in place of the ranges of the previous call."""
+        """Restrict some tiers to (lowest, highest) ranges, which replace those of the previous call."""
         proto = self.context.model.proto
         for name in (name for name in {**self._range_rows, **ranges} if name in self.goals):
             terms, values = self.goals[name].terms, ranges.get(name, (None, None))
             low, high = (
-                end if v is None else v - terms.constant for v, end in zip(values, _ANY, strict=True)
+                end if v is None else v - terms.constant for v, end in zip(values, _UNBOUNDED, strict=True)
             )
             if name not in self._range_rows:
                 self._range_rows[name] = self.constraints
@@ -147,9 +154,12 @@ class RoundModel:
                     self._rows, self._read_constraints = None, 0
 
     def add_nogood(self, conflict: Component, relaxing: Component, solution: Solution) -> None:
-        """Exclude solutions that agree on a conflict and are no more relaxed (a lazy cut, or nogood)."""
-        differs = [self._outside(*item, fewer=True) for item in self._values(conflict, solution)]
-        differs += [self._outside(*item, fewer=False) for item in self._values(relaxing, solution)]
+        """Exclude a solution whose steps cannot be ordered, and others that fail for the same reason.
+
+        Later solutions must change some variable of `conflict`, or increase some variable of `relaxing`.
+        """
+        differs = [self._outside(*item, or_below=True) for item in self._values(conflict, solution)]
+        differs += [self._outside(*item, or_below=False) for item in self._values(relaxing, solution)]
         self.context.model.add_bool_or([literal for literals in differs for literal in literals])
 
     def _values(self, component: Component, solution: Solution) -> Iterator[tuple[cp_model.IntVar, int]]:
@@ -163,11 +173,11 @@ class RoundModel:
         if component.choosing and devices is not None and solution.devices is not None:
             yield from zip(devices.decision_variables(), solution.devices.values, strict=True)
 
-    def _outside(self, variable: cp_model.IntVar, value: int, *, fewer: bool) -> list[cp_model.IntVar]:
-        """Return literals of which one must hold for the variable to exceed a value, or fall below it."""
+    def _outside(self, variable: cp_model.IntVar, value: int, *, or_below: bool) -> list[cp_model.IntVar]:
+        """Return literals that force a variable above a value and, if `or_below` is set, below it."""
         # Copy to a list: CP-SAT's repeated fields return 0 for a negative index.
         low, *_, high = list(variable.proto.domain)
-        ranges = [(value + 1, high)] + [(low, value - 1)] * fewer
+        ranges = [(value + 1, high), (low, value - 1)] if or_below else [(value + 1, high)]
         literals = []
         for first, last in ranges:
             if first <= last:
@@ -178,7 +188,7 @@ class RoundModel:
 
     @property
     def submodels(self) -> Submodels:
-        """Extracts submodels of the model as it is now; the point is that of the last `complete`."""
+        """The extractor of submodels for the current rows. Its point is set by `complete`."""
         rows = self.rows
         if self._submodels is None or self._submodels.rows is not rows:
             self._submodels = Submodels(rows, np.zeros(len(rows.low), dtype=np.int64))
@@ -191,33 +201,33 @@ class RoundModel:
         names: Sequence[str],
         seconds: float,
     ) -> Completion:
-        """Extend a plan's counts and evictions to values of all variables, the best ones for some tiers.
+        """Fix a plan's counts and evictions, and solve for the other variables, optimising the tiers `names`.
 
-        On success, they are the model's `values`, from which the next search starts.
+        On success the result is stored in `values`, and is the hint of the next search.
         """
         submodels = self.submodels
         submodels.move_to(self.variable_index.values(counts, evictions, self.variables))
         self.values = None
         others = np.ones(self.variables, dtype=bool)
-        others[self.variable_index.decisive] = False
+        others[self.variable_index.decision_variables] = False
         if others.any():
             submodel = submodels.extract(np.flatnonzero(others))
             if submodel is None:
                 return Completion.REFUSED
             submodel.set_objective(self.sum_of(names))
-            solver = self.new_solver(min(seconds, max(1.0, COMPLETING * seconds)))
+            solver = self.new_solver(min(seconds, max(1.0, COMPLETION_SHARE * seconds)))
             solver.parameters.num_workers = 1
             result = cpsat.solve(solver, submodel.model, if_infeasible="proof")
             if not result.has_solution:
                 return Completion.REFUSED if result.infeasible else Completion.OUT_OF_TIME
             submodels.move(submodel.variables, cpsat.values(solver))
-        if len(submodels.broken()):
+        if len(submodels.violated_rows()):
             return Completion.REFUSED
         self.values = submodels.x.copy()
         return Completion.COMPLETE
 
     def sum_of(self, names: Sequence[str]) -> Ints:
-        """Coefficient of each variable in the weighted sum of neighbouring tiers, to be minimised."""
+        """Return each variable's coefficient in the weighted sum of adjacent tiers, as a cost to minimise."""
         total = np.zeros(self.variables, dtype=np.int64)
         goals = [self.goals[n] for n in names]
         for goal, weight in zip(goals, weights(goals), strict=True):
@@ -231,13 +241,14 @@ class RoundModel:
         listener: Callable[[int | None, int | None], None],
         workers: int = 0,
     ) -> SearchResult:
-        """Optimise adjacent tiers as one weighted sum, whose `weights` the caller keeps in range.
+        """Optimise adjacent tiers as one weighted sum, which the caller keeps within `WEIGHT_LIMIT`.
 
-        All workers search by default. A single worker is deterministic unless it times out.
+        `listener` receives the first tier's value and bound at each new solution. By default all workers
+        search. A single worker is deterministic unless it times out.
         """
         model = self.context.model
-        sum_of = WeightedSum([self.goals[n] for n in names])
-        model.minimize(sum_of.terms.expression())
+        objective = WeightedSum([self.goals[n] for n in names])
+        model.minimize(objective.terms.expression())
         model.clear_hints()  # type: ignore[no-untyped-call]
         if self.values is not None:
             model.proto.solution_hint.vars.extend(range(len(self.values)))
@@ -246,7 +257,7 @@ class RoundModel:
         solver.parameters.num_workers = workers or self.options.workers
 
         def report(best: cpsat.Incumbent) -> None:
-            listener(sum_of.first_value(best.objective_value), sum_of.first_bound(best.bound))
+            listener(objective.first_value(best.objective_value), objective.first_bound(best.bound))
 
         result = cpsat.solve(
             solver, model, if_infeasible="proof", if_interrupted="return", on_solution=report
@@ -254,7 +265,7 @@ class RoundModel:
         if result.invalid:
             raise InternalError(f"invalid model: {model.validate()}")
         solution = self.solution(cpsat.values(solver)) if result.has_solution else None
-        bound = None if result.bound is None else sum_of.first_bound(result.bound)
+        bound = None if result.bound is None else objective.first_bound(result.bound)
         return SearchResult(solution, bound, result.optimal, result.infeasible, result.interrupted)
 
     @cached_property
@@ -267,12 +278,12 @@ class RoundModel:
         return self.variable_index.solution(values)
 
     def new_solver(self, seconds: float) -> cp_model.CpSolver:
-        """Make a solver with the settings that keep rows and hints (docs/dependencies.md)."""
+        """Create a solver with the project's CP-SAT settings and a time limit."""
         return cpsat.new_solver(self.options, seconds)
 
 
 class WeightedSum:
-    """Neighbouring tiers as one sum to minimise, weighted so that the order of the tiers is kept exactly."""
+    """Adjacent tiers as one sum to minimise, with weights that preserve their lexicographic order."""
 
     def __init__(self, goals: Sequence[Goal]) -> None:
         self.first = goals[0]
@@ -280,9 +291,10 @@ class WeightedSum:
         self.terms = Terms()
         for goal, weight in zip(goals, self.weights, strict=True):
             self.terms.extend(goal.terms, weight if goal.sense == "min" else -weight)
-        ranges = [_cost_range(g) for g in goals]
-        self._rest_low = sum(w * low for w, (low, _) in list(zip(self.weights, ranges, strict=True))[1:])
-        self._rest_high = sum(w * high for w, (_, high) in list(zip(self.weights, ranges, strict=True))[1:])
+        # The range of the weighted sum of all tiers but the first.
+        rest = list(zip(self.weights[1:], map(_cost_range, goals[1:]), strict=True))
+        self._rest_low = sum(weight * low for weight, (low, _) in rest)
+        self._rest_high = sum(weight * high for weight, (_, high) in rest)
 
     def first_value(self, total: float) -> int:
         """Value of the first tier in a solution whose sum is `total` (an integer, given as a float)."""
@@ -308,14 +320,14 @@ def weights(goals: Sequence[Goal]) -> list[int]:
 
 
 def weighted_range(goals: Sequence[Goal]) -> int:
-    """Size of the weighted sum of some tiers; beyond `WEIGHT_LIMIT` they must be searched apart."""
+    """Return the number of values that the weighted sum of some tiers can take."""
     return math.prod(1 + high - low for low, high in map(_cost_range, goals))
 
 
 def combinable_tiers(
     goals: Mapping[str, Goal], names: Sequence[str], *, separate_placements: bool
 ) -> list[str]:
-    """Return the first tiers, to be searched as one sum: as many as its range allows.
+    """Return the longest prefix of `names` whose weighted sum stays within `WEIGHT_LIMIT`.
 
     With `separate_placements`, tiers that count placed pods are searched alone. Tiers that the model lacks
     add nothing to the range.
@@ -333,6 +345,6 @@ def combinable_tiers(
 
 
 def _cost_range(goal: Goal) -> tuple[int, int]:
-    """Least and largest value of a tier as a cost to minimise."""
+    """Return the minimum and maximum of a tier, as a cost to minimise."""
     low, high = goal.low, goal.high
     return (low, high) if goal.sense == "min" else (-high, -low)

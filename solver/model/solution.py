@@ -1,4 +1,4 @@
-"""A solution of the round model."""
+"""A solution of the CP-SAT model of a round, and the subsets of its classes that are ordered together."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Solution:
-    """Newly scheduled pods by (class, node), victims by class, goal values by name, and devices."""
+    """Newly scheduled pods by (class, node), evictions by victim class, tier values by name, and devices."""
 
     counts: Mapping[tuple[int, int], int]
     evictions: Mapping[int, int]
@@ -23,9 +23,10 @@ class Solution:
 
 @dataclass(frozen=True)
 class Component:
-    """Classes and victim classes, by index, whose filters depend on each other.
+    """A set of pod classes and victim classes, by index, whose filters depend on each other.
 
-    `choosing` is set if a filter also depends on a family's own variables, such as the chosen devices.
+    The order search handles one component at a time, and a nogood involves only its variables. `choosing` is
+    set if a filter also depends on an encoder's own variables, such as the chosen devices.
     """
 
     classes: frozenset[int]

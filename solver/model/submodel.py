@@ -1,7 +1,8 @@
-"""Submodels of a large model: some variables are free, all others keep their values.
+"""Extract small CP-SAT models from a large one, by freeing some variables and fixing all others.
 
-Extraction time depends on the submodel's size only: rows are reached from the free variables, and fixed terms
-come from each row's activity. Bounds are propagated before CP-SAT runs.
+The fixed values come from the *point*, a current value for every variable. A row's *activity* is the value of
+its linear expression at the point. Activities are kept up to date, so the time to extract a submodel depends
+only on its own size. Variable bounds are propagated before CP-SAT runs.
 """
 
 from __future__ import annotations
@@ -18,16 +19,16 @@ from ..backends.sparse_rows import entries
 if TYPE_CHECKING:
     from ..backends.sparse_rows import Bools, Ints, Rows
 
-# Limits are clipped to this, so that their differences fit in 64 bits; activities of rows are far smaller.
-FAR = 2**61
+# Row limits are clipped to this, so that their differences fit in 64 bits. Activities are far smaller.
+MAX_LIMIT = 2**61
 
-# Passes of propagation: further ones find little.
-PASSES = 3
+# Further passes rarely tighten a bound.
+PROPAGATION_PASSES = 3
 
 
 @dataclass(frozen=True)
 class Submodel:
-    """A submodel; `variables` gives the variable of the large model for each of its own."""
+    """A submodel. `variables` maps its variables to the large model's, and `low` and `high` bound them."""
 
     model: cp_model.CpModel
     variables: Ints
@@ -43,15 +44,15 @@ class Submodel:
 
 
 class Submodels:
-    """Extracts submodels of rows around a point, and keeps the point."""
+    """Holds the point `x` of a model, and extracts submodels around it."""
 
     def __init__(self, rows: Rows, x: Ints) -> None:
         self.rows = rows
         self.columns = rows.terms.transposed(len(rows.low))
         self.literals = rows.literals.transposed(len(rows.low))
-        self._place = np.full(len(rows.low), -1)
-        self.floor = np.maximum(rows.floor, -FAR)
-        self.ceiling = np.minimum(rows.ceiling, FAR)
+        self._free_index = np.full(len(rows.low), -1)
+        self.floor = np.maximum(rows.floor, -MAX_LIMIT)
+        self.ceiling = np.minimum(rows.ceiling, MAX_LIMIT)
         self.move_to(x)
 
     def move_to(self, x: Ints) -> None:
@@ -59,20 +60,20 @@ class Submodels:
         self.x = x.copy()
         self.activity = self.rows.terms.times(self.x)
 
-    def rows_at(self, variables: Ints) -> Ints:
-        """Rows in which some variables occur, as a term or as a condition."""
+    def rows_with(self, variables: Ints) -> Ints:
+        """Return the rows that contain any of the variables, as a term or as an enforcement literal."""
         terms, _ = entries(self.columns.start, variables)
         literals, _ = entries(self.literals.start, variables)
         return np.unique(np.concatenate((self.columns.column[terms], self.literals.column[literals])))
 
-    def broken(self, rows: Ints | None = None) -> Ints:
-        """Rows that are in force at the point and do not hold."""
+    def violated_rows(self, rows: Ints | None = None) -> Ints:
+        """Return the rows, of all or of the given ones, that are enforced and violated at the point."""
         picked = np.arange(len(self.floor)) if rows is None else rows
         activity = self.activity[picked]
-        bad = picked[(activity < self.floor[picked]) | (activity > self.ceiling[picked])]
-        return bad[self._in_force(bad)] if len(bad) else bad
+        violated = picked[(activity < self.floor[picked]) | (activity > self.ceiling[picked])]
+        return violated[self._is_enforced(violated)] if len(violated) else violated
 
-    def _in_force(self, rows: Ints) -> Bools:
+    def _is_enforced(self, rows: Ints) -> Bools:
         positions, owner = entries(self.rows.literals.start, rows)
         unmet = self.x[self.rows.literals.column[positions]] != self.rows.literals.value[positions]
         return np.asarray(np.bincount(owner[unmet], minlength=len(rows)) == 0)
@@ -85,46 +86,53 @@ class Submodels:
         delta = (values - self.x[variables])[owner] * self.columns.value[positions]
         np.add.at(self.activity, self.columns.column[positions], delta)
         self.x[variables] = values
-        return self.rows_at(variables)
+        return self.rows_with(variables)
 
     def extract(self, free: Ints) -> Submodel | None:
-        """Build the model of some distinct variables; None if the others leave them no values."""
+        """Build the submodel of the distinct variables `free`; None if propagation proves it infeasible."""
         rows = self.rows
         positions, column = entries(self.columns.start, free)
-        touched = self.rows_at(free)
+        touched = self.rows_with(free)
         terms = Triplets(
             np.searchsorted(touched, self.columns.column[positions]), column, self.columns.value[positions]
         )
-        rest = self.activity[touched] - terms.activities(self.x[free], len(touched))
-        floor, ceiling = self.floor[touched] - rest, self.ceiling[touched] - rest
-        self._place[free] = np.arange(len(free))
-        inside, owner = entries(rows.literals.start, touched)
-        literal, polarity = rows.literals.column[inside], rows.literals.value[inside]
-        place = self._place[literal]
-        self._place[free] = -1
-        unmet = (place < 0) & (self.x[literal] != polarity)
-        stated = np.bincount(owner[unmet], minlength=len(touched)) == 0
-        is_free = place >= 0
-        conditions = Triplets(owner[is_free], place[is_free], polarity[is_free])
+        # Move the contribution of the fixed variables into the row limits.
+        fixed_activity = self.activity[touched] - terms.activities(self.x[free], len(touched))
+        floor, ceiling = self.floor[touched] - fixed_activity, self.ceiling[touched] - fixed_activity
+        # Drop the rows that a fixed literal switches off. Free literals stay as conditions.
+        self._free_index[free] = np.arange(len(free))
+        literal_positions, owner = entries(rows.literals.start, touched)
+        literal, polarity = rows.literals.column[literal_positions], rows.literals.value[literal_positions]
+        free_index = self._free_index[literal]
+        self._free_index[free] = -1
+        unmet = (free_index < 0) & (self.x[literal] != polarity)
+        is_needed = np.bincount(owner[unmet], minlength=len(touched)) == 0
+        is_free = free_index >= 0
+        conditions = Triplets(owner[is_free], free_index[is_free], polarity[is_free])
         conditional = np.bincount(conditions.row, minlength=len(touched)) > 0
-        limits = propagated(rows.low[free], rows.high[free], terms.of(stated & ~conditional), floor, ceiling)
-        if (limits[0] > limits[1]).any():
+        bounds = propagated(
+            rows.low[free], rows.high[free], terms.in_rows(is_needed & ~conditional), floor, ceiling
+        )
+        if (bounds[0] > bounds[1]).any():
             return None
-        lowest, highest = terms.reach(*limits, len(touched))
-        stated &= (lowest < floor) | (highest > ceiling)
-        model = _model(*limits, terms.of(stated), conditions.of(stated), floor, ceiling, stated)
-        return Submodel(model, free, *limits)
+        # Drop the rows that the propagated bounds always satisfy.
+        lowest, highest = terms.activity_range(*bounds, len(touched))
+        is_needed &= (lowest < floor) | (highest > ceiling)
+        model = _model(
+            *bounds, terms.in_rows(is_needed), conditions.in_rows(is_needed), floor, ceiling, is_needed
+        )
+        return Submodel(model, free, *bounds)
 
 
 @dataclass(frozen=True)
 class Triplets:
-    """Terms of rows in any order: row, column and value of each."""
+    """A sparse matrix in coordinate format: the row, column and value of each term, in any order."""
 
     row: Ints
     column: Ints
     value: Ints
 
-    def of(self, rows: Bools) -> Triplets:
+    def in_rows(self, rows: Bools) -> Triplets:
         """Keep the terms of some rows."""
         is_selected = rows[self.row]
         return Triplets(self.row[is_selected], self.column[is_selected], self.value[is_selected])
@@ -133,8 +141,8 @@ class Triplets:
         """Value of each row."""
         return _row_totals(self.row, self.value * x[self.column], rows)
 
-    def reach(self, low: Ints, high: Ints, rows: int) -> tuple[Ints, Ints]:
-        """Least and most value of each row."""
+    def activity_range(self, low: Ints, high: Ints, rows: int) -> tuple[Ints, Ints]:
+        """Return the minimum and maximum activity of each row, given the bounds of the variables."""
         at_low, at_high = self.value * low[self.column], self.value * high[self.column]
         lowest, highest = np.minimum(at_low, at_high), np.maximum(at_low, at_high)
         return _row_totals(self.row, lowest, rows), _row_totals(self.row, highest, rows)
@@ -143,13 +151,24 @@ class Triplets:
 def propagated(low: Ints, high: Ints, terms: Triplets, floor: Ints, ceiling: Ints) -> tuple[Ints, Ints]:
     """Tighten variable bounds by propagating each row's minimum and maximum activity."""
     terms = Triplets(*(each[terms.value != 0] for each in (terms.row, terms.column, terms.value)))
-    up, size = terms.value > 0, np.abs(terms.value)
-    for _ in range(PASSES):
-        lowest, highest = terms.reach(low, high, len(floor))
-        below, above = (ceiling - lowest)[terms.row] // size, (highest - floor)[terms.row] // size
+    is_positive, size = terms.value > 0, np.abs(terms.value)
+    for _ in range(PROPAGATION_PASSES):
+        lowest, highest = terms.activity_range(low, high, len(floor))
+        slack_to_ceiling, slack_to_floor = (
+            (ceiling - lowest)[terms.row] // size,
+            (highest - floor)[terms.row] // size,
+        )
         narrow_low, narrow_high = low.copy(), high.copy()
-        np.minimum.at(narrow_high, terms.column, low[terms.column] + np.where(up, below, above))
-        np.maximum.at(narrow_low, terms.column, high[terms.column] - np.where(up, above, below))
+        np.minimum.at(
+            narrow_high,
+            terms.column,
+            low[terms.column] + np.where(is_positive, slack_to_ceiling, slack_to_floor),
+        )
+        np.maximum.at(
+            narrow_low,
+            terms.column,
+            high[terms.column] - np.where(is_positive, slack_to_floor, slack_to_ceiling),
+        )
         done = (narrow_low == low).all() and (narrow_high == high).all()
         low, high = narrow_low, narrow_high
         if done or (low > high).any():
@@ -165,29 +184,29 @@ def _row_totals(row: Ints, values: Ints, rows: int) -> Ints:
 
 
 def _model(
-    low: Ints, high: Ints, terms: Triplets, conditions: Triplets, floor: Ints, ceiling: Ints, stated: Bools
+    low: Ints, high: Ints, terms: Triplets, conditions: Triplets, floor: Ints, ceiling: Ints, is_needed: Bools
 ) -> cp_model.CpModel:
-    """Write the rows that are not redundant."""
+    """Build a CP-SAT model from the rows in the mask `is_needed`."""
     model = cp_model.CpModel()
     variables = model.proto.variables
     for pair in np.stack((low, high), axis=1).tolist():
         variables.add().domain.extend(pair)
     order = np.argsort(terms.row, kind="stable")
     column, value = terms.column[order].tolist(), terms.value[order].tolist()
-    rows = np.flatnonzero(stated)
+    rows = np.flatnonzero(is_needed)
     first = np.searchsorted(terms.row[order], rows).tolist()
     end = np.searchsorted(terms.row[order], rows, side="right").tolist()
-    when: dict[int, list[int]] = {}
+    enforcement: dict[int, list[int]] = {}
     literals = (conditions.row.tolist(), conditions.column.tolist(), conditions.value.tolist())
-    for r, place, polarity in zip(*literals, strict=True):
-        when.setdefault(r, []).append(place if polarity else -place - 1)
-    lowest = np.where(floor[rows] < -FAR // 2, LOWEST, floor[rows]).tolist()
-    highest = np.where(ceiling[rows] > FAR // 2, HIGHEST, ceiling[rows]).tolist()
+    for r, variable, polarity in zip(*literals, strict=True):
+        enforcement.setdefault(r, []).append(variable if polarity else -variable - 1)
+    lowest = np.where(floor[rows] < -MAX_LIMIT // 2, LOWEST, floor[rows]).tolist()
+    highest = np.where(ceiling[rows] > MAX_LIMIT // 2, HIGHEST, ceiling[rows]).tolist()
     for k, r in enumerate(rows.tolist()):
         constraint = model.proto.constraints.add()
         constraint.linear.vars.extend(column[first[k] : end[k]])
         constraint.linear.coeffs.extend(value[first[k] : end[k]])
         constraint.linear.domain.extend((lowest[k], highest[k]))
-        if r in when:
-            constraint.enforcement_literal.extend(when[r])
+        if r in enforcement:
+            constraint.enforcement_literal.extend(enforcement[r])
     return model

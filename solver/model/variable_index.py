@@ -1,7 +1,7 @@
-"""Index of a model's variables: counts by class and node, evictions by node, and those that depend on them.
+"""Look up a model's variables by class and node, and read solutions from their values.
 
-Arrays in place of the dictionaries of `encoders.Context`: a large model has a million pairs of a class and a
-node, and large-neighbourhood search reads a few of them many times a second.
+The index uses arrays instead of the dictionaries of `encoders.Context`, because a large model has a million
+(class, node) pairs and large-neighbourhood search queries them many times a second.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ if TYPE_CHECKING:
 
 
 class VariableIndex:
-    """Count and eviction variables of a model, by node.
+    """The count variables (pods of a class on a node) and eviction variables of a model.
 
     - `counts`, `cls`, `node`: each count's variable, class and node.
     - `evictions`, `victim`, `victim_node`: each eviction's variable, victim class and node.
-    - `decisive`: all counts and evictions; they determine the other variables.
+    - `decision_variables`: all counts and evictions; they determine the other variables.
     - `nodes`: the nodes that can take a pending pod.
     """
 
@@ -47,17 +47,19 @@ class VariableIndex:
         units = [victims[v].unit for v in self.victim.tolist()]
         self._in_unit = np.array([k for k, unit in enumerate(units) if unit is not None], dtype=np.int64)
         self._unit = np.array([unit for unit in units if unit is not None], dtype=np.int64)
-        self.decisive = np.concatenate((self.counts, self.evictions))
-        where = np.concatenate((self.node, self.victim_node))
-        order = np.argsort(where, kind="stable")
-        self._start = np.searchsorted(where[order], np.arange(self.problem.cluster.n_nodes + 1))
-        self._by_node = self.decisive[order]
+        self.decision_variables = np.concatenate((self.counts, self.evictions))
+        variable_nodes = np.concatenate((self.node, self.victim_node))
+        order = np.argsort(variable_nodes, kind="stable")
+        self._start = np.searchsorted(variable_nodes[order], np.arange(self.problem.cluster.n_nodes + 1))
+        self._by_node = self.decision_variables[order]
         self.nodes = np.unique(self.node)
         size = len(context.model.proto.variables)
-        self._node_of, self._row_of = np.full(size, -1), np.full(size, -1)
-        self._node_of[self.decisive] = where
-        self._row_of[self.decisive] = np.concatenate((self.cls, len(self.problem.classes) + self.victim))
-        # pairs are made class by class
+        self._node_of, self._class_of = np.full(size, -1), np.full(size, -1)
+        self._node_of[self.decision_variables] = variable_nodes
+        self._class_of[self.decision_variables] = np.concatenate(
+            (self.cls, len(self.problem.classes) + self.victim)
+        )
+        # The encoder creates the count variables class by class, so `cls` is sorted.
         self._first = np.searchsorted(self.cls, np.arange(len(self.problem.classes) + 1))
         self._goals = {
             goal.name: (
@@ -68,12 +70,12 @@ class VariableIndex:
             for goal in context.goals
         }
 
-    def on(self, nodes: Ints) -> Ints:
-        """Counts and evictions on some nodes."""
+    def variables_on(self, nodes: Ints) -> Ints:
+        """Return the count and eviction variables of some nodes."""
         return self._by_node[entries(self._start, nodes)[0]]
 
     def unit_evictions(self, nodes: Ints) -> tuple[Ints, Ints]:
-        """Evictions of the groups that are evicted whole and have members on some nodes, and their nodes."""
+        """Return the evictions of the groups on `nodes` that are evicted whole: variables and nodes."""
         units = self._unit[np.isin(self.victim_node[self._in_unit], nodes)]
         positions = self._in_unit[np.isin(self._unit, units)]
         return self.evictions[positions], self.victim_node[positions]
@@ -88,12 +90,12 @@ class VariableIndex:
         nodes = np.append(self._node_of, -1)
         return nodes[np.minimum(variables, len(self._node_of))]
 
-    def row_of(self, variables: Ints) -> Ints:
-        """Classes of some counts; for evictions, the number of classes plus the victim class."""
-        return self._row_of[variables]
+    def class_of(self, variables: Ints) -> Ints:
+        """Return the class of each decision variable; victim classes are numbered after the pod classes."""
+        return self._class_of[variables]
 
     def values(self, counts: Mapping[tuple[int, int], int], evictions: Mapping[int, int], size: int) -> Ints:
-        """Return the vector of all variables in which a plan's are set and the others are 0."""
+        """Return a vector of `size` variables with a plan's counts and evictions, and zero elsewhere."""
         x = np.zeros(size, dtype=np.int64)
         for key, count in counts.items():
             x[self._context.counts[key].index] = count

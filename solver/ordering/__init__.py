@@ -1,1 +1,1 @@
-"""From a solution to a sequence of moves in which every step passes the filters."""
+"""Turn a solution into a sequence of steps in which every binding passes the filters."""

@@ -13,7 +13,18 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Assignment:
-    """Placements, victims and allocations; `deallocated` indexes the `claim_keys` released at no cost."""
+    """The decisions of a solution, without an order.
+
+    Attributes
+    ----------
+    placed : mapping
+        The node of each newly scheduled pod.
+    victims : frozenset of int
+    allocations : mapping
+        The devices of each claim that the solution allocates.
+    deallocated : tuple of int
+        The claims that are deallocated, at no cost, as indices in `claim_keys`.
+    """
 
     placed: Mapping[int, int]
     victims: frozenset[int]

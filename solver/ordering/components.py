@@ -1,9 +1,10 @@
-"""Order-sensitive components: classes and victims whose filters depend on each other's presence.
+"""Find the sets of pods for which the order of bindings and evictions matters.
 
-A pod whose filters ignore other pods' labels, and that no label-based filter counts, may be bound last; a
-victim that no such filter counts may leave first. Neither affects whether an order exists. The rest splits
-into independent components, so each can be ordered separately and a no-good cut involves few variables. Each
-family declares its relations (`encoders.family.Family.order_sensitive`).
+A pod whose filters depend on other pods, as with topology spread or affinity, is a *carrier*. A carrier and
+the pods and victims that it depends on form an order-sensitive *component*. Components are independent, so
+each can be ordered separately, and a nogood involves few variables. Pods outside all components can be bound
+last, and victims outside them can leave first. Each encoder declares its dependencies
+(`encoders.family.Family.order_sensitive`).
 
 Source: kube-scheduler 1.34.1: only PodTopologySpread and InterPodAffinity read other pods' labels; volumes
 and devices have rules of their own.
@@ -24,9 +25,10 @@ if TYPE_CHECKING:
 
 
 class Relations:
-    """Order-sensitive components of a problem, independent of any solution.
+    """The order-sensitive components of a problem, which do not depend on a solution.
 
-    `bound_last` classes consume something that other profiles filter on but their own does not.
+    `bound_last` has the classes that use something, such as a host port, that their own scheduler profile
+    does not check but another profile does. Binding them early could block that profile's pods.
     """
 
     def __init__(self, problem: Problem) -> None:
@@ -46,7 +48,7 @@ class Relations:
         self.component_of_class = {c: k for k, comp in enumerate(self.components) for c in comp.classes}
         self.component_of_victim = {v: k for k, comp in enumerate(self.components) for v in comp.victims}
 
-    def carries(self, cls: PodClass) -> bool:
+    def is_carrier(self, cls: PodClass) -> bool:
         """Whether the class's own filters depend on other pods."""
         return cls.index in self._carriers
 
@@ -98,7 +100,7 @@ def _classes_bound_last(problem: Problem) -> frozenset[int]:
     bound_last: set[int] = set()
     for profile, classes in by_profile.items() if len(by_profile) > 1 else ():
         others = [c for name, members in by_profile.items() if name != profile for c in members]
-        # Built-in families ask only which filters the others have, and which resources they request.
+        # For built-in encoders, one class per profile and set of requested resources is enough.
         samples = list(
             {(problem.cluster.pods[c.pod].scheduler, (c.request > 0).tobytes()): c for c in others}.values()
         )

@@ -1,4 +1,4 @@
-"""Lookups and state changes shared by the order searches."""
+"""Lookups and state changes that the greedy and the depth-first order search share."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from ...framework.rules.composites import gang_of
 from ...framework.rules.eviction_units import preemptor_nodes
 from ...framework.state.moves import Leave, Mark
 from ..plans.apply import apply_moves, deallocate, fits
-from ..plans.preemptors import serves
+from ..plans.preemptors import may_preempt
 from .components import relations_of
 
 if TYPE_CHECKING:
@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 
 
 class OrderContext:
-    """One problem, indexed by pod.
+    """A problem indexed by pod, with the operations that an order search applies to a state.
 
-    `rank` is a pending pod's queue position; `nodes_of_preemptors` are the nodes on which a victim's
-    preemptor may be placed.
+    `rank` is each pending pod's position in the queue. `nodes_of_preemptors` has, for each victim, the nodes
+    on which its preemptor may be placed.
     """
 
     def __init__(self, problem: Problem) -> None:
@@ -46,14 +46,14 @@ class OrderContext:
         apply_moves(self.cluster, state, moves, assignment.allocations)
 
     def start(self, assignment: Assignment) -> tuple[State, list[Move]]:
-        """Return the state in which an order begins, after the deallocations that are possible at once.
+        """Return the initial state and steps of an order, with all claims deallocated that are already idle.
 
-        They are free of cost; if no order is found after them, they may come later.
+        Deallocating is free. `Sequencer` tries later deallocations only if it finds no order after these.
         """
         state = self.problem.state.copy()
         return state, deallocate(self.cluster, state, assignment.deallocated)
 
-    def leave(self, state: State, moves: list[Move], victim: int, assignment: Assignment) -> None:
+    def evict(self, state: State, moves: list[Move], victim: int, assignment: Assignment) -> None:
         """Mark and remove a victim, and deallocate the claims that only it kept reserved."""
         if not state.terminating[victim]:
             state.mark(victim)
@@ -63,19 +63,23 @@ class OrderContext:
         moves += deallocate(self.cluster, state, assignment.deallocated)
 
     def devices_of(self, pod: int, assignment: Assignment) -> Hashable:
-        """Return a key that is equal for pods of a class to which the same devices are given."""
+        """Return a key that is equal for pods of a class that are given the same devices."""
         devices = self.problem.devices
         keys = () if devices is None else devices.private_keys(pod, assignment.placed[pod])
         given = (assignment.allocations[key].results for key in keys if key in assignment.allocations)
         return tuple(tuple((r.request, r.id) for r in results) for results in given)
 
-    def serves(self, pod: int, victim: int) -> bool:
+    def may_preempt(self, pod: int, victim: int) -> bool:
         """Whether a pod on one of the victim's `nodes_of_preemptors` may be its preemptor."""
-        return serves(self.cluster, pod, victim)
+        return may_preempt(self.cluster, pod, victim)
 
 
-class Gangs:
-    """The gangs of an assignment while it is put in order."""
+class GangTracker:
+    """Tracks which gangs have a bound member while an assignment is being ordered.
+
+    No member may bind before the gang's last victim has left. Once one is bound, the other members can
+    therefore no longer be the preemptors of running victims.
+    """
 
     def __init__(self, cluster: Cluster, placed: Mapping[int, int]) -> None:
         self._gang = {i: gang for i in placed if (gang := gang_of(cluster, i)) is not None}
@@ -84,26 +88,26 @@ class Gangs:
         for i, gang in self._gang.items():
             self.nodes.setdefault(gang, set()).add(placed[i])
 
-    def begin(self, pod: int) -> None:
-        """Note that a pod was bound."""
+    def record_binding(self, pod: int) -> None:
+        """Record that a pod was bound."""
         if pod in self._gang:
             self._bound[self._gang[pod]] += 1
 
-    def undo(self, pod: int) -> None:
-        """Undo `begin`."""
+    def undo_binding(self, pod: int) -> None:
+        """Undo `record_binding`."""
         if pod in self._gang:
             self._bound[self._gang[pod]] -= 1
 
-    def begun(self, pod: int) -> bool:
+    def has_started(self, pod: int) -> bool:
         """Whether a member of the pod's gang is bound already."""
         return pod in self._gang and self._bound[self._gang[pod]] > 0
 
-    def same(self, pod: int, other: int | None) -> bool:
-        """Whether two pods are of one gang."""
+    def same_gang(self, pod: int, other: int | None) -> bool:
+        """Whether two pods belong to the same gang."""
         return other is not None and pod in self._gang and self._gang[pod] == self._gang.get(other)
 
-    def closing(self, pod: int, node: int) -> set[int]:
-        """Nodes whose victims could lose a preemptor if the pod is bound to the node now."""
-        if pod in self._gang and not self.begun(pod):
+    def affected_nodes(self, pod: int, node: int) -> set[int]:
+        """Return the nodes whose victims could lose a preemptor if the pod is bound to `node` now."""
+        if pod in self._gang and not self.has_started(pod):
             return self.nodes[self._gang[pod]]
         return {node}

@@ -1,7 +1,7 @@
-"""From a solution of the model to an outcome, and back to a hint.
+"""Convert between solutions of the model, which count pods by class, and outcomes, which name each pod.
 
-Members of a class are interchangeable: the first in queue order are placed first, the least important victims
-leave first. Source: docs/model.md.
+The pods of a class are interchangeable. Pending pods are therefore placed in queue order, and the least
+important victims are evicted first. Source: docs/model.md.
 """
 
 from __future__ import annotations
@@ -41,8 +41,8 @@ class Completed(NamedTuple):
     end: State
 
 
-def assign(problem: Problem, solution: Solution) -> Assignment:
-    """Name the pods of a solution."""
+def assign_pods(problem: Problem, solution: Solution) -> Assignment:
+    """Choose individual pods, victims and devices for the counts of a solution."""
     placed: dict[int, int] = {}
     members = [iter(cls.pods) for cls in problem.classes]
     for (index, node), count in sorted(solution.counts.items()):
@@ -54,7 +54,7 @@ def assign(problem: Problem, solution: Solution) -> Assignment:
     return Assignment(placed, victims, allocations, deallocated)
 
 
-def counted(problem: Problem, outcome: Outcome) -> tuple[dict[tuple[int, int], int], dict[int, int]]:
+def count_by_class(problem: Problem, outcome: Outcome) -> tuple[dict[tuple[int, int], int], dict[int, int]]:
     """Count an outcome's newly scheduled pods by (class, node) and its victims by class."""
     class_of = {i: c.index for c in problem.classes for i in c.pods}
     victim_class = {i: v.index for v in problem.victims for i in v.pods}
@@ -100,8 +100,13 @@ def complete(
     return Completed(derive_nominations(cluster, problem.state, [*moves, *extra], allocations), state)
 
 
-def ordered(problem: Problem, sequencer: Sequencer, assignment: Assignment, deadline: Deadline) -> Completed:
-    """Put an assignment in an order; if none is found in time, keep the part that is admissible by itself."""
+def order_and_complete(
+    problem: Problem, sequencer: Sequencer, assignment: Assignment, deadline: Deadline
+) -> Completed:
+    """Order an assignment's steps, then bind every pending pod that still fits.
+
+    If no order is found in time, the admissible part of the partial order is used.
+    """
     result = sequencer.order(assignment, deadline)
     moves = result.moves
     if moves is None:
@@ -110,7 +115,11 @@ def ordered(problem: Problem, sequencer: Sequencer, assignment: Assignment, dead
 
 
 def salvage(problem: Problem, moves: Sequence[Move], chosen: Mapping[str, Allocation]) -> list[Move]:
-    """Return a stuck sequence without its wasted evictions, broken groups and partial group evictions."""
+    """Return the admissible part of a sequence of steps.
+
+    It omits bindings that the filters reject, evictions without a preemptor, pod groups that break their
+    rules, and partial evictions of groups that must be evicted whole.
+    """
     cluster = problem.cluster
     dropped: set[int] = set()
     while True:

@@ -1,4 +1,4 @@
-"""Order steps in one pass: a binding that the filters reject is deferred and tried again at the end."""
+"""Apply steps in their given order, deferring each binding that the filters reject and retrying it later."""
 
 from __future__ import annotations
 
@@ -38,7 +38,10 @@ class Attempt(NamedTuple):
 def attempt(
     cluster: Cluster, moves: Iterable[Move], chosen: Mapping[str, Allocation] = NO_ALLOCATIONS
 ) -> Attempt:
-    """Apply steps through the filters. Claims without `chosen` devices get the allocator's choice."""
+    """Apply steps through the filters, retrying rejected bindings until no more of them pass.
+
+    `chosen` has the devices of some claims; the allocator chooses those of the others.
+    """
     state = State.initial(cluster)
     applied: list[Move] = []
     waiting = list(moves)

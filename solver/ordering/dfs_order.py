@@ -1,4 +1,4 @@
-"""The search space of a round's order-sensitive steps."""
+"""Search exhaustively for an order of one component's steps, after the greedy order has failed."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ...framework.state.moves import Bind, Mark
 from ..plans.apply import deallocate
-from .context import Gangs
+from .context import GangTracker
 from .depth_first import DfsResult, Verdict, depth_first
 
 if TYPE_CHECKING:
@@ -24,9 +24,10 @@ MAX_DEPTH = 400
 
 
 class DfsOrder:
-    """The orders of one component's bindings, evictions and deallocations.
+    """The `SearchSpace` of one component's bindings, evictions and deallocations.
 
-    `claims` (indices in `claim_keys`) may be deallocated at any time, the assignment's as early as possible.
+    The search starts in the state `base`. The assignment's claims are deallocated as early as possible. Those
+    in `claims` (indices in `claim_keys`) may be deallocated at any step.
     """
 
     def __init__(
@@ -45,27 +46,29 @@ class DfsOrder:
         self._deadline = deadline
         self._state = base.copy()
         self._claims = set(claims)
-        # pods of a class on a node are equivalent, unless filters read their devices and those differ
+        # Pods of one class and node are equivalent, unless a filter depends on their devices.
         self._groups: dict[tuple[int, int, Hashable], list[int]] = {}
         for i in sorted(assignment.placed, key=context.rank.__getitem__, reverse=True):
             index = context.class_of[i].index
             if index in component.classes:
-                given = context.devices_of(i, assignment) if component.choosing else ()
-                self._groups.setdefault((index, assignment.placed[i], given), []).append(i)
+                devices_key = context.devices_of(i, assignment) if component.choosing else ()
+                self._groups.setdefault((index, assignment.placed[i], devices_key), []).append(i)
         # Victims of other components can go first: only their own component depends on them.
         for v in sorted(assignment.victims):
             if self._state.node_of[v] >= 0 and context.victim_class[v].index not in component.victims:
-                context.leave(self._state, [], v, assignment)
+                context.evict(self._state, [], v, assignment)
         self._victims = [
             v for v in sorted(assignment.victims) if context.victim_class[v].index in component.victims
         ]
         # A victim that only spread constraints count has no effect once it is marked.
-        self._idle = {v for v in self._victims if not context.relations.supports(context.victim_class[v])}
-        self._gangs = Gangs(context.cluster, assignment.placed)
-        self._outside: dict[int, list[int]] = {}
+        self._leave_at_once = {
+            v for v in self._victims if not context.relations.supports(context.victim_class[v])
+        }
+        self._gangs = GangTracker(context.cluster, assignment.placed)
+        self._other_pods_on: dict[int, list[int]] = {}
         for i, node in assignment.placed.items():
             if context.class_of[i].index not in component.classes:
-                self._outside.setdefault(node, []).append(i)
+                self._other_pods_on.setdefault(node, []).append(i)
 
     def run(self) -> DfsResult[Move]:
         """Find an order of the component's moves, or prove that none exists, or stop at the limit."""
@@ -75,39 +78,39 @@ class DfsOrder:
 
     def is_goal(self, state: State) -> bool:
         """Whether every pod is bound and every victim has left."""
-        return not any(self._groups.values()) and not self._present(state)
+        return not any(self._groups.values()) and not self._running_victims(state)
 
     def key(self, state: State) -> Hashable:
         """Identify a state up to equivalent pods."""
         return (
             tuple(len(g) for g in self._groups.values()),
-            tuple((v, bool(state.terminating[v])) for v in self._present(state)),
+            tuple((v, bool(state.terminating[v])) for v in self._running_victims(state)),
             state.bindings(),
             frozenset(self._claims),
         )
 
     def successors(self, state: State) -> Iterator[tuple[list[Move], State]]:
         """Try bindings first, then evictions, then deallocations."""
-        context, present = self._context, self._present(state)
+        context, present = self._context, self._running_victims(state)
         for (_, node, _), group in self._groups.items():
             if group and context.fits(state, group[-1], node, self._assignment):
                 pod = group.pop()
-                self._gangs.begin(pod)
+                self._gangs.record_binding(pod)
                 context.apply(state, [Bind(pod, node)], self._assignment)
                 if all(self._has_preemptor(v) for v in present):
                     yield [Bind(pod, node)], state
                 state.take_back(pod)
-                self._gangs.undo(pod)
+                self._gangs.undo_binding(pod)
                 group.append(pod)
         for v in present:
-            if v not in self._idle and not state.terminating[v]:
+            if v not in self._leave_at_once and not state.terminating[v]:
                 state.mark(v)
                 yield [Mark(v)], state
                 state.unmark(v)
             else:
                 after = state.copy()
                 steps: list[Move] = []
-                context.leave(after, steps, v, self._assignment)
+                context.evict(after, steps, v, self._assignment)
                 yield steps, after
         for claim in sorted(self._claims):
             after = state.copy()
@@ -116,11 +119,15 @@ class DfsOrder:
                 yield steps, after
                 self._claims.add(claim)
 
-    def _present(self, state: State) -> list[int]:
+    def _running_victims(self, state: State) -> list[int]:
         return [v for v in self._victims if state.node_of[v] >= 0]
 
     def _has_preemptor(self, victim: int) -> bool:
+        """Whether a pod that is still unbound could be the preemptor of a running victim."""
         nodes = self._context.nodes_of_preemptors[victim]
         inside = (g[-1] for (_, node, _), g in self._groups.items() if node in nodes and g)
-        outside = (p for n in nodes for p in self._outside.get(n, ()))
-        return any(self._context.serves(p, victim) and not self._gangs.begun(p) for p in (*inside, *outside))
+        outside = (p for n in nodes for p in self._other_pods_on.get(n, ()))
+        return any(
+            self._context.may_preempt(p, victim) and not self._gangs.has_started(p)
+            for p in (*inside, *outside)
+        )

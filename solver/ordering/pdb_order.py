@@ -1,7 +1,8 @@
-"""Evict victims within their PodDisruptionBudgets before those that violate one.
+"""Reorder a plan so that evictions within their PodDisruptionBudgets come before those that violate one.
 
-The eviction API grants requests (marks) in order. If violating victims come last, it refuses exactly those,
-since their set is minimal (`solver.plans.budget_violations`). The new order must still pass the replay.
+The Eviction API grants requests (`Mark` steps) in order until a budget is used up. If the violating victims
+come last, it refuses exactly those, because their set is minimal (`solver.plans.budget_violations`). The new
+order must still pass the replay.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from ...framework.state.state import State
 from ..plans.apply import apply_moves, fits
 from ..plans.nominations import derive_nominations
 from ..plans.objective import evaluate_outcome
-from ..plans.replay import follow, inadmissible
+from ..plans.replay import inadmissible, replay_moves
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
@@ -31,21 +32,25 @@ def compliant_victims_first(
     cluster: Cluster, outcome: Outcome, value: ObjectiveVector, prefer: str
 ) -> tuple[Outcome, ObjectiveVector]:
     """Reorder an outcome so that the eviction API refuses only violating victims, if an order is found."""
-    if value.in_turn:
+    if value.api_order_matches:
         return outcome, value
     for moves in _orders(cluster, outcome, value):
-        run = follow(cluster, moves, outcome.allocations)
+        run = replay_moves(cluster, moves, outcome.allocations)
         if run.error or any(True for _ in inadmissible(cluster, moves)):
             continue
         reordered = derive_nominations(cluster, State.initial(cluster), moves, outcome.allocations)
         new_value = evaluate_outcome(cluster, reordered, prefer, end=run.end)
-        if new_value.in_turn and new_value.costs == value.costs:
+        if new_value.api_order_matches and new_value.costs == value.costs:
             return reordered, new_value
     return outcome, value
 
 
 def _orders(cluster: Cluster, outcome: Outcome, value: ObjectiveVector) -> Iterator[Sequence[Move]]:
-    """Yield orders to try: compliant victims leave first, or are marked first, or violating ones wait."""
+    """Yield the orders to try.
+
+    The first moves the evictions of compliant victims forward, the second moves only their marks, and the
+    third delays the violating victims.
+    """
     moves = outcome.moves
     compliant = {v for v in outcome.victims if v not in value.violates and charged_budgets(cluster, v)}
     first = next(k for k, m in enumerate(moves) if isinstance(m, Mark) and m.pod in value.violates)
@@ -62,9 +67,9 @@ def _orders(cluster: Cluster, outcome: Outcome, value: ObjectiveVector) -> Itera
 def _violations_last(
     cluster: Cluster, outcome: Outcome, violating: frozenset[int], compliant: set[int]
 ) -> Sequence[Move]:
-    """Take one possible step after the other, and mark violating victims after all compliant ones.
+    """Apply each step as soon as it is possible, but mark violating victims only after all compliant ones.
 
-    Steps that never become possible are left out, so that the order fails its replay.
+    Steps that never become possible are omitted, so the caller rejects the order.
     """
     state = State.initial(cluster)
     prerequisites = _victims_before(cluster, outcome)
@@ -82,8 +87,8 @@ def _violations_last(
                 claims, key = state.claims, claim_keys(cluster)[claim]
                 return claims is not None and key in claims.allocations and claims.idle(key)
             case Bind(pod, node):
-                free = running.isdisjoint(prerequisites.get(pod, ()))
-                return free and fits(cluster, state, pod, node, outcome.allocations)
+                victims_have_left = running.isdisjoint(prerequisites.get(pod, ()))
+                return victims_have_left and fits(cluster, state, pod, node, outcome.allocations)
 
     while remaining:
         deferred = []
@@ -104,7 +109,7 @@ def _violations_last(
 
 
 def _victims_before(cluster: Cluster, outcome: Outcome) -> dict[int, set[int]]:
-    """Victims that must be gone before a pod binds: its own; for a gang, those of all its members."""
+    """Return the victims that must leave before each pod binds: its own, or those of its whole gang."""
     victims: dict[Hashable, set[int]] = {}
 
     def unit_of(pod: int) -> Hashable:

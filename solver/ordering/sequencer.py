@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from ...framework.state.moves import Bind, Deallocate, bound_nodes
 from ...models.disjoint_sets import DisjointSets
 from ..model.solution import EMPTY, Component
-from .context import Gangs, OrderContext
+from .context import GangTracker, OrderContext
 from .depth_first import DfsResult, Verdict
 from .dfs_order import DfsOrder
 from .greedy_order import GreedyOrder
@@ -29,10 +29,19 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class OrderResult:
-    """`moves` if an order was found, `conflict` if none exists, neither if the limit was reached.
+    """The result of an order search. Both `moves` and `conflict` are None if it is undecided.
 
-    `relaxing` has the victims on the conflict's nodes and the possible preemptors of its victims. More of
-    them may permit an order; fewer never do.
+    Attributes
+    ----------
+    moves : tuple or None
+        The order, if one was found.
+    conflict : Component or None
+        A component that is proven to have no order.
+    relaxing : Component
+        The victims on the conflict's nodes, and the possible preemptors of its victims. Evicting or placing
+        more of them may permit an order; fewer never do.
+    partial : tuple
+        The steps that the greedy order took before it got stuck.
     """
 
     moves: tuple[Move, ...] | None
@@ -55,9 +64,9 @@ class Sequencer:
         if greedy.run():
             return OrderResult(tuple(greedy.moves))
         base, moves = self.context.start(assignment)
-        irrelevant = [v for v in sorted(assignment.victims) if self._victim_component(v) is None]
-        for v in irrelevant:
-            self.context.leave(base, moves, v, assignment)
+        independent_victims = [v for v in sorted(assignment.victims) if self._victim_component(v) is None]
+        for v in independent_victims:
+            self.context.evict(base, moves, v, assignment)
         partial = tuple(greedy.moves)
         for component in self._merged(assignment):
             result = self._search(moves, assignment, component, base, self._limit, deadline)
@@ -79,7 +88,7 @@ class Sequencer:
     def _search_all_steps(
         self, assignment: Assignment, partial: tuple[Move, ...], deadline: Deadline
     ) -> OrderResult:
-        """Search all steps together: a pod that seemed to fit in any order does not."""
+        """Search all steps as one component, after the separate orders of the components failed together."""
         problem = self._problem
         everything = Component(
             frozenset(c.index for c in problem.classes),
@@ -103,10 +112,10 @@ class Sequencer:
         limit: int,
         deadline: Deadline,
     ) -> DfsResult[Move]:
-        """Append an order of a component to the moves before it, if one is found.
+        """Search for an order of one component, and return it appended to `moves`.
 
-        A claim whose constraints depend on the devices of others may need some to stay allocated for a while:
-        if deallocating as soon as possible finds no order, claims may be deallocated at any time.
+        Claims are first deallocated as early as possible. If that finds no order, they may be deallocated at
+        any step, because the allocator's choice for one claim can depend on another that is still allocated.
         """
         result = DfsOrder(self.context, assignment, component, base, limit, deadline).run()
         if result.verdict is Verdict.FOUND:
@@ -117,7 +126,7 @@ class Sequencer:
         state, _ = self.context.start(still_allocated)
         for v in sorted(assignment.victims):
             if base.node_of[v] < 0:
-                self.context.leave(state, [], v, still_allocated)
+                self.context.evict(state, [], v, still_allocated)
         result = DfsOrder(
             self.context, still_allocated, component, state, limit, deadline, assignment.deallocated
         ).run()
@@ -129,7 +138,10 @@ class Sequencer:
     def _failure(
         self, verdict: Verdict, component: Component, assignment: Assignment, partial: tuple[Move, ...]
     ) -> OrderResult:
-        """Return a component as the conflict if it has no order, and other devices would not help."""
+        """Return the result of a failed search.
+
+        The component is a conflict only if the search was exhaustive and other devices could not have helped.
+        """
         devices = self._problem.devices
         if verdict is Verdict.LIMIT_REACHED or (
             devices is not None and component.choosing and devices.ignores_identity
@@ -143,19 +155,22 @@ class Sequencer:
         target_nodes = {
             n for i, n in assignment.placed.items() if self.context.class_of[i].index in component.classes
         }
-        holders = {v.index for n in target_nodes for v in problem.victims_on.get(n, ())}
+        victims_on_targets = {v.index for n in target_nodes for v in problem.victims_on.get(n, ())}
         victims = [v for v in assignment.victims if self.context.victim_class[v].index in component.victims]
         preemptors = {
             c.index
             for c in problem.classes
             if any(
-                c.mask[list(self.context.nodes_of_preemptors[v])].any() and self.context.serves(c.pod, v)
+                c.mask[list(self.context.nodes_of_preemptors[v])].any() and self.context.may_preempt(c.pod, v)
                 for v in victims
             )
         }
-        return Component(frozenset(preemptors) - component.classes, frozenset(holders) - component.victims)
+        return Component(
+            frozenset(preemptors) - component.classes, frozenset(victims_on_targets) - component.victims
+        )
 
     def _passes(self, moves: Iterable[Move], assignment: Assignment) -> bool:
+        """Whether every binding passes the filters in this order."""
         state = self._problem.state.copy()
         for move in moves:
             if isinstance(move, Bind) and not self.context.fits(state, move.pod, move.node, assignment):
@@ -177,12 +192,12 @@ class Sequencer:
                 used.add(k)
                 for n in self.context.nodes_of_preemptors[v]:
                     components_on.setdefault(n, set()).add(k)
-        gangs = Gangs(self._problem.cluster, assignment.placed)
+        gangs = GangTracker(self._problem.cluster, assignment.placed)
         for i, node in assignment.placed.items():
             k = self.context.relations.component_of_class.get(self.context.class_of[i].index)
             if k is not None:
                 used.add(k)
-                for n in gangs.closing(i, node) & components_on.keys():
+                for n in gangs.affected_nodes(i, node) & components_on.keys():
                     components_on[n].add(k)
         for together in components_on.values():
             first, *rest = sorted(together)

@@ -1,1 +1,1 @@
-"""Outcomes and plans: valuation, replay, documents. Free of ortools and encoders."""
+"""Evaluate, replay and serialise plans. This package imports neither OR-Tools nor the encoders."""

@@ -1,4 +1,8 @@
-"""Apply moves to a state, with the devices that a plan chose."""
+"""Test and apply the steps of a plan on a scheduler state.
+
+Throughout, `chosen` maps ResourceClaim keys to the devices that the plan chose for them. The allocator
+chooses the devices of all other claims.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +24,7 @@ if TYPE_CHECKING:
     from ...framework.state.moves import Move
     from ...framework.state.state import State
 
-# The work of testing or applying one step, for `checkpoint`.
+# The work units that testing or applying one step reports to `checkpoint`.
 _STEP_WORK: Final = 8
 
 
@@ -57,9 +61,9 @@ def devices_for(
 
 
 def unallocated_claims(cluster: Cluster, state: State, pod: int) -> tuple[str, ...]:
-    """Return the claims that binding a pod allocates: its unallocated ones, then the generated one.
+    """Return the keys of the claims that binding a pod may allocate; none if it needs no devices.
 
-    A claim for extended resources is generated only on some nodes, and never without devices.
+    The last key is that of the claim for its extended resources, which is generated only on some nodes.
     """
     index = device_index(cluster)
     if index is None or state.claims is None or not index.needs_devices(pod):
@@ -86,7 +90,7 @@ def fits(
 def device_rejection(
     cluster: Cluster, state: State, pod: int, node: int, chosen: Mapping[str, Allocation]
 ) -> str:
-    """Return which of a pod's chosen devices the allocator could not choose now; empty if none."""
+    """Return why the allocator could not give a pod its chosen devices now; empty if it could."""
     index = device_index(cluster)
     if index is None or state.claims is None or not index.needs_devices(pod):
         return ""
@@ -104,10 +108,7 @@ def device_rejection(
 
 
 def deallocate(cluster: Cluster, state: State, claims: Iterable[int]) -> list[Move]:
-    """Deallocate the idle claims, at no cost; return the moves.
-
-    `claims` are places in `claim_keys`.
-    """
+    """Deallocate those of `claims` (indices in `claim_keys`) that are idle, and return the steps."""
     moves: list[Move] = []
     for claim in claims:
         key = claim_keys(cluster)[claim]
@@ -118,7 +119,7 @@ def deallocate(cluster: Cluster, state: State, claims: Iterable[int]) -> list[Mo
 
 
 def new_allocations(before: State, after: State) -> dict[str, Allocation]:
-    """Return the claims that have other devices in the second state than in the first."""
+    """Return the allocations in the state `after` that are new or changed since `before`."""
     if before.claims is None or after.claims is None:
         return {}
     old = before.claims.allocations

@@ -1,9 +1,12 @@
-"""The violating victims of a set of evictions (docs/model.md, "A plan"; KEP-4664).
+"""Decide which victims count as violating their PodDisruptionBudgets (docs/model.md, "A plan").
 
-Victims outside the violating set must fit every budget. A guarded victim may be in the set only if its node
-has a legal preemptor of at least the guard's priority. Each member costs one violation at its level; a
-guarded one counts at its guard's level, as both a violation and an eviction
-(`framework.rules.victim_levels`). The set with the lexicographically smallest cost is chosen.
+If a plan evicts more pods than a budget allows, some victims must count as *violating*, so that the others
+fit every budget. Each costs one violation at its priority level. The set with the lexicographically smallest
+cost is chosen.
+
+A victim with a guard (KEP-4664) may violate only if its node has a legal preemptor of at least the guard's
+priority. It then counts at the guard's level, as both a violation and an eviction
+(`framework.rules.victim_levels`).
 """
 
 from __future__ import annotations
@@ -17,23 +20,23 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-# Changes to the tiers, from the first on.
-Price = tuple[int, ...]
+# The change in the cost of each tier, most important first.
+Cost = tuple[int, ...]
 
 # The key of equivalent victims: the exceeded budgets that cover them, and the cost of one.
-VictimKind = tuple[tuple[int, ...], Price]
+VictimKind = tuple[tuple[int, ...], Cost]
 
 
 @dataclass(frozen=True)
 class Charge:
-    """One victim: its budgets, the change of the tiers if it violates, and whether it may violate.
+    """One victim: the budgets that cover it, the cost if it violates them, and whether it may do so.
 
-    The first nonzero entry of `price` is positive, so removing a victim always improves a set.
+    The first nonzero entry of `cost` is positive, so removing a victim always improves a violating set.
     """
 
     pod: int
     budgets: tuple[int, ...]
-    price: Price
+    cost: Cost
     may_violate: bool
 
     def unguarded(self) -> Charge:
@@ -55,7 +58,7 @@ def violating_victims(
         In the order of their evictions. Of equally good sets, the one that the eviction API would refuse in
         this order is chosen if it is among them; otherwise the last victims of each kind.
     allowed : sequence of int
-        How many more disruptions each budget takes.
+        The number of disruptions that each budget still allows.
     max_violations : int, optional
         How many victims may violate (`models.eviction_limits`).
     """
@@ -64,21 +67,22 @@ def violating_victims(
     if not excess:
         return frozenset()
     kinds: dict[VictimKind, list[int]] = {}
-    prices: dict[int, Price] = {}
+    cost_of: dict[int, Cost] = {}
     for c in charges:
         budgets = tuple(b for b in c.budgets if b in excess)
         if budgets and c.may_violate:
-            kinds.setdefault((budgets, c.price), []).append(c.pod)
-            prices[c.pod] = c.price
+            kinds.setdefault((budgets, c.cost), []).append(c.pod)
+            cost_of[c.pod] = c.cost
     chosen = _choose(_independent_budgets(excess, kinds), kinds)
     if chosen is not None and max_violations is not None and len(chosen) > max_violations:
         # Fewer violations in total may cost more at a higher level, so the limit couples the budgets.
         chosen = _choose([excess], kinds, max_violations)
     if chosen is None:
         return None
-    refused = [c.pod for c, refusing in in_turn(charges, allowed) if refusing]
-    if prices.keys() >= set(refused) and (max_violations is None or len(refused) <= max_violations):
-        costs, min_costs = (reduce(_plus, map(prices.__getitem__, pods)) for pods in (refused, chosen))
+    # Prefer the set that the Eviction API would refuse in this order, if it is equally good.
+    refused = [c.pod for c, refusing in simulate_evictions(charges, allowed) if refusing]
+    if cost_of.keys() >= set(refused) and (max_violations is None or len(refused) <= max_violations):
+        costs, min_costs = (reduce(_add_costs, map(cost_of.__getitem__, pods)) for pods in (refused, chosen))
         if costs == min_costs:
             return frozenset(refused)
     return frozenset(chosen)
@@ -102,12 +106,12 @@ def _choose(
     return chosen
 
 
-def in_turn(
+def simulate_evictions(
     charges: Iterable[Charge], allowed: Sequence[int], violating: frozenset[int] = frozenset()
 ) -> Iterator[tuple[Charge, tuple[int, ...]]]:
     """Simulate the Eviction API in order: yield each victim with the budgets that refuse it.
 
-    A victim that is refused, or violates anyway, draws on no budget.
+    A victim that is refused, or is in `violating`, does not use up any budget.
     """
     remaining = list(allowed)
     for charge in charges:
@@ -131,7 +135,7 @@ def _independent_budgets(excess: Mapping[int, int], kinds: Iterable[VictimKind])
 class _ViolationSearch:
     """Depth-first search over how many victims of each kind violate, the cheapest kind first.
 
-    No more than `most` violate in all.
+    At most `max_violations` violate in total. `best` has the count of each kind in the best solution.
     """
 
     def __init__(
@@ -144,9 +148,9 @@ class _ViolationSearch:
         for k in range(len(kinds) - 1, -1, -1):
             self._available[k] = self._available[k + 1] + Counter(dict.fromkeys(kinds[k][0], sizes[k]))
         self.best: tuple[int, ...] | None = None
-        self._best_price: Price = ()
+        self._best_cost: Cost = ()
 
-    def descend(self, excess: Mapping[int, int], counts: tuple[int, ...] = (), price: Price = ()) -> None:
+    def descend(self, excess: Mapping[int, int], counts: tuple[int, ...] = (), cost: Cost = ()) -> None:
         """Choose how many of the next and of all later kinds violate, given the earlier ones."""
         k = len(counts)
         largest_excess = max(excess.values())
@@ -155,18 +159,18 @@ class _ViolationSearch:
         if self._max_violations is not None and sum(counts) + max(0, largest_excess) > self._max_violations:
             return
         if largest_excess <= 0:
-            if self.best is None or price < self._best_price:
-                self.best, self._best_price = counts, price
+            if self.best is None or cost < self._best_cost:
+                self.best, self._best_cost = counts, cost
             return
-        budgets, each = self._kinds[k]
-        # at least this many more are needed, and no later kind is cheaper
-        if self.best is not None and _plus(price, each, largest_excess) >= self._best_price:
+        budgets, unit_cost = self._kinds[k]
+        # At least `largest_excess` more victims must violate, and no later kind is cheaper.
+        if self.best is not None and _add_costs(cost, unit_cost, largest_excess) >= self._best_cost:
             return
         for count in range(max(0, min(self._sizes[k], max(excess[b] for b in budgets))), -1, -1):
             remaining = {b: n - count if b in budgets else n for b, n in excess.items()}
-            self.descend(remaining, (*counts, count), _plus(price, each, count))
+            self.descend(remaining, (*counts, count), _add_costs(cost, unit_cost, count))
 
 
-def _plus(price: Price, each: Price, count: int = 1) -> Price:
-    """Add the price of a number of victims; an empty price is zero."""
-    return tuple(p + count * e for p, e in zip_longest(price, each, fillvalue=0))
+def _add_costs(cost: Cost, unit_cost: Cost, count: int = 1) -> Cost:
+    """Return `cost + count * unit_cost`; an empty cost is zero."""
+    return tuple(p + count * e for p, e in zip_longest(cost, unit_cost, fillvalue=0))

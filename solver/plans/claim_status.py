@@ -39,7 +39,7 @@ class ClaimStatuses:
         self._newest: Mapping[DeviceId, Device] = newest_devices(index)
 
     def allocation(self, claim: DeviceClaim, allocation: Allocation) -> dict[str, Any]:
-        """Write the allocation of a claim that has requests."""
+        """Return the `status.allocation` of a claim that has requests."""
         served = {result.request for result in allocation.results}
         requests = {name: request for name, request in _requests_by_name(claim) if name in served}
         results = []
@@ -47,7 +47,7 @@ class ClaimStatuses:
             device, request = self._newest[result.id].spec, requests.get(result.request)
             if request is not None and request.tolerations:
                 dumped = (t.model_dump(by_alias=True, mode="json") for t in request.tolerations)
-                # an empty effect means every effect, and is left out in the API
+                # An empty effect means every effect, and the API omits it.
                 written["tolerations"] = [
                     {name: value for name, value in item.items() if value not in (None, "")}
                     for item in dumped
@@ -60,7 +60,7 @@ class ClaimStatuses:
                     written[name] = list(conditions)
             results.append(written)
         devices: dict[str, Any] = {"results": results}
-        if config := [*self._of_classes(requests), *_of_claim(claim, requests)]:
+        if config := [*self._class_configs(requests), *_claim_configs(claim, requests)]:
             devices["config"] = config
         status: dict[str, Any] = {"devices": devices}
         if allocation.selector is not None:
@@ -69,16 +69,17 @@ class ClaimStatuses:
             )
         return status
 
-    def _of_classes(
+    def _class_configs(
         self, requests: Mapping[str, ExactDeviceRequest | DeviceSubRequest]
     ) -> Iterator[dict[str, Any]]:
+        """Yield the configuration that each request inherits from its DeviceClass."""
         for name, request in requests.items():
             device_class = self._index.classes.get(request.device_class_name)
             for text in device_class.spec.config if device_class is not None else ():
                 yield {**json.loads(text), "source": "FromClass", "requests": [name]}
 
     def generated_claim(self, pod: int, node: int) -> tuple[DeviceClaim, tuple[dict[str, Any], ...]]:
-        """Return the claim for a pod's extended resources on a node, and which request serves which."""
+        """Return the claim for a pod's extended resources on a node, and its `requestMappings`."""
         resources = served_resources(self._cluster, pod, node)
         spec = self._cluster.pods[pod].pod.spec
         claim = claim_for(self._cluster.pods[pod].pod, resources)
@@ -99,7 +100,7 @@ class ClaimStatuses:
 
 
 def _requests_by_name(claim: DeviceClaim) -> Iterator[tuple[str, ExactDeviceRequest | DeviceSubRequest]]:
-    """Yield each request and alternative under the name that results have."""
+    """Yield each request and subrequest with the name by which allocation results refer to it."""
     for request in claim.requests:
         if request.exactly is not None:
             yield request.name, request.exactly
@@ -107,8 +108,8 @@ def _requests_by_name(claim: DeviceClaim) -> Iterator[tuple[str, ExactDeviceRequ
             yield f"{request.name}/{alternative.name}", alternative
 
 
-def _of_claim(claim: DeviceClaim, requests: Mapping[str, object]) -> Iterator[dict[str, Any]]:
-    """Yield the claim's own configurations that are for a request that is served, or for all."""
+def _claim_configs(claim: DeviceClaim, requests: Mapping[str, object]) -> Iterator[dict[str, Any]]:
+    """Yield the claim's own configurations that apply to all requests or to an allocated one."""
     served = {*requests, *(name.partition("/")[0] for name in requests)}
     for text in claim.config:
         config = json.loads(text)
@@ -116,12 +117,12 @@ def _of_claim(claim: DeviceClaim, requests: Mapping[str, object]) -> Iterator[di
             yield {**config, "source": "FromClaim"}
 
 
-def written_spec(claim: DeviceClaim) -> dict[str, Any]:
-    """Write the spec of a claim for extended resources, whose requests are plain counts of a class."""
-    return {"devices": {"requests": [_plain(request) for request in claim.requests]}}
+def spec_document(claim: DeviceClaim) -> dict[str, Any]:
+    """Return the spec of a claim for extended resources, whose requests each count devices of one class."""
+    return {"devices": {"requests": [_request_document(request) for request in claim.requests]}}
 
 
-def _plain(request: DeviceRequest) -> dict[str, Any]:
+def _request_document(request: DeviceRequest) -> dict[str, Any]:
     assert request.exactly is not None
     exactly = request.exactly
     document = {

@@ -1,4 +1,4 @@
-"""The device allocations of a plan: read back, and checked independently of the allocator."""
+"""Write and read the device allocations of a plan, and check them independently of the allocator."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 def chosen_devices(cluster: Cluster, plan: Plan) -> dict[str, Allocation]:
-    """Read the allocations of a plan, without unknown devices: the checks report these as missing."""
+    """Read a plan's allocations. Claims with unknown devices are skipped, and later reported as missing."""
     return read_allocations(cluster, plan.allocations)
 
 
@@ -43,7 +43,7 @@ def read_allocations(cluster: Cluster, allocations: tuple[dict[str, Any], ...]) 
 
 
 def newest_devices(index: DeviceIndex) -> dict[DeviceId, Device]:
-    """Return each device by its id, as the newest generation of its pool has it."""
+    """Return each device by its id, from the newest generation of its pool."""
     newest: dict[DeviceId, Device] = {}
     for device in index.inventory.devices:
         previous = newest.get(device.id)
@@ -53,7 +53,7 @@ def newest_devices(index: DeviceIndex) -> dict[DeviceId, Device]:
 
 
 def allocation_documents(allocations: Mapping[str, Allocation]) -> tuple[dict[str, Any], ...]:
-    """Write the allocations of a round as a plan has them."""
+    """Convert allocations to the format of `Plan.allocations`."""
     return tuple(
         {"claim": key, "node": allocation.node, "devices": allocation.document()}
         for key, allocation in sorted(allocations.items())
@@ -61,18 +61,18 @@ def allocation_documents(allocations: Mapping[str, Allocation]) -> tuple[dict[st
 
 
 def device_errors(
-    cluster: Cluster, end: State, chosen: Mapping[str, Allocation], homes: Mapping[str, int]
+    cluster: Cluster, end: State, chosen: Mapping[str, Allocation], claim_nodes: Mapping[str, int]
 ) -> Iterator[str]:
     """Yield the errors in a round's allocations, checked in its final state.
 
-    `homes` are the nodes of the pods that brought them: claim -> node.
+    `claim_nodes` maps each claim to the node of the pod whose binding allocated it.
     """
     if end.claims is None or not chosen:
         return
     existing = {key: a for key, a in end.claims.allocations.items() if key not in chosen}
     new = []
     for key, allocation in sorted(chosen.items()):
-        node = homes.get(key)
+        node = claim_nodes.get(key)
         requests = None if node is None else _requests_of(cluster, end, key, node)
         if node is None or requests is None:
             yield f"claim {key} is allocated but no pod uses it"

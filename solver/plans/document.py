@@ -47,7 +47,7 @@ def build_plan(
     scheduler: Literal["optimal", "greedy", "given"],
     stats: Stats,
 ) -> Plan:
-    """Turn indices into names.
+    """Build the plan document of an outcome, with names in place of indices.
 
     Parameters
     ----------
@@ -116,7 +116,7 @@ def build_plan(
         ),
         allocations=allocation_documents(outcome.allocations),
         fallbacks=fallbacks_of(cluster, outcome),
-        # before `_unschedulable` adds nominations to the end state
+        # This must come before `_unschedulable`, which adds nominations to the end state.
         objects=objects_of(cluster, steps, outcome.moves, violating, outcome.allocations, end),
         unschedulable=_unschedulable(cluster, outcome, end),
         limits=limits_of(cluster),
@@ -149,7 +149,7 @@ def _step(cluster: Cluster, move: Move) -> Step:
 
 
 def _unschedulable(cluster: Cluster, outcome: Outcome, end: State) -> tuple[Unschedulable, ...]:
-    """Diagnose one pod of each kind; `end` is the state in which the moves end, without nominations."""
+    """Explain each unscheduled pod, diagnosing equivalent pods once. This adds nominations to `end`."""
     nominate_waiting(outcome, end)
     diagnoses: dict[Hashable, Diagnosis] = {}
     entries = []
@@ -167,9 +167,9 @@ def _unschedulable(cluster: Cluster, outcome: Outcome, end: State) -> tuple[Unsc
 
 
 def unscheduled_pods(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[int, Hashable]]:
-    """Yield each unscheduled pod and its kind; pods of one kind get the same reason.
+    """Yield each unscheduled pod with a key; pods with equal keys get the same reason.
 
-    A pod that waits for its nominated node gets a message of its own.
+    The key includes the node, if any, on which the pod is nominated and waits for a terminating pod.
     """
     for i in (*cluster.pending, *cluster.gated, *cluster.untried):
         if i not in outcome.placed:
@@ -178,13 +178,13 @@ def unscheduled_pods(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[int, 
 
 
 def nominate_waiting(outcome: Outcome, end: State) -> None:
-    """Nominate the pods that wait for their node, in the state in which an outcome's moves end."""
+    """Add to an outcome's end state the nominations of the pods that wait for a terminating pod."""
     for i, node in outcome.waiting.items():
         end.nominate(i, node)
 
 
 def fallbacks_of(cluster: Cluster, outcome: Outcome) -> tuple[Fallback, ...]:
-    """Every fallen-back constraint of the round's pods, judged at the pod's own step (KEP-3990)."""
+    """Report each spread constraint that fell back (KEP-3990), with the skew when its pod was bound."""
     carriers = {i for i in cluster.pending if fallen_back_constraints(cluster, i)}
     if not carriers:
         return ()

@@ -1,7 +1,8 @@
-"""Estimate the time to build and replay a plan from a sample of its steps.
+"""Estimate the time to build and replay the final plan, so that the search can stop early enough.
 
-Wall time depends on machine load. The sample is therefore measured in CPU time and scaled by the wall-to-CPU
-ratio of greedy's run, which is long enough to be representative.
+The estimate is extrapolated from a sample of greedy's steps. Wall time depends on machine load, so the sample
+is measured in CPU time and scaled by the wall-to-CPU ratio of greedy's run, which is long enough to be
+representative.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from .nominations import derive_nominations
 from .objective import end_state
 from .objects import objects_of
 from .outcome import Outcome
-from .replay import follow
+from .replay import replay_moves
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -33,17 +34,19 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.state.moves import Move
 
-# Steps that are rehearsed.
-_SAMPLE: Final = 256
+# The number of steps that are timed.
+_SAMPLE_STEPS: Final = 256
 
-# How often the initial state is built outside the sample, and the ratio of all work to the sampled work.
-# The rest compares lists, counts domains and evaluates tiers. Measured on racks and on the openb trace.
-_ROUNDS: Final = 4
-_SHARE: Final = 2.25
+# How often the initial state is built, in addition to the sampled work.
+_INITIAL_STATES: Final = 4
+
+# The ratio of all work to the sampled work. The sample does not compare lists, count domains or evaluate
+# tiers. Both constants were measured on generated racks and on the openb trace.
+_TOTAL_TO_SAMPLED: Final = 2.25
 
 # Additional pods that a plan may place by displacing others, as a share of greedy's placed pods. Assuming
 # that all pending pods are placed would reserve far too much time.
-_EXCHANGED: Final = 0.1
+_DISPLACED_SHARE: Final = 0.1
 
 # The share of greedy's CPU time after which no more unscheduled pods are sampled.
 _SAMPLING_SHARE: Final = 0.01
@@ -72,7 +75,7 @@ class Duration(NamedTuple):
         return Duration(now.wall - self.wall, now.cpu - self.cpu)
 
     @property
-    def stretch(self) -> float:
+    def slowdown(self) -> float:
         """The ratio of wall time to CPU time, at least 1."""
         return max(1.0, self.wall / self.cpu) if self.cpu > 0 else 1.0
 
@@ -83,31 +86,32 @@ def seconds_to_finish(cluster: Cluster, outcome: Outcome, greedy: Duration) -> f
     Parameters
     ----------
     outcome : Outcome
-        Greedy's, whose steps are rehearsed; the plan may place all pods instead.
-    greedy : Spent
+        Greedy's outcome, whose steps are sampled. The final plan may place more pods.
+    greedy : Duration
         The time that the greedy baseline took.
     """
     moves = outcome.moves
     # Cold caches slow only the first steps, so timing them would inflate the estimate.
-    _rehearse(cluster, outcome, moves[:_SAMPLE])
+    _rehearse(cluster, outcome, moves[:_SAMPLE_STEPS])
     # A full garbage collection during the sample would also be extrapolated to all other steps.
     with collection_paused():
         initial = _cpu_seconds(lambda: State.initial(cluster))
-        sample_seconds = _cpu_seconds(lambda: _rehearse(cluster, outcome, moves[:_SAMPLE]))
-    steps = sample_seconds * max(1, len(moves) / _SAMPLE) + _ROUNDS * initial
-    return greedy.stretch * (
-        _SHARE * steps + _unscheduled_seconds(cluster, outcome, _SHARE * sample_seconds / _SAMPLE, greedy)
+        sample_seconds = _cpu_seconds(lambda: _rehearse(cluster, outcome, moves[:_SAMPLE_STEPS]))
+    steps = sample_seconds * max(1, len(moves) / _SAMPLE_STEPS) + _INITIAL_STATES * initial
+    return greedy.slowdown * (
+        _TOTAL_TO_SAMPLED * steps
+        + _unscheduled_seconds(cluster, outcome, _TOTAL_TO_SAMPLED * sample_seconds / _SAMPLE_STEPS, greedy)
     )
 
 
-def _unscheduled_seconds(cluster: Cluster, outcome: Outcome, step: float, greedy: Duration) -> float:
+def _unscheduled_seconds(cluster: Cluster, outcome: Outcome, step_seconds: float, greedy: Duration) -> float:
     """Estimate the CPU time for greedy's unscheduled pods, given the cost of one placed pod."""
     if len(outcome.placed) == len(cluster.pending):
         return 0.0
     end = end_state(cluster, outcome)
     # Each is either placed or explained in the plan, never both.
-    placed = step * _extra_placements(cluster, outcome, end)
-    return max(placed, _reasons(cluster, outcome, end, greedy.cpu))
+    placed = step_seconds * _extra_placements(cluster, outcome, end)
+    return max(placed, _diagnosis_seconds(cluster, outcome, end, greedy.cpu))
 
 
 def _extra_placements(cluster: Cluster, outcome: Outcome, end: State) -> int:
@@ -121,13 +125,13 @@ def _extra_placements(cluster: Cluster, outcome: Outcome, end: State) -> int:
     free = np.maximum(cluster.allocatable - end.requested, 0).astype(float).sum(axis=1)
     requested = mean_request > 0
     fit = min((free[requested] / mean_request[requested]).tolist(), default=inf)
-    return int(min(len(unscheduled), fit + _EXCHANGED * len(outcome.placed)))
+    return int(min(len(unscheduled), fit + _DISPLACED_SHARE * len(outcome.placed)))
 
 
-def _reasons(cluster: Cluster, outcome: Outcome, end: State, greedy: float) -> float:
-    """Estimate the CPU time to explain the unscheduled pods, from a sample of their kinds.
+def _diagnosis_seconds(cluster: Cluster, outcome: Outcome, end: State, greedy_seconds: float) -> float:
+    """Estimate the CPU time to explain the unscheduled pods, from a sample of the distinct ones.
 
-    It is at most the time that greedy spent on as many pods.
+    The estimate is capped at the time that greedy spent on the same number of pods.
     """
     kinds = list({kind: i for i, kind in unscheduled_pods(cluster, outcome)}.values())
     if not kinds:
@@ -137,10 +141,11 @@ def _reasons(cluster: Cluster, outcome: Outcome, end: State, greedy: float) -> f
     for i in Random(0).sample(kinds, len(kinds)):
         spent += _cpu_seconds(partial(diagnose, cluster, end, i))
         sampled += 1
-        if spent >= _SAMPLING_SHARE * greedy:
+        if spent >= _SAMPLING_SHARE * greedy_seconds:
             break
     return min(
-        spent / sampled * len(kinds), (1 - len(outcome.placed) / max(1, len(cluster.pending))) * greedy
+        spent / sampled * len(kinds),
+        (1 - len(outcome.placed) / max(1, len(cluster.pending))) * greedy_seconds,
     )
 
 
@@ -159,6 +164,6 @@ def _rehearse(cluster: Cluster, outcome: Outcome, moves: tuple[Move, ...]) -> No
     part = Outcome(moves, {move.pod: move.node for move in binds}, allocations=allocations)
     steps = steps_of(cluster, part)
     derive_nominations(cluster, initial, moves, allocations)
-    follow(cluster, moves, allocations)
-    for _ in ("built", "compared"):
+    replay_moves(cluster, moves, allocations)
+    for _ in range(2):  # once to build the plan, and once more in its replay
         objects_of(cluster, steps, moves, (), allocations, end_state(cluster, part))

@@ -1,4 +1,4 @@
-"""The greedy baseline's run as an outcome that can be valued, replayed and compared."""
+"""Run the greedy baseline, and convert its result to an outcome that can be evaluated and replayed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which placements of a sequence of moves are nominations, and the preemptor of each victim."""
+"""Derive from a sequence of steps which placements are nominations, and each victim's preemptor."""
 
 from __future__ import annotations
 
@@ -28,21 +28,21 @@ def derive_nominations(
     tested on a second state, from which no pod is evicted.
     """
     nominated: set[int] = set()
-    first = next((k for k, move in enumerate(moves) if isinstance(move, Leave)), None)
-    if first is not None:
-        shadow = initial.copy()
+    first_leave = next((k for k, move in enumerate(moves) if isinstance(move, Leave)), None)
+    if first_leave is not None:
+        without_evictions = initial.copy()
         for k, move in enumerate(moves):
-            if isinstance(move, Bind) and k > first:
+            if isinstance(move, Bind) and k > first_leave:
                 framework = framework_for(cluster, move.pod)
-                if not framework.filter_node(shadow, move.pod, move.node).ok:
+                if not framework.filter_node(without_evictions, move.pod, move.node).ok:
                     nominated.add(move.pod)
             if isinstance(move, Bind | Deallocate):
-                apply_moves(cluster, shadow, [move], allocations)
+                apply_moves(cluster, without_evictions, [move], allocations)
     placed = bound_nodes(moves)
-    served = preemptors(cluster, moves, frozenset(nominated))
+    preemptor_of = preemptors(cluster, moves, frozenset(nominated))
     victims: dict[int, list[int]] = {pod: [] for pod in placed if pod in nominated}
-    for victim, preemptor in served.items():
+    for victim, preemptor in preemptor_of.items():
         if preemptor is not None and preemptor in victims:
             victims[preemptor].append(victim)
     nominations = {pod: tuple(evicted) for pod, evicted in victims.items()}
-    return Outcome(tuple(moves), placed, nominations, served, allocations)
+    return Outcome(tuple(moves), placed, nominations, preemptor_of, allocations)

@@ -1,4 +1,4 @@
-"""Evaluate the tier vector of an outcome, for every scheduler.
+"""Compute the value of every tier of an outcome, whichever scheduler produced it.
 
 Values come from placements, evictions and the framework's rules, independently of the solver. Source:
 docs/model.md.
@@ -29,7 +29,7 @@ from ...framework.state.moves import Mark
 from ...framework.state.state import State
 from ...models import tiers
 from .apply import apply_moves
-from .budget_violations import Charge, in_turn, violating_victims
+from .budget_violations import Charge, simulate_evictions, violating_victims
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -62,14 +62,14 @@ class ObjectiveVector:
     within_limits : bool
         False if the outcome is invalid: no violating set respects the guards (KEP-4664) and the violation
         limit, or another eviction limit is exceeded.
-    in_turn : bool
+    api_order_matches : bool
         Whether the Eviction API, called in step order, rejects only the violating victims.
     """
 
     tiers: tuple[TierValue, ...]
     violates: Mapping[int, tuple[str, ...]]
     within_limits: bool
-    in_turn: bool = True
+    api_order_matches: bool = True
 
     @property
     def costs(self) -> tuple[int, ...]:
@@ -98,9 +98,10 @@ def evaluate_outcome(
     violating = violating_victims(charges, allowed, cluster.snapshot.limits.violations)
     within_limits = violating is not None and not any(True for _ in broken_limits(cluster, evicted, 0))
     if violating is None:
-        free = [c.unguarded() for c in charges]
-        violating = violating_victims(free, allowed, cluster.snapshot.limits.violations)
-        violating = violating_victims(free, allowed) if violating is None else violating
+        # The outcome is invalid. Evaluate it anyway: without the guards and, if necessary, without the limit.
+        unguarded = [c.unguarded() for c in charges]
+        violating = violating_victims(unguarded, allowed, cluster.snapshot.limits.violations)
+        violating = violating_victims(unguarded, allowed) if violating is None else violating
         assert violating is not None  # every victim may violate
 
     placed = Counter(pods[i].priority for i in outcome.placed)
@@ -137,13 +138,14 @@ def evaluate_outcome(
         tiers=tuple(values),
         violates=_violates(cluster, charges, allowed, violating),
         within_limits=within_limits,
-        in_turn={c.pod for c, refusing in in_turn(charges, allowed) if refusing} == violating,
+        api_order_matches={c.pod for c, refusing in simulate_evictions(charges, allowed) if refusing}
+        == violating,
     )
 
 
 @cached(Dependency.STRUCTURE)
 def _prefers_topology(cluster: Cluster) -> bool:
-    """Whether the round has the tier: some group with a preferred key may gain a member."""
+    """Whether the round has a preferred-topology tier: a group with a preferred key may gain a member."""
     incoming = frozenset(cluster.round)
     return any(g.preferred_keys and not incoming.isdisjoint(g.members) for g in groups(cluster))
 
@@ -156,28 +158,32 @@ def end_state(cluster: Cluster, outcome: Outcome) -> State:
 
 
 def _charges(cluster: Cluster, outcome: Outcome, evicted: Sequence[int]) -> list[Charge]:
-    """Budgets of each victim, in the order of the marks, and whether it may violate them (KEP-4664)."""
+    """Return a `Charge` for each victim that a PDB covers, in order of eviction."""
     pods = cluster.pods
-    strongest: dict[int, int] = {}
+    strongest: dict[int, int] = {}  # node -> the highest priority of a preemptor placed there
     for i, node in outcome.placed.items():
         if pods[i].preempts:
             strongest[node] = max(strongest.get(node, pods[i].priority), pods[i].priority)
-    turn = {move.pod: k for k, move in enumerate(outcome.moves) if isinstance(move, Mark)}
-    names = [n for level, qs in victim_priorities(cluster).items() for n in _tiers_of_victims(level, qs)]
-    prices: dict[tuple[int, int | None], tuple[int, ...]] = {}
+    mark_position = {move.pod: k for k, move in enumerate(outcome.moves) if isinstance(move, Mark)}
+    names = [
+        n
+        for level, priorities in victim_priorities(cluster).items()
+        for n in _tiers_of_victims(level, priorities)
+    ]
+    costs: dict[tuple[int, int | None], tuple[int, ...]] = {}
     charges = []
-    for v in sorted(evicted, key=turn.__getitem__):
+    for v in sorted(evicted, key=mark_position.__getitem__):
         charged = tuple(charged_budgets(cluster, v))
         if not charged:
             continue
         priority, guard = pods[v].priority, pods[v].guard
         highest_priority = max(strongest.get(n, priority) for n in preemptor_nodes(cluster, v))
         may_violate = guard is None or highest_priority >= max(guard, priority + 1)
-        if (priority, guard) not in prices:
+        if (priority, guard) not in costs:
             change = _cost(cluster, v, violates=True)
             change.subtract(_cost(cluster, v, violates=False))
-            prices[priority, guard] = tuple(change[name] for name in names)
-        charges.append(Charge(v, charged, prices[priority, guard], may_violate))
+            costs[priority, guard] = tuple(change[name] for name in names)
+        charges.append(Charge(v, charged, costs[priority, guard], may_violate))
     return charges
 
 
@@ -186,7 +192,7 @@ def _tiers_of_victims(level: int, victims: Sequence[int]) -> list[str]:
 
 
 def _cost(cluster: Cluster, victim: int, *, violates: bool) -> Counter[str]:
-    """Return the tiers that count a victim; a guarded violation counts if its guard is reached."""
+    """Return a victim's contribution to each tier; a guarded victim that violates counts at its guard."""
     levels, priority, guard = cluster.levels, cluster.pods[victim].priority, cluster.pods[victim].guard
     level = charged_level(levels, priority, guard if violates else None)
     if level is None:  # no pending pod reaches its guard: the outcome is invalid, so ignore the guard
@@ -199,15 +205,15 @@ def _cost(cluster: Cluster, victim: int, *, violates: bool) -> Counter[str]:
 def _violates(
     cluster: Cluster, charges: Sequence[Charge], allowed: Sequence[int], violating: frozenset[int]
 ) -> dict[int, tuple[str, ...]]:
-    """Name the PDBs that reject each violating victim at its turn.
+    """Return the names of the PDBs that each violating victim violates.
 
-    If the filters require it to leave before others and no budget refuses it yet, these are the budgets that
-    are exhausted at that point.
+    These are the PDBs that refuse its eviction in step order. If none does, because the filters require it to
+    leave before compliant victims, they are those of its PDBs that the compliant victims use up.
     """
     keys = [b.key for b in budgets(cluster)]
     charged = Counter(b for c in charges if c.pod not in violating for b in c.budgets)
     return {
         c.pod: tuple(keys[b] for b in refusing or c.budgets if charged[b] >= allowed[b])
-        for c, refusing in in_turn(charges, allowed, violating)
+        for c, refusing in simulate_evictions(charges, allowed, violating)
         if c.pod in violating
     }

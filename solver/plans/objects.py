@@ -14,7 +14,7 @@ from ...models.kubernetes.annotations import NEEDS_ADMISSION
 from ...models.plan import in_request_order
 from ...models.plan_objects import PlanObjects, Reservation, TouchedClaim, TouchedPod, TouchedVolumeClaim
 from .apply import generated_claim_key
-from .claim_status import ClaimStatuses, written_spec
+from .claim_status import ClaimStatuses, spec_document
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -40,7 +40,7 @@ def objects_of(
     Parameters
     ----------
     steps, moves : sequence
-        The plan's steps, and the same in indices.
+        The plan's steps, with names and with indices.
     violating : collection of str
         The victims that violate budgets.
     allocations : mapping
@@ -76,8 +76,8 @@ def _eviction_verdicts(
 ) -> tuple[dict[int, tuple[str, ...]], frozenset[int]]:
     """Return each victim's PDBs as the Eviction API sees them, and the victims that it rejects.
 
-    It treats an empty selector as matching all pods, whereas preemption matches none, and it does not
-    evaluate pods with several budgets. Source: registry/core/pod/storage/eviction.go.
+    For the API an empty selector matches all pods, whereas for preemption it matches none. The API does not
+    evaluate the PDBs of a pod that has several. Source: registry/core/pod/storage/eviction.go.
     """
     allowed = {b.key: b.status.disruptions_allowed or 0 for b in cluster.snapshot.pod_disruption_budgets}
     covered: dict[int, tuple[str, ...]] = {}
@@ -101,7 +101,7 @@ def _eviction_verdicts(
 def _volume_claims(
     cluster: Cluster, moves: Sequence[Move], end: State
 ) -> dict[int, tuple[TouchedVolumeClaim, ...]]:
-    """Return the PersistentVolumeClaims that are bound with each pod, the first that uses them."""
+    """Return the PersistentVolumeClaims that the plan binds, each under the first pod that uses it."""
     if end.volumes is None:
         return {}
     assumed, storage, uses = end.volumes.assumed, storage_of(cluster), uses_of(cluster)
@@ -166,14 +166,15 @@ def _claims(
     pods: Sequence[TouchedPod],
     allocations: Mapping[str, Allocation],
 ) -> tuple[TouchedClaim, ...]:
+    """Return the ResourceClaims that the plan allocates, deallocates or reserves, or that a victim uses."""
     index = device_index(cluster)
     if index is None:
         return ()
-    places, numbers = bound_nodes(moves), cluster.pod_index
-    touched = {key: -1 for key in allocations}
+    node_of, pod_index = bound_nodes(moves), cluster.pod_index
+    touched = {key: -1 for key in allocations}  # claim -> a new pod that reserves it, or -1
     touched |= {claim_keys(cluster)[m.claim]: -1 for m in moves if isinstance(m, Deallocate)}
-    touched |= {r.claim: numbers[pod.pod] for pod in pods for r in pod.reservations}
-    evicted = {numbers[pod.pod] for pod in pods} - places.keys()
+    touched |= {r.claim: pod_index[pod.pod] for pod in pods for r in pod.reservations}
+    evicted = {pod_index[pod.pod] for pod in pods} - node_of.keys()
     for key, claim in index.claims.items():
         consumers = (index.consumer(claim.namespace, reference) for reference in claim.status.reserved_for)
         if key not in touched and any(consumer in evicted for consumer in consumers):
@@ -199,14 +200,14 @@ def _claims(
                 )
             )
         elif statuses is not None and (pod := touched[key]) >= 0:
-            requests, mappings = statuses.generated_claim(pod, places[pod])
+            requests, mappings = statuses.generated_claim(pod, node_of[pod])
             claims.append(
                 TouchedClaim(
                     claim=key,
                     api_version=_served_version(cluster),
                     uid="",
                     allocation=statuses.allocation(requests, allocations[key]),
-                    spec=written_spec(requests),
+                    spec=spec_document(requests),
                     request_mappings=mappings,
                 )
             )
@@ -214,7 +215,7 @@ def _claims(
 
 
 def _served_version(cluster: Cluster) -> Any:
-    """Return the version in which the cluster's slices are served."""
+    """Return the API version of the cluster's ResourceSlices."""
     return next(iter(cluster.snapshot.resource_slices)).api_version
 
 

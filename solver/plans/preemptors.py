@@ -1,10 +1,14 @@
-"""Which pods may be a victim's preemptor (docs/model.md).
+"""Match each victim with a preemptor (docs/model.md).
 
-A preemptor is newly placed on the victim's node, reaches its `min_preemptor_priority`, has a policy other
-than Never, and is bound after it left. No member of a gang binds before the gang's last victim left:
-a member serves only victims that left before the first member was bound. For a member of a group that is
-evicted whole the node may be that of any member (`framework.rules.eviction_units`). In a tree of groups the
-gang is all that is below its topmost gang.
+A pod may be a victim's preemptor if:
+
+- it is newly placed on the victim's node, after the victim has left;
+- its priority is at least the victim's `min_preemptor_priority`; and
+- its preemption policy is not `Never`.
+
+If the pod is in a gang, the victim must leave before the gang's first member is bound. In a tree of groups,
+that gang is the topmost one. If the victim's group is evicted whole, the preemptor may be on the node of any
+member (`framework.rules.eviction_units`).
 """
 
 from __future__ import annotations
@@ -24,7 +28,7 @@ if TYPE_CHECKING:
     from ...framework.state.moves import Move
 
 
-def serves(cluster: Cluster, pod: int, victim: int) -> bool:
+def may_preempt(cluster: Cluster, pod: int, victim: int) -> bool:
     """Whether a pod on one of the victim's `preemptor_nodes` may be its preemptor."""
     preemptor = cluster.pods[pod]
     outranks = preemptor.preempts and preemptor.priority >= min_preemptor_priority(cluster, victim)
@@ -32,37 +36,37 @@ def serves(cluster: Cluster, pod: int, victim: int) -> bool:
 
 
 def _nearest_first(cluster: Cluster, victim: int) -> Iterable[int]:
-    """Return the nodes on which a victim's preemptor may run, its own before the rest of its unit's."""
+    """Return the nodes on which a victim's preemptor may run, starting with the victim's own."""
     return dict.fromkeys((cluster.pods[victim].initial_node, *preemptor_nodes(cluster, victim)))
 
 
 def preemptors(
-    cluster: Cluster, moves: Sequence[Move], first: frozenset[int] = frozenset()
+    cluster: Cluster, moves: Sequence[Move], preferred: frozenset[int] = frozenset()
 ) -> dict[int, int | None]:
     """Name a preemptor for each victim; None if no pod bound afterwards qualifies.
 
     Parameters
     ----------
-    first : frozenset of int
-        Pods to prefer (the nominated ones); otherwise the first one bound is taken.
+    preferred : frozenset of int
+        The pods to choose if they qualify. Otherwise the qualifying pod that is bound first is chosen.
     """
-    opened: dict[int, int] = {}  # gang -> the step at which its first member is bound
-    bound_on: dict[int, list[tuple[int, int]]] = {}  # node -> the pods bound there, each after its step
+    gang_start: dict[int, int] = {}  # gang -> the step at which its first member is bound
+    bound_on: dict[int, list[tuple[int, int]]] = {}  # node -> (start step, pod) for each pod bound there
     for k, move in enumerate(moves):
         if isinstance(move, Bind):
             gang = gang_of(cluster, move.pod)
-            # from this step on the pod, or its gang, serves no further victim
-            begun = k if gang is None else opened.setdefault(gang, k)
-            bound_on.setdefault(move.node, []).append((begun, move.pod))
+            # The pod can preempt only victims that leave before this step.
+            start = k if gang is None else gang_start.setdefault(gang, k)
+            bound_on.setdefault(move.node, []).append((start, move.pod))
     by_victim: dict[int, int | None] = {}
     for k, move in enumerate(moves):
         if isinstance(move, Leave):
             candidates = [
                 pod
                 for node in _nearest_first(cluster, move.pod)
-                for begun, pod in bound_on.get(node, ())
-                if begun > k and serves(cluster, pod, move.pod)
+                for start, pod in bound_on.get(node, ())
+                if start > k and may_preempt(cluster, pod, move.pod)
             ]
-            nominated = (pod for pod in candidates if pod in first)
+            nominated = (pod for pod in candidates if pod in preferred)
             by_victim[move.pod] = next(nominated, candidates[0] if candidates else None)
     return by_victim

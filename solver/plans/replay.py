@@ -51,11 +51,11 @@ def replay(
     Raises
     ------
     ReplayFailure
-        Naming the first step, list or tier that does not hold.
+        For the first step, list or tier that is wrong.
     """
     moves = moves_of(cluster, plan)
     chosen = chosen_devices(cluster, plan)
-    run = follow(cluster, moves, chosen, listener)
+    run = replay_moves(cluster, moves, chosen, listener)
     if run.error:
         raise ReplayFailure(f"the plan fails its replay: {run.error}")
     if plan.stats.admissible:
@@ -118,16 +118,16 @@ class StepRun(NamedTuple):
     error: str
 
 
-def follow(
+def replay_moves(
     cluster: Cluster,
     moves: Sequence[Move],
     chosen: Mapping[str, Allocation],
     listener: ProgressListener = ignore_progress,
 ) -> StepRun:
-    """Apply moves one after the other, each only if it is possible at its step."""
+    """Apply moves in order, and stop at the first that is invalid. `chosen` has the plan's devices."""
     state = State.initial(cluster)
     pending = frozenset(cluster.pending)
-    homes: dict[str, int] = {}
+    claim_nodes: dict[str, int] = {}
     for number, move in enumerate(moves):
         listener("replaying: steps", number, len(moves))
         error = _step_error(cluster, state, move, chosen, pending)
@@ -137,8 +137,8 @@ def follow(
         apply_moves(cluster, state, [move], chosen)
         if isinstance(move, Bind) and state.claims is not None:
             allocated = state.claims.allocations
-            homes.update((key, move.node) for key in unallocated if key in chosen and key in allocated)
-    return StepRun(state, next(device_errors(cluster, state, chosen, homes), ""))
+            claim_nodes.update((key, move.node) for key in unallocated if key in chosen and key in allocated)
+    return StepRun(state, next(device_errors(cluster, state, chosen, claim_nodes), ""))
 
 
 def _step_error(
@@ -182,7 +182,7 @@ def _deallocation_error(state: State, claim: str) -> str:
 
 
 def inadmissible(cluster: Cluster, moves: Sequence[Move]) -> Iterator[str]:
-    """Yield why a sequence of possible steps is still no plan, such as a wasted eviction."""
+    """Yield why individually valid steps are not an admissible plan, such as a wasted eviction."""
     pods = cluster.pods
     pending = set(cluster.pending)
     marked = {move.pod for move in moves if isinstance(move, Mark)}
@@ -212,17 +212,17 @@ def outcome_of(plan: Plan, moves: Sequence[Move], chosen: Mapping[str, Allocatio
 
 
 def _list_errors(cluster: Cluster, plan: Plan, outcome: Outcome, end: State) -> Iterator[str]:
+    """Yield an error for each list in the plan document that does not follow from its steps."""
     keys, names = [p.key for p in cluster.pods], cluster.node_names
     listed = len(plan.bindings) + len(plan.nominations)
-    if plan.placed() != {keys[i]: names[n] for i, n in outcome.placed.items()} or listed != len(
-        outcome.placed
-    ):
+    placed = {keys[i]: names[n] for i, n in outcome.placed.items()}
+    if plan.placed() != placed or listed != len(placed):
         yield "bindings and nominations do not match the steps"
     evicted = {keys[v] for v in outcome.victims if not cluster.pods[v].terminating}
     if {e.pod for e in plan.evictions} != evicted or len(plan.evictions) != len(evicted):
         yield "evictions do not match the steps"
-    out = {keys[i] for i in (*cluster.pending, *cluster.gated, *cluster.untried)} - set(plan.placed())
-    if {u.pod for u in plan.unschedulable} != out:
+    unscheduled = {keys[i] for i in (*cluster.pending, *cluster.gated, *cluster.untried)} - set(plan.placed())
+    if {u.pod for u in plan.unschedulable} != unscheduled:
         yield "unschedulable does not match the pods left pending"
     domains = {
         (isinstance(d.group, Composite), d.group.key, d.key, d.domain, d.scheduled)
@@ -267,6 +267,7 @@ def _role_errors(cluster: Cluster, plan: Plan, outcome: Outcome) -> Iterator[str
 
 
 def _tier_errors(cluster: Cluster, plan: Plan, outcome: Outcome, end: State, prefer: str) -> Iterator[str]:
+    """Yield an error for each tier value, bound, violation or status that is inconsistent."""
     value = evaluate_outcome(cluster, outcome, prefer, end=end)
     if plan.stats.admissible and not value.within_limits:
         yield "a guarded victim violates its PDB, or the violation limit is exceeded"

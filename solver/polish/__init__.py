@@ -1,1 +1,1 @@
-"""Final passes over the best plan: reprieve needless victims, then respect soft constraints."""
+"""Final passes over the best plan: undo needless evictions, then improve the placed pods' scores."""

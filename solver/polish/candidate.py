@@ -1,4 +1,4 @@
-"""A plan under revision, which accepts only edits that pass the filters and leave it no worse."""
+"""The plan that the final passes edit. An edit must pass the filters and leave the objective no worse."""
 
 from __future__ import annotations
 
@@ -31,7 +31,10 @@ class Candidate:
     prefer: str
 
     def revise(self, moves: Sequence[Move], chosen: Mapping[str, Allocation]) -> bool:
-        """Replace the plan if the steps can be ordered and its vector is no worse; return whether it was."""
+        """Replace the plan by these steps and device allocations; return whether that was accepted.
+
+        The steps must have an admissible order, and an objective vector that is no worse.
+        """
         attempted = attempt(self.cluster, moves, chosen)
         outcome = attempted.outcome()
         if outcome is None:

@@ -25,11 +25,11 @@ if TYPE_CHECKING:
 def polished(
     cluster: Cluster, result: RoundResult, baseline: Mapping[int, int], prefer: str, deadline: Deadline
 ) -> RoundResult:
-    """Reprieve needless victims, and relocate by scores until the deadline.
+    """Undo needless evictions, then move pods to nodes with better scores until the deadline.
 
-    The caller may enforce a later deadline on all passes; an aborted pass keeps its verified edits.
-
-    A `prefer` tier states the user's own criterion, so there is no relocation with one.
+    `baseline` is the node that greedy gave each pod. Pods are not moved if there is a `prefer` tier, because
+    that tier is the user's own criterion. The caller may enforce a later deadline on all passes; an aborted
+    pass keeps the edits that it has verified.
     """
     plan = Candidate(cluster, result.best, result.valuation, prefer)
     proven = all(attained for _, attained in result.bounds.values())
@@ -46,6 +46,7 @@ def polished(
         drop_needless_waits(plan)
     search_costs, bounds = result.valuation.costs, result.bounds
     if plan.value.costs != search_costs:
+        # A tier improved. Each bound assumed the search's values for the earlier tiers, so recompute them.
         incumbent = Incumbent(cluster, plan.outcome, plan.value)
         for k, tier in enumerate(plan.value.tiers):
             incumbent.add_bound(tier.name, trivial_bound(cluster, tier.name))

@@ -1,8 +1,8 @@
-"""Relocate newly placed pods by their profile's scores, without worsening any tier.
+"""Move newly placed pods to the nodes that kube-scheduler would prefer, without worsening any tier.
 
-A pod takes the node that the greedy baseline gave it if that node is feasible. Otherwise it takes the
-feasible node with the highest score. If the node that it wants is full, it may swap with another new pod.
-Moves are chosen in the plan's end state and then verified together by a replay.
+A pod takes the node that the greedy baseline gave it, if that node is feasible. Otherwise it takes the
+feasible node with the highest score. If the preferred node is full, the pod may swap with another newly
+placed pod. Edits are chosen in the plan's end state and then verified together by a replay.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from ...framework.rules.spread import fallen_back_constraints
 from ...framework.state.moves import Bind
 from ..plans.apply import apply_moves, fits
 from ..plans.objective import end_state
-from ..plans.preemptors import serves
+from ..plans.preemptors import may_preempt
 from .candidate import apply_by_bisection
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from .candidate import Candidate
 
 Edit = dict[int, int]
-"""New nodes of pods that move together."""
+"""The new node of each pod in one relocation, swap or permutation."""
 
 SOFT_PLUGINS: Final = (
     names.TAINT_TOLERATION,
@@ -47,9 +47,9 @@ SOFT_PLUGINS: Final = (
     names.INTER_POD_AFFINITY,
 )
 _SWAP_PARTNERS: Final = 4
-# Pods without soft constraints beyond which the pass would reach few of them, and still cost a whole replay.
-_MAX_PLAIN_PODS: Final = 20_000
-# The rest of the time is for the replay.
+# Larger plans without soft constraints are skipped: the pass would move few pods but cost a whole replay.
+_MAX_PODS_WITHOUT_SOFT: Final = 20_000
+# The share of the time for choosing edits. The rest is for the replay.
 _SEARCH_SHARE: Final = 0.6
 
 
@@ -58,7 +58,9 @@ def relocate(plan: Candidate, baseline: Mapping[int, int], deadline: Deadline) -
     if all(baseline.get(pod) == node for pod, node in plan.outcome.placed.items()):
         return
     placed = plan.outcome.placed
-    if len(placed) > _MAX_PLAIN_PODS and not any(has_soft_constraints(plan.cluster, pod) for pod in placed):
+    if len(placed) > _MAX_PODS_WITHOUT_SOFT and not any(
+        has_soft_constraints(plan.cluster, pod) for pod in placed
+    ):
         return
     search = _Relocation(plan, baseline)
     search.run(deadline.fraction(_SEARCH_SHARE))
@@ -69,7 +71,7 @@ def relocate(plan: Candidate, baseline: Mapping[int, int], deadline: Deadline) -
         old = plan.outcome
         chosen = {key: devices for key, devices in old.allocations.items() if key not in stale}
         moves = [Bind(m.pod, nodes.get(m.pod, m.node)) if isinstance(m, Bind) else m for m in old.moves]
-        # A moved pod may need the place of a victim or of a device choice that comes later in the plan.
+        # Bind moved pods last: they may need a later victim's capacity, or take a later pod's devices.
         moved_last = sorted(moves, key=lambda move: isinstance(move, Bind) and move.pod in nodes)
         victims_first = sorted(moved_last, key=lambda move: isinstance(move, Bind))
         orders = (victims_first, moved_last) if old.victims else (moved_last,)
@@ -79,7 +81,10 @@ def relocate(plan: Candidate, baseline: Mapping[int, int], deadline: Deadline) -
 
 
 class _Relocation:
-    """The end state of a plan, and the edits made to it."""
+    """Chooses edits by applying them to the end state of a plan.
+
+    `edits` lists them in order. `claims` has the keys of the newly allocated claims that only one pod uses.
+    """
 
     def __init__(self, plan: Candidate, baseline: Mapping[int, int]) -> None:
         self._cluster = cluster = plan.cluster
@@ -97,13 +102,13 @@ class _Relocation:
             consumers = self._state.claims.reserved.get(key, ())
             if len(consumers) == 1 and isinstance(pod := next(iter(consumers)), int):
                 self.claims.setdefault(pod, []).append(key)
-        self._movable = list(self._unshared())
+        self._movable = list(self._without_shared_claims())
         self._pods = np.array(self._movable, dtype=np.int64)
         self._class = np.array([info.cls for info in cluster.pods])
         self._soft = np.zeros(len(cluster.pods), dtype=np.bool_)
         self._soft[self._pods] = [has_soft_constraints(cluster, pod) for pod in self._movable]
 
-    def _unshared(self) -> Iterable[int]:
+    def _without_shared_claims(self) -> Iterable[int]:
         """Yield the new pods that share no claim; a shared claim pins its pods to its location."""
         pods = self._cluster.pods
         volumes = {
@@ -127,24 +132,24 @@ class _Relocation:
 
     def run(self, deadline: Deadline) -> None:
         """Revisit each pod, those with soft constraints first."""
-        self._rename()
-        seen: dict[object, int] = {}  # the number of edits when a step last looked at a pod
+        self._permute_equivalent()
+        # A step is repeated for a pod only if there has been an edit since it was last tried.
+        edits_when_tried: dict[object, int] = {}
         soft, plain = (self._pods[self._soft[self._pods] == flag].tolist() for flag in (True, False))
         for pods in (soft, soft, plain, soft):
-            for step in (self._follow_baseline, self._follow_scores):
+            for step in (self._move_to_baseline, self._move_by_score):
                 for pod in pods:
                     if deadline.expired:
                         return
-                    if self._baseline.get(pod) != self._node(pod) and seen.get((step, pod)) != len(
-                        self.edits
-                    ):
+                    is_unchanged = edits_when_tried.get((step, pod)) == len(self.edits)
+                    if self._baseline.get(pod) != self._node(pod) and not is_unchanged:
                         step(pod)
-                        seen[step, pod] = len(self.edits)
+                        edits_when_tried[step, pod] = len(self.edits)
 
     def _node(self, pod: int) -> int:
         return int(self._state.node_of[pod])
 
-    def _rename(self) -> None:
+    def _permute_equivalent(self) -> None:
         """Permute equivalent pods so that as many as possible have their baseline node."""
         classes: dict[int, list[int]] = {}
         for pod in self._movable:
@@ -165,7 +170,8 @@ class _Relocation:
                     self._state.place(pod, node)
                 self.edits.append(edit)
 
-    def _follow_baseline(self, pod: int) -> None:
+    def _move_to_baseline(self, pod: int) -> None:
+        """Move a pod to its baseline node, if necessary by a swap with a pod that loses nothing by it."""
         node = self._baseline.get(pod)
         if node is None or self._move({pod: node}):
             return
@@ -175,7 +181,8 @@ class _Relocation:
             if indifferent and self._baseline.get(other) != node and self._move({pod: node, other: current}):
                 return
 
-    def _follow_scores(self, pod: int) -> None:
+    def _move_by_score(self, pod: int) -> None:
+        """Move a pod to the best feasible node, then try a swap that suits the soft constraints better."""
         current, framework = self._node(pod), framework_for(self._cluster, pod)
         nodes, scores = self._scores(pod, None)
         if scores.max() > scores[nodes == current][0]:
@@ -220,7 +227,7 @@ class _Relocation:
         return {key: allocations[key] for key in self.claims.get(pod, ()) if key in allocations}
 
     def _partners(self, pod: int, others: Ints, gains: Ints | None = None) -> list[int]:
-        """Return a few of the other pods with which resources allow a swap, by the gain of their node."""
+        """Return a few of `others` that have the resources to swap with a pod, best `gains` first."""
         cluster, state, current = self._cluster, self._state, self._node(pod)
         free = np.maximum(cluster.allocatable - state.requested, 0)
         others = others[self._class[others] != self._class[pod]]
@@ -232,7 +239,10 @@ class _Relocation:
         return list(others[:_SWAP_PARTNERS].tolist())
 
     def _allowed(self, pod: int, origin: int) -> Bools:
-        """Return the nodes that keep the domains on which tiers or other pods depend; the pod is unbound."""
+        """Return the nodes to which an unbound pod may move from `origin`.
+
+        It must stay in every topology domain on which a tier, its group or another pod's affinity depends.
+        """
         cluster = self._cluster
         allowed = nodes_for_member(cluster, self._state, pod)
         keys = [constraint.topology_key for constraint in fallen_back_constraints(cluster, pod)]
@@ -277,5 +287,6 @@ class _Relocation:
         return False
 
     def _has_preemptors(self, node: int) -> bool:
+        """Whether every victim that was evicted for a node still has a possible preemptor there."""
         new = [i for i in self._state.pods_on(node) if i in self._placed]
-        return all(any(serves(self._cluster, i, v) for i in new) for v in self._victims.get(node, ()))
+        return all(any(may_preempt(self._cluster, i, v) for i in new) for v in self._victims.get(node, ()))

@@ -1,7 +1,8 @@
-"""Reprieve victims until none can stay without making the plan inadmissible.
+"""Reprieve victims: undo every eviction that the plan does not need.
 
-Most victims are needed for a reason on their own node, which is cheap to test. The others are taken out of
-the plan together, and the plan is replayed. A group that is evicted whole is reprieved whole.
+Most victims are needed because of a new pod on their own node, which is cheap to test. The other evictions
+are removed from the plan together, and the plan is replayed. A group that is evicted whole is reprieved
+whole.
 """
 
 from __future__ import annotations
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
     from .candidate import Candidate
 
 Unit = tuple[int, ...]
+"""Victims that are reprieved together: one pod, or the members of a group that is evicted whole."""
 
 # For plans of up to this many steps, other orders of the steps are searched as well.
 _FEW_STEPS: Final = 40
@@ -58,12 +60,13 @@ def _reprieve(plan: Candidate, *, terminating: bool) -> None:
             units = [unit for unit in units if all(map(check.has_capacity, unit))]
         if not units:
             return
-        rejected = apply_by_bisection(units, trial.without)
-        # A pod that stays can raise a spread minimum, so earlier refusals no longer hold.
+        rejected = apply_by_bisection(units, trial.try_without)
+        # A pod that stays can raise a spread minimum, so after a success all units are tried again.
         needed = needed.union(rejected) if len(rejected) == len(units) else set()
 
 
 def _units(plan: Candidate, *, terminating: bool) -> list[Unit]:
+    """Return the units of the plan's evicted or terminating pods, the most expensive first."""
     pods = plan.cluster.pods
     victims = sorted(
         (v for v in plan.outcome.victims if pods[v].terminating == terminating),
@@ -82,8 +85,8 @@ class _Reprieves:
     def _sequencer(self) -> Sequencer:
         return Sequencer(build_problem(self._plan.cluster), limit=1_000)
 
-    def without(self, units: Sequence[Unit]) -> bool:
-        """Let these victims stay if the plan remains admissible, with the same devices or with others."""
+    def try_without(self, units: Sequence[Unit]) -> bool:
+        """Remove these evictions if the plan stays admissible, if necessary with new devices or order."""
         plan, outcome = self._plan, self._plan.outcome
         reprieved = {v for unit in units for v in unit}
         moves = [m for m in outcome.moves if isinstance(m, Deallocate) or m.pod not in reprieved]
@@ -149,7 +152,10 @@ class _NodeCheck:
         )
 
     def _rejected(self, node: int, chosen: Mapping[str, Allocation]) -> set[int]:
-        """Bind the node's new pods, and undo it. Spread depends on other nodes and is left to the replay."""
+        """Return the node's new pods that a filter rejects, and leave the state unchanged.
+
+        Topology spread depends on other nodes, so it is left to the replay.
+        """
         cluster, state = self._cluster, self._state
         bound, rejected = [], set()
         for pod in self._new.get(node, ()):

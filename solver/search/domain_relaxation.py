@@ -25,7 +25,7 @@ from ..deadline import NEVER, Deadline
 from ..model.round_model import RoundModel
 from ..ordering.assignment import Assignment
 from ..ordering.components import relations_of
-from ..ordering.decoding import assign
+from ..ordering.decoding import assign_pods
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -244,7 +244,7 @@ class DomainRelaxation:
                 (choices.refuted if result.infeasible else choices.undecided).append(pairs)
                 complete = False
                 continue
-            assignment = assign(part, result.solution)
+            assignment = assign_pods(part, result.solution)
             placed.update(assignment.placed)
             allocations.update(assignment.allocations)
             deallocated.update(assignment.deallocated)

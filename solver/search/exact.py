@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Final
 
 from ..backends.interrupts import run_interruptibly
 from ..backends.lp import new_interrupter
-from ..bounds.lp_relaxation import relaxed
+from ..bounds.lp_relaxation import lp_bound
 from ..deadline import monotonic
 from ..lns.search import LargeNeighbourhoodSearch
 from ..model.round_model import Completion, combinable_tiers
-from ..ordering.decoding import counted
+from ..ordering.decoding import count_by_class
 from .scheduler import Method
 from .state import Decoded
 
@@ -120,7 +120,7 @@ class WholeModel(ModelMethod):
         if deadline.expired:
             return False
         while self._is_open(tier, above, deadline):
-            plan = counted(state.problem, state.incumbent.best)
+            plan = count_by_class(state.problem, state.incumbent.best)
             if model.complete(*plan, goals, state.deadline.remaining) is Completion.REFUSED:
                 raise state.incumbent.contradiction("the model refuses a plan that passes every filter")
             state.report(name, state.value(name), None)
@@ -165,7 +165,7 @@ class Neighbourhoods(ModelMethod):
         if deadline.expired:
             return False
         while self._is_open(tier, above, deadline):
-            plan = counted(state.problem, state.incumbent.best)
+            plan = count_by_class(state.problem, state.incumbent.best)
             if not self._search.start(goals, *plan, deadline.remaining, state.names):
                 return deadline.expired
             if not self._follow(tier, state.names[: tier + len(group)], deadline):
@@ -218,7 +218,7 @@ class LinearRelaxation(ModelMethod):
             return False
         stopper, cost, goal, start = new_interrupter(), model.cost(name), model.goals[name], monotonic()
         bound, interrupted = run_interruptibly(
-            lambda: relaxed(rows, cost, seconds, stopper), stopper.interrupt
+            lambda: lp_bound(rows, cost, seconds, stopper), stopper.interrupt
         )
         state.interrupted |= interrupted
         if bound is not None:

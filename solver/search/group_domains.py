@@ -6,7 +6,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ...framework.rules.groups import groups
-from ..ordering.decoding import ordered
+from ..ordering.decoding import order_and_complete
 from .domain_relaxation import DomainRelaxation
 from .scheduler import Method
 
@@ -52,7 +52,7 @@ class GroupDomains(Method):
         """Offer a plan, and bound the tiers of placements."""
         state = self.state
         if (assignment := self._relaxation.plan(deadline)) is not None:
-            state.offer(*ordered(state.problem, state.sequencer, assignment, deadline))
+            state.offer(*order_and_complete(state.problem, state.sequencer, assignment, deadline))
         state.flush()
         for name, bound in self._relaxation.bounds(state.incumbent.valuation.by_name(), deadline).items():
             state.add_bound(name, bound, state.above(state.names.index(name)))

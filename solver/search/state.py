@@ -20,11 +20,11 @@ from ...models.tiers import PREFERENCES
 from ..deadline import Deadline, monotonic, peek
 from ..model.round_model import RoundModel
 from ..options import Progress
-from ..ordering.decoding import assign, complete, ordered, salvage
+from ..ordering.decoding import assign_pods, complete, order_and_complete, salvage
 from ..ordering.sequencer import Sequencer
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome, dump
-from ..plans.replay import follow, inadmissible
+from ..plans.replay import inadmissible, replay_moves
 from ..plans.trivial_bounds import trivial_bound
 from .incumbent import Incumbent
 
@@ -271,7 +271,7 @@ class SearchState:
     def validate(self, outcome: Outcome) -> None:
         """Raise an internal error unless an outcome passes its replay."""
         cluster = self.problem.cluster
-        error = follow(cluster, outcome.moves, outcome.allocations).error
+        error = replay_moves(cluster, outcome.moves, outcome.allocations).error
         if error := error or next(inadmissible(cluster, outcome.moves), ""):
             raise InternalError(f"a candidate plan fails its replay: {error}", dump(cluster, outcome))
 
@@ -284,13 +284,13 @@ class SearchState:
 
     def put_in_order(self, assignment: Assignment, deadline: Deadline) -> None:
         """Order an assignment, and offer its admissible part."""
-        completed = ordered(self.problem, self.sequencer, assignment, deadline)
+        completed = order_and_complete(self.problem, self.sequencer, assignment, deadline)
         if not any(True for _ in inadmissible(self.problem.cluster, completed.outcome.moves)):
             self.offer(*completed)
 
     def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:
         """Turn a solution into a plan, and offer it; `names` are the tiers that the plan is to attain."""
-        assignment = assign(self.problem, solution)
+        assignment = assign_pods(self.problem, solution)
         chosen = assignment.allocations
         result = self.sequencer.order(assignment, self.deadline)
         if result.moves is None:

@@ -18,7 +18,7 @@ from support.sweeps import few_or_all
 from kubestow.framework.state.moves import Deallocate
 from kubestow.solver.api import solve_round
 from kubestow.solver.deadline import use_clock
-from kubestow.solver.plans.replay import follow, inadmissible
+from kubestow.solver.plans.replay import inadmissible, replay_moves
 from kubestow.solver.polish import reprieve
 
 
@@ -36,5 +36,5 @@ def test_every_victim_is_needed_wherever_search_stops(make, seed, monkeypatch):
     assert solved.plan.stats.verified
     for victim in outcome.victims if outcome.admissible else ():
         moves = [move for move in outcome.moves if isinstance(move, Deallocate) or move.pod != victim]
-        needed = follow(cluster, moves, outcome.allocations).error or any(inadmissible(cluster, moves))
+        needed = replay_moves(cluster, moves, outcome.allocations).error or any(inadmissible(cluster, moves))
         assert needed or cluster.pods[victim].terminating, cluster.pods[victim].key

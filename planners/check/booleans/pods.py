@@ -12,7 +12,7 @@ from ....framework.index.quota_charges import charges_on, is_charged
 from ....framework.rules.budgets import budgets
 from ....framework.rules.eviction_units import preemptor_nodes, units
 from ....framework.rules.groups import OFF_KEY, Group, groups
-from ....solver.plans.preemptors import serves
+from ....solver.plans.preemptors import may_preempt
 
 if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster
@@ -89,7 +89,7 @@ def _preemption_rows(booleans: BooleanModel) -> None:
     """
     cluster, limits = booleans.cluster, booleans.cluster.snapshot.limits
     for v, is_evicted in booleans.evicted.items():
-        preemptors = [i for i in cluster.pending if serves(cluster, i, v)]
+        preemptors = [i for i in cluster.pending if may_preempt(cluster, i, v)]
         booleans.model.add(is_evicted <= booleans.placed(preemptors, preemptor_nodes(cluster, v)))
     for unit in units(cluster):
         first, *others = unit.unit
@@ -124,7 +124,7 @@ def _budget_rows(booleans: BooleanModel) -> None:
         guard = cluster.pods[v].guard
         if guard is not None:
             preemptors = [
-                i for i in cluster.pending if serves(cluster, i, v) and cluster.pods[i].priority >= guard
+                i for i in cluster.pending if may_preempt(cluster, i, v) and cluster.pods[i].priority >= guard
             ]
             booleans.model.add(violates <= booleans.placed(preemptors, preemptor_nodes(cluster, v)))
     for budget, victims in covering.items():

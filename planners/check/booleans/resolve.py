@@ -16,7 +16,7 @@ from ....framework.state.state import State
 from ....solver.plans.device_allocations import newest_devices
 from ....solver.plans.objective import evaluate_outcome
 from ....solver.plans.outcome import Outcome
-from ....solver.plans.replay import follow, inadmissible
+from ....solver.plans.replay import inadmissible, replay_moves
 from .devices import add_devices
 from .model import BooleanModel, TooLarge
 from .pods import add_pods
@@ -109,6 +109,8 @@ def _orders(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[Move, ...]]:
 
 def _is_plan(cluster: Cluster, outcome: Outcome, moves: tuple[Move, ...]) -> bool:
     """Whether the steps pass the replay and form an admissible plan."""
-    if follow(cluster, moves, outcome.allocations).error or any(True for _ in inadmissible(cluster, moves)):
+    if replay_moves(cluster, moves, outcome.allocations).error or any(
+        True for _ in inadmissible(cluster, moves)
+    ):
         return False
     return evaluate_outcome(cluster, replace(outcome, moves=moves)).within_limits

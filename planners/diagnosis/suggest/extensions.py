@@ -17,7 +17,7 @@ from ....models.inputs.changes import LIKE, AddNodes
 from ....models.lifecycle.owners import renamed_pod
 from ....solver.plans.outcome import Outcome
 from ....solver.plans.outcome import Outcome as Decisions
-from ....solver.plans.replay import follow, inadmissible
+from ....solver.plans.replay import inadmissible, replay_moves
 from ....solver.warm import start_from
 from ..why.pod_dependencies import co_scheduled
 from ..why.witness import direct_plans
@@ -73,7 +73,7 @@ class Extensions:
         """Extend the plan by the subject and the `moved` pods; return each pod's node, or None on failure."""
         plan = start_from(self._before, cluster) or Decisions()
         moves, allocations = plan.moves, dict(plan.allocations)
-        placed, (state, error) = self._before.plan.placed(), follow(cluster, moves, allocations)
+        placed, (state, error) = self._before.plan.placed(), replay_moves(cluster, moves, allocations)
         # Place the subject first and then each moved pod, each by the first admissible direct plan.
         for keys in (self._keys, *({key} for key in moved)):
             targets = {cluster.pod_index.get(key, -1) for key in keys}.intersection(cluster.pending)
@@ -91,7 +91,7 @@ class Extensions:
             placed = placed | {
                 cluster.pods[i].key: cluster.node_names[n] for i, n in extension.placed.items()
             }
-            state, error = follow(cluster, moves, allocations)
+            state, error = replay_moves(cluster, moves, allocations)
         return None if error else placed
 
 
@@ -141,7 +141,7 @@ def _fitting(
     ]
     cluster = build_cluster(replace(snapshot, pods=(*snapshot.pods, *copies)), like=before.cluster)
     plan = start_from(before, cluster) or Outcome()
-    state = follow(cluster, plan.moves, plan.allocations).end
+    state = replay_moves(cluster, plan.moves, plan.allocations).end
     for steps, copy in zip(sets, copies, strict=True):
         j = cluster.pod_index[copy.key]
         if len(framework_for(cluster, j).bindable(state, j)):

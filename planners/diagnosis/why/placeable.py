@@ -22,7 +22,7 @@ from ....solver.decomposition.search import search_round
 from ....solver.options import SolveOptions
 from ....solver.plans.objective import evaluate_outcome
 from ....solver.plans.outcome import Outcome
-from ....solver.plans.replay import follow, inadmissible
+from ....solver.plans.replay import inadmissible, replay_moves
 from ....solver.search.tier_search import RoundSearch
 from .pod_dependencies import co_scheduled, counted_by, enabling_pods
 from .witness import direct_plans, plans_after_another_pod
@@ -171,7 +171,7 @@ def _likely_enablers(cluster: Cluster, subject_pods: Sequence[int], others: Sequ
 
 def _replayed(cluster: Cluster, outcome: Outcome, *, alone: bool) -> Placeability:
     """Return the answer YES if the plan passes its replay; a plan that fails proves nothing."""
-    run = follow(cluster, outcome.moves, outcome.allocations)
+    run = replay_moves(cluster, outcome.moves, outcome.allocations)
     valid = (
         not (run.error or next(inadmissible(cluster, outcome.moves), ""))
         and not cluster.asked.isdisjoint(outcome.placed)

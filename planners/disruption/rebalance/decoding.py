@@ -11,7 +11,7 @@ from ....framework.state.moves import Leave, Mark, bound_nodes, pods_leaving
 from ....solver.deadline import NEVER, Deadline
 from ....solver.model.solution import Component
 from ....solver.ordering.components import relations_of
-from ....solver.ordering.decoding import counted
+from ....solver.ordering.decoding import count_by_class
 from ....solver.ordering.depth_first import Verdict
 from ....solver.plans.apply import apply_moves, new_allocations
 from ....solver.plans.outcome import Outcome
@@ -71,7 +71,7 @@ def decode(problem: Problem, solution: Solution, deadline: Deadline) -> DecodedM
 def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
     """Reorder a plan to keep a ready replica of each workload, in few batches, with the same result."""
     assert problem.mobility is not None
-    counts, _ = counted(problem, outcome)
+    counts, _ = count_by_class(problem, outcome)
     target = Relocations(tuple(sorted(outcome.victims)), dict(sorted(counts.items())))
     order = greedy_order(problem, target)
     fewer = (

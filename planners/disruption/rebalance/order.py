@@ -217,7 +217,7 @@ class _GreedyOrder:
         return complete
 
     def _carries(self, index: int) -> bool:
-        return self._relations.carries(self._order.problem.classes[index])
+        return self._relations.is_carrier(self._order.problem.classes[index])
 
     def _open_places(self, index: int) -> int:
         """Count the destinations of a class that pass the filters now."""

@@ -12,7 +12,7 @@ import numpy as np
 from ....encoders.terms import Goal, Terms
 from ....models import tiers
 from ....solver.backends.sparse_rows import rows_of
-from ....solver.bounds.lp_relaxation import point
+from ....solver.bounds.lp_relaxation import approximate_solution
 from ...packing.aggregate.coverage import Coverage
 from ...packing.aggregate.dimensions import capacity_dimensions
 from ...packing.aggregate.relaxation import AggregateRelaxation, Optimum
@@ -81,7 +81,7 @@ class MoveRelaxation(AggregateRelaxation):
         weights = np.abs(self.cost_vector(goal.terms, len(rows.low)))
         cost = (_NODE_WEIGHT * (weights / weights.max(initial=1))).astype(np.int64)
         cost += self.cost_vector(self.goals[tiers.MOVES].terms, len(cost))
-        values = point(rows, cost, max(deadline.remaining, _LP_SECONDS))
+        values = approximate_solution(rows, cost, max(deadline.remaining, _LP_SECONDS))
         return {} if values is None else self.used(values)
 
     @cached_property

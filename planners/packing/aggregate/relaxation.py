@@ -16,7 +16,7 @@ from ....models import tiers
 from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.backends.lp import solve_rows
 from ....solver.backends.sparse_rows import rows_of
-from ....solver.bounds.lp_relaxation import linear
+from ....solver.bounds.lp_relaxation import linearise
 from ....solver.bounds.safe_bounds import safe_bound
 from ..priced_model import NODES
 from .coverage import Coverage
@@ -119,7 +119,7 @@ class AggregateRelaxation:
         if (goal := self.goals.get(name)) is None:
             return Optimum()
         model = self.restricted(self.variables.model, above)
-        rows, sign = linear(rows_of(model)), 1 if goal.sense == "min" else -1
+        rows, sign = linearise(rows_of(model)), 1 if goal.sense == "min" else -1
         cost = self.cost_vector(goal.terms, len(rows.low)) * sign
         min_seconds = _LP_SECONDS + _LP_SECONDS_PER_VARIABLE * len(cost)
         duals, values = solve_rows(rows, cost, max(deadline.remaining, min_seconds))

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from support.builders.core import budget, cluster, node, pod
 
 from kubestow.framework.planning.free_nodes import free_nodes
-from kubestow.solver.plans.replay import follow
+from kubestow.solver.plans.replay import replay_moves
 
 
 def owned(builder, kind="ReplicaSet"):
@@ -123,7 +123,7 @@ ROWS = [
 def test_free_emptied_and_upper_bound_counts(objects, expected):
     result = free_nodes(cluster(*objects))
     assert (result.free, result.emptied, result.at_most) == expected
-    assert not follow(result.cluster, result.moves, {}).error
+    assert not replay_moves(result.cluster, result.moves, {}).error
 
 
 def test_free_nodes_respects_pod_limit():
@@ -185,4 +185,4 @@ def test_optimum_lies_between_first_fit_and_upper_bound(drawn):
         objects.append(owned(builder, controller) if controller else builder)
     result = free_nodes(cluster(*objects))
     assert result.emptied <= max_emptied(nodes, pods, allowed) <= result.at_most
-    assert not follow(result.cluster, result.moves, {}).error
+    assert not replay_moves(result.cluster, result.moves, {}).error

@@ -20,7 +20,7 @@ from kubestow.solver.api import solve_greedy_round
 from kubestow.solver.deadline import use_clock
 from kubestow.solver.decomposition import search
 from kubestow.solver.plans.objective import evaluate_outcome
-from kubestow.solver.plans.replay import follow, inadmissible
+from kubestow.solver.plans.replay import inadmissible, replay_moves
 
 VIOLATING = "guard-at-the-value"
 LINE = "Without PDB violations (--max-violations 0), the best plan places 0 pods, 1 fewer at priority 1000."
@@ -105,7 +105,7 @@ def test_plan_with_spared_victims_replays_without_violations(generate):
             continue
         violating += 1
         outcome, value = spare_violating_victims(solved)
-        assert follow(solved.cluster, outcome.moves, outcome.allocations).error == "", seed
+        assert replay_moves(solved.cluster, outcome.moves, outcome.allocations).error == "", seed
         assert list(inadmissible(solved.cluster, outcome.moves)) == [], seed
         assert value == evaluate_outcome(solved.cluster, outcome), seed
         assert (value.violates, value.within_limits) == ({}, True), seed

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from kubestow.encoders.linear import HIGHEST, LOWEST
 from kubestow.solver.backends.sparse_rows import Rows, Sparse
-from kubestow.solver.bounds.lp_relaxation import linear, relaxed
+from kubestow.solver.bounds.lp_relaxation import linearise, lp_bound
 from kubestow.solver.bounds.safe_bounds import reduced_costs, safe_bound
 
 sizes = st.integers(1, 5)
@@ -94,7 +94,7 @@ def exact(rows, cost, duals):
 
 @given(rows=row_sets(enforced=True), data=st.data())
 def test_linearised_rows_keep_every_solution(rows, data):
-    plain = linear(rows)
+    plain = linearise(rows)
     for x in solutions(rows):
         sums = plain.terms.times(x)
         assert ((sums >= plain.floor) & (sums <= plain.ceiling)).all()
@@ -104,7 +104,7 @@ def test_linearised_rows_keep_every_solution(rows, data):
 def test_relaxation_bound_is_at_most_optimum(rows, data):
     size = len(rows.low)
     cost = np.array(data.draw(st.lists(st.integers(-5, 5), min_size=size, max_size=size)))
-    bound = relaxed(rows, cost, 10.0)
+    bound = lp_bound(rows, cost, 10.0)
     best = min((int(cost @ x) for x in solutions(rows)), default=None)
     assert best is None or bound is None or bound <= best
 
@@ -129,4 +129,4 @@ def test_linearised_row_has_exactly_the_same_integer_solutions(floor, ceiling, e
         np.array([ceiling]),
         Sparse(one_row, np.array([1]), np.array([enforcing_value])),
     )
-    assert [x.tolist() for x in solutions(linear(rows))] == [x.tolist() for x in solutions(rows)]
+    assert [x.tolist() for x in solutions(linearise(rows))] == [x.tolist() for x in solutions(rows)]

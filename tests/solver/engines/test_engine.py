@@ -190,7 +190,7 @@ def test_existing_dask_scheduler_is_used(round_of_three, reference):
 @pytest.mark.filterwarnings("ignore")
 def test_unreachable_dask_scheduler_raises(round_of_three, monkeypatch):
     pytest.importorskip("distributed")
-    monkeypatch.setattr("kubestow.solver.engines.dask_engine.PATIENCE", 0.2)
+    monkeypatch.setattr("kubestow.solver.engines.dask_engine.CONNECT_TIMEOUT", 0.2)
     with pytest.raises(KubestowError, match=r"--dask: tcp://127\.0\.0\.1:1: cannot be reached"):
         search_result(round_of_three, replace(OPTIONS, engine="dask", dask="tcp://127.0.0.1:1"))
 
@@ -205,7 +205,7 @@ ADDRESSES = ["", "here", "tcp://127.0.0.1:1", "tcp://127.0.0.1:x", "spark://127.
 )
 def test_unreachable_dask_address_raises_even_for_trivial_work(address, solve_it, monkeypatch):
     pytest.importorskip("distributed")
-    monkeypatch.setattr("kubestow.solver.engines.dask_engine.PATIENCE", 0.2)
+    monkeypatch.setattr("kubestow.solver.engines.dask_engine.CONNECT_TIMEOUT", 0.2)
     with pytest.raises(KubestowError, match=f"--dask: {address}: cannot be reached"):
         solve_it(ONE_PART, replace(OPTIONS, engine="dask", dask=address))
 
@@ -213,7 +213,7 @@ def test_unreachable_dask_address_raises_even_for_trivial_work(address, solve_it
 @pytest.mark.filterwarnings("ignore")
 def test_silent_dask_server_times_out(monkeypatch):
     pytest.importorskip("distributed")
-    monkeypatch.setattr("kubestow.solver.engines.dask_engine.PATIENCE", 0.2)
+    monkeypatch.setattr("kubestow.solver.engines.dask_engine.CONNECT_TIMEOUT", 0.2)
     with (
         socket.create_server(("127.0.0.1", 0)) as silent,
         pytest.raises(KubestowError, match=r"no answer in 0\.2 s"),

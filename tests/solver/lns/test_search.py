@@ -22,7 +22,7 @@ from kubestow.solver.lns.search import LargeNeighbourhoodSearch
 from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.model.submodel import Submodels
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.ordering.decoding import assign, complete, counted
+from kubestow.solver.ordering.decoding import assign_pods, complete, count_by_class
 
 ROUNDS = {
     "resource requests only": lambda: packing(
@@ -45,7 +45,7 @@ def search_of(documents, workers=1, params=DEFAULT):
 
 def begin(problem, lns, names):
     outcome = complete(problem, ()).outcome
-    assert lns.start(names, *counted(problem, outcome), AMPLE_SECONDS)
+    assert lns.start(names, *count_by_class(problem, outcome), AMPLE_SECONDS)
     return outcome
 
 
@@ -68,7 +68,7 @@ def test_steps_keep_all_rows_and_never_worsen_cost(make, workers):
     last = cost(model, names, lns.solution)
     for gain in steps(lns, 30):
         whole = Submodels(model.rows, lns.point)
-        assert whole.broken().tolist() == []
+        assert whole.violated_rows().tolist() == []
         current = cost(model, names, lns.solution)
         assert current <= last
         assert gain == (current < last)
@@ -79,15 +79,15 @@ def test_steps_keep_all_rows_and_never_worsen_cost(make, workers):
 def test_start_solution_matches_outcome(make):
     problem, _, lns = search_of(make())
     outcome = begin(problem, lns, [tiers.scheduled(problem.levels[0])])
-    counts, evictions = counted(problem, outcome)
+    counts, evictions = count_by_class(problem, outcome)
     assert dict(lns.solution.counts) == counts
     assert dict(lns.solution.evictions) == evictions
-    assignment = assign(problem, lns.solution)
+    assignment = assign_pods(problem, lns.solution)
     assert len(assignment.placed) == len(outcome.placed)
 
 
 def test_search_improves_on_start():
-    by_proof = LnsParams(sub_limit=10.0, max_sub_limit=10.0, max_size=4)
+    by_proof = LnsParams(step_seconds=10.0, max_step_seconds=10.0, max_size=4)
     problem, _, lns = search_of(ROUNDS["resource requests only"](), params=by_proof)
     name = tiers.scheduled(problem.levels[-1])
     outcome = begin(problem, lns, [name])
@@ -104,7 +104,7 @@ def test_steps_keep_rows_of_every_constraint_family(seed):
     lns = LargeNeighbourhoodSearch(model, model.options)
     begin(problem, lns, [tiers.scheduled(level) for level in problem.levels[:1]])
     for _ in steps(lns, 6):
-        assert Submodels(model.rows, lns.point).broken().tolist() == []
+        assert Submodels(model.rows, lns.point).violated_rows().tolist() == []
 
 
 def test_freeing_node_frees_its_dependent_variables():
@@ -112,11 +112,11 @@ def test_freeing_node_frees_its_dependent_variables():
     problem, model, lns = search_of(ROUNDS["spreading, evictions and budgets"]())
     begin(problem, lns, [tiers.scheduled(problem.levels[-1])])
     nodes = np.array([problem.victims[0].node])
-    free = set(lns.free(nodes).tolist())
+    free = set(lns.variables_to_free(nodes).tolist())
     names = {v.name.split("[")[0] for k, v in enumerate(model.context.model.proto.variables) if k in free}
     assert {"y", "evicted", "preemptor", "violating", "lowest"} <= names
-    decisive = set(lns.variable_index.decisive.tolist())
-    assert free & decisive == set(lns.variable_index.on(nodes).tolist())
+    decisive = set(lns.variable_index.decision_variables.tolist())
+    assert free & decisive == set(lns.variable_index.variables_on(nodes).tolist())
 
 
 def test_freeing_node_frees_victims_of_same_group():
@@ -134,7 +134,7 @@ def test_freeing_node_frees_victims_of_same_group():
     model = RoundModel(problem, SolveOptions(workers=1))
     lns = LargeNeighbourhoodSearch(model, model.options)
     begin(problem, lns, [tiers.scheduled(5)])
-    free = set(lns.free(np.array([0])).tolist())
+    free = set(lns.variables_to_free(np.array([0])).tolist())
     names = {v.name for k, v in enumerate(model.context.model.proto.variables) if k in free}
     assert {"evicted[default/ma]", "evicted[default/mb]", "whole[default/g]"} <= names
     assert any(steps(lns, 5))
@@ -145,7 +145,7 @@ def test_oversized_closure_frees_only_node_variables():
     problem, _, lns = search_of(ROUNDS["gangs in racks with devices"](), params=LnsParams(max_free=0))
     begin(problem, lns, [tiers.scheduled(problem.levels[-1])])
     nodes = lns.variable_index.nodes[:1]
-    assert lns.free(nodes).tolist() == lns.variable_index.on(nodes).tolist()
+    assert lns.variables_to_free(nodes).tolist() == lns.variable_index.variables_on(nodes).tolist()
 
 
 def test_search_ends_if_nothing_can_change():

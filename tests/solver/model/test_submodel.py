@@ -102,7 +102,7 @@ def test_violated_rows_are_tracked_after_move(rows, start, end):
         for k, (coefficients, bound, literal) in enumerate(rows)
         if (literal is None or end[literal]) and value(coefficients, end) > bound
     ]
-    assert submodels.broken().tolist() == broken
+    assert submodels.violated_rows().tolist() == broken
     assert submodels.x.tolist() == list(end)
 
 

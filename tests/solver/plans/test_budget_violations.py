@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from kubestow.solver.plans.budget_violations import Charge, in_turn, violating_victims
+from kubestow.solver.plans.budget_violations import Charge, simulate_evictions, violating_victims
 
 PRICES = ((0, 0, 1), (0, 1, 0), (1, 0, 0), (1, 1, -1), (1, 2, -1))
 """A violation at each of three levels; a guarded one also moves its eviction to a higher level."""
@@ -26,7 +26,7 @@ def fits(charges, allowed, chosen):
 
 
 def price(charges, chosen):
-    return tuple(map(sum, zip((0, 0, 0), *(c.price for c in charges if c.pod in chosen), strict=True)))
+    return tuple(map(sum, zip((0, 0, 0), *(c.cost for c in charges if c.pod in chosen), strict=True)))
 
 
 @pytest.mark.parametrize("seed", range(300))
@@ -41,7 +41,7 @@ def test_violating_set_has_minimum_cost(seed):
     assert violating is not None
     assert violating in sets
     assert price(charges, violating) == min(price(charges, s) for s in sets)
-    refused = {c.pod for c, refusing in in_turn(charges, allowed) if refusing}
+    refused = {c.pod for c, refusing in simulate_evictions(charges, allowed) if refusing}
     if refused in sets and price(charges, refused) == price(charges, violating):
         assert violating == refused
 
@@ -52,7 +52,7 @@ def test_violating_victims_are_refused_if_evicted_last(seed):
     violating = violating_victims(charges, allowed)
     if violating is not None:
         order = sorted(charges, key=lambda c: c.pod in violating)
-        assert {c.pod for c, refusing in in_turn(order, allowed) if refusing} == violating
+        assert {c.pod for c, refusing in simulate_evictions(order, allowed) if refusing} == violating
 
 
 def test_independent_pdbs_are_solved_separately():

@@ -12,7 +12,7 @@ from kubestow.instances.manifests import snapshot_of
 from kubestow.solver.plans import effort
 from kubestow.solver.plans.effort import Duration, seconds_to_finish
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.replay import follow
+from kubestow.solver.plans.replay import replay_moves
 
 MANY = (10 + 256) * 600 / 256
 """Seconds for 600 steps, extrapolated from 256 sampled steps and the fixed cost."""
@@ -37,7 +37,7 @@ def clock(monkeypatch):
     monkeypatch.setattr(effort, "_rehearse", rehearse)
     monkeypatch.setattr(effort, "diagnose", diagnose)
     monkeypatch.setattr(effort.time, "thread_time", lambda: now[0])
-    monkeypatch.setattr(effort, "_SHARE", 1)
+    monkeypatch.setattr(effort, "_TOTAL_TO_SAMPLED", 1)
 
 
 @pytest.mark.parametrize(
@@ -84,7 +84,7 @@ def test_diagnosis_sampling_uses_one_percent_of_greedy_time(clock, greedy, n_dia
 
 
 def test_stretch_is_wall_time_over_cpu_time_and_at_least_one():
-    assert [Duration(*each).stretch for each in ((2, 1), (1, 1), (0.9, 1), (0, 0))] == [2, 1, 1, 1]
+    assert [Duration(*each).slowdown for each in ((2, 1), (1, 1), (0.9, 1), (0, 0))] == [2, 1, 1, 1]
 
 
 @pytest.mark.parametrize(
@@ -97,9 +97,9 @@ def test_sampled_steps_pass_replay(snapshot, monkeypatch):
     errors, index, outcome = [], *round_of(snapshot)
 
     def heard(*arguments):
-        errors.append(follow(*arguments).error)
+        errors.append(replay_moves(*arguments).error)
 
-    monkeypatch.setattr(effort, "follow", heard)
+    monkeypatch.setattr(effort, "replay_moves", heard)
     seconds_to_finish(index, outcome, Duration(1, 1))
     assert outcome.allocations
     assert errors == ["", ""]

@@ -79,7 +79,7 @@ def test_pods_leave_a_node_with_a_soft_taint():
 
 @pytest.mark.parametrize("replica, placed", [(WEB, 0), (WEB.spread("zone", when="ScheduleAnyway"), 1)])
 def test_a_huge_plan_is_relocated_only_for_soft_constraints(replica, placed, monkeypatch):
-    monkeypatch.setattr(relocation, "_MAX_PLAIN_PODS", 0)
+    monkeypatch.setattr(relocation, "_MAX_PODS_WITHOUT_SOFT", 0)
     plan = plan_of(node("a", zone="1"), node("b", zone="2"), replica, nodes=[0])
     relocate(plan, {0: 1}, NEVER)
     assert plan.outcome.placed == {0: placed}

@@ -160,8 +160,8 @@ def wrong_node_relaxation(monkeypatch):
 
 def wrong_relaxation(monkeypatch):
     only_methods(monkeypatch, exact.LinearRelaxation)
-    original = exact.relaxed
-    monkeypatch.setattr(exact, "relaxed", lambda *given: original(*given) + 2)
+    original = exact.lp_bound
+    monkeypatch.setattr(exact, "lp_bound", lambda *given: original(*given) + 2)
 
 
 def wrong_search(monkeypatch):

@@ -9,7 +9,7 @@ from support.builders.storage import claim as volume_claim
 from kubestow.framework.build import build_cluster
 from kubestow.planners.diagnosis.why.pod_dependencies import enabling_pods
 from kubestow.planners.diagnosis.why.witness import direct_plans, plans_after_another_pod
-from kubestow.solver.plans.replay import follow, inadmissible
+from kubestow.solver.plans.replay import inadmissible, replay_moves
 
 P = pod("p").req(cpu="2").priority(10)
 Q = pod("q").req(cpu="1").priority(10)
@@ -96,7 +96,7 @@ def test_direct_plan_places_pod_without_search(objects, placed, evicted):
     plan = next(chain(direct_plans(indexed, [p]), plans_after_another_pod(indexed, p, others, frozenset())))
     assert {indexed.pods[i].pod.name for i in plan.placed} == placed
     assert {indexed.pods[v].pod.name for v in plan.victims} == evicted
-    assert not follow(indexed, plan.moves, plan.allocations).error
+    assert not replay_moves(indexed, plan.moves, plan.allocations).error
     assert not list(inadmissible(indexed, plan.moves))
 
 

@@ -15,7 +15,7 @@ from kubestow.planners.disruption.rebalance.search import MoveSearch
 from kubestow.planners.disruption.rebalance.starts import try_moving
 from kubestow.solver.model.round_model import Completion
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.ordering.decoding import counted
+from kubestow.solver.ordering.decoding import count_by_class
 
 OPTIONS = SolveOptions(time_limit=60, workers=1)
 
@@ -65,5 +65,5 @@ def test_model_accepts_random_valid_plans(seed):
         end, steps = try_moving(problem, end, batch, everywhere, fullest)
         moves += steps or ()
         assert not replay_error(problem, moves)
-        plan = counted(problem, outcome_of(problem, moves)[0])
+        plan = count_by_class(problem, outcome_of(problem, moves)[0])
         assert state.model.complete(*plan, ["freeNodes"], 60) is Completion.COMPLETE
