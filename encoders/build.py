@@ -287,8 +287,9 @@ def _victim_class(cluster: Cluster, index: int, key: tuple[object, ...], pods: I
 def _reserved_claims(state: State) -> dict[int, tuple[str, ...]]:
     """Map each running pod to the ResourceClaims that are reserved for it and released when it leaves."""
     claims_by_pod: dict[int, tuple[str, ...]] = {}
-    for key, consumers in state.claims.reserved.items() if state.claims is not None else ():
-        for i in consumers:
-            if isinstance(i, int):
-                claims_by_pod[i] = (*claims_by_pod.get(i, ()), key)
+    if state.claims is not None:
+        for key, consumers in state.claims.reserved.items():
+            for i in consumers:
+                if isinstance(i, int):
+                    claims_by_pod[i] = (*claims_by_pod.get(i, ()), key)
     return claims_by_pod

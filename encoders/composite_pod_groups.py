@@ -124,11 +124,12 @@ def _link_nested_domains(
     cluster = ctx.problem.cluster
     ids = cluster.domains(key).ids
     for child in composite.children:
-        for inner in child.topology_keys if child.pending else ():
-            inner_ids = cluster.domains(inner).ids
-            for domain, literal in _domain_literals(ctx, child, inner).items():
-                enclosing = {int(d) for d in np.unique(ids[inner_ids == domain])}
-                ctx.model.add_bool_or(literal.negated(), *(chosen[d] for d in enclosing & chosen.keys()))
+        if child.pending:
+            for inner in child.topology_keys:
+                inner_ids = cluster.domains(inner).ids
+                for domain, literal in _domain_literals(ctx, child, inner).items():
+                    enclosing = {int(d) for d in np.unique(ids[inner_ids == domain])}
+                    ctx.model.add_bool_or(literal.negated(), *(chosen[d] for d in enclosing & chosen.keys()))
 
 
 def _domain_literals(ctx: Context, group: Group, key: str) -> dict[int, cp_model.IntVar]:

@@ -55,9 +55,10 @@ def applies(problem: Problem) -> bool:
 def encode(ctx: Context) -> None:
     """Add the rows for preemptors and budgets and register the tiers."""
     preemptors = _Preemptors(ctx)
-    for v in () if ctx.problem.partial else ctx.problem.victims:
-        variable = ctx.evictions[v.index]
-        ctx.model.add(variable <= v.size * preemptors.of(v))
+    if not ctx.problem.partial:
+        for v in ctx.problem.victims:
+            variable = ctx.evictions[v.index]
+            ctx.model.add(variable <= v.size * preemptors.of(v))
     violating = _budget_rows(ctx, preemptors)
     _limit_rows(ctx, violating)
     _add_tiers(ctx, violating)

@@ -188,11 +188,14 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
         return
     filtered = frozenset(subject)
     unfiltered_classes = [c for c in problem.classes if c not in filtered and attachments.of(c.pod)]
-    for cls, volumes in pod_volumes if unfiltered_classes else ():
-        shared = {v.identity for v in volumes}
-        before = [c for c in unfiltered_classes if any(v.identity in shared for v in attachments.of(c.pod))]
-        if before:  # an earlier pod may attach its volume without being counted
-            yield Relation(cls, before)
+    if unfiltered_classes:
+        for cls, volumes in pod_volumes:
+            shared = {v.identity for v in volumes}
+            before = [
+                c for c in unfiltered_classes if any(v.identity in shared for v in attachments.of(c.pod))
+            ]
+            if before:  # an earlier pod may attach its volume without being counted
+                yield Relation(cls, before)
     victim_volumes = [(v, attachments.of(v.pod)) for v in problem.victims if attachments.of(v.pod)]
     over_limit = {
         volume.identity

@@ -76,16 +76,17 @@ def _binding_quotas(problem: Problem) -> list[QuotaNode]:
     cluster, initial = problem.cluster, problem.state.quotas.usage
     nodes = {name: QuotaNode(quota, initial.usage[name]) for name, quota in initial.quotas.items()}
     for cls in problem.classes:
-        for mask, amounts in charges_by_nodes(cluster, cls.pod) if is_charged(cluster, cls.pod) else ():
-            for name, amount in amounts if (mask & cls.mask).any() else ():
-                if name in nodes:
-                    nodes[name].placed.append((cls, mask, amount))
+        if is_charged(cluster, cls.pod):
+            for mask, amounts in charges_by_nodes(cluster, cls.pod):
+                if (mask & cls.mask).any():
+                    for name, amount in amounts:
+                        if name in nodes:
+                            nodes[name].placed.append((cls, mask, amount))
     for victim in problem.victims:
-        for name, amount in (
-            charges_on(cluster, victim.pod, victim.node) if is_charged(cluster, victim.pod) else ()
-        ):
-            if name in nodes:
-                nodes[name].released.append((victim, amount))
+        if is_charged(cluster, victim.pod):
+            for name, amount in charges_on(cluster, victim.pod, victim.node):
+                if name in nodes:
+                    nodes[name].released.append((victim, amount))
     for node in nodes.values():
         if node.quota.parent in nodes:
             nodes[node.quota.parent].children.append(node)

@@ -265,8 +265,9 @@ class Controllers:
             ):
                 self._retry_later(item)
                 return
-        for pod in active[desired:] if desired < len(active) else ():
-            self._disruptions.delete(pod)
+        if desired < len(active):
+            for pod in active[desired:]:
+                self._disruptions.delete(pod)
 
     # -- pods ------------------------------------------------------------
 
@@ -288,8 +289,9 @@ class Controllers:
 
     def delete(self, item: KubeObject) -> None:
         """Delete a workload and the objects it owns."""
-        for key in list(self._replica_sets.get(item.key, ())) if item.kind == "Deployment" else ():
-            replica_set = self._world.objects.get(ReplicaSet, key)
-            if replica_set is not None:
-                self._world.change(replica_set, None)
+        if item.kind == "Deployment":
+            for key in list(self._replica_sets.get(item.key, ())):
+                replica_set = self._world.objects.get(ReplicaSet, key)
+                if replica_set is not None:
+                    self._world.change(replica_set, None)
         self._world.change(item, None)

@@ -63,8 +63,9 @@ class OwnedPods:
             owned[new.key] = None
         elif old is not None:
             owned.pop(old.key, None)
-            for claim in ephemeral_claims(old) if isinstance(old, Pod) else ():
-                self._world.change(self._world.objects.get(PersistentVolumeClaim, claim.key), None)
+            if isinstance(old, Pod):
+                for claim in ephemeral_claims(old):
+                    self._world.change(self._world.objects.get(PersistentVolumeClaim, claim.key), None)
 
     def deleted(self, item: KubeObject) -> None:
         """Record a workload's deletion, which makes its pods orphans."""

@@ -86,8 +86,9 @@ class PodGroups:
             return
         for template in workload.spec.pod_group_templates:
             self._put_one(workload, template, None)
-        for tree in workload.spec.composite_pod_group_templates if self._trees else ():
-            self._create_tree(workload, tree, None)
+        if self._trees:
+            for tree in workload.spec.composite_pod_group_templates:
+                self._create_tree(workload, tree, None)
 
     def _create_tree(
         self, workload: Workload, template: CompositePodGroupTemplate, parent: str | None

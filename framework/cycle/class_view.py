@@ -255,8 +255,9 @@ class ClassView:
     def _evaluate(self, cycle: "CycleState", state: "State", nodes: Ints) -> NodeResults:
         """Run the node-local filters, and score the nodes that pass."""
         passes = np.ones(len(nodes), dtype=np.bool_)
-        for plugin, data in _local_filters(cycle) if len(nodes) else ():
-            passes &= plugin.judge(data, state, cycle.pod, nodes) == 0
+        if len(nodes):
+            for plugin, data in _local_filters(cycle):
+                passes &= plugin.judge(data, state, cycle.pod, nodes) == 0
         points = np.zeros(len(nodes), dtype=np.int64)
         if len(passed := nodes[passes]):
             points[passes] = sum(s.score(data, state, cycle.pod, passed) * w for s, data, w in self._local)

@@ -79,6 +79,7 @@ class NodeFilter:
 
     def _take_slots(self, count: int) -> None:
         """Add this many pods without requests to the node, or remove them."""
-        for plugin, fork in self._moving if count else ():
-            if isinstance(plugin, NodeResourcesFit):
-                plugin.take_slots(fork, count)
+        if count:
+            for plugin, fork in self._moving:
+                if isinstance(plugin, NodeResourcesFit):
+                    plugin.take_slots(fork, count)

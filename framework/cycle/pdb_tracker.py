@@ -77,8 +77,9 @@ class EvictionAllowance:
                 self.evictions -= 1
             if violates and self.violations is not None:
                 self.violations -= 1
-            for b in () if violates else charged:
-                self.remaining[b] -= 1
+            if not violates:
+                for b in charged:
+                    self.remaining[b] -= 1
 
 
 class PdbTracker:

@@ -113,9 +113,10 @@ class PotentialVictims:
         cluster = state.cluster
         for n in nodes[self.versions[nodes] == 0].tolist():
             lower = sorted(self._lower(state, n), key=self.importance.ranks.item)
-            for j in lower if pdb_tracker.allowed else ():
-                for budget in pdb_tracker.charges(j):
-                    self._nodes_of_budget.setdefault(budget, set()).add(n)
+            if pdb_tracker.allowed:
+                for j in lower:
+                    for budget in pdb_tracker.charges(j):
+                        self._nodes_of_budget.setdefault(budget, set()).add(n)
             if protected_pods := protected(cluster, state, lower, self._priority, pdb_tracker):
                 lower = [j for j in lower if j not in protected_pods]
                 self._sum_into(self.evictable_usage, n, cluster, lower)

@@ -49,15 +49,16 @@ def protected(
     protected_pods.update(j for j in lower if victim_class(cluster, j))
     guarded = set(_guarded(cluster, state, lower, priority))
     used: dict[int, int] = {}
-    for j in reversed(lower) if guarded else ():
-        if state.terminating[j] or j in protected_pods:
-            continue
-        charges = pdb_tracker.charges(j)
-        if j in guarded and any(used.get(b, 0) >= pdb_tracker.allowed[b] for b in charges):
-            protected_pods.add(j)
-            continue
-        for b in charges:
-            used[b] = used.get(b, 0) + 1
+    if guarded:
+        for j in reversed(lower):
+            if state.terminating[j] or j in protected_pods:
+                continue
+            charges = pdb_tracker.charges(j)
+            if j in guarded and any(used.get(b, 0) >= pdb_tracker.allowed[b] for b in charges):
+                protected_pods.add(j)
+                continue
+            for b in charges:
+                used[b] = used.get(b, 0) + 1
     return frozenset(protected_pods)
 
 

@@ -80,8 +80,9 @@ class ClaimState:
         for key, allocation in index.initial_allocations.items():
             self._allocate(key, allocation)
         for claim in index.claims.values():
-            for reference in () if index.is_vacant(claim) else claim.status.reserved_for:
-                self._reserve(claim.key, index.consumer(claim.namespace, reference))
+            if not index.is_vacant(claim):
+                for reference in claim.status.reserved_for:
+                    self._reserve(claim.key, index.consumer(claim.namespace, reference))
 
     @classmethod
     def of(cls, cluster: "Cluster") -> "ClaimState | None":

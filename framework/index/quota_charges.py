@@ -33,8 +33,9 @@ def charges_on(cluster: Cluster, i: int, n: int) -> Amounts:
     """Return the amounts that pod i is charged on node n."""
     queueing, labels = cluster.pods[i].pod.spec.queueing, cluster.nodes[n].metadata.labels.items()
     amounts: Amounts = ()
-    for choice in queueing.charges if queueing else ():
-        amounts += next((c.amounts for c in choice if all(pair in labels for pair in c.node_labels)), ())
+    if queueing:
+        for choice in queueing.charges:
+            amounts += next((c.amounts for c in choice if all(pair in labels for pair in c.node_labels)), ())
     return amounts
 
 

@@ -288,11 +288,12 @@ class _Trees:
         self._member_counts = {r.key: len(pods) for r, pods in members.items() if not r.workload}
         self._queued: dict[str, list[PodInfo]] = {}
         self._inconsistencies: dict[str, str | None] = {}
-        for i in cluster.pending if self._hierarchy is not None else ():
-            reference = group_name(cluster.pods[i].pod)
-            root = self._root(reference) if reference is not None else ""
-            if root:
-                self._queued.setdefault(root, []).append(cluster.pods[i])
+        if self._hierarchy is not None:
+            for i in cluster.pending:
+                reference = group_name(cluster.pods[i].pod)
+                root = self._root(reference) if reference is not None else ""
+                if root:
+                    self._queued.setdefault(root, []).append(cluster.pods[i])
 
     def parent(self, spec: GroupSpec) -> str:
         """Return the name of a group's parent."""

@@ -209,19 +209,23 @@ def _untried(cluster: Cluster, i: int) -> dict[str, Any]:
 def _turn(cluster: Cluster, i: int, *, alone: bool) -> _Turn:
     """Schedule the pods ahead of pod i in the queue, then try pod i."""
     state, pdb_tracker = initial_state(cluster), PdbTracker(cluster)
-    for unit in () if alone else units(cluster, cluster.pending):
-        if isinstance(unit, Group):
-            group = schedule_group(cluster, state, unit, pdb_tracker)
-            if group is None:
-                continue
-            for member in group.members(state, pdb_tracker) if i in unit.pending else ():
-                if member.cycle.pod == i:
-                    return _of_member(state, member, pdb_tracker)
-            group.apply_to(state, pdb_tracker)
-        elif unit == i:
-            break
-        else:
-            apply(state, schedule_one(framework_for(cluster, unit), state, unit, pdb_tracker), pdb_tracker)
+    if not alone:
+        for unit in units(cluster, cluster.pending):
+            if isinstance(unit, Group):
+                group = schedule_group(cluster, state, unit, pdb_tracker)
+                if group is None:
+                    continue
+                if i in unit.pending:
+                    for member in group.members(state, pdb_tracker):
+                        if member.cycle.pod == i:
+                            return _of_member(state, member, pdb_tracker)
+                group.apply_to(state, pdb_tracker)
+            elif unit == i:
+                break
+            else:
+                apply(
+                    state, schedule_one(framework_for(cluster, unit), state, unit, pdb_tracker), pdb_tracker
+                )
     framework = framework_for(cluster, i)
     cycle = schedule_one(framework, state, i, pdb_tracker)
     complete(framework, state, cycle)

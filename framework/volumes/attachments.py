@@ -85,10 +85,11 @@ class Attachments:
         self._nodes: list[CSINode | None] = [by_name.get(name) for name in cluster.node_names]
         self.limits: dict[str, Ints] = {}
         for n, node in enumerate(self._nodes):
-            for driver in node.spec.drivers if node else ():
-                if driver.allocatable is not None and driver.allocatable.count is not None:
-                    unlimited = np.full(cluster.n_nodes, UNLIMITED, dtype=np.int64)
-                    self.limits.setdefault(driver.name, unlimited)[n] = driver.allocatable.count
+            if node:
+                for driver in node.spec.drivers:
+                    if driver.allocatable is not None and driver.allocatable.count is not None:
+                        unlimited = np.full(cluster.n_nodes, UNLIMITED, dtype=np.int64)
+                        self.limits.setdefault(driver.name, unlimited)[n] = driver.allocatable.count
         self.absent: dict[str, Bools] = {}
         if cluster.gates.enabled("VolumeLimitScaling"):
             for item in snapshot.csi_drivers:

@@ -29,9 +29,10 @@ def utilizations(cluster: "Cluster", request: BindingRequest, n: int) -> list[in
         capacity[requirements.storage_class] += unit_ceil(
             storage_of(cluster).volumes[v].spec.capacity.get("storage", requirements.size)
         )
-    for key in () if bindings.bound else bindings.provisioned:
-        requirements = requirements_by_claim[key]
-        if (free := reported_capacity(cluster, requirements).get(n)) is not None:
-            requested[requirements.storage_class] += unit_ceil(requirements.size)
-            capacity[requirements.storage_class] = free
+    if not bindings.bound:
+        for key in bindings.provisioned:
+            requirements = requirements_by_claim[key]
+            if (free := reported_capacity(cluster, requirements).get(n)) is not None:
+                requested[requirements.storage_class] += unit_ceil(requirements.size)
+                capacity[requirements.storage_class] = free
     return [min(100, 100 * requested[name] // size) if size else 100 for name, size in capacity.items()]

@@ -53,8 +53,9 @@ class PlacedCycle(GroupCycle):
 
     def evictions(self) -> Iterator[tuple[int, int]]:
         """Yield each victim with its preemptor: the member on its node, or else the first member."""
-        for i, victims in self.preemption.victims_of.items() if self.preemption is not None else ():
-            yield from ((j, i) for j in victims)
+        if self.preemption is not None:
+            for i, victims in self.preemption.victims_of.items():
+                yield from ((j, i) for j in victims)
 
     def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
         """Yield the outcome for each pod, in the order in which they were tried."""

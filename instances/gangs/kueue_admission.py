@@ -332,8 +332,9 @@ class KueueAdmission:
             jobs = [entry.job for entry in entries]
             victims = candidates.of(jobs[0], entries[0].queue.spec.preemption)
             preemption_rules.append((jobs, [victim for victim in victims if victim.running]))
-            for entry in entries if victims else ():
-                self._warn_early_preemption(entry)
+            if victims:
+                for entry in entries:
+                    self._warn_early_preemption(entry)
             if any(victim.pending or not victim.running for victim in victims):
                 text = "not modelled: preemption of admitted Workloads whose pods are not all running"
                 self._translation.caveat(text, (pod for job in jobs for pod in job.pods), "pending")

@@ -37,12 +37,15 @@ def translate_queues(translation: Translation, jobs: list[QueuedJob]) -> None:
     for job in jobs:
         pending, queue = job.pending, queues.get(job.queue)
         translation.queue(pending, evicts_below=NO_PRIORITY)
-        for pod in job.pods if queue and resources else ():
-            requests = pod_requests(pod) | {"pods": 1}
-            amounts = (
-                (quota_name(volcano_title(job.queue), r), requests[r]) for r in resources if requests.get(r)
-            )
-            translation.queue([pod], charges=((Charge((), tuple(amounts)),),))
+        if queue and resources:
+            for pod in job.pods:
+                requests = pod_requests(pod) | {"pods": 1}
+                amounts = (
+                    (quota_name(volcano_title(job.queue), r), requests[r])
+                    for r in resources
+                    if requests.get(r)
+                )
+                translation.queue([pod], charges=((Charge((), tuple(amounts)),),))
         if queue and queue.status.state in ("Closed", "Closing"):
             translation.hold(f"Queue {job.queue} is closed", pending)
         elif queue is None and job.queue != DEFAULT_QUEUE:

@@ -32,8 +32,9 @@ class Target(NamedTuple):
     def workload_kinds(self) -> tuple[WorkloadKind, ...]:
         """Read the user's kinds; raise InputError."""
         objects = Objects()
-        for file, content in read_files([self.kinds]) if self.kinds else ():
-            objects.add_file(file, content)
+        if self.kinds:
+            for file, content in read_files([self.kinds]):
+                objects.add_file(file, content)
         if self.kinds and not objects.of(WorkloadKind):
             raise InputError(self.kinds, "", "", "has no WorkloadKind; docs/gangs.md has an example")
         return objects.of(WorkloadKind)

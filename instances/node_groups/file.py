@@ -56,13 +56,14 @@ def load_catalogue(paths: Sequence[str | Path]) -> Catalogue:
         offers += catalogue.offers
         limits += catalogue.limits
         notes += catalogue.notes
-    for file, pool in objects.with_files(NodePool) if not offers else ():
-        raise InputError(
-            file,
-            f"NodePool {pool.name}",
-            "",
-            "has no sizes or prices; also pass a catalogue of instance types",
-        )
+    if not offers:
+        for file, pool in objects.with_files(NodePool):
+            raise InputError(
+                file,
+                f"NodePool {pool.name}",
+                "",
+                "has no sizes or prices; also pass a catalogue of instance types",
+            )
     return Catalogue(
         tuple(offers), tuple(limits), pools=objects.of(NodePool), notes=(*notes, *objects.notes())
     )

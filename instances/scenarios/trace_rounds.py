@@ -193,7 +193,8 @@ def _has_finished(reader: TraceReader, key: tuple[str, str], live: _LiveObject, 
 
 def _ends(lifecycles: Any) -> Iterator[int]:
     for lifecycle in lifecycles:
-        for each in lifecycle if isinstance(lifecycle, list) else ():
-            match each:
-                case {"Finished": [int(), int(end)]}:
-                    yield end
+        if isinstance(lifecycle, list):
+            for each in lifecycle:
+                match each:
+                    case {"Finished": [int(), int(end)]}:
+                        yield end

@@ -115,9 +115,10 @@ def _with_missing_pods(snapshot: Snapshot, item: KubeObject) -> tuple[Snapshot, 
     objects = Objects()
     for field in fields(snapshot):
         items = getattr(snapshot, field.name)
-        for each in items if isinstance(items, tuple) else ():
-            if isinstance(each, KubeObject):
-                objects.include("", each)
+        if isinstance(items, tuple):
+            for each in items:
+                if isinstance(each, KubeObject):
+                    objects.include("", each)
     expand_workload(objects, item)
     pods = [_created(pod, snapshot) for pod in objects.of(Pod)[len(snapshot.pods) :]]
     return with_new_pods(replace(snapshot, replica_sets=objects.of(ReplicaSet)), pods)

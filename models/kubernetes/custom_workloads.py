@@ -85,15 +85,16 @@ def _pod_sets(raw: Mapping[str, Any], row: WorkloadKindSpec, table: KindTable) -
         raw = with_pod_templates(raw)
     for paths in row.pod_sets:
         yield from _pod_sets_at(raw, paths)
-    for _, key, entry in entries_at(raw, row.wraps) if row.wraps else ():
-        inner = value_at(entry, "template")
-        kind = str(value_at(inner, "kind"))
-        if inner_row := table.row(kind, str(value_at(inner, "apiVersion"))):
-            copies, sets = _count(inner, inner_row.units), _pod_sets(inner, inner_row, table)
-        else:
-            copies, sets = 1, _pod_sets_at(inner, _WRAPPED[kind]) if kind in _WRAPPED else iter(())
-        for item in sets:
-            yield item | {"name": f"{key}-{item['name']}", "count": copies * item["count"]}
+    if row.wraps:
+        for _, key, entry in entries_at(raw, row.wraps):
+            inner = value_at(entry, "template")
+            kind = str(value_at(inner, "kind"))
+            if inner_row := table.row(kind, str(value_at(inner, "apiVersion"))):
+                copies, sets = _count(inner, inner_row.units), _pod_sets(inner, inner_row, table)
+            else:
+                copies, sets = 1, _pod_sets_at(inner, _WRAPPED[kind]) if kind in _WRAPPED else iter(())
+            for item in sets:
+                yield item | {"name": f"{key}-{item['name']}", "count": copies * item["count"]}
 
 
 def _pod_sets_at(raw: Mapping[str, Any], paths: PodSetPaths) -> Iterator[dict[str, Any]]:

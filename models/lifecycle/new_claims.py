@@ -32,17 +32,18 @@ def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:
 def with_volume_claims(pod: Pod, owner: KubeObject | None) -> tuple[Pod, list[PersistentVolumeClaim]]:
     """Mount a StatefulSet's claims; return the pod and all claims to create unless they exist."""
     claims = []
-    for template in owner.spec.volume_claim_templates if isinstance(owner, StatefulSet) else ():
-        name = f"{template.name}-{pod.name}"
-        uid = stable_uid("PersistentVolumeClaim", pod.namespace, name)
-        meta = template.metadata.model_copy(update={"name": name, "namespace": pod.namespace, "uid": uid})
-        claims.append(PersistentVolumeClaim(metadata=meta, spec=template.spec))
-        volume = Volume(
-            name=template.name, persistent_volume_claim=PersistentVolumeClaimVolumeSource(claim_name=name)
-        )
-        pod = with_spec(
-            pod, volumes=tuple({item.name: item for item in (*pod.spec.volumes, volume)}.values())
-        )
+    if isinstance(owner, StatefulSet):
+        for template in owner.spec.volume_claim_templates:
+            name = f"{template.name}-{pod.name}"
+            uid = stable_uid("PersistentVolumeClaim", pod.namespace, name)
+            meta = template.metadata.model_copy(update={"name": name, "namespace": pod.namespace, "uid": uid})
+            claims.append(PersistentVolumeClaim(metadata=meta, spec=template.spec))
+            volume = Volume(
+                name=template.name, persistent_volume_claim=PersistentVolumeClaimVolumeSource(claim_name=name)
+            )
+            pod = with_spec(
+                pod, volumes=tuple({item.name: item for item in (*pod.spec.volumes, volume)}.values())
+            )
     return pod, [*claims, *ephemeral_claims(pod)]
 
 

@@ -91,9 +91,10 @@ def with_opened_budgets(snapshot: Snapshot, takes_over: Callable[[Pod], bool]) -
     """
     table = KindTable(snapshot.custom_resources)
     owned: dict[tuple[str, str], list[Pod]] = defaultdict(list)
-    for pod in snapshot.pods if snapshot.pod_disruption_budgets else ():
-        if pod.spec.node_name and not pod.is_terminal and operator_row(table, pod):
-            owned[owner_key(pod)].append(pod)
+    if snapshot.pod_disruption_budgets:
+        for pod in snapshot.pods:
+            if pod.spec.node_name and not pod.is_terminal and operator_row(table, pod):
+                owned[owner_key(pod)].append(pod)
     if not owned:
         return snapshot
     budgets: dict[str, list[PodDisruptionBudget]] = defaultdict(list)

@@ -46,10 +46,11 @@ def restarts_of(snapshot: Snapshot) -> Restarts:
             restarts.groups.update(dict.fromkeys(keys if len(keys) > 1 else (), keys))
     jobs = {item.key: item for item in snapshot.custom_resources if isinstance(item, volcano.VolcanoJob)}
     members: dict[str, list[Pod]] = defaultdict(list)
-    for pod in running if jobs else ():
-        kind, group, key = _owner(pod)
-        if (kind, group) == ("Job", "batch.volcano.sh") and key in jobs:
-            members[key].append(pod)
+    if jobs:
+        for pod in running:
+            kind, group, key = _owner(pod)
+            if (kind, group) == ("Job", "batch.volcano.sh") and key in jobs:
+                members[key].append(pod)
     for key, pods in members.items():
         _add_volcano_job(restarts, jobs[key], pods)
     return restarts

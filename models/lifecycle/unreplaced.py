@@ -35,11 +35,12 @@ def finished_queue_workers(snapshot: Snapshot, owners: Owners) -> set[str]:
 def unready_predecessors(snapshot: Snapshot, owners: Owners) -> dict[str, str]:
     """Return, for the pods of OrderedReady StatefulSets, a pod with a lower ordinal that is not ready."""
     members: dict[str, list[Pod]] = defaultdict(list)
-    for pod in snapshot.pods if snapshot.stateful_sets else ():
-        owner = owners.of(pod)
-        ordered = isinstance(owner, StatefulSet) and owner.spec.pod_management_policy != "Parallel"
-        if ordered and ordinal_of(pod) >= 0 and not (pod.is_terminal or pod.is_terminating):
-            members[owner_key(pod)[1]].append(pod)
+    if snapshot.stateful_sets:
+        for pod in snapshot.pods:
+            owner = owners.of(pod)
+            ordered = isinstance(owner, StatefulSet) and owner.spec.pod_management_policy != "Parallel"
+            if ordered and ordinal_of(pod) >= 0 and not (pod.is_terminal or pod.is_terminating):
+                members[owner_key(pod)[1]].append(pod)
     predecessors: dict[str, str] = {}
     for pods in members.values():
         if first := min(

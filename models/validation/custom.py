@@ -22,8 +22,9 @@ def volcano_job_errors(item: VolcanoJob) -> FieldErrors:
 
 def custom_workload_errors(item: CustomWorkload) -> FieldErrors:
     """Validate the pod sets of an operator's new workload."""
-    for pod_set in () if item.metadata.uid else item.spec.reduced_pod_sets:
-        yield from template_errors(pod_set.template, f"pod set {pod_set.name}: template")
+    if not item.metadata.uid:
+        for pod_set in item.spec.reduced_pod_sets:
+            yield from template_errors(pod_set.template, f"pod set {pod_set.name}: template")
 
 
 def kueue_quota_errors(item: ClusterQueue | Cohort) -> FieldErrors:

@@ -104,8 +104,9 @@ def refuse(file: str, plan: Plan) -> None:
     for kind, key, uid in _named_objects(plan, objects):
         refuse_name(file, kind, key, uid)
     refuse_nodes(file, plan.preconditions)
-    for pod in objects.pods if plan.preconditions else ():
-        refuse_text(file, f"Pod {pod.pod}", pod.uid)
+    if plan.preconditions:
+        for pod in objects.pods:
+            refuse_text(file, f"Pod {pod.pod}", pod.uid)
 
 
 def _applied(plan: Plan, objects: PlanObjects) -> PlanObjects:

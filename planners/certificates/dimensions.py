@@ -129,8 +129,9 @@ def _requests(
     users = defaultdict(list)
     for i in cluster.pending:
         try:
-            for claim in index.claims_of(i) if index.needs_devices(i) else ():
-                users[claim.key].append(i)
+            if index.needs_devices(i):
+                for claim in index.claims_of(i):
+                    users[claim.key].append(i)
         except ClaimProblem:
             continue
     for key, (pod, *others) in users.items():

@@ -40,17 +40,19 @@ def add_topology_rows(model: Relaxation) -> None:
     spreads: dict[Hashable, tuple[SpreadConstraint, list[PendingClass]]] = {}
     for cls in model.classes:
         pod, filters = cls.pod, cluster.profile(cls.pod).filters
-        for term in required_anti_affinity(cluster, pod) if filters(names.INTER_POD_AFFINITY) else ():
-            if cluster.domains(term.topology_key).present[cls.limit > 0].all() and matches_incoming(
-                cluster, term, pod
-            ):
-                terms[term].append(cls)
-        for constraint in hard_constraints(cluster, pod) if filters(names.POD_TOPOLOGY_SPREAD) else ():
-            usable = (cls.limit > 0) & cluster.domains(constraint.topology_key).present
-            if eligible_nodes(cluster, pod, constraint)[usable].all() and spread_matches(
-                cluster, constraint, pod, pod
-            ):
-                spreads.setdefault(group_key(cluster, pod, constraint), (constraint, []))[1].append(cls)
+        if filters(names.INTER_POD_AFFINITY):
+            for term in required_anti_affinity(cluster, pod):
+                if cluster.domains(term.topology_key).present[cls.limit > 0].all() and matches_incoming(
+                    cluster, term, pod
+                ):
+                    terms[term].append(cls)
+        if filters(names.POD_TOPOLOGY_SPREAD):
+            for constraint in hard_constraints(cluster, pod):
+                usable = (cls.limit > 0) & cluster.domains(constraint.topology_key).present
+                if eligible_nodes(cluster, pod, constraint)[usable].all() and spread_matches(
+                    cluster, constraint, pod, pod
+                ):
+                    spreads.setdefault(group_key(cluster, pod, constraint), (constraint, []))[1].append(cls)
     # Index the running pods and one pod of each class by their labels, to evaluate selectors quickly.
     by_labels = defaultdict(list)
     class_of = {cls.pod: cls for cls in model.classes}

@@ -269,13 +269,14 @@ def _of_running_term(
         if pod.key not in reason["facts"]["pods"] or host is None or domain is None:
             continue
         affinity = pod.spec.affinity.pod_anti_affinity if pod.spec.affinity else None
-        for term in () if affinity is None else affinity.required:
-            if (
-                term.topology_key == key
-                and host.metadata.labels.get(key) == domain
-                and proof_input.term_accepts(pod, term, proof_input.pod)
-            ):
-                return ""
+        if affinity is not None:
+            for term in affinity.required:
+                if (
+                    term.topology_key == key
+                    and host.metadata.labels.get(key) == domain
+                    and proof_input.term_accepts(pod, term, proof_input.pod)
+                ):
+                    return ""
     return "no remaining pod in its domain has anti-affinity to the pod"
 
 

@@ -50,9 +50,10 @@ def of_pod_anti_affinity(
     """Check that a pod that cannot be evicted from the node's domain matches the anti-affinity term."""
     term = _term(proof_input, "pod_anti_affinity", reason)
     domain = node.metadata.labels.get(term.topology_key)
-    for pod in proof_input.staying if domain is not None else ():
-        if proof_input.label(pod, term.topology_key) == domain and proof_input.term_matches(term, pod):
-            return ""
+    if domain is not None:
+        for pod in proof_input.staying:
+            if proof_input.label(pod, term.topology_key) == domain and proof_input.term_matches(term, pod):
+                return ""
     return "no remaining pod in its domain matches the anti-affinity term"
 
 

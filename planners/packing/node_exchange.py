@@ -205,8 +205,9 @@ class _Proposals:
                 continue
             suitable &= (stock[offers] > 0) & (zones[offers] == zones[node])
             suitable &= (capacity >= self._load[position]).all(axis=1)
-            for pod_class in np.unique(self._classes_on[position]) if suitable.any() else ():
-                suitable &= self._region(pod_class)[offers]
+            if suitable.any():
+                for pod_class in np.unique(self._classes_on[position]):
+                    suitable &= self._region(pod_class)[offers]
             if suitable.any():
                 cheapest = int(offers[suitable][prices[suitable].argmin()])
                 exchange.closing.append(position)

@@ -85,10 +85,11 @@ def _numbers(item: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
         if isinstance(value, (int, float)) and name not in ("n", "priority"):
             yield {"measure": name, "value": value}
         axis = _CURVES.get(name)
-        for point in value if axis else ():
-            for measure, number in point.items():
-                if measure != axis:
-                    yield {"measure": measure, "at": point[axis], "value": number}
+        if axis:
+            for point in value:
+                for measure, number in point.items():
+                    if measure != axis:
+                        yield {"measure": measure, "at": point[axis], "value": number}
 
 
 def _escape_markdown(text: str) -> str:

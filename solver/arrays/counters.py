@@ -185,19 +185,20 @@ class _CounterBuilder:
             necessary = len(repelled) == len(matched.classes) and filtered.issuperset(carriers)
             matching_set = set(matching)
             # A carrier that matches its own term counts itself, so its limit is 1 instead of 0.
-            for limit in (0, 1) if matching or len(matched.fixed_nodes) else ():
-                if limited_carriers := [c for c in carriers if (c in matching_set) == limit]:
-                    nodes = matched.fixed_nodes
-                    yield DomainCounter(
-                        Rule.CEILING,
-                        key,
-                        limit,
-                        limited_carriers,
-                        matching,
-                        nodes,
-                        necessary=necessary,
-                        source=term,
-                    )
+            if matching or len(matched.fixed_nodes):
+                for limit in (0, 1):
+                    if limited_carriers := [c for c in carriers if (c in matching_set) == limit]:
+                        nodes = matched.fixed_nodes
+                        yield DomainCounter(
+                            Rule.CEILING,
+                            key,
+                            limit,
+                            limited_carriers,
+                            matching,
+                            nodes,
+                            necessary=necessary,
+                            source=term,
+                        )
 
     def host_ports(self) -> Iterator[DomainCounter]:
         """Yield a counter for each host port of a pending pod, which allows one user of the port per node."""

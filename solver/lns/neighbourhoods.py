@@ -225,8 +225,9 @@ class Neighbourhoods:
         group_domains = []
         for group in groups(problem.cluster):
             classes = sorted({class_of[i] for i in group.pending if i in class_of})
-            for key in group.topology_keys if classes else ():
-                ids = np.asarray(problem.cluster.domains(key).ids, dtype=np.int64)
-                if len(self._domains_in_model(ids)):
-                    group_domains.append((np.array(classes, dtype=np.int64), ids))
+            if classes:
+                for key in group.topology_keys:
+                    ids = np.asarray(problem.cluster.domains(key).ids, dtype=np.int64)
+                    if len(self._domains_in_model(ids)):
+                        group_domains.append((np.array(classes, dtype=np.int64), ids))
         return group_domains

@@ -98,19 +98,23 @@ def _classes_bound_last(problem: Problem) -> frozenset[int]:
     for cls in checked(problem.classes):
         by_profile.setdefault(problem.cluster.pods[cls.pod].scheduler, []).append(cls)
     bound_last: set[int] = set()
-    for profile, classes in by_profile.items() if len(by_profile) > 1 else ():
-        others = [c for name, members in by_profile.items() if name != profile for c in members]
-        # For built-in encoders, one class per profile and set of requested resources is enough.
-        samples = list(
-            {(problem.cluster.pods[c.pod].scheduler, (c.request > 0).tobytes()): c for c in others}.values()
-        )
-        bound_last.update(
-            cls.index
-            for cls in classes
-            if any(
-                family.heedless(problem, cls, samples if family.built_in else others) for family in ENCODERS
+    if len(by_profile) > 1:
+        for profile, classes in by_profile.items():
+            others = [c for name, members in by_profile.items() if name != profile for c in members]
+            # For built-in encoders, one class per profile and set of requested resources is enough.
+            samples = list(
+                {
+                    (problem.cluster.pods[c.pod].scheduler, (c.request > 0).tobytes()): c for c in others
+                }.values()
             )
-        )
+            bound_last.update(
+                cls.index
+                for cls in classes
+                if any(
+                    family.heedless(problem, cls, samples if family.built_in else others)
+                    for family in ENCODERS
+                )
+            )
     return frozenset(bound_last)
 
 

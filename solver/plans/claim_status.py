@@ -75,8 +75,9 @@ class ClaimStatuses:
         """Yield the configuration that each request inherits from its DeviceClass."""
         for name, request in requests.items():
             device_class = self._index.classes.get(request.device_class_name)
-            for text in device_class.spec.config if device_class is not None else ():
-                yield {**json.loads(text), "source": "FromClass", "requests": [name]}
+            if device_class is not None:
+                for text in device_class.spec.config:
+                    yield {**json.loads(text), "source": "FromClass", "requests": [name]}
 
     def generated_claim(self, pod: int, node: int) -> tuple[DeviceClaim, tuple[dict[str, Any], ...]]:
         """Return the claim for a pod's extended resources on a node, and its `requestMappings`."""

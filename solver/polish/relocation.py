@@ -217,9 +217,10 @@ class _Relocation:
         by_plugin = framework.score(state, pod, nodes) if len(nodes) > 1 else {}
         state.place(pod, current, devices)
         total = np.zeros(len(nodes), dtype=np.int64)
-        for name, scores in () if isinstance(by_plugin, Status) else by_plugin.items():
-            if among is None or name in SOFT_PLUGINS:
-                total += scores
+        if not isinstance(by_plugin, Status):
+            for name, scores in by_plugin.items():
+                if among is None or name in SOFT_PLUGINS:
+                    total += scores
         return nodes, total
 
     def _devices(self, pod: int) -> dict[str, Allocation]:

@@ -38,9 +38,10 @@ def service_of(pod: Pod) -> str:
         return ""
     if (unit := _KINDS.unit_of(pod)) and unit[0].units:
         return f"{unit[0].kind} {unit[1]}"
-    for kind, label in _REVISION_LABELS.items() if owner.kind == "ReplicaSet" else ():
-        if owner.name.endswith(suffix := "-" + pod.metadata.labels.get(label, "")):
-            return f"{kind} {pod.namespace}/{owner.name.removesuffix(suffix)}"
+    if owner.kind == "ReplicaSet":
+        for kind, label in _REVISION_LABELS.items():
+            if owner.name.endswith(suffix := "-" + pod.metadata.labels.get(label, "")):
+                return f"{kind} {pod.namespace}/{owner.name.removesuffix(suffix)}"
     return f"{owner.kind} {pod.namespace}/{owner.name}"
 
 
@@ -50,9 +51,10 @@ def _protected_by_budget(cluster: Cluster, ready: Mapping[str, list[int]]) -> li
     Budgets that also cover other workloads do not count.
     """
     covered: dict[int, set[str]] = defaultdict(set)
-    for i in cluster.bound if ready else ():
-        for budget in covering(cluster, i):
-            covered[budget.index].add(service_of(cluster.pods[i].pod))
+    if ready:
+        for i in cluster.bound:
+            for budget in covering(cluster, i):
+                covered[budget.index].add(service_of(cluster.pods[i].pod))
 
     def is_guarded(i: int) -> bool:
         return any(
@@ -142,10 +144,12 @@ class ReadyReplicas:
         if (better := attempt(replicated)) is not None:
             return better
         # Exempting a single workload is the common case, however many others there are.
-        for workload in sorted(down)[:_MAX_RETRIES] if len(down) > 1 else ():
-            if (better := attempt(replicated - {workload})) is not None:
-                return better
-        for workload in sorted(down)[:_MAX_RETRIES] if len(down) > 2 else ():
-            if workload in down and (better := attempt(replicated - down | {workload})) is not None:
-                order, down = better, self.outages(better) & replicated
+        if len(down) > 1:
+            for workload in sorted(down)[:_MAX_RETRIES]:
+                if (better := attempt(replicated - {workload})) is not None:
+                    return better
+        if len(down) > 2:
+            for workload in sorted(down)[:_MAX_RETRIES]:
+                if workload in down and (better := attempt(replicated - down | {workload})) is not None:
+                    order, down = better, self.outages(better) & replicated
         return order

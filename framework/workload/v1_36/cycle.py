@@ -107,11 +107,12 @@ def _count(
 def _generate(variant: "V1_36", state: "State", info: PodGroupInfo) -> Sequence[Placement] | Status:
     """Return the placements by their names; a status if there is none."""
     placements: Sequence[Placement] = (Placement("", np.ones(variant.cluster.n_nodes, dtype=np.bool_)),)
-    for generator in variant.generators if variant.by_placement else ():
-        parts = generator.generate_placements(state, info, placements)
-        if isinstance(parts, Status):
-            return parts
-        placements = parts
+    if variant.by_placement:
+        for generator in variant.generators:
+            parts = generator.generate_placements(state, info, placements)
+            if isinstance(parts, Status):
+                return parts
+            placements = parts
     return placements
 
 

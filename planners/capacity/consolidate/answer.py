@@ -207,8 +207,9 @@ def _protected(
     returned = {item.node for item in plan.returned}
     for group, members in request.members(round_.expanded).items():
         remaining = [name for name in members if name not in returned]
-        for name in remaining if len(remaining) <= request.minimum[group] else ():
-            reasons.setdefault(name, f"node group {group} is at its min of {request.minimum[group]}")
+        if len(remaining) <= request.minimum[group]:
+            for name in remaining:
+                reasons.setdefault(name, f"node group {group} is at its min of {request.minimum[group]}")
     return (
         Protected(node=node.name, reason=reasons[node.name])
         for node in request.provisioning.snapshot.nodes

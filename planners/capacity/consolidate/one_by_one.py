@@ -55,15 +55,16 @@ def one_by_one(
 
     for number, pods in candidates(round_.problem):
         name = first_cluster.node_names[number]
-        for other, earlier_moves, before, within in () if name in targets else options(name):
-            cluster = other.round.cluster
-            if other.round.mobility.at_floor(cluster.node_index[name], within):
-                continue
-            within[cluster.node_index[name]] = False
-            evicted = [cluster.pod_index[first_cluster.pods[i].key] for i in pods]
-            after, steps = try_moving(other.problem, before, evicted, within, first)
-            if steps is not None:
-                round_, moves, state, in_use = other, earlier_moves + steps, after, within
-                targets.update(node for _, _, node in round_.named(steps))
-                break
+        if name not in targets:
+            for other, earlier_moves, before, within in options(name):
+                cluster = other.round.cluster
+                if other.round.mobility.at_floor(cluster.node_index[name], within):
+                    continue
+                within[cluster.node_index[name]] = False
+                evicted = [cluster.pod_index[first_cluster.pods[i].key] for i in pods]
+                after, steps = try_moving(other.problem, before, evicted, within, first)
+                if steps is not None:
+                    round_, moves, state, in_use = other, earlier_moves + steps, after, within
+                    targets.update(node for _, _, node in round_.named(steps))
+                    break
     return round_, moves

@@ -92,8 +92,9 @@ def _anti_affinity(model: NodeModel) -> Iterator[Ceiling]:
     filtered = [cluster.profile(pod).filters(names.INTER_POD_AFFINITY) for pod in pods]
     pending, running = defaultdict(list), defaultdict(list)
     for cls, pod in enumerate(pods):
-        for term in dict.fromkeys(required_anti_affinity(cluster, pod)) if filtered[cls] else ():
-            pending[term].append(cls)
+        if filtered[cls]:
+            for term in dict.fromkeys(required_anti_affinity(cluster, pod)):
+                pending[term].append(cls)
     for pod in cluster.bound:
         for term in dict.fromkeys(required_anti_affinity(cluster, pod)):
             running[term].append(pod)

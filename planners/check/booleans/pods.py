@@ -69,8 +69,9 @@ def _quota_rows(booleans: BooleanModel) -> None:
         return
     charged: dict[str, list[tuple[int, Linear]]] = {}
     for (i, n), placed in booleans.placement.items():
-        for name, amount in charges_on(cluster, i, n) if is_charged(cluster, i) else ():
-            charged.setdefault(name, []).append((amount, placed))
+        if is_charged(cluster, i):
+            for name, amount in charges_on(cluster, i, n):
+                charged.setdefault(name, []).append((amount, placed))
     released: dict[str, list[tuple[int, Linear]]] = {}
     for v, is_evicted in booleans.evicted.items():
         for name, amount in charges_on(cluster, v, cluster.pods[v].initial_node):

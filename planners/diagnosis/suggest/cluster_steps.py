@@ -41,18 +41,19 @@ def _uncordon_steps(inputs: MenuInputs) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.UNCORDON)
     may_harm = changes_spread_counts(inputs, inputs.subject.cluster.pending, honours_taints)
     may_harm_subject = changes_spread_counts(inputs, placeable_pods(inputs), honours_taints)
-    for node in inputs.snapshot.nodes if cost is not None else ():
-        if node.spec.unschedulable and cost is not None:
-            yield Step(
-                kind=step_costs.UNCORDON,
-                object=f"Node {node.name}",
-                text="uncordon it",
-                cost=cost,
-                series=f"{step_costs.UNCORDON} {node.name}",
-                change=CordonNode(node.name, on=False),
-                may_harm=may_harm,
-                may_harm_subject=may_harm_subject,
-            )
+    if cost is not None:
+        for node in inputs.snapshot.nodes:
+            if node.spec.unschedulable and cost is not None:
+                yield Step(
+                    kind=step_costs.UNCORDON,
+                    object=f"Node {node.name}",
+                    text="uncordon it",
+                    cost=cost,
+                    series=f"{step_costs.UNCORDON} {node.name}",
+                    change=CordonNode(node.name, on=False),
+                    may_harm=may_harm,
+                    may_harm_subject=may_harm_subject,
+                )
 
 
 def _force_delete_steps(inputs: MenuInputs) -> Iterator[Step]:
@@ -79,16 +80,17 @@ def _force_delete_steps(inputs: MenuInputs) -> Iterator[Step]:
 
 def _deallocate_steps(inputs: MenuInputs) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.DEALLOCATE)
-    for claim in inputs.snapshot.resource_claims if cost is not None else ():
-        if claim.status.allocation is not None and not claim.status.reserved_for and cost is not None:
-            yield Step(
-                kind=step_costs.DEALLOCATE,
-                object=f"ResourceClaim {claim.key}",
-                text="deallocate it: no pod uses it",
-                cost=cost,
-                series=f"{step_costs.DEALLOCATE} {claim.key}",
-                lift=partial(_deallocated, claim.key),
-            )
+    if cost is not None:
+        for claim in inputs.snapshot.resource_claims:
+            if claim.status.allocation is not None and not claim.status.reserved_for and cost is not None:
+                yield Step(
+                    kind=step_costs.DEALLOCATE,
+                    object=f"ResourceClaim {claim.key}",
+                    text="deallocate it: no pod uses it",
+                    cost=cost,
+                    series=f"{step_costs.DEALLOCATE} {claim.key}",
+                    lift=partial(_deallocated, claim.key),
+                )
 
 
 def _deallocated(key: str, snapshot: Snapshot) -> Snapshot:
@@ -105,23 +107,24 @@ def _budget_steps(inputs: MenuInputs) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.BUDGET)
     cluster = inputs.subject.cluster
     movable = [cluster.pod_index[key] for key in sorted(inputs.movable) if key in cluster.pod_index]
-    for budget in budgets(cluster) if cost is not None else ():
-        if cost is not None and any(budget.charges(cluster, v) for v in movable):
-            template = Step(
-                kind=step_costs.BUDGET,
-                object=f"PodDisruptionBudget {budget.key}",
-                text="",
-                cost=cost,
-                series=f"{step_costs.BUDGET} {budget.key}",
-            )
-            texts = [
-                (
-                    f"disruptions allowed {budget.allowed + extra} instead of {budget.allowed}",
-                    partial(_with_disruptions_allowed, budget.key, budget.allowed + extra),
+    if cost is not None:
+        for budget in budgets(cluster):
+            if cost is not None and any(budget.charges(cluster, v) for v in movable):
+                template = Step(
+                    kind=step_costs.BUDGET,
+                    object=f"PodDisruptionBudget {budget.key}",
+                    text="",
+                    cost=cost,
+                    series=f"{step_costs.BUDGET} {budget.key}",
                 )
-                for extra in range(1, inputs.costs.budget + 1)
-            ]
-            yield from inputs.levels(template, cost, texts)
+                texts = [
+                    (
+                        f"disruptions allowed {budget.allowed + extra} instead of {budget.allowed}",
+                        partial(_with_disruptions_allowed, budget.key, budget.allowed + extra),
+                    )
+                    for extra in range(1, inputs.costs.budget + 1)
+                ]
+                yield from inputs.levels(template, cost, texts)
 
 
 def _with_disruptions_allowed(key: str, allowed: int, snapshot: Snapshot) -> Snapshot:

@@ -147,28 +147,29 @@ def _max_skew_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
     constraints = info.pod.spec.topology_spread_constraints
     if cost is None or info.scheduler not in inputs.subject.cluster.profiles:
         return
-    for parsed in hard_constraints(inputs.subject.cluster, info.index) if constraints else ():
-        constraint = constraints[parsed.index]
-        keys = inputs.subject.like(info)
-        template = Step(
-            kind=step_costs.MAX_SKEW,
-            object=inputs.class_name(info),
-            text="",
-            cost=cost,
-            series=f"{step_costs.MAX_SKEW} {info.key} {parsed.index}",
-            subject_only=True,
-        )
-        texts = [
-            (
-                f"maxSkew {constraint.max_skew + extra} instead of {constraint.max_skew} "
-                f"over {constraint.topology_key}",
-                on_specs(
-                    keys, partial(_with_fields, parsed.index, {"max_skew": constraint.max_skew + extra})
-                ),
+    if constraints:
+        for parsed in hard_constraints(inputs.subject.cluster, info.index):
+            constraint = constraints[parsed.index]
+            keys = inputs.subject.like(info)
+            template = Step(
+                kind=step_costs.MAX_SKEW,
+                object=inputs.class_name(info),
+                text="",
+                cost=cost,
+                series=f"{step_costs.MAX_SKEW} {info.key} {parsed.index}",
+                subject_only=True,
             )
-            for extra in range(1, inputs.costs.max_skew + 1)
-        ]
-        yield from inputs.levels(template, cost, texts)
+            texts = [
+                (
+                    f"maxSkew {constraint.max_skew + extra} instead of {constraint.max_skew} "
+                    f"over {constraint.topology_key}",
+                    on_specs(
+                        keys, partial(_with_fields, parsed.index, {"max_skew": constraint.max_skew + extra})
+                    ),
+                )
+                for extra in range(1, inputs.costs.max_skew + 1)
+            ]
+            yield from inputs.levels(template, cost, texts)
 
 
 def _narrower_count_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:

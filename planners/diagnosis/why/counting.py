@@ -144,13 +144,14 @@ def counting_proof(subject: Subject, core: Sequence[Reason]) -> dict[str, Any] |
     rows: list[dict[str, Any] | None] = [None] * cluster.n_nodes
     for position, reason in enumerate(core):
         mask = excluded_nodes(subject, reason, fixed)
-        for n in [] if mask is None else np.flatnonzero(mask).tolist():
-            if rows[n] is None:
-                rows[n] = {
-                    "node": cluster.node_names[n],
-                    "reason": position,
-                    **_row_figures(subject, reason, fixed, n),
-                }
+        if mask is not None:
+            for n in np.flatnonzero(mask).tolist():
+                if rows[n] is None:
+                    rows[n] = {
+                        "node": cluster.node_names[n],
+                        "reason": position,
+                        **_row_figures(subject, reason, fixed, n),
+                    }
     if any(row is None for row in rows):
         return None
     return {

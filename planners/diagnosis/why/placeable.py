@@ -121,10 +121,11 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
     if search.bounds[ASKED] == 0 and not others:
         return Placeability(Verdict.NO, cluster, Outcome(), alone=True)
     dependencies = frozenset(counted_by(cluster, subject_pods, others))
-    for plan in plans_after_another_pod(cluster, single, others, dependencies) if single is not None else ():
-        answer = _replayed(cluster, plan, alone=False)
-        if answer.verdict is Verdict.YES:
-            return answer
+    if single is not None:
+        for plan in plans_after_another_pod(cluster, single, others, dependencies):
+            answer = _replayed(cluster, plan, alone=False)
+            if answer.verdict is Verdict.YES:
+                return answer
     return _with_others(cluster, subject_pods, others, options, start)
 
 

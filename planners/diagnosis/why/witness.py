@@ -189,10 +189,11 @@ class _WitnessBuilder:
             return (cycle.node, cycle.victims) if is_nominated else (-1, ())
         result = framework.filter_all(state, i)
         candidates = np.flatnonzero(inside & (result.codes == Code.UNSCHEDULABLE))
-        for n in candidates[:_NODES].tolist() if self._cluster.pods[i].preempts else ():
-            candidate = dry_run(framework, state, i, n, result, pdb_tracker)
-            if not isinstance(candidate, Status):
-                return n, candidate.victims
+        if self._cluster.pods[i].preempts:
+            for n in candidates[:_NODES].tolist():
+                candidate = dry_run(framework, state, i, n, result, pdb_tracker)
+                if not isinstance(candidate, Status):
+                    return n, candidate.victims
         return -1, ()
 
     def add_evictable_usage(self, free: Any, first: int) -> None:

@@ -41,11 +41,12 @@ def relocations(problem: Problem, solution: Solution, *, cancel: bool = True) ->
     """
     counts = Counter(solution.counts)
     evictions = Counter(solution.evictions)
-    for index, victims in movable_by_class(problem).items() if cancel else ():
-        for v in victims:
-            both = min(evictions[v.index], counts[index, v.node])
-            evictions[v.index] -= both
-            counts[index, v.node] -= both
+    if cancel:
+        for index, victims in movable_by_class(problem).items():
+            for v in victims:
+                both = min(evictions[v.index], counts[index, v.node])
+                evictions[v.index] -= both
+                counts[index, v.node] -= both
     evicted = sorted(pod for v in problem.victims for pod in v.pods[: evictions[v.index]])
     return Relocations(tuple(evicted), {key: number for key, number in sorted(counts.items()) if number})
 

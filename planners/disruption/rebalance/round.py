@@ -137,8 +137,9 @@ def move_round(
     unmovable |= {i: message for i, message in blocked.items() if i not in moving.movable.reasons}
     kept = np.zeros(plain.n_nodes, dtype=np.bool_)
     kept[[plain.pods[i].initial_node for i in unmovable]] = True
-    for i, node in () if admits else moving.rules.nominees.items():
-        protected.setdefault(plain.node_names[node], f"{plain.pods[i].key} is nominated to it")
+    if not admits:
+        for i, node in moving.rules.nominees.items():
+            protected.setdefault(plain.node_names[node], f"{plain.pods[i].key} is nominated to it")
     kept[[plain.node_index[name] for name in protected]] = True
     for limit in moving.rules.allowances.jobs.values():
         for node, count in Counter(plain.pods[i].initial_node for i in limit.pods).items():

@@ -121,9 +121,10 @@ class Descent:
             if k in self._counting[pod] and skew.domain_of[home] >= 0:
                 counts[skew.domain_of[home]] -= 1
             after = np.full(len(counts) + 1, _excess(skew, counts))
-            for count in np.unique(counts).tolist() if k in self._counting[successor] else ():
-                equal = np.flatnonzero(counts == count)
-                after[equal] = _excess(skew, counts + (np.arange(len(counts)) == equal[0]))
+            if k in self._counting[successor]:
+                for count in np.unique(counts).tolist():
+                    equal = np.flatnonzero(counts == count)
+                    after[equal] = _excess(skew, counts + (np.arange(len(counts)) == equal[0]))
             changes += after[skew.domain_of] - before
         return changes
 

@@ -29,17 +29,20 @@ def reasons(subject: Subject) -> Iterator[Reason]:
     """
     cluster = subject.cluster
     has_queues = any(info.pod.spec.queueing for info in cluster.pods)
-    for info in subject.kinds if has_queues else ():
-        lower = (v for v in cluster.bound if cluster.pods[v].priority < info.priority)
-        if info.preempts and not all(may_evict(cluster, info.index, v) for v in lower):
-            classes = {(pod.spec.queueing or UNQUEUED).victim_class for pod in cluster.snapshot.pods} - {""}
-            yield Reason(
-                kind="limit",
-                object="the preemption policy",
-                field="preemption",
-                text="limit: the queues do not let it preempt every pod of lower priority",
-                lift=on_specs(subject.keys, partial(_preempting, tuple(sorted(classes)))),
-            )
+    if has_queues:
+        for info in subject.kinds:
+            lower = (v for v in cluster.bound if cluster.pods[v].priority < info.priority)
+            if info.preempts and not all(may_evict(cluster, info.index, v) for v in lower):
+                classes = {(pod.spec.queueing or UNQUEUED).victim_class for pod in cluster.snapshot.pods} - {
+                    ""
+                }
+                yield Reason(
+                    kind="limit",
+                    object="the preemption policy",
+                    field="preemption",
+                    text="limit: the queues do not let it preempt every pod of lower priority",
+                    lift=on_specs(subject.keys, partial(_preempting, tuple(sorted(classes)))),
+                )
     if (quotas := State.initial(cluster).quotas if cluster.snapshot.quotas else None) is None:
         return
     usage = quotas.usage
