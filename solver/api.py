@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
     from .decomposition.search import RoundResult
-    from .local.search import LocalSearch
+    from .local.background import BackgroundSearch
     from .options import Certifier
     from .plans.objective import ObjectiveVector
     from .plans.outcome import Outcome
@@ -238,13 +238,13 @@ class _Round:
         snapshot = options.applied_to(snapshot)
         self._cluster = build_cluster(snapshot, listener, like=like if after is None else after.cluster)
         require_supported(self._cluster)
-        self._local: LocalSearch | None = None
+        self._head_start: BackgroundSearch | None = None
         try:
             if searching and len(self._cluster.pending) >= _HEAD_START_PODS:
                 from .decomposition.head_start import start_local_search
 
                 with collected(), contained():  # the search proper meets the same error, and reports it
-                    self._local = start_local_search(self._cluster, options, self._start, listener)
+                    self._head_start = start_local_search(self._cluster, options, self._start, listener)
             self._greedy, self._greedy_value = greedy_outcome(self._cluster, options.prefer, listener)
         except BaseException:
             self.__exit__()
@@ -255,8 +255,8 @@ class _Round:
         return self
 
     def __exit__(self, *_: object) -> None:
-        if self._local is not None:
-            self._local.pause()
+        if self._head_start is not None:
+            self._head_start.stop()
 
     def greedy(self) -> SolvedRound:
         """Return greedy's outcome as a plan, replayed by its own steps."""
@@ -376,7 +376,7 @@ class _Round:
                         self._start,
                         listener=self._listener,
                         warm_start=self._warm_start(),
-                        local=self._local,
+                        head_start=self._head_start,
                     )
         except BaseException as error:
             if not is_interrupt(error):

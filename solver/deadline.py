@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import time
 from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from ..models.progress import ProgressListener
 
 _clocks: list[Callable[[], float]] = [time.monotonic]
+_conditions: ContextVar[tuple[Callable[[], bool], ...]] = ContextVar("conditions", default=())
 
 
 def monotonic() -> float:
@@ -45,6 +47,21 @@ def use_clock(clock: Callable[[], float]) -> Iterator[None]:
         _clocks.pop()
 
 
+@contextmanager
+def expiring_when(condition: Callable[[], bool]) -> Iterator[None]:
+    """Cancel the work of a block once a condition holds: all deadlines then count as expired in it."""
+    token = _conditions.set((*_conditions.get(), condition))
+    try:
+        yield
+    finally:
+        _conditions.reset(token)
+
+
+def is_cancelled() -> bool:
+    """Whether the condition of an enclosing `expiring_when` holds."""
+    return any(condition() for condition in _conditions.get())
+
+
 class OutOfTime(Exception):
     """The deadline passed during a step that has no partial result."""
 
@@ -68,7 +85,7 @@ class Deadline:
     @property
     def expired(self) -> bool:
         """Whether no time is left."""
-        return monotonic() >= self.at
+        return monotonic() >= self.at or is_cancelled()
 
     def fraction(self, share: float) -> Deadline:
         """Return the deadline of a step that may use a share of the remaining time."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import threading
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
@@ -126,10 +125,7 @@ def solve(
         limit = parameters.max_time_in_seconds / work.CP_SAT
         parameters.max_deterministic_time = min(parameters.max_deterministic_time, limit)
         parameters.max_time_in_seconds, parameters.num_workers = math.inf, 1
-    if threading.get_ident() == threading.main_thread().ident:
-        status, interrupted = run_interruptibly(lambda: solver.solve(model, callback), solver.stop_search)
-    else:
-        status, interrupted = solver.solve(model, callback), False
+    status, interrupted = run_interruptibly(lambda: solver.solve(model, callback), solver.stop_search)
     if work.metered():
         work.charge(spent(solver) + work.ENTRY * (len(model.proto.variables) + len(model.proto.constraints)))
     if interrupted and if_interrupted == "raise":

@@ -9,6 +9,8 @@ from contextlib import contextmanager
 from contextvars import copy_context
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from ..deadline import is_cancelled
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
@@ -26,7 +28,8 @@ def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[
     work : callable
         Must return soon after `stop` is called. Its exceptions propagate.
     stop : callable
-        Called at every Ctrl-C. Its exceptions propagate and leave the work running.
+        Called at every Ctrl-C, and if the work is cancelled (`deadline.expiring_when`). Its exceptions
+        propagate and leave the work running.
     """
     results: list[T] = []
     errors: list[BaseException] = []
@@ -49,7 +52,8 @@ def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[
         try:
             while not (results or errors):
                 # Poll, because a signal delivered to another thread does not wake this one.
-                done.acquire(timeout=POLL_SECONDS)
+                if not done.acquire(timeout=POLL_SECONDS) and is_cancelled():
+                    stop()
             break
         except KeyboardInterrupt:
             interrupted = True

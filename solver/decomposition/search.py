@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from ...encoders.problem import Problem
     from ...framework.index.cluster import Cluster
     from ...models.search_point import SearchPoint
-    from ..local.search import LocalSearch
+    from ..local.background import BackgroundSearch
     from ..options import Progress, ProgressCallback, SolveOptions
     from ..plans.objective import ObjectiveVector
 
@@ -90,30 +90,32 @@ def search_round(
     min_weight: int | None = None,
     listener: ProgressListener = ignore_progress,
     warm_start: WarmStart = COLD,
-    local: LocalSearch | None = None,
+    head_start: BackgroundSearch | None = None,
 ) -> RoundResult:
     """Search a round, split into parts if several reach the weight `min_weight` (default `MIN_PART_WEIGHT`).
 
     `greedy` is a candidate wherever it is admissible. `start` is the round's start on the monotonic clock.
-    The bounds of `warm_start` apply only if the round is not split. `local` is a local search of the round
-    that already runs.
+    The bounds of `warm_start` apply only if the round is not split. `head_start` is a local search of the
+    round that already runs.
     """
     deadline = Deadline(start + options.time_limit)
     try:
         problem = (
-            build_with_grace(cluster, start, deadline, listener) if local is None else local.model.problem
+            build_with_grace(cluster, start, deadline, listener)
+            if head_start is None
+            else head_start.local.model.problem
         )
     except OutOfTime:
         return round_unsearched(cluster, greedy, options.prefer, interrupted=False)
     parts: Sequence[Part] = ()
     # After the deadline, one pass over the whole round is cheaper than splitting it.
-    if not (deadline.expired or local or _leaves_nothing_to_gain(problem, greedy, options.prefer)):
+    if not (deadline.expired or head_start or _leaves_nothing_to_gain(problem, greedy, options.prefer)):
         with suppress(OutOfTime), deadline.enforced():
             parts = find_parts(problem, options.prefer)
         weight = sum(part.weight for part in parts)
         parts = merged(parts, max(MIN_PART_WEIGHT if min_weight is None else min_weight, weight // MAX_PARTS))
     if len(parts) < 2:
-        search = RoundSearch(problem, options, progress, start, listener=listener, local=local)
+        search = RoundSearch(problem, options, progress, start, listener=listener, head_start=head_start)
         search.run([greedy], warm_start)
         return RoundResult(
             search.best,

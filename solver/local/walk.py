@@ -103,7 +103,7 @@ class _Effort:
 
 
 class Walk:
-    """A search with its own state. `floor` and `prices` are as in `LocalSearch`; `stopped` ends a search."""
+    """A search with its own state. `floor` and `prices` are as in `LocalSearch`."""
 
     def __init__(
         self,
@@ -112,13 +112,11 @@ class Walk:
         kernel: Kernel,
         seed: int,
         floor: Callable[[Sequence[int]], int],
-        stopped: Callable[[], bool],
         prices: Callable[[Sequence[int]], FloatMatrix | None],
     ) -> None:
         self._random = np.random.default_rng(seed)
         self.state = copy_state(empty, int(self._random.integers(2**32)))
-        self._items, self._kernel, self._floor, self._stopped = items, kernel, floor, stopped
-        self._prices = prices
+        self._items, self._kernel, self._floor, self._prices = items, kernel, floor, prices
         self._priced: FloatMatrix | None = None
         self._footprint = np.zeros(len(empty.size))  # by class, on its cheapest node
         self._all = np.arange(len(empty.node))
@@ -284,7 +282,7 @@ class Walk:
             items = items[(s.node[items] == OUT) & linked & (not deadline.expired)]
 
     def _is_over(self, tier: int, deadline: Deadline) -> bool:
-        return bool(self.state.cost[tier] <= self.state.floor[tier]) or self._stopped() or deadline.expired
+        return bool(self.state.cost[tier] <= self.state.floor[tier]) or deadline.expired
 
     def _search(self, tier: int, deadline: Deadline, effort: _Effort, max_patience: int) -> None:
         """Alternate insertions and chains, doubling the patience after a round without a gain.

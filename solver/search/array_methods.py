@@ -10,9 +10,11 @@ from ..deadline import Deadline
 from ..kernel.compiler import is_compiling
 from .relaxation_methods import ColumnGeneration, Dive, IntegerProgram, RackBlocks, RackNeighbourhoods
 from .relaxed_problem import RelaxedProblem
-from .scheduler import Method
+from .scheduler import Method, unlocked
 
 if TYPE_CHECKING:
+    from collections.abc import Hashable
+
     from ..arrays.model import Assignment
     from ..local.search import LocalSearch
     from ..node_relaxation.relaxation import NodeRelaxation
@@ -24,16 +26,21 @@ _INTEGER_SHARES: Final = (20.0, 4.0, 0.5)
 
 
 class LocalSearchMethod(Method):
-    """A turn of local search in the scheduler's own thread. The first one starts the engines."""
+    """A turn of local search. The first one starts the engines."""
 
     name = "local search"
+    share = 2.0
+    concurrent = True
 
     def __init__(self, state: SearchState, arrays: ArraySearch) -> None:
         super().__init__(state)
         self._arrays = arrays
-        self.share = 2.0 if state.options.workers == 1 else 0.7  # it has the other cores anyway
         self.unavailable = False
         self._constructed = False
+
+    def resource(self, tier: int) -> Hashable:
+        """Return a new key: any number of threads may search a tier."""
+        return object()
 
     def applies(self, tier: int) -> bool:
         """Whether the array model has the tier, and the kernel is ready or may be."""
@@ -55,13 +62,14 @@ class LocalSearchMethod(Method):
         if not self._arrays.start() or (local := self._arrays.local) is None:
             self.unavailable = not is_compiling()
             return True
-        deadline, before = min(Deadline.after(budget), self.state.deadline), local.improvements
-        if self._constructed:
-            local.improve(tier + 1, deadline)
-        elif not local.improvements:
-            local.construct(None, deadline)
+        deadline, improved = min(Deadline.after(budget), self.state.deadline), False
+        with unlocked():
+            if self._constructed:
+                improved = local.improve(tier + 1, deadline)
+            elif not local.improvements:
+                improved = local.construct(None, deadline)
         self._constructed = True
-        self.state.credit_plan(local.improvements > before)
+        self.state.credit_plan(improved)
         return local.best is not None
 
 
@@ -120,5 +128,7 @@ class RelaxedRound(RelaxedProblem):
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:
         """See `RelaxedProblem`. A gain in the lower tiers alone is not credited."""
         local, alternative = self._local, self.costs(tier)
-        if local.adopt(hint, alternative, deadline) and local.best is not None:
+        with unlocked():
+            improved = local.adopt(hint, alternative, deadline)
+        if improved and local.best is not None:
             self.state.credit_plan(local.best.costs[: tier + 1] < alternative)

@@ -72,9 +72,7 @@ def new_local_search(problem: Problem, options: SolveOptions, deadline: Deadline
     """Return a local search, or None if the round has no array model or the kernel is not ready."""
     kernel = load_kernel(search_kernel, deadline)
     model = None if kernel is None else array_model(problem)
-    return (
-        None if kernel is None or model is None else LocalSearch(model, kernel, options.seed, options.tiers)
-    )
+    return None if kernel is None or model is None else LocalSearch(model, kernel, options.seed)
 
 
 def bound_open_tiers(problem: Problem, incumbent: Incumbent, seed: int, deadline: Deadline) -> None:

@@ -13,7 +13,7 @@ from ..deadline import monotonic
 from ..lns.search import LargeNeighbourhoodSearch
 from ..model.round_model import Completion, combinable_tiers
 from ..ordering.decoding import count_by_class
-from .scheduler import Method
+from .scheduler import Method, unlocked
 from .state import Decoded
 
 if TYPE_CHECKING:
@@ -85,7 +85,6 @@ class WholeModel(ModelMethod):
     """CP-SAT on the whole round. Solutions without an order of steps are excluded lazily."""
 
     name = "CP-SAT"
-    parallel = True
 
     def __init__(self, state: SearchState, covered: Callable[[int], bool] = lambda _: False) -> None:
         super().__init__(state, covered)
@@ -148,7 +147,6 @@ class Neighbourhoods(ModelMethod):
     """Large-neighbourhood search: CP-SAT on a few nodes at a time."""
 
     name = "neighbourhood search"
-    parallel = True
 
     @cached_property
     def _search(self) -> LargeNeighbourhoodSearch:
@@ -217,12 +215,12 @@ class LinearRelaxation(ModelMethod):
         if seconds <= 0 or name not in model.goals:
             return False
         stopper, cost, goal, start = new_interrupter(), model.cost(name), model.goals[name], monotonic()
-        bound, interrupted = run_interruptibly(
-            lambda: lp_bound(rows, cost, seconds, stopper), stopper.interrupt
-        )
+        above = state.above(tier)
+        with unlocked():
+            bound, interrupted = run_interruptibly(
+                lambda: lp_bound(rows, cost, seconds, stopper), stopper.interrupt
+            )
         state.interrupted |= interrupted
         if bound is not None:
-            state.add_bound(
-                name, goal.terms.constant + (bound if goal.sense == "min" else -bound), state.above(tier)
-            )
+            state.add_bound(name, goal.terms.constant + (bound if goal.sense == "min" else -bound), above)
         return monotonic() - start >= 0.9 * seconds

@@ -21,7 +21,6 @@ class GroupDomains(Method):
     """Choose a domain for each pod group first, and then nodes within each domain. It ignores evictions."""
 
     name = "group domains"
-    parallel = True
 
     def __init__(self, state: SearchState, has_integer_form: Callable[[int], bool]) -> None:
         super().__init__(state)

@@ -10,9 +10,11 @@ from typing import TYPE_CHECKING, Final
 from ..backends.cpsat import new_solver
 from ..deadline import Deadline
 from ..kernel.compiler import is_compiling
-from .scheduler import Method
+from .scheduler import Method, unlocked
 
 if TYPE_CHECKING:
+    from collections.abc import Hashable, Sequence
+
     from ortools.sat.python import cp_model
 
     from ..arrays.model import Assignment
@@ -22,10 +24,14 @@ if TYPE_CHECKING:
 # Seconds of a first turn on the integer form, and more for each variable if it solves the whole form.
 _INTEGER_BUDGET: Final = 1.0
 _BUDGET_PER_VARIABLE: Final = 5e-4
+# Column generation and dives share a tier's master and its scratch arrays.
+_MASTER: Final = "master"
 
 
 class RelaxedMethod(Method):
     """A method on the relaxation of a problem."""
+
+    concurrent = True
 
     def __init__(self, problem: RelaxedProblem, share: float) -> None:
         super().__init__(problem.state)
@@ -42,11 +48,16 @@ class RelaxedMethod(Method):
 
     def _adopt(self, tier: int, hint: Assignment | None) -> bool:
         """Offer a solution; return whether that gained."""
-        state, tally = self.state, self.state.tally(self.name)
+        state, tally = self.state, self.state.turn
         plans = tally.plans
         if hint is not None:
             self._problem.adopt(tier, hint, min(state.deadline, Deadline.after(state.sweep_seconds)))
         return tally.plans > plans
+
+    def _add_bound(self, tier: int, given: Sequence[int], bound: int) -> None:
+        """Record a bound, unless another thread has changed the costs above that it was computed for."""
+        if self._problem.costs(tier)[:-1] == tuple(given):
+            self._problem.add_bound(tier, bound)
 
     def _solver(self, seconds: float) -> cp_model.CpSolver:
         options = replace(self.state.options, workers=1)
@@ -76,6 +87,10 @@ class ColumnGeneration(RelaxedMethod):
         has_time = self.state.tally(self.name).seconds < self.state.deadline.remaining
         return has_time and not relaxation.has_first_bound(self._problem.costs(tier)[:-1])
 
+    def resource(self, tier: int) -> Hashable:
+        """Return the key of the tier's master."""
+        return _MASTER, tier
+
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Generate columns."""
         problem, budget = self._problem, deadline.remaining
@@ -84,8 +99,10 @@ class ColumnGeneration(RelaxedMethod):
             return True
         *given, cost = problem.costs(tier)
         deadline = min(Deadline.after(budget), self.state.deadline)
-        can_improve = relaxation.improve(given, cost, problem.assignment(tier), deadline)
-        problem.add_bound(tier, bound := relaxation.bound(given))
+        plan = problem.assignment(tier)
+        with unlocked(needs_costs_above=False):  # its cuts hold for any costs above
+            can_improve = relaxation.improve(given, cost, plan, deadline)
+        self._add_bound(tier, given, bound := relaxation.bound(given))
         return can_improve and bound < cost
 
 
@@ -100,10 +117,9 @@ class _PlanMethod(RelaxedMethod):
         """Adopt solutions until the tier is closed. The turn goes on for as long as they gain."""
         state, above = self.state, self.state.costs[:tier]
         while not state.deadline.expired:
-            if self._adopt(tier, self._solution(tier, deadline)):
-                if state.update()[:tier] != above or not state.gaps()[tier] or not self.applies(tier):
-                    break
-            elif deadline.expired:
+            if not self._adopt(tier, self._solution(tier, deadline)) and deadline.expired:
+                break
+            if state.update()[:tier] != above or not state.gaps()[tier] or not self.applies(tier):
                 break
         return True
 
@@ -120,9 +136,15 @@ class Dive(_PlanMethod):
         *given, cost = self._problem.costs(tier)
         return relaxation.can_dive(given, cost)
 
+    def resource(self, tier: int) -> Hashable:
+        """Return the key of the tier's master."""
+        return _MASTER, tier
+
     def _solution(self, tier: int, deadline: Deadline) -> Assignment | None:
         (*given, cost), plan = self._problem.costs(tier), self._problem.assignment(tier)
-        return self._relaxation(tier).dive(given, cost, plan, self.state.deadline.fraction(0.7))
+        relaxation, deadline = self._relaxation(tier), self.state.deadline.fraction(0.7)
+        with unlocked():
+            return relaxation.dive(given, cost, plan, deadline)
 
 
 class _IntegerMethod(RelaxedMethod):
@@ -147,10 +169,11 @@ class IntegerProgram(_IntegerMethod):
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Prove that the plan is optimal in the tier, or find a better one."""
         (*given, cost), plan = self._problem.costs(tier), self._problem.assignment(tier)
-        solver = self._solver(deadline.remaining)
-        bound, hint, complete = self._relaxation(tier).integer.branch(given, cost, plan, solver)
+        integer, solver = self._relaxation(tier).integer, self._solver(deadline.remaining)
+        with unlocked():
+            bound, hint, complete = integer.branch(given, cost, plan, solver)
         if bound is not None:
-            self._problem.add_bound(tier, bound)
+            self._add_bound(tier, given, bound)
         self._adopt(tier, hint)
         return not complete
 
@@ -168,8 +191,10 @@ class RackBlocks(_IntegerMethod):
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Raise the tier's bound, and leave cuts for the integer program."""
         *given, cost = self._problem.costs(tier)
-        bound, can_improve = self._relaxation(tier).integer.price_racks(given, cost, self._solver, deadline)
-        self._problem.add_bound(tier, bound)
+        integer = self._relaxation(tier).integer
+        with unlocked():
+            bound, can_improve = integer.price_racks(given, cost, self._solver, deadline)
+        self._add_bound(tier, given, bound)
         return can_improve
 
 
@@ -184,4 +209,6 @@ class RackNeighbourhoods(_IntegerMethod, _PlanMethod):
 
     def _solution(self, tier: int, deadline: Deadline) -> Assignment | None:
         (*given, cost), plan = self._problem.costs(tier), self._problem.assignment(tier)
-        return self._relaxation(tier).integer.search_racks(given, cost, plan, self._solver, deadline)
+        integer = self._relaxation(tier).integer
+        with unlocked():
+            return integer.search_racks(given, cost, plan, self._solver, deadline)

@@ -1,18 +1,25 @@
-"""The main loop of every search: methods take turns on the open tiers (`turns`)."""
+"""The main loop of every search: methods take turns on the open tiers, in one thread or in several.
+
+`turns` has the rule that divides the time. One lock guards the search state. A turn holds it throughout,
+except in its `unlocked` blocks, so only those run in parallel.
+"""
 
 from __future__ import annotations
 
+import threading
 from abc import ABC, abstractmethod
 from collections import defaultdict
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar, copy_context
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from ..deadline import Deadline, OutOfTime, monotonic
+from ..deadline import Deadline, OutOfTime, expiring_when, monotonic
 from ..failures import contained
 from ..turns import Account, tier_weights
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Hashable, Iterator, Sequence
 
     from .state import SearchState
 
@@ -20,6 +27,8 @@ if TYPE_CHECKING:
 _LONGEST_TURN: Final = 0.35
 # Seconds below which the rest of the time is not divided further.
 _SHORTEST_TURN: Final = 0.3
+# Threads beyond this gain little, and each has its own copy of the local search state.
+MAX_THREADS: Final = 16
 
 
 class Method(ABC):
@@ -31,13 +40,14 @@ class Method(ABC):
         As shown in the statistics.
     share : float
         Its weight in the division of time.
-    parallel : bool
-        Whether it uses all workers itself.
+    concurrent : bool
+        Whether it computes in `unlocked` blocks, and may run in any thread. The other methods run in the
+        calling thread, and no turn starts meanwhile.
     """
 
     name: ClassVar[str]
     share: float = 1.0
-    parallel: bool = False
+    concurrent: bool = False
 
     def __init__(self, state: SearchState) -> None:
         self.state = state
@@ -54,58 +64,171 @@ class Method(ABC):
         """Return the seconds of its first turn on a tier."""
         return 0.25
 
+    def resource(self, tier: int) -> Hashable:
+        """Return a key for the data that its turn changes. Turns with the same key never overlap."""
+        return self, tier
+
     @abstractmethod
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Work on a tier, given the plan's values above it; return whether more time could gain anything."""
 
 
-def schedule(
-    state: SearchState, methods: Sequence[Method], before_turn: Callable[[Method], None] = lambda _: None
-) -> None:
+@dataclass(eq=False)
+class _Turn:
+    """`given` holds the costs above the tier at the start. `waited` is the time waited for the lock."""
+
+    method: Method
+    tier: int
+    given: tuple[int, ...]
+    seconds: float
+    waited: float = 0.0
+
+
+_current: ContextVar[tuple[_Scheduler, _Turn] | None] = ContextVar("turn", default=None)
+
+
+def schedule(state: SearchState, methods: Sequence[Method], threads: int = 1) -> None:
     """Run methods until all tiers are closed, none can gain, or the time is up."""
-    accounts: dict[tuple[Method, int], Account] = defaultdict(Account)
-    failed: set[Method] = set()
-    while not state.interrupted and not state.deadline.expired:
-        costs, turns = state.update(), []
-        weights = tier_weights(costs, state.gaps())
-        for rank, method in enumerate(methods):
-            for tier, weight in weights.items():
-                account = accounts[method, tier]
-                account.follow(costs[:tier])
-                if method not in failed and account.finished != costs[: tier + 1]:
-                    with _guarded(method, failed):
-                        if method.applies(tier):
-                            budget = method.first_budget(tier)
-                            urgent = method.is_urgent(tier)
-                            debt = 0 if urgent else account.debt(budget, method.share * weight)
-                            turns.append((debt, rank, tier, budget))
-        if not (turns := [turn for turn in turns if methods[turn[1]] not in failed]):
-            return
-        _, rank, tier, budget = min(turns)
-        method, account, seconds = methods[rank], accounts[methods[rank], tier], state.deadline.remaining
-        if len(turns) > 1 and seconds > _SHORTEST_TURN:
-            seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), account.growth * budget)
-        with contained():
-            before_turn(method)
-        start, gains = monotonic(), state.tally(method.name).gains
-        with state.turn_of(method.name), _guarded(method, failed):
-            if not _run(method, tier, Deadline.after(seconds)):
-                account.finished = state.update()[: tier + 1]
-        account.record(monotonic() - start, gained=state.tally(method.name).gains > gains)
-        state.report_best(state.names[tier])
+    _Scheduler(state, methods, min(threads, MAX_THREADS)).run()
 
 
 @contextmanager
-def _guarded(method: Method, failed: set[Method]) -> Iterator[None]:
-    """Let an internal error end the method, not the search."""
-    failed.add(method)
-    with contained():
+def unlocked(*, needs_costs_above: bool = True) -> Iterator[None]:
+    """Let other turns run during a block of a concurrent method. The block must not use the search state.
+
+    Its deadlines expire as soon as the turn is obsolete: the search ends, the tier is closed, or, if
+    `needs_costs_above`, a cost above it has changed. The best plan may be another one after the block.
+    """
+    if (current := _current.get()) is None or current[0].threads == 1:
         yield
-        failed.remove(method)
+    else:
+        with current[0].released(current[1], needs_costs_above=needs_costs_above):
+            yield
+
+
+class _Scheduler:
+    def __init__(self, state: SearchState, methods: Sequence[Method], threads: int) -> None:
+        self._state, self._methods, self.threads = state, methods, threads
+        self._accounts: dict[tuple[Method, int], Account] = defaultdict(Account)
+        self._weights: dict[int, float] = {}  # of the open tiers
+        self._failed: set[Method] = set()
+        self._running: list[_Turn] = []
+        self._lock, self._context = threading.Condition(), copy_context()
+        self._helpers: list[threading.Thread] = []
+        self._errors: list[BaseException] = []
+        self._stopping = False
+
+    def run(self) -> None:
+        try:
+            self._take_turns(is_main=True)
+        finally:
+            self._stopping = True
+            for helper in self._helpers:
+                helper.join()
+        if self._errors:
+            raise self._errors[0]
+
+    def _take_turns(self, *, is_main: bool) -> None:
+        state = self._state
+        try:
+            self._lock.acquire()
+            while not (self._stopping or state.interrupted or state.deadline.expired):
+                if turn := self._next_turn(is_main=is_main):
+                    self._take(turn)
+                    self._lock.notify_all()
+                    state.report_best(state.names[turn.tier])
+                elif is_main and not (self._running and self._weights):
+                    return
+                else:
+                    self._lock.wait(_SHORTEST_TURN)
+        finally:
+            self._stopping = True
+            with suppress(RuntimeError):  # Ctrl-C came while this thread waited for the lock
+                self._lock.notify_all()
+                self._lock.release()
+
+    def _next_turn(self, *, is_main: bool) -> _Turn | None:
+        """Choose the method and tier with the least time per weight. Only the main thread heeds urgency."""
+        costs, candidates = self._state.update(), []
+        self._weights = tier_weights(costs, self._state.gaps())
+        busy = {turn.method.resource(turn.tier) for turn in self._running}
+        for rank, method in enumerate(self._methods):
+            for tier, weight in self._weights.items():
+                account = self._accounts[method, tier]
+                account.follow(costs[:tier])
+                if method in self._failed or account.finished == costs[: tier + 1]:
+                    continue
+                with self._guarded(method):
+                    is_free = (is_main or method.concurrent) and method.resource(tier) not in busy
+                    if is_free and method.applies(tier):
+                        budget, urgent = method.first_budget(tier), is_main and method.is_urgent(tier)
+                        debt = 0 if urgent else account.debt(budget, method.share * weight)
+                        candidates.append((debt, rank, tier, account.growth * budget))
+        if not (candidates := [each for each in candidates if self._methods[each[1]] not in self._failed]):
+            return None
+        (_, rank, tier, budget), seconds = min(candidates), self._state.deadline.remaining
+        if len(candidates) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
+            seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), budget)
+        return _Turn(self._methods[rank], tier, costs[:tier], seconds)
+
+    def _take(self, turn: _Turn) -> None:
+        state, method, account = self._state, turn.method, self._accounts[turn.method, turn.tier]
+        start, token = monotonic(), _current.set((self, turn))
+        self._running.append(turn)
+        try:
+            with state.turn_of(method.name) as tally, self._guarded(method):
+                if not _run(method, turn.tier, Deadline.after(turn.seconds)):
+                    costs = state.update()
+                    if not method.concurrent or costs[: turn.tier] == turn.given:
+                        account.finished = costs[: turn.tier + 1]
+        finally:
+            self._running.remove(turn)
+            _current.reset(token)
+        account.record(monotonic() - start - turn.waited, gained=tally.gains > 0)
+
+    @contextmanager
+    def released(self, turn: _Turn, *, needs_costs_above: bool) -> Iterator[None]:
+        """See `unlocked`. The first such block starts the other threads, so small rounds never have any."""
+
+        def is_obsolete() -> bool:
+            is_outdated = needs_costs_above and self._state.costs[: turn.tier] != turn.given
+            return self._stopping or turn.tier not in self._weights or is_outdated
+
+        if is_obsolete():
+            raise OutOfTime
+        while len(self._helpers) < self.threads - 1:
+            helper = threading.Thread(target=self._context.copy().run, args=(self._help,), daemon=True)
+            helper.start()
+            self._helpers.append(helper)
+        self._lock.notify_all()
+        self._lock.release()
+        try:
+            with expiring_when(is_obsolete):
+                yield
+        finally:
+            start = monotonic()
+            self._lock.acquire()
+            turn.waited += monotonic() - start
+
+    def _help(self) -> None:
+        try:
+            self._take_turns(is_main=False)
+        except BaseException as error:
+            self._errors.append(error)
+
+    @contextmanager
+    def _guarded(self, method: Method) -> Iterator[None]:
+        """Let an internal error end the method, not the search."""
+        succeeded = False
+        with contained():
+            yield
+            succeeded = True
+        if not succeeded:
+            self._failed.add(method)
 
 
 def _run(method: Method, tier: int, deadline: Deadline) -> bool:
     try:
         return method.run(tier, deadline)
-    except OutOfTime:  # while building a model
+    except OutOfTime:  # while building a model, or because the turn is obsolete
         return False

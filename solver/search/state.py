@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from collections import defaultdict
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -87,6 +88,13 @@ class Tally:
         """How often it improved a plan or a bound."""
         return self.plans + self.bounds
 
+    def add(self, other: Tally) -> None:
+        """Add the counts of another record."""
+        self.seconds += other.seconds
+        self.turns += other.turns
+        self.plans += other.plans
+        self.bounds += other.bounds
+
 
 @dataclass
 class SearchState:
@@ -123,7 +131,7 @@ class SearchState:
     costs: tuple[int, ...] = field(init=False)
     _model: RoundModel | None = field(default=None, init=False)
     _tallies: dict[str, Tally] = field(default_factory=lambda: defaultdict(Tally), init=False)
-    _current: Tally = field(default_factory=Tally, init=False)
+    _turns: dict[int, Tally] = field(default_factory=dict, init=False)  # by thread
 
     def __post_init__(self) -> None:
         self.deadline = Deadline(self.start + self.options.time_limit)
@@ -260,13 +268,13 @@ class SearchState:
         value = self.evaluate(outcome, end)
         if value.within_limits and value.costs < self.incumbent.valuation.costs:
             self.validate(outcome)
-            self._current.plans += 1
+            self.turn.plans += 1
         self.incumbent.offer(outcome, value)
         return value
 
     def credit_plan(self, improved: bool) -> None:
         """Note whether the current method has improved the best candidate."""
-        self._current.plans += improved
+        self.turn.plans += improved
 
     def validate(self, outcome: Outcome) -> None:
         """Raise an internal error unless an outcome passes its replay."""
@@ -279,7 +287,7 @@ class SearchState:
         """Record a bound for the plans that are no worse than some values of the first tiers."""
         given = tuple(self.incumbent.cost(*pair) for pair in above)
         if self.incumbent.cost(name, bound) > self.incumbent.cost(name, self.bound(name, given)):
-            self._current.bounds += 1
+            self.turn.bounds += 1
             self.incumbent.add_bound(name, bound, given)
 
     def put_in_order(self, assignment: Assignment, deadline: Deadline) -> None:
@@ -313,16 +321,21 @@ class SearchState:
         """Return a method's record."""
         return self._tallies[method]
 
+    @property
+    def turn(self) -> Tally:
+        """The record of the calling thread's current turn."""
+        return self._turns.get(threading.get_ident()) or Tally()
+
     @contextmanager
-    def turn_of(self, method: str) -> Iterator[None]:
+    def turn_of(self, method: str) -> Iterator[Tally]:
         """Credit the time, plans and bounds of the block to a method."""
-        previous, self._current, start = self._current, self._tallies[method], monotonic()
+        thread, outer, total, start = threading.get_ident(), self.turn, self._tallies[method], monotonic()
+        self._turns[thread] = tally = Tally(turns=1)
         try:
-            yield
+            yield tally
         finally:
-            self._current.seconds += monotonic() - start
-            self._current.turns += 1
-            self._current = previous
+            tally.seconds, self._turns[thread] = monotonic() - start, outer
+            total.add(tally)
 
     def statistics(self) -> tuple[MethodStats, ...]:
         """Return the record of each method that has had a turn."""

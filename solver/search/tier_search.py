@@ -18,14 +18,14 @@ from .exact import LinearRelaxation, Neighbourhoods, WholeModel
 from .group_domains import GroupDomains
 from .params import SearchParams, default_params
 from .scheduler import Method, schedule
-from .state import SearchState
+from .state import SearchState, Tally
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ...encoders.problem import Problem
     from ...models.search_point import SearchPoint
-    from ..local.search import LocalSearch
+    from ..local.background import BackgroundSearch
     from ..options import ProgressCallback, SolveOptions
     from ..plans.objective import ObjectiveVector
     from ..plans.outcome import Outcome
@@ -43,7 +43,7 @@ NOT_COMPILED: Final = (
 
 @dataclass
 class RoundSearch:
-    """The search for the best admissible outcome of one problem. `local` may have started early."""
+    """The search for the best admissible outcome of one problem. `head_start` may be running."""
 
     problem: Problem
     options: SolveOptions
@@ -51,14 +51,14 @@ class RoundSearch:
     start: float = field(default_factory=monotonic)
     params: SearchParams = field(default_factory=default_params)
     listener: ProgressListener = ignore_progress
-    local: LocalSearch | None = None
+    head_start: BackgroundSearch | None = None
 
     def __post_init__(self) -> None:
         self.state = SearchState(
             self.problem, self.options, self.params, self.progress, self.start, self.listener
         )
         self._record = Record(self.start)
-        self._arrays = ArraySearch(self.state, self.local)
+        self._arrays = ArraySearch(self.state, self.head_start.local if self.head_start else None)
         self._local = LocalSearchMethod(self.state, self._arrays)
 
     @property
@@ -131,9 +131,10 @@ class RoundSearch:
             if not all([*map(state.closed, state.names)]) and warm_start.start is not None:
                 self._consider(warm_start.start)
             state.incumbent.follow(self._record)
+            self._end_head_start()
             grace = max(_MIN_GRACE, _GRACE_SHARE * self.options.time_limit)
             with contained(), state.deadline.reserving(-grace).enforced():
-                schedule(state, self.methods(), self._share_cores)
+                schedule(state, self.methods(), self.options.workers)
         except OutOfTime:
             pass
         except KeyboardInterrupt:
@@ -141,8 +142,7 @@ class RoundSearch:
             for outcome in waiting:  # however early the interrupt, the plan is no worse than they are
                 self._consider(outcome)
         finally:
-            with contained():
-                self._pause()
+            self._end_head_start()
         self._finish()
 
     def _consider(self, outcome: Outcome) -> None:
@@ -151,22 +151,20 @@ class RoundSearch:
         if (repaired := repair(self.problem, outcome, state.deadline)) is None:
             return
         # The final replay checks it. With a head start, a replay takes seconds and a better plan is near.
-        if state.deadline.expired or self.local is not None:
+        if state.deadline.expired or self.head_start is not None:
             state.incumbent.offer(repaired, state.evaluate(repaired))
         else:
             state.offer(repaired)
 
-    def _share_cores(self, method: Method) -> None:
-        """Give local search the cores that a method leaves idle."""
-        if method.parallel:
-            self._pause()
-        elif self._arrays.local is not None:
-            self._arrays.start()
-            self._arrays.local.resume(self.options.workers - 1)
-
-    def _pause(self) -> None:
-        if self._arrays.local is not None:
-            self._arrays.local.pause()
+    def _end_head_start(self) -> None:
+        """Stop the background threads, and add their work to the statistics."""
+        head_start, self.head_start = self.head_start, None
+        if head_start is not None:
+            with contained():
+                head_start.stop()
+            self.state.tally(self._local.name).add(
+                Tally(head_start.seconds, 1, head_start.local.improvements)
+            )
 
     def _finish(self) -> None:
         """Decode the last candidate, and report every tier."""
@@ -174,11 +172,12 @@ class RoundSearch:
         with contained():
             state.flush()
             self._arrays.record_bounds(state.costs)
-        if local is not None:
-            tally = state.tally(self._local.name)
-            tally.seconds, tally.turns = tally.seconds + local.background_seconds, max(tally.turns, 1)
-            tally.plans = local.improvements
-        elif state.large and any(state.gaps()) and (self._arrays.kernel_missing or is_compiling()):
+        if (
+            local is None
+            and state.large
+            and any(state.gaps())
+            and (self._arrays.kernel_missing or is_compiling())
+        ):
             report([NOT_COMPILED])
         for name in state.names:
             state.report_best(name)

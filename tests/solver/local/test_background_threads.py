@@ -1,4 +1,4 @@
-"""The threads of local search end with the run, however that ends."""
+"""The threads of a search end with the run, however that ends."""
 
 import threading
 from dataclasses import replace
@@ -13,6 +13,8 @@ from kubestow.instances.manifests import snapshot_of
 from kubestow.solver import api
 from kubestow.solver.failures import STRICT
 from kubestow.solver.kernel import search
+from kubestow.solver.local import background
+from kubestow.solver.local.background import BackgroundSearch
 from kubestow.solver.local.search import LocalSearch
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.relaxation_methods import ColumnGeneration
@@ -23,18 +25,18 @@ THREE_WORKERS = replace(OPTIONS, workers=3)
 
 @pytest.fixture(autouse=True)
 def threads(monkeypatch):
-    """Start local search before greedy; return the threads that it starts."""
+    """Start local search before greedy; return the threads that the run starts."""
     compiled(search)
     search_with(monkeypatch, small_model=0, huge_model=0)
     only_methods(monkeypatch, LocalSearchMethod, ColumnGeneration)
     monkeypatch.setattr(api, "_HEAD_START_PODS", 0)
-    started, resume = set(), LocalSearch.resume
+    started, start = set(), threading.Thread.start
 
-    def recording(self, count):
-        resume(self, count)
-        started.update(self._threads)
+    def recording(self):
+        start(self)
+        started.add(self)
 
-    monkeypatch.setattr(LocalSearch, "resume", recording)
+    monkeypatch.setattr(threading.Thread, "start", recording)
     return started
 
 
@@ -53,9 +55,9 @@ def test_a_background_thread_builds_a_solution_by_itself(monkeypatch):
     local, built = LocalSearch(model_of(SNAPSHOT), compiled(search), 0), threading.Event()
     construct = local.construct
     monkeypatch.setattr(local, "construct", lambda *a, **k: (construct(*a, **k), built.set()))
-    local.resume(1)
+    head_start = BackgroundSearch(local, 1)
     built.wait(AMPLE_SECONDS)
-    local.pause()
+    head_start.stop()
     assert local.best is not None
     assert local.moves > 0
 
@@ -87,7 +89,7 @@ def test_a_fatal_error_of_a_method_ends_the_threads(threads, monkeypatch):
 
 def test_errors_of_all_background_threads_become_a_note(threads, monkeypatch):
     monkeypatch.delenv(STRICT)
-    monkeypatch.setattr(LocalSearch, "_take_turn", raising(ValueError("no domain")))
+    monkeypatch.setattr(background, "expiring_when", raising(ValueError("no domain")))
     monkeypatch.setattr(ColumnGeneration, "run", raising(KeyboardInterrupt))
     plan = api.solve(SNAPSHOT, THREE_WORKERS)
     assert plan.stats.verified

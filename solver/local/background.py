@@ -1,0 +1,58 @@
+"""Local search in background threads, for the time before the scheduler starts."""
+
+from __future__ import annotations
+
+import threading
+from typing import TYPE_CHECKING, Final
+
+from ..deadline import Deadline, expiring_when, monotonic
+from ..turns import tier_weights
+
+if TYPE_CHECKING:
+    from .search import LocalSearch
+
+# Seconds for a thread's first solution, and then for the first open tier in each pass over the tiers.
+_TURN: Final = 1.0
+
+
+class BackgroundSearch:
+    """Threads that each build a solution, and then improve the best one in the first `tiers` tiers.
+
+    `seconds` sums their time.
+    """
+
+    def __init__(self, local: LocalSearch, threads: int, tiers: int | None = None) -> None:
+        self.local, self._tiers, self.seconds = local, tiers, 0.0
+        self._stopping, self._errors = threading.Event(), list[Exception]()
+        self.threads = [threading.Thread(target=self._run, daemon=True) for _ in range(threads)]
+        for thread in self.threads:
+            thread.start()
+
+    def stop(self) -> None:
+        """End the threads, once they have offered their solutions. The first error is raised here."""
+        self._stopping.set()
+        for thread in self.threads:
+            thread.join()
+        if self._errors:
+            error, self._errors = self._errors[0], []
+            raise error
+
+    def _run(self) -> None:
+        start = monotonic()
+        try:
+            with expiring_when(self._stopping.is_set):
+                self.local.construct(None, Deadline.after(_TURN))
+                while not self._stopping.is_set() and (weights := self._open_tiers()):
+                    for tier, weight in weights.items():
+                        if not self._stopping.is_set():
+                            self.local.improve(tier + 1, Deadline.after(weight * _TURN))
+        except Exception as error:
+            self._errors.append(error)
+        self.seconds += monotonic() - start
+
+    def _open_tiers(self) -> dict[int, float]:
+        """Return the weights of the tiers in which the best solution may improve."""
+        local = self.local
+        costs = () if local.best is None else local.best.costs[: self._tiers]
+        gaps = [(cost - local.floor(costs[:k])) * local.has_candidates(k + 1) for k, cost in enumerate(costs)]
+        return tier_weights(costs, gaps)

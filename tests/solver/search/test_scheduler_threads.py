@@ -1,0 +1,133 @@
+"""The scheduler in several threads, with fake methods. Barriers and events order the steps."""
+
+import threading
+from collections import Counter
+
+import pytest
+from support.assertions.plans import AMPLE_SECONDS
+from support.builders.core import cluster, node, pod
+
+from kubestow.encoders.build import build_problem
+from kubestow.framework.build import build_cluster
+from kubestow.solver.deadline import NEVER, monotonic
+from kubestow.solver.options import SolveOptions
+from kubestow.solver.search.params import SearchParams
+from kubestow.solver.search.scheduler import Method, schedule, unlocked
+from kubestow.solver.search.state import SearchState
+
+
+class FakeSearch(SearchState):
+    """A search whose first tiers have given gaps."""
+
+    def __init__(self, *gaps):
+        pods = (pod(f"p{priority}").priority(priority) for priority in range(3))
+        problem = build_problem(build_cluster(cluster(node("a"), *pods)))
+        super().__init__(problem, SolveOptions(time_limit=AMPLE_SECONDS), SearchParams(), None, monotonic())
+        self.open_gaps = list(gaps)
+
+    def update(self):
+        self.costs = tuple(1000 + gap for gap in self.open_gaps)
+        return self.costs
+
+    def gaps(self):
+        return self.open_gaps
+
+
+class Scripted(Method):
+    """Calls `turn` with the tier, once for each tier and costs."""
+
+    name = "scripted"
+
+    def __init__(self, state, turn, *, concurrent=True):
+        super().__init__(state)
+        self.turn, self.concurrent = turn, concurrent
+
+    def applies(self, tier):
+        return True
+
+    def run(self, tier, deadline):
+        self.turn(tier)
+        return False
+
+
+def wait_until_cancelled():
+    deadline = monotonic() + AMPLE_SECONDS / 2
+    while not NEVER.expired and monotonic() < deadline:
+        threading.Event().wait(0.001)
+    return NEVER.expired
+
+
+def test_unlocked_blocks_of_different_tiers_overlap():
+    search, barrier, threads = FakeSearch(5, 5, 5), threading.Barrier(3), {}
+
+    def turn(tier):
+        with unlocked():
+            barrier.wait(AMPLE_SECONDS)
+        threads[tier] = threading.get_ident()
+        search.credit_plan(improved=True)
+
+    schedule(search, [Scripted(search, turn)], threads=3)
+    assert len(set(threads.values())) == 3
+    assert [(each.turns, each.plans) for each in search.statistics()] == [(3, 3)]
+
+
+def test_turns_with_the_same_resource_never_overlap():
+    search, running, peaks = FakeSearch(5, 5, 5), Counter(), []
+
+    def turn(tier):
+        running["turns"] += 1
+        with unlocked():
+            threading.Event().wait(0.01)
+        peaks.append(running["turns"])
+        running["turns"] -= 1
+
+    method = Scripted(search, turn)
+    method.resource = lambda tier: "shared"
+    schedule(search, [method], threads=3)
+    assert peaks == [1, 1, 1]
+
+
+def test_method_that_is_not_concurrent_runs_in_the_calling_thread():
+    search, threads = FakeSearch(5, 5, 5), []
+
+    def wait(tier):
+        with unlocked():
+            threading.Event().wait(0.01)
+
+    exclusive = Scripted(search, lambda tier: threads.append(threading.get_ident()), concurrent=False)
+    schedule(search, [Scripted(search, wait), exclusive], threads=3)
+    assert threads == [threading.get_ident()] * 3
+
+
+def test_closing_a_tier_cancels_the_turn_below_and_runs_it_again():
+    search, barrier, cancellations = FakeSearch(5, 5), threading.Barrier(2), []
+
+    def turn(tier):
+        if not search.open_gaps[0]:
+            cancellations.append("repeated")
+            return
+        with unlocked():
+            barrier.wait(AMPLE_SECONDS)
+            if tier:
+                cancellations.append(wait_until_cancelled())
+        search.open_gaps[0] = 0
+
+    schedule(search, [Scripted(search, turn)], threads=2)
+    assert cancellations == [True, "repeated"]
+
+
+@pytest.mark.parametrize("failing_tier", [0, 1], ids=["calling thread", "helper thread"])
+@pytest.mark.parametrize("error", [KeyboardInterrupt, ValueError])
+def test_error_in_one_thread_cancels_the_other_and_is_raised(error, failing_tier):
+    search, barrier, cancellations = FakeSearch(5, 5), threading.Barrier(2), []
+
+    def turn(tier):
+        with unlocked():
+            barrier.wait(AMPLE_SECONDS)
+            if tier == failing_tier:
+                raise error
+            cancellations.append(wait_until_cancelled())
+
+    with pytest.raises(error):
+        schedule(search, [Scripted(search, turn)], threads=2)
+    assert cancellations == [True]
