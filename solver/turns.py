@@ -11,13 +11,17 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
-# A tier is nearly closed within one unit, or within this share of its value. Its weight is then reduced.
+# A tier is nearly closed within one unit, or within this share of its value.
 _NARROW_GAP: Final = 0.01
-_NARROW_WEIGHT: Final = 0.3
-# Below a wide gap the values above are likely to change, which voids the work.
-_BELOW_WIDE_GAP: Final = 0.3
+# The weight of the next open tier, relative to a tier that has just improved, and its growth with each stall.
+_BELOW_IMPROVING: Final = 0.3
+_GROWTH_PER_STALL: Final = 2.0
+_MAX_STALLS: Final = 4
+# The limit of that weight: below a nearly closed tier, and below any other.
+_BELOW_NARROW: Final = 3.0
+_BELOW_WIDE: Final = 0.5
 # The most halvings of a pair's weight.
 _MAX_IDLE: Final = 3
 
@@ -50,12 +54,16 @@ class Account:
         self.idle = 0 if gained else min(self.idle + 1, _MAX_IDLE)
 
 
-def tier_weights(values: Sequence[int], gaps: Sequence[int]) -> dict[int, float]:
-    """Weight the open tiers, by position. A nearly closed tier yields most of its time to those below."""
+def tier_weights(values: Sequence[int], gaps: Sequence[int], stalls: Mapping[int, int]) -> dict[int, float]:
+    """Weight the open tiers, by position. `stalls` counts each tier's turns since its cost last fell.
+
+    A tier that still improves keeps most of the time, because each gain voids the work below it. The longer
+    it stalls, the more time those tiers get, especially if it is nearly closed.
+    """
     weights, weight = {}, 1.0
     for tier, (value, gap) in enumerate(zip(values, gaps, strict=True)):
-        if gap > max(1, _NARROW_GAP * abs(value)):
-            weights[tier], weight = weight, weight * _BELOW_WIDE_GAP
-        elif gap > 0:
-            weights[tier] = weight * _NARROW_WEIGHT
+        if gap > 0:
+            below = _BELOW_IMPROVING * _GROWTH_PER_STALL ** min(stalls.get(tier, 0), _MAX_STALLS)
+            weights[tier] = weight
+            weight *= min(below, _BELOW_NARROW if gap <= max(1, _NARROW_GAP * abs(value)) else _BELOW_WIDE)
     return weights

@@ -55,4 +55,4 @@ class BackgroundSearch:
         local = self.local
         costs = () if local.best is None else local.best.costs[: self._tiers]
         gaps = [(cost - local.floor(costs[:k])) * local.has_candidates(k + 1) for k, cost in enumerate(costs)]
-        return tier_weights(costs, gaps)
+        return tier_weights(costs, gaps, {})

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import threading
 from abc import ABC, abstractmethod
-from collections import defaultdict
+from collections import Counter, defaultdict
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar, copy_context
 from dataclasses import dataclass
@@ -111,6 +111,9 @@ class _Scheduler:
         self._state, self._methods, self.threads = state, methods, threads
         self._accounts: dict[tuple[Method, int], Account] = defaultdict(Account)
         self._weights: dict[int, float] = {}  # of the open tiers
+        self._stalls: Counter[tuple[int, ...]] = (
+            Counter()
+        )  # turns without a gain, by the costs down to a tier
         self._failed: set[Method] = set()
         self._running: list[_Turn] = []
         self._lock, self._context = threading.Condition(), copy_context()
@@ -150,7 +153,8 @@ class _Scheduler:
     def _next_turn(self, *, is_main: bool) -> _Turn | None:
         """Choose the method and tier with the least time per weight. Only the main thread heeds urgency."""
         costs, candidates = self._state.update(), []
-        self._weights = tier_weights(costs, self._state.gaps())
+        stalls = {tier: self._stalls[costs[: tier + 1]] for tier in range(len(costs))}
+        self._weights = tier_weights(costs, self._state.gaps(), stalls)
         busy = {turn.method.resource(turn.tier) for turn in self._running}
         for rank, method in enumerate(self._methods):
             for tier, weight in self._weights.items():
@@ -185,6 +189,7 @@ class _Scheduler:
             self._running.remove(turn)
             _current.reset(token)
         account.record(monotonic() - start - turn.waited, gained=tally.gains > 0)
+        self._stalls[state.costs[: turn.tier + 1]] += tally.gains == 0
 
     @contextmanager
     def released(self, turn: _Turn, *, needs_costs_above: bool) -> Iterator[None]:

@@ -174,9 +174,17 @@ def test_the_statistics_count_each_methods_turns_seconds_and_plans():
 
 
 def test_only_open_tiers_have_a_weight():
-    weights = tier_weights([1000, 1000, 1000, 1000], [0, 5, 500, 500])
+    weights = tier_weights([1000, 1000, 1000, 1000], [0, 5, 500, 500], {})
     assert weights.keys() == {1, 2, 3}
-    assert weights[2] > max(weights[1], weights[3])
+    assert weights[1] > weights[2] > weights[3]
+
+
+def test_stalled_tier_yields_time_to_the_tier_below():
+    def weight_below(gap, stalls):
+        return tier_weights([1000, 1000], [gap, 500], {0: stalls})[1]
+
+    assert weight_below(500, 0) < weight_below(500, 3) < weight_below(500, 10**6) < 1
+    assert weight_below(5, 0) < 1 < weight_below(5, 10**6)
 
 
 def test_a_change_above_a_tier_forgives_its_idle_turns():
