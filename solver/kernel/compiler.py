@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from ..work import metered
-from . import assignment, chains, counters, knapsack, master, relaxation, repair, search, victims
+from . import assignment, chains, counters, knapsack, master, node_rules, relaxation, repair, search, victims
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -31,7 +31,7 @@ Kernel: TypeAlias = Callable[..., int]
 
 _MODULES: Final = {
     search: (counters, assignment, victims, repair, chains, search),
-    relaxation: (master, knapsack, relaxation),
+    relaxation: (master, node_rules, knapsack, relaxation),
 }
 _OPTIONS: Final = {"_nrt": False, "error_model": "numpy", "no_rewrites": True}
 # Seconds that must be left to import Numba and read its cache, and to compile if there is no writable cache.

@@ -2,7 +2,11 @@
 
 Depth-first branch and bound uses one surrogate dimension, weighted by the dual values of the knapsack's LP,
 and remembers the free capacities that it has searched. If it stops early, an upper bound is returned, so
-the result is valid either way.
+the result is valid either way. The search ignores the preemptor rule, and then completes each promising
+pattern (`node_rules`).
+
+Pods whose affinity needs a pending pod on the same node are items only in bundles with that *supporter*. A
+pattern may hold several bundles of the same pods, which is a relaxation.
 """
 
 from __future__ import annotations
@@ -10,13 +14,23 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from .master import cheapest_column, draw, enter_column, variable_price
-from .master_state import NEW_COLUMNS, SEARCHES, WORK, MasterArrays
+from .master_state import BEST_LENGTH, NEW_COLUMNS, SEARCHES, WORK, MasterArrays
+from .node_rules import (
+    UNAVAILABLE,
+    best_preemptor,
+    count_fixed,
+    count_rules,
+    max_copies,
+    missing_priority,
+    needs_supporter,
+)
+from .search_state import NO_PRIORITY, NONE
 
 if TYPE_CHECKING:
     from .tables import IntVector
 
 # Columns of `items`, columns of `item_values`, and rows of `residual`.
-_VARIABLE, _COPIES, _TAKEN, _BEST, _CODE = range(5)
+_VARIABLE, _COPIES, _TAKEN, _BEST, _CODE, _BUNDLED = range(6)
 _PROFIT, _SIZE, _EFFICIENCY, _PROFIT_SUM, _SIZE_SUM = range(5)
 _FREE, _CAPACITY, _WEIGHT, _BASIC, _DIRECTION, _UNIT = range(6)
 # Far above the relative rounding error of a search; the bound includes it.
@@ -30,55 +44,47 @@ _SAMPLE: Final = 32
 _ENTRIES_PER_WORK: Final = 24
 
 
-def _count_rules(m: MasterArrays, variable: int, node_type: int, sign: int) -> bool:
-    """Add pods to the node's rules, or remove them; return whether those rules hold."""
-    valid = True
-    for k in range(m.rules.start[variable], m.rules.start[variable + 1]):
-        rule = m.rules.values[k, 0]
-        if m.domain[m.rule_key[rule], node_type] >= 0:
-            m.rule_counts[rule, 0] += sign * m.rules.values[k, 1]
-            m.rule_counts[rule, 1] += sign * m.rules.values[k, 2]
-            valid &= m.rule_counts[rule, 1] == 0 or m.rule_counts[rule, 0] <= m.rule_limit[rule]
-    return bool(valid)
-
-
-def _count_fixed(m: MasterArrays, node_type: int, sign: int) -> None:
-    for k in range(m.fixed_counts.start[node_type], m.fixed_counts.start[node_type + 1]):
-        m.rule_counts[m.fixed_counts.values[k, 0], 0] += sign * m.fixed_counts.values[k, 1]
-
-
-def max_copies(m: MasterArrays, variable: int, node_type: int) -> int:
-    """Return how many pods of a variable a node holds by themselves. The fixed pods must be counted."""
-    copies = m.upper[variable]
+def _add_item(m: MasterArrays, item: int, variable: int, node_type: int, copies: int, bundled: int) -> bool:
+    """Write an item: one pod, or else `bundled` pods with their supporter. Return whether it can gain."""
+    pods, other = max(bundled, 1), m.supporter[variable] if bundled else variable
+    m.items[item, _VARIABLE], m.items[item, _COPIES], m.items[item, _BUNDLED] = variable, copies, bundled
+    m.item_values[item, _PROFIT] = pods * m.profit[variable] + (m.profit[other] if bundled else 0.0)
+    fits = copies > 0
     for d in range(m.demand.shape[1]):
-        if m.demand[variable, d] * copies > m.capacity[node_type, d]:
-            copies = int(m.capacity[node_type, d] // m.demand[variable, d])
-    for k in range(m.rules.start[variable], m.rules.start[variable + 1]):
-        rule = m.rules.values[k, 0]
-        if m.rules.values[k, 2] and m.domain[m.rule_key[rule], node_type] >= 0:
-            spare = m.rule_limit[rule] - m.rule_counts[rule, 0]
-            copies = min(copies, spare) if m.rules.values[k, 1] or spare < 0 else copies
-    return int(copies)
+        m.item_demand[item, d] = pods * m.demand[variable, d] + (m.demand[other, d] if bundled else 0.0)
+        fits &= m.item_demand[item, d] <= m.capacity[node_type, d]
+    return bool(fits and m.item_values[item, _PROFIT] > 0)
 
 
 def _collect_items(m: MasterArrays, node_type: int) -> tuple[int, float]:
     """List the items with a profit; return their number, and the cost of evicting every victim."""
     count, base = 0, 0.0
+    for variable in range(m.n_pending):
+        usable = m.upper[variable] > 0 and m.allowed[m.region[variable], node_type]
+        m.profit[variable] = -variable_price(m, variable, node_type) if usable else UNAVAILABLE
     first = m.victims.start[node_type]
     for k in range(-m.n_pending, m.victims.start[node_type + 1] - first):
         variable = k + m.n_pending if k < 0 else m.victims.values[first + k]
-        if m.upper[variable] == 0 or (k < 0 and not m.allowed[m.region[variable], node_type]):
+        if k >= 0:
+            m.profit[variable] = variable_price(m, variable, node_type)
+            base += m.profit[variable] * m.upper[variable]
+        if m.profit[variable] <= 0:
             continue
-        profit = variable_price(m, variable, node_type) * (-1 if k < 0 else 1)
-        base += profit * m.upper[variable] * (k >= 0)
-        copies = max_copies(m, variable, node_type) if profit > 0 else 0
-        if copies > 0:
-            m.items[count, _VARIABLE], m.items[count, _COPIES], m.order[count] = variable, copies, count
-            m.items[count, _TAKEN] = m.items[count, _BEST] = 0
-            m.item_values[count, _PROFIT] = profit
-            count += 1
+        copies = max_copies(m, variable, node_type)
+        if needs_supporter(m, variable, node_type):
+            for bundled in range(1, copies + 1):
+                count += _add_item(m, count, variable, node_type, 1, bundled)
+        else:
+            count += _add_item(m, count, variable, node_type, copies, 0)
     m.scalars[WORK] += 3 * m.n_pending
     return count, base
+
+
+def _count_item(m: MasterArrays, item: int, node_type: int, copies: int) -> bool:
+    """Add copies of an item to the node's ceilings, or remove them; return whether those hold."""
+    variable, bundled = m.items[item, _VARIABLE], m.items[item, _BUNDLED]
+    valid = count_rules(m, variable, node_type, copies * max(bundled, 1))
+    return count_rules(m, m.supporter[variable], node_type, copies) and valid if bundled else valid
 
 
 def _sort_items(m: MasterArrays, count: int) -> None:
@@ -104,7 +110,7 @@ def _round_capacity(m: MasterArrays, node_type: int, count: int) -> None:
     for d in range(m.demand.shape[1]):
         unit = 0
         for item in range(count):
-            amount = int(m.demand[m.items[item, _VARIABLE], d])
+            amount = int(m.item_demand[item, d])
             while amount and unit != 1:
                 unit, amount = amount, unit % amount
         capacity = int(m.capacity[node_type, d])
@@ -120,7 +126,7 @@ def _entering(m: MasterArrays, count: int) -> int:
     for item in range(count if entering < 0 else 0):
         gain = m.item_values[item, _PROFIT]
         for d in range(m.demand.shape[1]):
-            gain -= m.residual[_WEIGHT, d] * m.demand[m.items[item, _VARIABLE], d]
+            gain -= m.residual[_WEIGHT, d] * m.item_demand[item, d]
         gain *= m.items[item, _TAKEN]
         if gain > best * m.item_values[item, _SIZE]:
             entering, best = item, gain / m.item_values[item, _SIZE]
@@ -136,7 +142,7 @@ def _pivot(m: MasterArrays, count: int, entering: int) -> None:
     for row in range(dimensions):
         rate = m.inverse[row, entering - count] if entering >= count else 0.0
         for d in range(dimensions if entering < count else 0):
-            rate += m.inverse[row, d] * m.demand[m.items[entering, _VARIABLE], d]
+            rate += m.inverse[row, d] * m.item_demand[entering, d]
         m.residual[_DIRECTION, row], basic = rate, m.basis[row]
         scale = 1.0 if basic < count else m.residual[_CAPACITY, basic - count] + 1
         if sign * rate > 1e-11 * scale and m.residual[_BASIC, row] / (sign * rate) < step:
@@ -178,9 +184,7 @@ def _solve_lp(m: MasterArrays, count: int) -> None:
     for item in range(count):
         m.items[item, _TAKEN], m.item_values[item, _SIZE] = 1, 1e-9
         for d in range(dimensions):
-            m.item_values[item, _SIZE] += m.demand[m.items[item, _VARIABLE], d] / (
-                m.residual[_CAPACITY, d] + 1
-            )
+            m.item_values[item, _SIZE] += m.item_demand[item, d] / (m.residual[_CAPACITY, d] + 1)
     for _ in range(_MAX_PIVOTS):
         entering = _entering(m, count)
         if entering < 0:
@@ -203,8 +207,8 @@ def _linear_bound(m: MasterArrays, count: int) -> tuple[float, float, float]:
     for item in range(count):
         size = 1e-200
         for d in range(m.demand.shape[1]):
-            size += m.residual[_WEIGHT, d] * m.demand[m.items[item, _VARIABLE], d]
-        m.item_values[item, _SIZE] = size
+            size += m.residual[_WEIGHT, d] * m.item_demand[item, d]
+        m.item_values[item, _SIZE], m.order[item] = size, item
         m.item_values[item, _EFFICIENCY] = m.item_values[item, _PROFIT] / size
     _sort_items(m, count)
     capacity = capacity * (1 + 1e-12) + 1e-100
@@ -222,11 +226,11 @@ def _linear_bound(m: MasterArrays, count: int) -> tuple[float, float, float]:
 def _mark_ruled(m: MasterArrays, node_type: int, count: int) -> None:
     """Set `_CODE` to 1 for each item with a node rule that all items together would break, and else to 0."""
     for k in range(count):
-        _count_rules(m, m.items[m.order[k], _VARIABLE], node_type, m.items[m.order[k], _COPIES])
+        _count_item(m, m.order[k], node_type, m.items[m.order[k], _COPIES])
     for k in range(count):
-        m.items[m.order[k], _CODE] = not _count_rules(m, m.items[m.order[k], _VARIABLE], node_type, 0)
+        m.items[m.order[k], _CODE] = not _count_item(m, m.order[k], node_type, 0)
     for k in range(count):
-        _count_rules(m, m.items[m.order[k], _VARIABLE], node_type, -m.items[m.order[k], _COPIES])
+        _count_item(m, m.order[k], node_type, -m.items[m.order[k], _COPIES])
 
 
 def _drop_dominated(m: MasterArrays, count: int, work: int) -> int:
@@ -234,17 +238,16 @@ def _drop_dominated(m: MasterArrays, count: int, work: int) -> int:
     kept, dimensions = 0, m.demand.shape[1]
     for k in range(count):
         item, needed = m.order[k], True
-        variable = m.items[item, _VARIABLE]
         for d in range(dimensions):
-            m.residual[_FREE, d] = m.residual[_CAPACITY, d] - m.demand[variable, d]
+            m.residual[_FREE, d] = m.residual[_CAPACITY, d] - m.item_demand[item, d]
         for j in range(kept if kept * kept <= work else 0):
-            other = m.items[m.order[j], _VARIABLE]
+            other = m.order[j]
             dominates = m.item_values[m.order[j], _PROFIT] >= m.item_values[item, _PROFIT]
             for d in range(dimensions * dominates):
-                dominates &= m.demand[other, d] <= m.demand[variable, d]
+                dominates &= m.item_demand[other, d] <= m.item_demand[item, d]
             if dominates and not m.items[m.order[j], _CODE]:
                 for d in range(dimensions):
-                    m.residual[_FREE, d] -= m.demand[other, d] * m.items[m.order[j], _COPIES]
+                    m.residual[_FREE, d] -= m.item_demand[other, d] * m.items[m.order[j], _COPIES]
                     needed &= m.residual[_FREE, d] >= 0
                 if not needed:
                     break
@@ -277,13 +280,13 @@ def _encode_items(m: MasterArrays, count: int) -> bool:
         for other in range(m.demand.shape[1]):
             weighted += m.residual[_WEIGHT, other] * m.residual[_CAPACITY, other]
         for k in range(count):
-            ratio = max(ratio, m.demand[m.items[m.order[k], _VARIABLE], d] / m.item_values[m.order[k], _SIZE])
+            ratio = max(ratio, m.item_demand[m.order[k], d] / m.item_values[m.order[k], _SIZE])
         if (
             ratio * weighted * (1 + 1e-9) > m.residual[_CAPACITY, d]
             or m.residual[_WEIGHT, d] * m.residual[_CAPACITY, d] > 1e-9
         ):
             for k in range(count if radix < 2**53 else 0):
-                units = m.demand[m.items[m.order[k], _VARIABLE], d] / m.residual[_UNIT, d]
+                units = m.item_demand[m.order[k], d] / m.residual[_UNIT, d]
                 m.items[m.order[k], _CODE] += int(min(radix * units, 2.0**54))
             radix *= m.residual[_CAPACITY, d] / m.residual[_UNIT, d] + 1
     return radix < 2**53
@@ -348,24 +351,47 @@ def _put_large_first(m: MasterArrays, count: int, capacity: float) -> int:
 
 
 def _take(m: MasterArrays, item: int, node_type: int, sign: int) -> bool:
-    variable = m.items[item, _VARIABLE]
     m.items[item, _TAKEN] += sign
     for d in range(m.demand.shape[1]):
-        m.residual[_FREE, d] -= sign * m.demand[variable, d]
-    return _count_rules(m, variable, node_type, sign)
+        m.residual[_FREE, d] -= sign * m.item_demand[item, d]
+    return _count_item(m, item, node_type, sign)
 
 
 def _has_capacity(m: MasterArrays, item: int) -> bool:
     for d in range(m.demand.shape[1]):
-        if m.demand[m.items[item, _VARIABLE], d] > m.residual[_FREE, d]:
+        if m.item_demand[item, d] > m.residual[_FREE, d]:
             return False
     return bool(m.items[item, _TAKEN] < m.items[item, _COPIES])
 
 
+def _record(m: MasterArrays, node_type: int, depth: int, profit: float, best: float) -> float:
+    """Complete the current pattern, and store it if it beats the `best` profit; return the higher profit."""
+    length = 0
+    for position in m.stack[:depth]:
+        variable, bundled = m.items[m.order[position], _VARIABLE], m.items[m.order[position], _BUNDLED]
+        for k in range(bundled + 1):
+            m.candidate[length], length = m.supporter[variable] if k == bundled > 0 else variable, length + 1
+    priority = missing_priority(m, node_type, length)
+    if priority != NO_PRIORITY:
+        preemptor = best_preemptor(m, node_type, length, priority)
+        profit += UNAVAILABLE if preemptor == NONE else m.profit[preemptor]
+        m.candidate[length], length = preemptor, length + 1
+    if profit <= best:
+        return best
+    for k in range(length):
+        m.best_pattern[k] = m.candidate[k]
+    m.scalars[BEST_LENGTH] = length
+    return profit
+
+
 def _branch(
-    m: MasterArrays, node_type: int, count: int, capacity: float, best: float, work: int
-) -> tuple[float, bool]:
-    """Search for a pattern with more than the `best` profit; return the best, and whether that is optimal."""
+    m: MasterArrays, node_type: int, count: int, capacity: float, best: float, work: int, prunes_states: bool
+) -> tuple[float, float, bool]:
+    """Search for a pattern with more than the `best` profit, and store it in `best_pattern`.
+
+    Return its profit, the highest profit without the preemptor rule, and whether the search is complete.
+    With `prunes_states` it skips dominated states, and may miss a pattern that has a preemptor.
+    """
     large = _put_large_first(m, count, capacity)
     small_efficiency = m.item_values[m.order[large], _EFFICIENCY] if large < count else 0.0
     m.item_values[0, _PROFIT_SUM] = m.item_values[0, _SIZE_SUM] = 0.0
@@ -378,9 +404,9 @@ def _branch(
     for d in range(m.demand.shape[1]):
         m.residual[_FREE, d] = m.residual[_CAPACITY, d]
     m.scalars[SEARCHES] += 1
-    code, has_codes = 0, _encode_items(m, count)
+    code, has_codes = 0, prunes_states and _encode_items(m, count)
     depth, position, profit, left, end = 0, 0, 0.0, capacity, m.scalars[WORK] + work
-    unsaved, complete = False, True
+    unrestricted, complete = best, True
     while True:
         while position < count and complete:
             item, needed = m.order[position], best + m.tolerance - profit
@@ -404,15 +430,16 @@ def _branch(
                     profit, left = profit + m.item_values[item, _PROFIT], left - m.item_values[item, _SIZE]
                     m.stack[depth], depth = position, depth + 1
                     if profit > best * (1 + _ROUNDING):
-                        best, unsaved = profit, True
+                        best, unrestricted = (
+                            _record(m, node_type, depth, profit, best),
+                            max(unrestricted, profit),
+                        )
                     continue
                 _take(m, item, node_type, -1)
             position += 1
-        for k in range(count if unsaved else 0):
-            m.items[m.order[k], _BEST] = m.items[m.order[k], _TAKEN]
         if depth == 0:
-            return best, complete
-        unsaved, complete, depth = False, complete and m.scalars[WORK] < end, depth - 1
+            return best, unrestricted, complete
+        complete, depth = complete and m.scalars[WORK] < end, depth - 1
         item, position = m.order[m.stack[depth]], m.stack[depth] + 1
         _take(m, item, node_type, -1)
         code -= m.items[item, _CODE] * has_codes
@@ -439,12 +466,12 @@ def _table_bound(m: MasterArrays, count: int, work: int) -> float:
     for d in range(m.demand.shape[1]):
         bound += m.residual[_WEIGHT, d] * m.residual[_CAPACITY, d] * (d != scarce)
     for k in range(count):
-        variable, profit = m.items[m.order[k], _VARIABLE], m.item_values[m.order[k], _PROFIT]
+        item, profit = m.order[k], m.item_values[m.order[k], _PROFIT]
         for d in range(m.demand.shape[1]):
-            profit -= m.residual[_WEIGHT, d] * m.demand[variable, d] * (d != scarce)
+            profit -= m.residual[_WEIGHT, d] * m.item_demand[item, d] * (d != scarce)
         left, copies = m.items[m.order[k], _COPIES] * (profit > 0), 1
         while left:
-            size = copies * int(m.demand[variable, scarce] / m.residual[_UNIT, scarce])
+            size = copies * int(m.item_demand[item, scarce] / m.residual[_UNIT, scarce])
             for entry in range(last, size - 1, -1):
                 table[entry] = max(table[entry], table[entry - size] + copies * profit)
             left -= copies
@@ -453,28 +480,23 @@ def _table_bound(m: MasterArrays, count: int, work: int) -> float:
     return float(bound + table[last])
 
 
-def _add_column(m: MasterArrays, node_type: int, count: int) -> None:
+def _add_column(m: MasterArrays, node_type: int) -> None:
     """Write the best pattern as placements and evictions, if the buffer has room for it."""
-    column = m.scalars[NEW_COLUMNS]
-    end, item = m.new_start[column], 0
-    first, last = m.victims.start[node_type], m.victims.start[node_type + 1]
-    needed = last - first
-    for k in range(count):
-        needed += m.items[k, _BEST] > 0
-    if end + needed > len(m.new_pattern):
+    column, pattern = m.scalars[NEW_COLUMNS], m.best_pattern[: m.scalars[BEST_LENGTH]]
+    end, first, last = m.new_start[column], m.victims.start[node_type], m.victims.start[node_type + 1]
+    if end + min(len(pattern), m.n_pending) + last - first > len(m.new_pattern):
         return
-    while item < count and m.items[item, _VARIABLE] < m.n_pending:
-        if m.items[item, _BEST]:
-            m.new_pattern[end, 0], m.new_pattern[end, 1] = m.items[item, _VARIABLE], m.items[item, _BEST]
-            end += 1
-        item += 1
+    for variable in pattern:
+        m.in_pattern[variable] += 1
+    for variable in pattern:
+        if variable < m.n_pending and m.in_pattern[variable]:
+            m.new_pattern[end, 0], m.new_pattern[end, 1] = variable, m.in_pattern[variable]
+            m.in_pattern[variable], end = 0, end + 1
     for k in range(first, last):
-        variable = m.victims.values[k]
-        evicted = m.upper[variable]
-        if item < count and m.items[item, _VARIABLE] == variable:
-            evicted, item = evicted - m.items[item, _BEST], item + 1
+        victim = m.victims.values[k]
+        evicted, m.in_pattern[victim] = m.upper[victim] - m.in_pattern[victim], 0
         if evicted:
-            m.new_pattern[end, 0], m.new_pattern[end, 1] = variable, evicted
+            m.new_pattern[end, 0], m.new_pattern[end, 1] = victim, evicted
             end += 1
     m.new_block[column], m.new_type[column], m.new_start[column + 1] = node_type, node_type, end
     m.scalars[NEW_COLUMNS] += 1
@@ -489,30 +511,41 @@ def improve_node(m: MasterArrays, node_type: int, work: int) -> None:
         enter_column(m, column)
 
 
-def price_node(m: MasterArrays, node_type: int, work: int, bounding: bool) -> None:
-    """Add a node type's best pattern if it beats `block_cost`, and replace that by a lower bound."""
-    _count_fixed(m, node_type, 1)
-    count, base = _collect_items(m, node_type)
-    known = base - m.block_cost[node_type]
-    best = max(known, 0.0)
-    _round_capacity(m, node_type, count)
-    _solve_lp(m, count)
+def _list_candidates(m: MasterArrays, count: int, best: float) -> tuple[int, float, float]:
+    """Put the items that may be in a pattern with more than the `best` profit first in `order`.
+
+    Return their number, the linear bound, and the surrogate capacity.
+    """
     bound, capacity, critical = _linear_bound(m, count)
     candidates = 0
     for k in range(count):
         item = m.order[k]
         if bound + min(m.item_values[item, _PROFIT] - critical * m.item_values[item, _SIZE], 0.0) > best:
             m.order[candidates], candidates = item, candidates + 1
+    return candidates, bound, capacity
+
+
+def price_node(m: MasterArrays, node_type: int, work: int, bounding: bool) -> None:
+    """Add a node type's best pattern if it beats `block_cost`, and replace that by a lower bound."""
+    count_fixed(m, node_type, 1)
+    count, base = _collect_items(m, node_type)
+    known, m.scalars[BEST_LENGTH] = base - m.block_cost[node_type], 0
+    _round_capacity(m, node_type, count)
+    _solve_lp(m, count)
+    candidates, bound, capacity = _list_candidates(m, count, max(known, 0.0))
     _mark_ruled(m, node_type, candidates)
     candidates = _drop_dominated(m, candidates, work)
     candidates = candidates if bounding else _sample_items(m, candidates)
-    best, optimal = _branch(m, node_type, candidates, capacity, best, work)
-    _count_fixed(m, node_type, -1)
+    best, unrestricted, optimal = _branch(m, node_type, candidates, capacity, max(known, 0.0), work, True)
     if bounding and not optimal:
         bound = min(bound, _table_bound(m, candidates, work))
         optimal = bound <= best + m.tolerance
+    elif bounding and unrestricted > best * (1 + _ROUNDING):  # dominance ignores the preemptor rule
+        bound, candidates = unrestricted, _list_candidates(m, count, best)[0]
+        best, _, optimal = _branch(m, node_type, candidates, capacity, best, work, False)
+    count_fixed(m, node_type, -1)
     if best > known + _ROUNDING * abs(known):
-        _add_column(m, node_type, count)
+        _add_column(m, node_type)
     m.block_gap[node_type] = 0.0 if optimal else max(bound - best, 0.0)
     m.block_cost[node_type] = base - (best + m.block_gap[node_type]) * (1 + 2 * _ROUNDING) - m.tolerance
 
@@ -535,7 +568,7 @@ def price_pods(m: MasterArrays, node_types: IntVector) -> None:
     start = draw(m, len(node_types))  # ties then go to different nodes
     for k in range(len(node_types)):
         node_type, attracted, attraction = node_types[(start + k) % len(node_types)], -1, 0.0
-        _count_fixed(m, node_type, 1)
+        count_fixed(m, node_type, 1)
         for variable in range(m.n_pending):
             if m.upper[variable] and m.allowed[m.region[variable], node_type]:
                 cost = variable_price(m, variable, node_type)
@@ -547,7 +580,7 @@ def price_pods(m: MasterArrays, node_types: IntVector) -> None:
                     if gain > attraction:
                         attracted, attraction = variable, gain
                 m.scalars[WORK] += 5
-        _count_fixed(m, node_type, -1)
+        count_fixed(m, node_type, -1)
         if attracted >= 0:
             _add_pod_column(m, attracted, node_type)
     for variable in range(m.n_pending):

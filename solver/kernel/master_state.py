@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     )
 
 # Entries of `MasterArrays.scalars`.
-MASTER_SEED, WORK, NEW_COLUMNS, SEARCHES = range(4)
+MASTER_SEED, WORK, NEW_COLUMNS, SEARCHES, BEST_LENGTH = range(5)
 
 
 class MasterArrays(NamedTuple):
@@ -44,6 +44,9 @@ class MasterArrays(NamedTuple):
     rule_limit: IntVector  # [rules]
     rule_key: IntVector  # [rules]: a rule does not apply outside the domains of its key
     fixed_counts: RowLists  # by node type: (rule, matching pods that stay)
+    priority: IntVector  # [J]: as a preemptor; for a victim, the lowest that its node's preemptor may have
+    supporter: IntVector  # [J]: the only pending variable that satisfies a pod's affinity by node, or NONE
+    supported_region: IntVector  # [J]: the row of `allowed` with the nodes on which it needs no supporter
 
     penalty: FloatVector  # float[R]: 0 keeps a row's dual value constant
     max_dual: FloatVector  # float[R]
@@ -74,10 +77,18 @@ class MasterArrays(NamedTuple):
     scalars: IntVector
     row_scratch: FloatVector  # float[R], zero between calls
     touched: IntVector  # [R]
-    items: IntMatrix  # [J, 5]: variable, copies, copies taken, copies in the best pattern, code
-    item_values: FloatMatrix  # float[J + 1, 5]: profit, size, efficiency, and prefix sums of profit and size
-    order: IntVector  # [J]
+    items: IntMatrix  # [items, 6]: variable, copies, copies taken, best node type, code, bundled pods
+    item_demand: FloatMatrix  # float[items, D]
+    item_values: (
+        FloatMatrix  # float[items + 1, 5]: profit, size, efficiency, and prefix sums of the first two
+    )
+    order: IntVector  # [items]
     stack: IntVector
+    profit: FloatVector  # float[J]: of a new pod on the node, or of a victim that stays
+    candidate: IntVector  # the variable of each pod of the current pattern, staying victims included
+    best_pattern: IntVector  # the same for the best pattern
+    in_pattern: IntVector  # [J]: the number of those pods; zero between calls
+    spare: FloatVector  # float[D]: the capacity that a candidate leaves
     residual: FloatMatrix  # float[6, D]: the knapsack's vectors by dimension
     basis: IntVector  # [D]: of the knapsack's LP
     inverse: FloatMatrix  # float[D, D]

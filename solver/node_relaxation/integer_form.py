@@ -1,7 +1,8 @@
 """The relaxation's program with integer variables, solved by CP-SAT.
 
-It has the rows of the linear form, and the preemptor rule. Branching closes the gaps that gangs leave in both
-forms of the master, because these may start a fraction of a gang in each of several racks.
+It has the rows of the linear form, and rows for the preemptor rule and for affinity by node. Branching closes
+the gaps that gangs leave in both forms of the master, because these may start a fraction of a gang in each of
+several racks.
 """
 
 from __future__ import annotations
@@ -13,6 +14,8 @@ from ortools.sat.python import cp_model
 
 from ...models.checkpoints import checked
 from ..backends import cpsat
+from ..kernel.search_state import NO_PRIORITY, NONE
+from ..kernel.tables import group_by
 from .columns import Columns
 from .tier_program import TierProgram
 
@@ -104,7 +107,7 @@ class IntegerForm:
         self.on_node = self._variable < len(program.classes) + len(program.victims.values)
         rows = dict(checked(self._rows(self._part.limits(given).tolist())))
         self.objective = rows.pop(self._part.tier, Row([], [], 0))
-        self.rows = [*rows.values(), *self._preemptor_rows()]
+        self.rows = [*rows.values(), *self._requirement_rows()]
 
     def solve(self, cost: int, solver: cp_model.CpSolver, cuts: Sequence[Row] = ()) -> IntegerResult:
         """Look for a solution that is cheaper than a plan's `cost`."""
@@ -186,16 +189,19 @@ class IntegerForm:
                 divisor = int(np.gcd.reduce(np.abs(amounts)))
                 yield r, Row(columns, (amounts // divisor).tolist(), int(limits[r]) // divisor)
 
-    def _preemptor_rows(self) -> Iterator[Row]:
-        """A victim's node gets a pod that may preempt it, unless a pod that the tier ignores could."""
-        program, variable, pending = self._program, self._variable, len(self._program.classes)
-        ignored = (self._part.upper[:pending] == 0) & (program.upper[:pending] > 0)
-        lowest = program.priority[:pending][ignored].max(initial=np.iinfo(np.int64).min)
-        placements = np.flatnonzero(variable < pending)
-        placements = placements[np.argsort(self.node_type[placements], kind="stable")]
-        start = np.searchsorted(self.node_type[placements], np.arange(len(program.capacity) + 1))
-        for victim in checked(np.flatnonzero(program.needs_preemptor[variable]).tolist()):
-            if (priority := program.priority[variable[victim]]) > lowest:
-                on_node = placements[start[self.node_type[victim]] : start[self.node_type[victim] + 1]]
-                preemptors = on_node[program.priority[variable[on_node]] >= priority].tolist()
-                yield Row([victim, *preemptors], [1, *[-int(self.upper[victim])] * len(preemptors)], 0)
+    def _requirement_rows(self) -> Iterator[Row]:
+        """A victim's node gets a pod that may preempt it, and a pod with affinity gets its supporter."""
+        program, variable, priority = self._program, self._variable, self._part.priorities()[self._variable]
+        is_placement = variable < len(program.classes)
+        by_type = group_by(self.node_type[is_placement], np.flatnonzero(is_placement), len(program.capacity))
+        supporter = program.supporter[variable]
+        unsupported = (supporter != NONE) & ~program.allowed[
+            program.supported_region[variable], self.node_type
+        ]
+        for column in checked(np.flatnonzero(np.where(is_placement, unsupported, priority != NO_PRIORITY))):
+            on_node = by_type.values[slice(*by_type.start[self.node_type[column] :][:2])]
+            if is_placement[column]:
+                required = on_node[variable[on_node] == supporter[column]].tolist()
+            else:
+                required = on_node[priority[on_node] >= priority[column]].tolist()
+            yield Row([int(column), *required], [1, *[-int(self.upper[column])] * len(required)], 0)

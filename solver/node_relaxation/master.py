@@ -23,6 +23,7 @@ import numpy as np
 from ..deadline import NEVER, Deadline
 from ..kernel import relaxation as tasks
 from ..kernel.master_state import MASTER_SEED, NEW_COLUMNS, WORK, MasterArrays
+from ..kernel.search_state import NONE
 from ..kernel.tables import group_by
 from ..work import OPERATION, ROUND, charge
 from .columns import Columns, node_patterns, pod_columns
@@ -360,26 +361,35 @@ class Master:
         free[program.first_absent :] = self.costly & self.patterns
         blocks, slots = len(self.multiplicity), _VISITED if self.patterns else 1
         new_columns = blocks + (_REPEATS if self.patterns else len(capacity))
+        bundles = self.upper[program.supporter != NONE]
+        items, pods = (
+            variables + int(bundles.sum()),
+            int(self.upper[:n_placed].sum() + bundles @ (bundles + 1)) + 1,
+        )
         floats = {
             "new_weight": new_columns,
             **dict.fromkeys(("penalty", "multiplier", "dual", "row_scratch"), rows),
             **dict.fromkeys(("weight", "entry_value"), 0),
             **dict.fromkeys(("block_cost", "block_gap"), blocks),
-            "item_values": (variables + 1, 5),
+            "item_values": (items + 1, 5),
+            "item_demand": (items, dimensions),
             "residual": (6, dimensions),
             "inverse": (dimensions, dimensions),
             "visited_profit": slots,
+            "profit": variables,
+            "spare": dimensions,
         }
         integers = {
             **dict.fromkeys(("pattern_start", "column_type", "block_start", "entry_start", "entry_row"), 0),
             **dict.fromkeys(("new_block", "new_type", "new_start"), new_columns + 1),
             "pattern": (0, 2),
             "new_pattern": (64 * new_columns + variables, 2),
-            "scalars": 4,
+            "scalars": 5,
             "touched": rows,
-            "items": (variables, 5),
-            "order": variables,
-            "stack": int(self.upper[:n_placed].sum()) + 1,
+            "items": (items, 6),
+            "order": items,
+            **dict.fromkeys(("stack", "candidate", "best_pattern"), pods),
+            "in_pattern": variables,
             "basis": dimensions,
             "visited": (slots, 3),
             "rule_counts": (len(program.rule_limit), 2),
@@ -389,6 +399,7 @@ class Master:
         fields |= {name: np.zeros(shape, dtype=np.int64) for name, shape in integers.items()}
         fields["terms"], fields["coefficients"] = self._part.terms_of(self._active)
         fields |= {"upper": self.upper, "capacity": capacity, "fixed_counts": fixed_counts}
+        fields["priority"] = self._part.priorities()
         fields["scalars"][MASTER_SEED] = seed
         return MasterArrays(
             **fields,

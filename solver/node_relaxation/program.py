@@ -4,12 +4,12 @@ Variables count the placed pods of equivalent classes on a node type, the evicti
 auxiliary. Every row has the form `activity <= limit`. In order, the rows are:
 
 - one for each tier, whose activity is its cost;
-- PodDisruptionBudgets, limits on evictions, quotas, gangs, and ceilings over several nodes;
+- PodDisruptionBudgets, limits on evictions, quotas, gangs, and ceilings and affinity over several nodes;
 - for each pending variable, `-placed - absent <= -size`;
 - for each dimension and node type, its capacity.
 
 Constraints without a row or a node rule are dropped, which keeps every bound valid. Among them are the
-domains of trees of groups, and affinity to pending pods. Only the integer form has the preemptor rule.
+domains of trees of groups, and affinity by node among more than two pending classes.
 """
 
 from __future__ import annotations
@@ -26,10 +26,10 @@ from ...models.checkpoints import checked
 from ..arrays.costs import FORBIDDEN
 from ..arrays.counters import CLUSTER_KEY
 from ..arrays.model import Regions
-from ..kernel.search_state import NO_PRIORITY
+from ..kernel.search_state import NO_PRIORITY, NONE
 from ..kernel.tables import Lists, group_by, lists_of
 from .dimensions import relevant_dimensions
-from .rules import Ceiling, by_domain, ceilings, possible_nodes
+from .rules import Affinity, Ceiling, affinities, by_domain, ceilings, possible_nodes
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Sequence
@@ -44,6 +44,8 @@ if TYPE_CHECKING:
 _MAX_DOMAINS: Final = 32
 # Rows up to which gangs, and spread constraints with more domains, get one for each node.
 _MAX_ROWS: Final = 150_000
+# Pods of a class up to which pricing bundles each number of them with their supporter.
+_MAX_BUNDLE: Final = 16
 
 Term = tuple[int, int, int]
 """The first row, the key whose domain offsets it, and the coefficient."""
@@ -71,10 +73,6 @@ class Program:
     type_of : int64[N]
     supporting : bool[pending variables]
         Whether placing such pods can let others be placed.
-    priority : int64[J]
-        Of a pending variable as a preemptor; of a victim, the lowest that may preempt it.
-    needs_preemptor : bool[J]
-        Whether it is a victim whose preemptor must be on its own node.
     gang_key : int64[pending variables]
         The key of the domains if each class belongs to a gang of its own, and else `CLUSTER_KEY`.
     dimensions : int64[D]
@@ -96,7 +94,8 @@ class Program:
     type_of: Ints
     supporting: Bools
     priority: Ints
-    needs_preemptor: Bools
+    supporter: Ints
+    supported_region: Ints
     gang_key: Ints
     dimensions: Ints
     terms: Lists
@@ -153,13 +152,17 @@ class _ProgramBuilder:
             if model.keys.is_per_node(ceiling.counter.key):
                 self._rules.append(ceiling)
             self._add_ceiling(ceiling)
+        self._supports: dict[int, tuple[int, int]] = {}  # by class: its supporter, and `supported_region`
+        self._bundled: set[int] = set()
+        for affinity in affinities(model):
+            self._add_affinity(affinity)
         self._links = self._rule_links()
         self._add_gang_domains()
 
     def _signature(self, cls: int) -> Hashable:
         """Return what distinguishes a pod class, given the rows so far."""
         model, demand = self._model, self._dimensions.demand[cls].tobytes()
-        rows = tuple(self._terms[cls]), tuple(self._links[cls])
+        rows = tuple(self._terms[cls]), tuple(self._links[cls]), self._supports.get(cls)
         return self._region[cls], model.costs.absence[cls], model.problem.classes[cls].preempts, demand, rows
 
     def _variable(self, upper: int, terms: Iterable[Term] = ()) -> int:
@@ -329,6 +332,27 @@ class _ProgramBuilder:
                 self._label("lastStep", counter)
                 self._rows([cut[0]], CLUSTER_KEY, (carriers, 1), (victims, -1), ([share], -cut[1] * rise))
 
+    def _add_affinity(self, affinity: Affinity) -> None:
+        """Require a pending match in each domain without a running one: by rows, or by a rule of patterns.
+
+        Class rows let the master place more pods than exist, which would supply matches for nothing. So each
+        matching class gets an upper limit too. That row also keeps it from being merged with another class.
+        """
+        model, (counter, matching, supported) = self._model, affinity
+        classes, pods = {*counter.carriers, *matching}, int(model.size[list(counter.carriers)].sum())
+        is_pair = len(classes) == 2 and pods <= _MAX_BUNDLE and classes.isdisjoint(self._bundled)
+        if model.keys.is_per_node(counter.key) and is_pair:
+            self._supports[counter.carriers[0]] = matching[0], self._regions.number(supported)
+            self._bundled |= classes
+        elif model.keys.sizes[counter.key] <= _MAX_DOMAINS:
+            key = model.keys.number(np.where(supported, -1, model.keys.domains[counter.key]))
+            self._rows([0] * model.keys.sizes[key], key, (counter.carriers, 1), (matching, -pods))
+        else:
+            return
+        self._supporting.update(matching)
+        for cls in matching:
+            self._rows([int(model.size[cls])], CLUSTER_KEY, ([cls], 1))
+
     def _rule_links(self) -> list[list[tuple[int, int, int]]]:
         links: list[list[tuple[int, int, int]]] = [[] for _ in self._model.size]
         for rule, ceiling in checked(enumerate(self._rules)):
@@ -419,14 +443,15 @@ class _ProgramBuilder:
         free = capacity[first] * np.diff(nodes.start)[:, None].astype(float)
         np.subtract.at(free, homes, (demand * model.size[:, None].astype(float))[model.n_pending :])
         flat = np.array([term for each in terms for term in each], dtype=np.int64).reshape(-1, 3)
-        priority, needs_preemptor = self._preemptor_rule(originals[: len(classes)], len(terms))
+        supporter, supported_region = self._supporters(classes, len(terms))
         return Program(
             classes=classes,
             nodes=nodes,
             type_of=type_of,
             supporting=np.array([members[0] in self._supporting for members in classes], dtype=np.bool_),
-            priority=priority,
-            needs_preemptor=needs_preemptor,
+            priority=self._priorities(originals[: len(classes)], len(terms)),
+            supporter=supporter,
+            supported_region=supported_region,
             gang_key=np.array([self._gang_keys.get(c, CLUSTER_KEY) for c in originals[: len(classes)]]),
             dimensions=self._dimensions.original,
             terms=Lists(np.cumsum([0, *map(len, terms)]), np.ascontiguousarray(flat[:, :2], dtype=np.int32)),
@@ -456,18 +481,23 @@ class _ProgramBuilder:
             labels=self._labels,
         )
 
-    def _preemptor_rule(self, classes: Sequence[int], variables: int) -> tuple[Ints, Bools]:
-        problem = self._model.problem
-        priority, needed = np.full(variables, NO_PRIORITY), np.zeros(variables, dtype=np.bool_)
-        pending = [problem.classes[c] for c in classes]
-        priority[: len(classes)] = [cls.priority if cls.preempts else NO_PRIORITY for cls in pending]
-        victims = slice(len(classes), len(classes) + len(problem.victims))
-        priority[victims] = [v.min_preemptor_priority for v in problem.victims]
-        needed[victims] = [
-            not v.free and preemptor_nodes(problem.cluster, v.pod) == (v.node,) and v.unit is None
-            for v in problem.victims
-        ]
-        return priority, needed
+    def _priorities(self, classes: Sequence[int], variables: int) -> Ints:
+        """A victim has a priority only if its preemptor must be on its own node."""
+        problem, priority = self._model.problem, np.full(variables, NO_PRIORITY)
+        for j, cls in enumerate(problem.classes[c] for c in classes):
+            priority[j] = cls.priority if cls.preempts else NO_PRIORITY
+        for j, v in enumerate(problem.victims, start=len(classes)):
+            if not v.free and v.unit is None and preemptor_nodes(problem.cluster, v.pod) == (v.node,):
+                priority[j] = v.min_preemptor_priority
+        return priority
+
+    def _supporters(self, classes: Sequence[Sequence[int]], variables: int) -> tuple[Ints, Ints]:
+        """Return `supporter` and `supported_region`. The classes concerned have variables of their own."""
+        supporter, region = np.full(variables, NONE), np.zeros(variables, dtype=np.int64)
+        variable_of = {members[0]: j for j, members in enumerate(classes)}
+        for carrier, (cls, supported) in self._supports.items():
+            supporter[variable_of[carrier]], region[variable_of[carrier]] = variable_of[cls], supported
+        return supporter, region
 
     def _fixed_counts(self, type_of: Ints, types: int) -> Lists:
         nodes = [ceiling.counter.fixed_nodes for ceiling in self._rules]

@@ -13,7 +13,7 @@ from .integer_form import MAX_PAIRS, count_pairs
 from .integer_search import IntegerSearch
 from .master import Cut, Master
 from .program import build_program
-from .rounding import counts_of, dive, from_patterns, keep_best
+from .rounding import DiveStyle, counts_of, dive, from_patterns, keep_best
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,10 +46,11 @@ _FIRST_BOUND: Final = 0.02
 # A master is worth a dive once it is within this share of the plan's gap of converging, or after some rounds.
 _NEARLY_SOLVED: Final = 0.15
 _ROUNDS_BEFORE_DIVE: Final = 12
-# The nodes that successive dives free, and the share that each of their steps fixes. Small steps are slow,
-# but seldom miss a tier above. After a better solution, the same kind of dive is repeated.
-_QUICK_DIVES: Final = ((250, 0.2), (50, 0.2), (100_000, 0.2), (25, 0.2), (100, 0.2))
-_DIVES: Final = (*_QUICK_DIVES, (50, 0.05), (100, 0.07), (30, 0.03), (250, 0.07), (60, 0.03))
+# Successive dives. Small steps are slow, but seldom miss a tier above. After a better solution, the same
+# style is repeated.
+_QUICK_DIVES: Final = ((250, 0.2, 0.0), (50, 0.2, 0.0), (100_000, 0.2, 0.5), (25, 0.2, 0.0), (100, 0.2, 0.5))
+_SLOW_DIVES: Final = ((50, 0.05, 0.0), (100, 0.07, 0.5), (30, 0.03, 0.0), (250, 0.07, 0.0), (60, 0.03, 0.5))
+_DIVES: Final = tuple(map(DiveStyle._make, _QUICK_DIVES + _SLOW_DIVES))
 
 
 @dataclass
@@ -154,9 +155,9 @@ class NodeRelaxation:
         assert master is not None
         if search.plateau is None or search.plateau[1] != cost:
             search.plateau = master.patterns_of(*counts_of(self._model, self._program, plan)), cost
-        free, step = _DIVES[number % len(_DIVES)]
-        kept = keep_best(master, search.plateau[0], free, self._random)
-        if (result := dive(master, kept, cost + 0.5, step, self._random, deadline)) is None:
+        style = _DIVES[number % len(_DIVES)]
+        kept = keep_best(master, search.plateau[0], style.nodes, self._random)
+        if (result := dive(master, kept, cost + 0.5, style, self._random, deadline)) is None:
             return None
         if result.violation < _FEASIBLE and result.cost > cost - 0.5:
             search.plateau = result.patterns, cost
@@ -225,7 +226,8 @@ class NodeRelaxation:
                 cut = self._keep(master.refine(effort, deadline), master.given)
                 gain = cut.value(master.given) + master.hidden - self.bound(master.given)
                 search.estimate = max(cut.value(master.given) + master.hidden, self.bound(master.given) - 1)
-                if master.hidden > 0.8 * hidden and search.distance > _FEASIBLE:
+                is_minor = master.hidden < 0.25 * search.distance
+                if is_minor or (master.hidden > 0.8 * hidden and search.distance > _FEASIBLE):
                     break
 
     def _keep(self, cut: Cut, given: Sequence[int]) -> Cut:

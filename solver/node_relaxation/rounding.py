@@ -28,6 +28,20 @@ _DIVE_VIOLATION: Final = 0.1
 _FREE_AT_RANDOM: Final = 0.3
 # Work on one knapsack during a dive.
 _DIVE_EFFORT: Final = 5_000
+# The free nodes at which a dive releases its reserve.
+_LAST_NODES: Final = 10
+
+
+class DiveStyle(NamedTuple):
+    """The nodes of the plan that a dive frees, and the share of the free nodes that each step fixes.
+
+    The LP spends all the slack of the tiers above, and rounding then tends to exceed them. So a dive may hold
+    back a `reserve` of each such tier for its last steps.
+    """
+
+    nodes: int
+    step: float
+    reserve: float = 0.0
 
 
 class DiveResult(NamedTuple):
@@ -50,15 +64,24 @@ def counts_of(model: ArrayModel, program: Program, assignment: Assignment) -> tu
 
 
 def dive(
-    master: Master, kept: Columns, cutoff: float, step: float, random: np.random.Generator, deadline: Deadline
+    master: Master,
+    kept: Columns,
+    cutoff: float,
+    style: DiveStyle,
+    random: np.random.Generator,
+    deadline: Deadline,
 ) -> DiveResult | None:
-    """Fix the heaviest patterns for a `step` share of the nodes at a time, generating columns in between.
+    """Fix the heaviest patterns for some nodes at a time, generating columns in between.
 
     The dive starts with the `kept` patterns fixed. It gives None once its cost clearly exceeds the `cutoff`.
     """
     master, fixed = master.copy_for_dive(), kept
     master.fix(kept)
+    with_slack, step = [tier for tier in range(1, master.tier) if tier not in master.tight], style.step
+    reserve = 0.0
     while nodes := int(master.multiplicity.sum()):
+        previous, reserve = reserve, style.reserve * (nodes > _LAST_NODES)
+        master.limit[with_slack] += previous - reserve
         for round_ in range(0 if deadline.expired else _DIVE_ROUNDS * (1 + (fixed is kept))):
             master.solve_restricted()
             if round_ and master.violation < _DIVE_VIOLATION and fixed is not kept:
@@ -73,6 +96,7 @@ def dive(
         patterns, fixed = master.columns.select(chosen), fixed.joined(master.columns.select(chosen))
         np.subtract.at(master.columns.weight, chosen, 1)
         master.fix(patterns)
+    master.limit[with_slack] += reserve
     master.solve_restricted()
     return DiveResult(fixed, master.objective - master.limit[master.tier], master.violation)
 

@@ -7,7 +7,7 @@ node, pricing enforces it exactly. Across nodes it becomes linear rows (`program
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
@@ -41,6 +41,14 @@ class Ceiling:
 
     counter: DomainCounter
     minimum: Minimum | None = None
+
+
+class Affinity(NamedTuple):
+    """An affinity counter, the pending classes that match it, and the nodes that need none of those."""
+
+    counter: DomainCounter
+    matching: list[int]
+    supported: Bools
 
 
 def by_domain(model: ArrayModel, key: int, nodes: Ints, amounts: Ints | None = None) -> Ints:
@@ -83,6 +91,16 @@ def _spread_ceiling(model: ArrayModel, counter: DomainCounter) -> Ceiling:
     return Ceiling(
         replace(relaxed, limit=counter.limit + high), Minimum(int(running.min()), high, running, pending)
     )
+
+
+def affinities(model: ArrayModel) -> Iterator[Affinity]:
+    """Yield the affinities that pending pods can satisfy. A victim satisfies one too: it may leave last."""
+    for counter in checked(model.counters):
+        if counter.rule is Rule.AFFINITY and counter.necessary:
+            victims = [k for k in counter.matching if k >= model.n_pending]
+            running = by_domain(model, counter.key, np.append(counter.fixed_nodes, model.home[victims])) > 0
+            if (matching := [k for k in counter.matching if k < model.n_pending]) and not running.all():
+                yield Affinity(counter, matching, np.append(running, True)[model.keys.domains[counter.key]])
 
 
 def _mask(model: ArrayModel, cls: int) -> Bools:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ..kernel.search_state import NO_PRIORITY, NONE
 from ..kernel.tables import Lists, group_by, ranges
 
 if TYPE_CHECKING:
@@ -70,6 +71,18 @@ class TierProgram:
         kept = rows[terms.values[:, 0]]
         start = np.concatenate(([0], np.cumsum(kept)))[terms.start]
         return Lists(start, terms.values[kept]), self.program.coefficients[kept]
+
+    def priorities(self) -> Ints:
+        """Return the program's priorities, but none for victims whose preemptor pricing could overlook.
+
+        That is a pod which the tier leaves out, or a supporter, whose bundles are listed only if they gain.
+        """
+        priority, pending = self.program.priority.copy(), slice(self._n_pending)
+        ignored = (self.upper[pending] == 0) & (self.program.upper[pending] > 0)
+        ignored[self.program.supporter[self.program.supporter != NONE]] = True
+        victims = priority[self._n_pending :]
+        victims[victims <= priority[pending][ignored].max(initial=NO_PRIORITY)] = NO_PRIORITY
+        return priority
 
     def staying_victims(self) -> tuple[FloatMatrix, Lists]:
         """Return the node types' capacities and fixed counts, with the victims that may not be evicted."""

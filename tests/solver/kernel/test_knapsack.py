@@ -44,7 +44,8 @@ def random_knapsack(seed):
     costs = {}
     for pattern in product(*(range(size + 1) for size in model.size)):
         present = np.array([*pattern[:4], *(1 - evicted for evicted in pattern[4:])])
-        if (present @ sizes <= (CPU, MEMORY)).all() and pattern[0] + pattern[1] <= 1:
+        has_preemptor = any(pattern[:4]) or not any(pattern[4:])
+        if (present @ sizes <= (CPU, MEMORY)).all() and pattern[0] + pattern[1] <= 1 and has_preemptor:
             costs[pattern] = prices @ pattern
     return m, costs
 
@@ -76,3 +77,35 @@ def test_early_stop_gives_feasible_pattern_and_valid_bound(seed, kernel, work):
     m, costs = random_knapsack(seed)
     bound, pattern = price(m, kernel, work)
     assert bound <= min(costs.values()) <= costs[pattern]
+
+
+def cheapest_pattern(objects, class_prices, kernel):
+    """Price the only node, with evictions at cost 1; return its new pods, its evictions and the bound."""
+    model = model_of(cluster(node("a", cpu="4"), *objects))
+    program = build_program(model)
+    master = Master(program, [100] * (len(model.costs.names) - 2), relaxation.run_task, 0, patterns=True)
+    pods = model.problem.cluster.pods
+    names = [pods[model.problem.classes[classes[0]].pod].key.split("/")[1] for classes in program.classes]
+    master.prices[program.first_class_row : program.first_capacity_row] = [class_prices[n] for n in names]
+    master.prices[1 : master.tier] = 1
+    m = master._arrays  # noqa: SLF001
+    m.block_cost[0] = 1e3
+    kernel(m, relaxation.PRICE_NODES, np.zeros(1, dtype=np.int64), 10**6, 0, 0)
+    counts = dict(m.new_pattern[: m.new_start[1]].tolist())
+    placed = {name for variable, name in enumerate(names) if counts.pop(variable, 0)}
+    return placed, sum(counts.values()), m.block_cost[0]
+
+
+@pytest.mark.parametrize(
+    "preemptor_cpu, expected",
+    [("1", ({"high", "low"}, 1, -4.0)), ("2", (set(), 0, 0.0))],
+    ids=["preemptor without profit is added", "no preemptor fits"],
+)
+def test_pattern_evicts_only_with_a_preemptor(preemptor_cpu, expected, kernel):
+    objects = [
+        pod("victim").req(cpu="2").priority(5).on("a"),
+        pod("high").req(cpu=preemptor_cpu).priority(10),
+        pod("low").req(cpu="3").priority(0),
+    ]
+    *pattern, bound = cheapest_pattern(objects, {"high": 0.0, "low": 5.0}, kernel)
+    assert (*pattern, bound) == (*expected[:2], pytest.approx(expected[2], abs=0.01))
