@@ -46,13 +46,11 @@ class RelaxedMethod(Method):
         assert relaxation is not None
         return relaxation
 
-    def _adopt(self, tier: int, hint: Assignment | None) -> bool:
-        """Offer a solution; return whether that gained."""
-        state, tally = self.state, self.state.turn
-        plans = tally.plans
+    def _adopt(self, tier: int, hint: Assignment | None) -> None:
+        """Offer a solution, if there is one."""
+        state = self.state
         if hint is not None:
             self._problem.adopt(tier, hint, min(state.deadline, Deadline.after(state.sweep_seconds)))
-        return tally.plans > plans
 
     def _add_bound(self, tier: int, given: Sequence[int], bound: int) -> None:
         """Record a bound, unless another thread has changed the costs above that it was computed for."""
@@ -115,12 +113,15 @@ class _PlanMethod(RelaxedMethod):
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Adopt solutions until the tier is closed. The turn goes on for as long as they gain."""
-        state, above = self.state, self.state.costs[:tier]
+        state, above, lowest = self.state, self.state.costs[:tier], self.state.costs[tier]
         while not state.deadline.expired:
-            if not self._adopt(tier, self._solution(tier, deadline)) and deadline.expired:
+            self._adopt(tier, self._solution(tier, deadline))
+            costs = state.update()  # a solution that the filters reject is no gain
+            if costs[:tier] != above or (costs[tier] >= lowest and deadline.expired):
                 break
-            if state.update()[:tier] != above or not state.gaps()[tier] or not self.applies(tier):
+            if not (state.gaps()[tier] and self.applies(tier)):
                 break
+            lowest = min(lowest, costs[tier])
         return True
 
 

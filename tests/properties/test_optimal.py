@@ -109,9 +109,6 @@ SWEEPS = [
     *((tiny_mixed, configuration, seeds(8, 15, first=7000)) for configuration in BOUNDS_FIRST),
 ]
 
-# A known weakness: these rounds are proven under a short work limit, but not under the ample one.
-WORK_LIMIT_OVERRIDES = {(tiny_trees, AS_LARGE_METERED.name, 50109): 5.0}
-
 STRATEGIES = {
     "plain": (tiny_rounds, few_or_all(40, 100)),
     "guards": (tiny_guard_rounds, few_or_all(20, 60)),
@@ -140,9 +137,7 @@ def test_plan_of_seeded_round_equals_exhaustive_search(generator, configuration,
         cp_sat_not_first(monkeypatch)
     if configuration.parameters:
         search_with(monkeypatch, **configuration.parameters)
-    options = configuration.options
-    work_limit = WORK_LIMIT_OVERRIDES.get((generator, configuration.name, seed), options.work_limit)
-    check_optimal(snapshot, replace(options, work_limit=work_limit))
+    check_optimal(snapshot, configuration.options)
 
 
 @pytest.mark.slow
