@@ -41,8 +41,8 @@ class Method(ABC):
     share : float
         Its weight in the division of time.
     concurrent : bool
-        Whether it computes in `unlocked` blocks, and may run in any thread. The other methods run in the
-        calling thread, and no turn starts meanwhile.
+        Whether it may run in any thread; it then computes in `unlocked` blocks. The other methods run in
+        the calling thread.
     """
 
     name: ClassVar[str]
@@ -82,6 +82,7 @@ class _Turn:
     given: tuple[int, ...]
     seconds: float
     waited: float = 0.0
+    was_unlocked: bool = False
 
 
 _current: ContextVar[tuple[_Scheduler, _Turn] | None] = ContextVar("turn", default=None)
@@ -94,7 +95,7 @@ def schedule(state: SearchState, methods: Sequence[Method], threads: int = 1) ->
 
 @contextmanager
 def unlocked(*, needs_costs_above: bool = True) -> Iterator[None]:
-    """Let other turns run during a block of a concurrent method. The block must not use the search state.
+    """Let other turns run during a block, which must not change the search state.
 
     Its deadlines expire as soon as the turn is obsolete: the search ends, the tier is closed, or, if
     `needs_costs_above`, a cost above it has changed. The best plan may be another one after the block.
@@ -183,7 +184,7 @@ class _Scheduler:
             with state.turn_of(method.name) as tally, self._guarded(method):
                 if not _run(method, turn.tier, Deadline.after(turn.seconds)):
                     costs = state.update()
-                    if not method.concurrent or costs[: turn.tier] == turn.given:
+                    if not turn.was_unlocked or costs[: turn.tier] == turn.given:
                         account.finished = costs[: turn.tier + 1]
         finally:
             self._running.remove(turn)
@@ -205,6 +206,7 @@ class _Scheduler:
             helper = threading.Thread(target=self._context.copy().run, args=(self._help,), daemon=True)
             helper.start()
             self._helpers.append(helper)
+        turn.was_unlocked = True
         self._lock.notify_all()
         self._lock.release()
         try:

@@ -64,3 +64,10 @@ def test_classes_merge_if_only_slack_resource_differs(cpu, variables, dimensions
     pods = [pod(f"p{k}").req(cpu=str(k), memory="1Gi").times(4) for k in (1, 2)]
     program = build_program(model_of(cluster(node("a", cpu=cpu, memory="4Gi"), *pods)))
     assert (len(program.classes), len(program.dimensions)) == (variables, dimensions)
+
+
+def test_pods_with_affinity_to_a_pending_pod_share_its_node():
+    nodes = [node(name, cpu="4") for name in "abc"]
+    cache = pod("cache").label(app="cache").req(cpu="2")
+    api = pod("api").req(cpu="1").affinity("hostname", {"app": "cache"})
+    assert bound(*nodes, cache, api.times(6)) == 3
