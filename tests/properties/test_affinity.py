@@ -9,7 +9,7 @@ from support.builders.core import cluster, node, pod
 
 ROWS = [
     Row(
-        "pods that want each other start in one zone and stay there",
+        "pods with affinity to each other are all placed in the zone of the first",
         cluster(
             node("a", zone="z1", cpu="2"),
             node("b", zone="z2", cpu="1"),
@@ -19,7 +19,7 @@ ROWS = [
         {scheduled(0): 2},
     ),
     Row(
-        "nobody starts while a match runs elsewhere",
+        "a self-matching pod stays pending while a matching pod runs in a full zone",
         cluster(
             node("a", zone="z1", cpu="0"),
             node("b", zone="z2"),
@@ -30,7 +30,7 @@ ROWS = [
         {},
     ),
     Row(
-        "a group starts once the last match has left",
+        "a self-matching pod may use any zone once the last matching pod is evicted",
         cluster(
             node("a", zone="z1", cpu="1"),
             node("b", zone="z2", cpu="2"),
@@ -52,13 +52,13 @@ ROWS = [
         {scheduled(100): 1, scheduled(0): 1},
     ),
     Row(
-        "two that need each other and neither itself cannot start",
+        "two pods whose affinity matches only the other both stay pending",
         cluster(
             node("a", zone="z1"),
             pod("p").label(app="x").affinity("zone", {"app": "y"}),
             pod("q").label(app="y").affinity("zone", {"app": "x"}),
         ),
-        # the end state would support both; there is no first
+        # both terms would hold in the end state, but neither pod can be bound first
         {},
     ),
     Row(
@@ -82,17 +82,17 @@ ROWS = [
         {scheduled(100): 1, evicted(100, 0): 1},
     ),
     Row(
-        "anti-affinity of one side holds for both orders",
+        "one pod's anti-affinity separates two pods, whichever is bound first",
         cluster(
             node("a", zone="z1"),
             pod("p").label(app="x").anti("zone", {"app": "y"}),
             pod("q").label(app="y"),
         ),
-        # q after p meets p's term, p after q its own
+        # p's term rejects q if p is bound first, and rejects p if q is
         {scheduled(0): 1},
     ),
     Row(
-        "host ports conflict by address and protocol",
+        "equal host ports conflict only if the protocols match and the addresses overlap",
         cluster(
             node("a"),
             pod("all").host_port(80),
@@ -100,11 +100,11 @@ ROWS = [
             pod("two").host_port(80, ip="10.0.0.2"),
             pod("udp").host_port(80, protocol="UDP"),
         ),
-        # all addresses or each of the two, and UDP apart
+        # "all" conflicts with "one" and "two", so those two and "udp" are placed
         {scheduled(0): 3},
     ),
     Row(
-        "a host port is free once its holder has left",
+        "evicting a pod frees its host port",
         cluster(node("a"), low.named("v").host_port(80).on("a"), high.host_port(80)),
         {scheduled(100): 1, evicted(100, 0): 1},
     ),
