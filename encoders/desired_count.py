@@ -46,23 +46,24 @@ def encode(ctx: Context) -> None:
     cost = Terms()
     for group in groups(ctx.problem.cluster):
         classes = classes_of(ctx.problem, group)
-        if group.desired_count is not None and group.topology_keys and group.waits is None and classes:
+        can_start = group.waits is None  # otherwise no member can be placed in any cluster state
+        if group.desired_count is not None and group.topology_keys and can_start and classes:
             template = next(c for c in classes if group.pending[0] in c.pods)
             shortfall = ctx.model.new_int_var(0, group.desired_count, f"shortfall[{group.key}]")
-            missing = Terms().add(starts(ctx, group), 1, group.desired_count)
+            missing = Terms().add(starts(ctx, group), upper=1, coefficient=group.desired_count)
             for members in (
                 ctx.placed(classes),
                 remaining_members(ctx, group),
-                _spare_places(ctx, group, template),
+                _total_room(ctx, group, template),
             ):
                 missing.extend(members, -1)
             ctx.model.add(shortfall >= missing.expression())
-            cost.add(shortfall, group.desired_count)
+            cost.add(shortfall, upper=group.desired_count)
     ctx.goal(tiers.DESIRED_COUNT, "min", cost)
 
 
-def _spare_places(ctx: Context, group: Group, template: PodClass) -> Terms:
-    """Count the copies of a template pod that fit in the chosen domains in addition to all others."""
+def _total_room(ctx: Context, group: Group, template: PodClass) -> Terms:
+    """Return Σ room[g,n]: the copies of a template pod that fit in the chosen domains beside all others."""
     total = Terms()
     desired = group.desired_count or 0
     cluster = ctx.problem.cluster
@@ -70,12 +71,12 @@ def _spare_places(ctx: Context, group: Group, template: PodClass) -> Terms:
         max_pods = min(_max_pods(ctx, template, node), desired)
         if max_pods <= 0:
             continue
-        capacity = ctx.model.new_int_var(0, max_pods, f"room[{group.key},{cluster.node_names[node]}]")
+        room = ctx.model.new_int_var(0, max_pods, f"room[{group.key},{cluster.node_names[node]}]")
         for key in group.topology_keys:
             literal = chosen_domain(ctx, group, key).get(int(cluster.domains(key).ids[node]))
-            ctx.model.add(capacity <= (0 if literal is None else max_pods * literal))
-        _limit_by_free_capacity(ctx, template, node, Terms().add(capacity, max_pods))
-        total.add(capacity, max_pods)
+            ctx.model.add(room <= (0 if literal is None else max_pods * literal))
+        _limit_by_free_capacity(ctx, template, node, Terms().add(room, upper=max_pods))
+        total.add(room, upper=max_pods)
     return total
 
 
@@ -94,28 +95,28 @@ def _max_pods(ctx: Context, template: PodClass, node: int) -> int:
     return max_pods
 
 
-def _limit_by_free_capacity(ctx: Context, template: PodClass, node: int, capacity: Terms) -> None:
-    """Bound the spare places by the capacity that the plan's pods leave free."""
+def _limit_by_free_capacity(ctx: Context, template: PodClass, node: int, room: Terms) -> None:
+    """Bound room[g,n] by the capacity that the plan's pods leave free."""
     problem = ctx.problem
     demand = resource_demand(problem.cluster, template.pod)
     if demand is None:
         return
     used = ctx.model.new_bool_var(f"roomUsed[{node},{problem.cluster.pods[template.pod].key}]")
-    [variable], [upper] = capacity.variables, capacity.uppers
+    [variable], [upper] = room.variables, room.uppers
     ctx.model.add(variable <= upper * used)
     victims = problem.victims_on.get(node, ())
     classes = ctx.classes_on(node)
     usage = problem.cluster.usage
     for r, request in enumerate(demand):
         if request > 0:
-            terms = Terms().extend(capacity, int(request))
+            terms = Terms().extend(room, int(request))
             for c in classes:
                 terms.extend(ctx.placed([c], [node]), int(usage[c.pod][r]))
             for v in victims:
                 terms.extend(ctx.evicted([v]), -int(v.usage[r]))
             free = int(problem.free_now[r, node])
             add_at_most(ctx.model, terms.coefficients, terms.variables, terms.uppers, free, when=used)
-    slots = Terms().extend(capacity).extend(ctx.placed(classes, [node])).extend(ctx.evicted(victims), -1)
+    slots = Terms().extend(room).extend(ctx.placed(classes, [node])).extend(ctx.evicted(victims), -1)
     free = int(problem.slots_now[node])
     add_at_most(ctx.model, slots.coefficients, slots.variables, slots.uppers, free, when=used)
 

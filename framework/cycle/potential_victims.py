@@ -2,6 +2,9 @@
 
 Which pods may leave a node, and the order in which they are reprieved, do not depend on the preemptor's
 requests. Both are computed on demand, and again after the node's pods or one of their PDBs have changed.
+
+A *protected* pod has a lower priority but may not be evicted: it is exempt from eviction, is left to a
+queueing system, or is guarded by a PDB that is exhausted (`reprieve_order.protected`).
 """
 
 from dataclasses import dataclass
@@ -62,7 +65,7 @@ class PotentialVictims:
         self._moment = NEVER
         self._pdb_moment: tuple[int, int] | None = None
         self._allowed: Ints | None = None
-        self._paid: frozenset[int] = frozenset()
+        self._charged_pods: frozenset[int] = frozenset()
         self._nodes_of_budget: dict[int, set[int]] = {}
         self.usage: Ints = np.zeros((len(cluster.resources) + 1, cluster.n_nodes), dtype=np.int64)
         self.evictable_usage: Ints = np.zeros_like(self.usage)
@@ -91,13 +94,13 @@ class PotentialVictims:
             self._follow_pdbs(state, pdb_tracker)
 
     def _follow_pdbs(self, state: "State", pdb_tracker: "PdbTracker") -> None:
-        allowed, paid = np.array(pdb_tracker.allowed, dtype=np.int64), pdb_tracker.charged_pods
+        allowed, charged_pods = np.array(pdb_tracker.allowed, dtype=np.int64), pdb_tracker.charged_pods
         if self._allowed is not None:
             for budget in np.flatnonzero(allowed != self._allowed).tolist():
                 self.versions[list(self._nodes_of_budget.pop(budget, ()))] = 0
-            nodes = state.node_of[list(paid ^ self._paid)]
+            nodes = state.node_of[list(charged_pods ^ self._charged_pods)]
             self.versions[nodes[nodes >= 0]] = 0
-        self._pdb_moment, self._allowed, self._paid = pdb_tracker.moment, allowed, paid
+        self._pdb_moment, self._allowed, self._charged_pods = pdb_tracker.moment, allowed, charged_pods
 
     def _lower(self, state: "State", n: int) -> list[int]:
         infos, priority = state.cluster.pods, self._priority
@@ -137,12 +140,12 @@ class PotentialVictims:
         """Return the evictable pods of some prepared nodes."""
         sizes = self._sizes[nodes]
         positions = np.arange(len(nodes)).repeat(sizes)
-        turns = np.arange(len(positions)) - (sizes.cumsum() - sizes)[positions]
+        ranks_on_node = np.arange(len(positions)) - (sizes.cumsum() - sizes)[positions]
         victim_nodes = nodes[positions]
         return VictimList(
-            self._pods.take(victim_nodes * self._pods.shape[1] + turns),
+            self._pods.take(victim_nodes * self._pods.shape[1] + ranks_on_node),
             positions,
-            turns < self._n_violating[victim_nodes],
+            ranks_on_node < self._n_violating[victim_nodes],
         )
 
 

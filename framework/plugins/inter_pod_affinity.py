@@ -6,6 +6,10 @@ The filter uses three counts, each per domain of a topology key:
 - (b) pods that match every required affinity term of the incoming pod;
 - (c) pods that match a required anti-affinity term of the incoming pod.
 
+Pods are grouped in two ways (see `PodInfo`). Rules are cached by `but_claims`, the class of incoming pods
+that differ at most in their ResourceClaims. Matchers count by `unit`, the class of pods that no selector
+distinguishes and that have equal affinity terms and host ports.
+
 Source: kube-scheduler 1.34.1 plugins/interpodaffinity (filtering.go, scoring.go).
 """
 
@@ -147,7 +151,10 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         return _verdicts(data, slice(None), self.cluster.n_nodes, lambda _: 0)
 
     def judge_after(self, data: _Counts, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
-        """Filter some nodes after the change."""
+        """Filter some nodes as if pods were added to them or removed.
+
+        `pods[m]` is added to node `nodes[at[m]]` if `by[m]` is 1, and removed from it if `by[m]` is -1.
+        """
         units = self.cluster.unit_of[pods]
 
         def added(rule: _Rule) -> Ints:
@@ -315,11 +322,12 @@ def _verdicts(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], I
         for rule, counts in zip(repelling, counted, strict=True):
             in_domain = rule.domains.to_nodes(counts)[nodes] + added(rule)
             verdicts[rule.domains.present[nodes] & (in_domain > 0)] = verdict
-    more = 0 if rules.affinity is None else added(rules.affinity)
-    first = (data.total_matches + more * len(rules.keys) == 0) & rules.self_match
+    added_matches = 0 if rules.affinity is None else added(rules.affinity)
+    # If no pod matches anywhere, a pod that matches its own terms may be the first of its group.
+    is_first_of_group = (data.total_matches + added_matches * len(rules.keys) == 0) & rules.self_match
     for domains, counts in zip(rules.keys, data.affinity, strict=True):
-        has_match = domains.to_nodes(counts)[nodes] + more > 0
-        verdicts[~(domains.present[nodes] & (has_match | first))] = _AFFINITY
+        has_match = domains.to_nodes(counts)[nodes] + added_matches > 0
+        verdicts[~(domains.present[nodes] & (has_match | is_first_of_group))] = _AFFINITY
     return verdicts
 
 

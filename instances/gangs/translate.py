@@ -21,11 +21,16 @@ _ADAPTERS: Final = (
 
 
 def translated(snapshot: Snapshot, creating: Collection[KubeObject] | None = None) -> Snapshot:
-    """Return a snapshot in which other systems' gangs are pod groups and queued jobs have pending pods."""
-    if any(group.spec.translated_from for group in snapshot.pod_groups) or any(
-        pod.spec.queueing for pod in snapshot.pods
-    ):  # written by kubestow after translation, but without its quotas
-        return replace(snapshot, quotas=retranslated(snapshot, ()).quotas)
+    """Return a snapshot in which other systems' gangs are pod groups and queued jobs have pending pods.
+
+    Parameters
+    ----------
+    creating : collection of KubeObject, or None
+        The queued jobs whose missing pods are created. None means all jobs; an empty collection, no job.
+    """
+    if _is_translated(snapshot):
+        # Kubestow writes snapshots without their quotas, so only those are computed again.
+        return replace(snapshot, quotas=retranslated(snapshot, creating=()).quotas)
     translation = Translation(replace(snapshot, quotas=()), creating)
     for adapter in _ADAPTERS:
         adapter(translation)
@@ -33,8 +38,18 @@ def translated(snapshot: Snapshot, creating: Collection[KubeObject] | None = Non
     return replace(result, quotas=()) if snapshot.ignores_quotas else result
 
 
+def _is_translated(snapshot: Snapshot) -> bool:
+    """Whether a snapshot has pod groups or `queueing` fields that an earlier translation added."""
+    has_translated_groups = any(group.spec.translated_from for group in snapshot.pod_groups)
+    return has_translated_groups or any(pod.spec.queueing for pod in snapshot.pods)
+
+
 def retranslated(snapshot: Snapshot, creating: Collection[KubeObject] | None = None) -> Snapshot:
-    """Translate a snapshot again after its workloads changed."""
+    """Translate a snapshot again after its workloads changed; `creating` is as in `translated`.
+
+    The groups and `queueing` fields of the earlier translation are removed first, so `translated` does not
+    call this function again.
+    """
     old = {group.key for group in snapshot.pod_groups if group.spec.translated_from}
     pods = (
         with_spec(pod, scheduling_group=None)

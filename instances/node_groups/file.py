@@ -43,7 +43,7 @@ def load_catalogue(paths: Sequence[str | Path]) -> Catalogue:
     objects, notes = Objects(), list[str]()
     for path in paths:
         file, content = read_file(locate(str(path)), "node groups")
-        if b"NodePool" in content and all(map(_is_object, read_documents(file, content))):
+        if b"NodePool" in content and all(map(_is_kubernetes_object, read_documents(file, content))):
             objects.add_file(file, content)
             continue
         catalogue = read_catalogue(file, single_document(file, content, "node groups"))
@@ -69,7 +69,8 @@ def load_catalogue(paths: Sequence[str | Path]) -> Catalogue:
     )
 
 
-def _is_object(document: Any) -> bool:
+def _is_kubernetes_object(document: Any) -> bool:
+    """Whether a document is a manifest, such as a NodePool, and not node groups. An empty one counts too."""
     return document is None or (
         isinstance(document, dict) and document.get("kind", KIND) != KIND and "autoscaler" not in document
     )
@@ -87,7 +88,7 @@ def read_catalogue(file: str, document: Any) -> Catalogue:
         kind = top.text("kind", KIND)
         if kind != KIND:
             raise top.error("kind", f"must be {KIND}, not {kind!r}")
-        top.text("apiVersion", "")
+        top.text("apiVersion", "")  # any string is accepted; `close` rejects fields that were not read
         groups = top.sections("nodeGroups")
         top.close()
     if not groups:
@@ -100,6 +101,7 @@ def read_catalogue(file: str, document: Any) -> Catalogue:
         for name in all_names:
             if all_names.count(name) > 1:
                 raise top.error("nodeGroups", f"two {noun} are called {name!r}")
+    # Only for validation: this raises an InputError if a template's Node or devices are invalid.
     snapshot_of([item for offer in offers for item in offer.objects], name=file)
     unpriced = [name for name, section in zip(names, groups, strict=True) if not section.has("price")]
     mixed = 0 < len(unpriced) < len(names)

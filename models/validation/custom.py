@@ -10,14 +10,16 @@ from .pod import template_errors
 
 def kueue_workload_errors(item: KueueWorkload) -> FieldErrors:
     """Validate the pod sets of a new Workload."""
-    for index, pod_set in enumerate(() if item.metadata.uid else item.spec.pod_sets):
-        yield from template_errors(pod_set.template, f"spec.podSets[{index}].template")
+    if not item.metadata.uid:
+        for index, pod_set in enumerate(item.spec.pod_sets):
+            yield from template_errors(pod_set.template, f"spec.podSets[{index}].template")
 
 
 def volcano_job_errors(item: VolcanoJob) -> FieldErrors:
     """Validate the tasks of a new Job."""
-    for index, task in enumerate(() if item.metadata.uid else item.spec.tasks):
-        yield from template_errors(task.template, f"spec.tasks[{index}].template")
+    if not item.metadata.uid:
+        for index, task in enumerate(item.spec.tasks):
+            yield from template_errors(task.template, f"spec.tasks[{index}].template")
 
 
 def custom_workload_errors(item: CustomWorkload) -> FieldErrors:

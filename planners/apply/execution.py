@@ -12,7 +12,7 @@ from ...framework.rules.eviction_budgets import covering
 from ...models.errors import InputError
 from ...models.kubernetes.annotations import NEEDS_ADMISSION
 from ...models.kubernetes.workload_kinds import KindTable
-from ...models.lifecycle.operator_budgets import operator_row
+from ...models.lifecycle.operator_budgets import kind_that_opens_budget
 from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
 from ...models.results.execution import Execution, InvolvedPod
@@ -97,7 +97,7 @@ def _execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) ->
         nodes=tuple(
             node.model_copy(update={"cordoned": True}) if node.node in cordoned else node for node in nodes
         ),
-        outages=tuple(sorted(moving.rules.allowances.ready.outages(changes))),
+        outages=tuple(sorted(moving.rules.allowances.replicas.outages(changes))),
         stopped=tuple(_involved(moving, stopped)),
         unsteered=unsteered,
         node_count=cluster.n_nodes,
@@ -125,7 +125,7 @@ def _involved(moving: Moving, indices: Iterable[int]) -> Iterator[InvolvedPod]:
             grouped=bool(pod.spec.scheduling_group or pod.spec.workload_ref) or i in restarts,
             devices=bool(pod.spec.resource_claims or pod.status.extended_resource_claim_status),
             blocked=any(not budget.allowed for budget in covering(cluster, i))
-            or bool(operator_row(kinds, pod)),
+            or bool(kind_that_opens_budget(kinds, pod)),
             needs_admission=NEEDS_ADMISSION in pod.metadata.annotations,
             restarts=i in restarts,
             requests=_requests(cluster, moving.replacement.get(i, i)),

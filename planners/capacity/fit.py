@@ -3,6 +3,9 @@
 The copies form their own level in one round with all running and pending pods (`models.inputs.template`). The
 maximum that fit is the value of that level's first tier. The round must have more copies than fit, so their
 number is doubled while all are placed. See docs/fit.md.
+
+*Plain pods* are the members of a gang without their pod group. Where that changes no filter, they are solved
+first: the search is faster, and gives a bound and a starting plan for the gangs (`fit_gangs`).
 """
 
 from __future__ import annotations
@@ -122,20 +125,20 @@ def fit(
         fitting = _fitting(
             optimal, round_, template, plain, open_ended=number not in (request.most, admitted)
         )
-        if stopped or optimal.stats.interrupted or fitting.proven:
+        interrupted = stopped or optimal.stats.interrupted
+        if interrupted or fitting.proven:
             break
-        if fitting.copies < number or number == limit:
-            if share == 1.0:
-                break
-            share = 1.0
-        elif deadline.remaining < 2 * (monotonic() - round_start):
-            break
-        else:
+        needs_more_copies = fitting.copies >= number and number != limit
+        if needs_more_copies and deadline.remaining >= 2 * (monotonic() - round_start):
             number, plain = min(limit, 2 * number), None
+        elif not needs_more_copies and share < 1.0:
+            share = 1.0  # solve the same round again, with all the remaining time
+        else:
+            break  # no time is left for another round
     stats = optimal.stats.model_copy(
         update={
             "wall_seconds": round(waited + monotonic() - start, 3),
-            "interrupted": stopped or optimal.stats.interrupted,
+            "interrupted": interrupted,
         },
     )
     return Fit(
@@ -204,7 +207,8 @@ def _fitting(
     if plan.scheduler == "optimal":
         bounds = (_bound(plan, template), None if plain is None else plain.bounds(plan, template))
         bound = min((upper_bound for upper_bound in bounds if upper_bound is not None), default=None)
-        if open_ended and bound == queued:  # more were never in the queue
+        # A bound equal to the number of copies in the round says nothing about a round with more.
+        if open_ended and bound == queued:
             bound = None
     pods_by_node = Counter(node for pod, node in plan.placed().items() if pod in round_.copy_of)
     unscheduled = (pod for pod in plan.unschedulable if pod.pod in round_.copy_of)

@@ -39,6 +39,8 @@ class Allowances:
     ----------
     restarts : dict
         For a pod or replacement whose group restarts as a unit, all pods and replacements of that group.
+    replicas : ReadyReplicas
+        The ready and unready replicas of the workloads that have movable pods.
     """
 
     def __init__(
@@ -52,7 +54,9 @@ class Allowances:
         groups = ((*pods, *(replacement[i] for i in pods)) for pods in restarting)
         self.restarts = {i: pods for pods in groups for i in pods}
         self.quotas = quotas
-        self.ready = ReadyReplicas(cluster, {i: new for i, new in replacement.items() if i not in migrating})
+        self.replicas = ReadyReplicas(
+            cluster, {i: new for i, new in replacement.items() if i not in migrating}
+        )
         self._cluster = cluster
         self.jobs: dict[str, RetryLimit] = {}
         self.job_of: dict[int, RetryLimit] = {}
@@ -102,7 +106,7 @@ class Allowances:
             and len(limit.pods) - _count_running(state, limit.pods) >= limit.retries
         ):
             return False
-        if self.ready.refuses(state, pod):
+        if self.replicas.refuses(state, pod):
             return False
         return self.refusing_budget(state, pod) is None and self.refusing_quota(state, pod) is None
 
@@ -120,7 +124,7 @@ class Allowances:
                 self.quotas
                 or pod in self.job_of
                 or pod in self.restarts
-                or self.ready.covers(pod)
+                or self.replicas.covers(pod)
                 or covering(self._cluster, pod)
             ):
                 batch.append(pod)

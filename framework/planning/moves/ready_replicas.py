@@ -31,13 +31,15 @@ _REVISION_LABELS: Final = {"Deployment": "pod-template-hash", "Rollout": "rollou
 _MAX_RETRIES: Final = 8
 
 
-def service_of(pod: Pod) -> str:
+def workload_name(pod: Pod) -> str:
     """Name a pod's workload as `Kind namespace/name`; empty for a Job's pod or one without a controller."""
     owner = pod.metadata.controller
     if owner is None or owner.kind == "Job":
         return ""
-    if (unit := _KINDS.unit_of(pod)) and unit[0].units:
-        return f"{unit[0].kind} {unit[1]}"
+    if custom_workload := _KINDS.unit_of(pod):
+        kind_spec, workload_key, _ = custom_workload
+        if kind_spec.units:  # the kind has replicas, each of which is a group of pods
+            return f"{kind_spec.kind} {workload_key}"
     if owner.kind == "ReplicaSet":
         for kind, label in _REVISION_LABELS.items():
             if owner.name.endswith(suffix := "-" + pod.metadata.labels.get(label, "")):
@@ -54,7 +56,7 @@ def _protected_by_budget(cluster: Cluster, ready: Mapping[str, list[int]]) -> li
     if ready:
         for i in cluster.bound:
             for budget in covering(cluster, i):
-                covered[budget.index].add(service_of(cluster.pods[i].pod))
+                covered[budget.index].add(workload_name(cluster.pods[i].pod))
 
     def is_guarded(i: int) -> bool:
         return any(
@@ -82,7 +84,7 @@ class ReadyReplicas:
         ready: dict[str, list[int]] = defaultdict(list)
         unready: dict[str, list[int]] = defaultdict(list)
         for info in (cluster.pods[i] for i in cluster.bound if replacement):
-            if (workload := service_of(info.pod)) and not info.terminating:
+            if (workload := workload_name(info.pod)) and not info.terminating:
                 healthy = is_healthy(info.pod, {}, cluster.snapshot.now)
                 (ready if healthy else unready)[workload].append(info.index)
         self.unready = [

@@ -126,7 +126,7 @@ class PurchaseRound:
     @cached_property
     def greedy(self) -> tuple[Move, ...]:
         """The bindings that kube-scheduler makes for the pending pods."""
-        outcome, _ = greedy_outcome(self.round.plain, listener=self._listener)
+        outcome, _ = greedy_outcome(self.round.input_cluster, listener=self._listener)
         return tuple(outcome.moves) if outcome.admissible else ()
 
     def named(self, moves: Iterable[Move]) -> list[Named]:

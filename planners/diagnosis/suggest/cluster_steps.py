@@ -43,7 +43,7 @@ def _uncordon_steps(inputs: MenuInputs) -> Iterator[Step]:
     may_harm_subject = changes_spread_counts(inputs, placeable_pods(inputs), honours_taints)
     if cost is not None:
         for node in inputs.snapshot.nodes:
-            if node.spec.unschedulable and cost is not None:
+            if node.spec.unschedulable:
                 yield Step(
                     kind=step_costs.UNCORDON,
                     object=f"Node {node.name}",
@@ -82,7 +82,7 @@ def _deallocate_steps(inputs: MenuInputs) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.DEALLOCATE)
     if cost is not None:
         for claim in inputs.snapshot.resource_claims:
-            if claim.status.allocation is not None and not claim.status.reserved_for and cost is not None:
+            if claim.status.allocation is not None and not claim.status.reserved_for:
                 yield Step(
                     kind=step_costs.DEALLOCATE,
                     object=f"ResourceClaim {claim.key}",
@@ -109,7 +109,7 @@ def _budget_steps(inputs: MenuInputs) -> Iterator[Step]:
     movable = [cluster.pod_index[key] for key in sorted(inputs.movable) if key in cluster.pod_index]
     if cost is not None:
         for budget in budgets(cluster):
-            if cost is not None and any(budget.charges(cluster, v) for v in movable):
+            if any(budget.charges(cluster, v) for v in movable):
                 template = Step(
                     kind=step_costs.BUDGET,
                     object=f"PodDisruptionBudget {budget.key}",

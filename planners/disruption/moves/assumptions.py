@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ....framework.rules.eviction_budgets import covering
 from ....framework.rules.protection import protected_nodes
 from ....models.kubernetes.workload_kinds import KindTable
-from ....models.lifecycle.operator_budgets import operator_row
+from ....models.lifecycle.operator_budgets import kind_that_opens_budget
 from ....models.lifecycle.owners import Owners, owner_key
 from ....models.lifecycle.unreplaced import unready_predecessors
 from ...assumptions import about, of_new_pods, workloads_of
@@ -23,22 +23,31 @@ if TYPE_CHECKING:
 def of_moves(
     snapshot: Snapshot, moving: Moving, *, drain: bool = False, admit: bool = False
 ) -> Iterator[str]:
-    """Yield the assumptions about the movable pods and the cluster around them."""
+    """Yield the assumptions about the movable pods and the cluster around them.
+
+    Parameters
+    ----------
+    drain : bool
+        Whether the moves drain given nodes, as opposed to a rebalance or consolidation.
+    admit : bool
+        Whether the plan also schedules the pending pods, so that nothing is assumed about them.
+    """
     cluster, allowances, owners = moving.cluster, moving.rules.allowances, Owners(snapshot)
     pods = [cluster.pods[i].pod for i in moving.replacement]
-    yield from about(
-        "unmovable pods are not forced out",
-        (cluster.pods[i].key for i in moving.movable.blocking() if not drain),
-    )
-    blockers = _blocking_predecessors(snapshot, moving)
-    awaited = [
+    if not drain:
+        unmovable = (cluster.pods[i].key for i in moving.movable.blocking())
+        yield from about("unmovable pods are not forced out", unmovable)
+    blocking_predecessors = _blocking_predecessors(snapshot, moving)
+    # Unready pods whose PDB requires a healthy pod: later evictions may depend on their replacements.
+    expected_to_recover = [
         key
         for i in sorted(allowances.unhealthy)
-        if (key := cluster.pods[i].key) not in blockers
+        if (key := cluster.pods[i].key) not in blocking_predecessors
         and any(budget.source.status.desired_healthy for budget in covering(cluster, i))
     ]
-    unready = {*blockers, *(cluster.pods[i].key for i in allowances.ready.unready)}
-    yield from about("these pods, and any replacements of them, stay unready", sorted(unready - {*awaited}))
+    unready_replicas = {cluster.pods[i].key for i in allowances.replicas.unready}
+    staying_unready = (blocking_predecessors | unready_replicas).difference(expected_to_recover)
+    yield from about("these pods, and any replacements of them, stay unready", sorted(staying_unready))
     if not pods:
         return
     yield "replacements go to the planned nodes, which kube-scheduler may not choose, and preempt no pod"
@@ -46,12 +55,15 @@ def of_moves(
         yield "a pod moves at most once, and emptied nodes remain spread domains until the last move"
     yield from of_new_pods(snapshot, pods, fall_back=drain)
     namespaces = {pod.namespace for pod in pods}
-    pending = [pod for pod in snapshot.pods if not (admit or pod.spec.node_name or pod.is_terminal)]
+    pending = [pod for pod in snapshot.pods if not (pod.spec.node_name or pod.is_terminal)]
+    ignored_pending = [] if admit else [pod.key for pod in pending if not pod.status.nominated_node_name]
     rows = {
         "the replacements of ready pods become ready, and other pods keep their health": (
             f"PDB {budget.key}" for i in moving.replacement for budget in covering(cluster, i)
         ),
-        "the replacements of these unready pods become ready, as their PDB may wait for that": awaited,
+        "the replacements of these unready pods become ready, as their PDB may wait for that": (
+            expected_to_recover
+        ),
         "each eviction uses one retry, and no other pod of the Job fails": allowances.jobs,
         "Jobs that the input lacks survive the evictions": workloads_of(
             pod for pod in pods if owner_key(pod)[0] == "Job" and not owners.of(pod)
@@ -60,9 +72,7 @@ def of_moves(
             quota.key for quota in snapshot.resource_quotas if quota.namespace in namespaces
         ),
         "nominated pods keep their reservation": (cluster.pods[i].key for i in moving.rules.nominees),
-        "pending pods take no capacity meanwhile": (
-            pod.key for pod in pending if not pod.status.nominated_node_name
-        ),
+        "pending pods take no capacity meanwhile": ignored_pending,
         f"terminating pods {'are gone first' if drain else 'keep their capacity'}": (
             cluster.pods[i].key for i in cluster.bound if cluster.pods[i].terminating
         ),
@@ -83,7 +93,7 @@ def _blocking_predecessors(snapshot: Snapshot, moving: Moving) -> set[str]:
 
 
 def of_drain(snapshot: Snapshot, task: DrainTask, *, possible: bool) -> Iterator[str]:
-    """Yield the assumptions of a drain's verdict."""
+    """Yield the assumptions of a drain's verdict; `possible` is whether an order of moves was found."""
     if not possible:
         yield "no node is added, no eviction is forced, and pods on other nodes stay where they are"
     yield from of_moves(snapshot, task.moving, drain=True)
@@ -92,17 +102,18 @@ def of_drain(snapshot: Snapshot, task: DrainTask, *, possible: bool) -> Iterator
     yield from about("these nodes may be drained, though not removed", filter(protected.__contains__, names))
     restarted = task.moving.rules.allowances.restarts
     elsewhere = [i for i in task.pods if pods[i].initial_node not in task.nodes]
-    kinds, drained = KindTable(snapshot.custom_resources), set(names)
     rows = {
         "gang members on other nodes are evicted too": (pods[i].key for i in elsewhere if i not in restarted),
         "these pods on other nodes restart with their group": (
             pods[i].key for i in elsewhere if i in restarted
         ),
-        "operators open their PDBs, as they do if the data or the virtual machine can move": workloads_of(
-            pod
-            for pod in snapshot.pods
-            if possible and pod.spec.node_name in drained and operator_row(kinds, pod)
-        ),
     }
     for text, subjects in rows.items():
         yield from about(text, subjects)
+    if possible:
+        kinds, drained = KindTable(snapshot.custom_resources), set(names)
+        on_drained_nodes = (pod for pod in snapshot.pods if pod.spec.node_name in drained)
+        yield from about(
+            "operators open their PDBs, as they do if the data or the virtual machine can move",
+            workloads_of(pod for pod in on_drained_nodes if kind_that_opens_budget(kinds, pod)),
+        )

@@ -213,7 +213,7 @@ class _DrainSearch:
         if self.changes is None and not self.task.rolling:
             self._move_whole_gangs()
         if self.changes is not None:
-            ready = self.task.moving.rules.allowances.ready
+            ready = self.task.moving.rules.allowances.replicas
             self.changes = ready.with_fewest_outages(self.changes, self._reorder)
 
     def _reorder(self) -> Sequence[Change] | None:

@@ -20,7 +20,7 @@ from ....framework.rules.eviction_budgets import never_evictable
 from ....models.kubernetes.budgets import Scales, fill_status
 from ....models.kubernetes.policy import PodDisruptionBudgetStatus
 from ....models.kubernetes.workload_kinds import KindTable
-from ....models.lifecycle.operator_budgets import managing_kind, operator_row
+from ....models.lifecycle.operator_budgets import kind_that_opens_budget, managing_kind
 from ....models.lifecycle.owners import Owners
 from ....models.results.drain import Obstacle, Remedy, Shortage
 
@@ -64,7 +64,7 @@ def closed_budgets(moving: Moving, pods: Iterable[int]) -> Iterator[Obstacle]:
         nodes = dict.fromkeys(cluster.node_names[cluster.pods[i].initial_node] for i in covered)
         members = [cluster.pods[i].pod for i in covered]
         operator = managing_kind(kinds, owners, sources[key], members, pods_of_input)
-        row = operator_row(kinds, members[0])
+        row = kind_that_opens_budget(kinds, members[0])
         fixes: tuple[Remedy, ...] = () if operator else remedies(snapshot, sources[key])
         if row and row.switches_over:
             fixes = (

@@ -164,7 +164,7 @@ def _baseline(round_: MoveRound, problem: Problem, listener: ProgressListener) -
     """Return the baseline heuristic's plan."""
     goal = round_.mobility.goal
     if goal == "admit":
-        greedy, _ = greedy_outcome(round_.plain, listener=listener)
+        greedy, _ = greedy_outcome(round_.input_cluster, listener=listener)
         return outcome_of(problem, greedy.moves)[0] if greedy.admissible else Outcome()
     if BASELINES[goal] == BASELINES["free-nodes"]:
         plan, _ = outcome_of(problem, one_at_a_time(problem))

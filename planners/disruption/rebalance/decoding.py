@@ -85,7 +85,7 @@ def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
         return moves if moves is not None and replays(problem, moves) else None
 
     first: Sequence[Move] = order.moves if fewer else outcome.moves
-    moves = problem.mobility.rules.allowances.ready.with_fewest_outages(first, reorder)
+    moves = problem.mobility.rules.allowances.replicas.with_fewest_outages(first, reorder)
     return outcome if moves is outcome.moves else outcome_of(problem, moves)[0]
 
 

@@ -59,7 +59,7 @@ def operator_conditions(
 
 def _by_budget(round_: MoveRound) -> dict[str, VerdictCondition]:
     """Return the conditions by budget, for pods that nothing but their budget keeps in place."""
-    cluster = round_.plain
+    cluster = round_.input_cluster
     blocked_pods = defaultdict(list)
     for i in round_.unmovable:
         if i not in round_.moving.movable.reasons:

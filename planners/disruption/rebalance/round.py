@@ -25,18 +25,19 @@ from ....models.progress import ProgressListener, ignore_progress
 from ..moves.moving import Moving, moving_in
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Iterator, Mapping
 
-    from ....framework.definitions.arrays import Ints
+    from ....framework.definitions.arrays import Bools, Ints
     from ....framework.index.cluster import Cluster
     from ....models.kubernetes.node import Node
     from ....models.results.rebalance import MoveGoal
     from ....models.snapshot import Snapshot
 
 
-_DIGITS: Final = 9
+# Prices are scaled to integers by a common power of ten: 0.192 and 1.5 become 192 and 1500.
+_MAX_PRICE_DECIMALS: Final = 9
+# The limit on the sum of all nodes' scaled prices, which keeps sums exact.
 _MAX_TOTAL_PRICE: Final = 10**15
-"""The finest price, and the most of all nodes together in units of their last digit."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -72,11 +73,12 @@ class MoveRound:
 
     Attributes
     ----------
-    plain : Cluster
-        Without replacements; its pods have the same numbers with them.
+    input_cluster : Cluster
+        The cluster without replacements. Each of its pods has the same index in `cluster`.
     moving : Moving
+        The cluster with replacements, the movable pods, and the rules for moving them.
     mobility : Mobility
-        The same for the encoders, with the request.
+        The encoders' input: the movable pods and their rules, with the request's goal, limit and prices.
     unmovable : mapping
         Unmovable running pod -> the reason. Pods that belong to their node or are about to end are omitted.
     price_unit : str or None
@@ -84,7 +86,7 @@ class MoveRound:
         Name of a node that is never freed -> the reason.
     """
 
-    plain: Cluster
+    input_cluster: Cluster
     moving: Moving
     mobility: Mobility
     unmovable: Mapping[int, str]
@@ -126,38 +128,51 @@ def move_round(
         )
         snapshot = replace(snapshot, pods=tuple(pods))
     snapshot = replace(snapshot, limits=EvictionLimits(evictions=0))
-    plain = build_cluster(snapshot, listener)
-    require_supported(plain)
-    blocked = _blocked_by_pdbs(plain, request.options)
+    input_cluster = build_cluster(snapshot, listener)
+    require_supported(input_cluster)
+    blocked = _blocked_by_pdbs(input_cluster, request.options)
     moving = moving_in(
-        plain, request.options, lambda pod, node: plain.pod_index[pod] not in blocked, listener
+        input_cluster,
+        request.options,
+        lambda pod, node: input_cluster.pod_index[pod] not in blocked,
+        listener,
     )
     blocking = moving.movable.blocking()
     unmovable = {i: DESCRIPTIONS[reason] for i, reason in blocking.items()}
     unmovable |= {i: message for i, message in blocked.items() if i not in moving.movable.reasons}
-    kept = np.zeros(plain.n_nodes, dtype=np.bool_)
-    kept[[plain.pods[i].initial_node for i in unmovable]] = True
-    if not admits:
-        for i, node in moving.rules.nominees.items():
-            protected.setdefault(plain.node_names[node], f"{plain.pods[i].key} is nominated to it")
-    kept[[plain.node_index[name] for name in protected]] = True
-    for limit in moving.rules.allowances.jobs.values():
-        for node, count in Counter(plain.pods[i].initial_node for i in limit.pods).items():
-            if count > limit.retries:
-                kept[node] = True
-                protected.setdefault(plain.node_names[node], f"evicting its pods would fail Job {limit.job}")
+    for name, reason in _nodes_held_by_rules(input_cluster, moving, admits=admits):
+        protected.setdefault(name, reason)
     mobility = Mobility(
         goal=request.goal,
         successors=moving.replacement,
-        charges={i: tuple(b.index for b in covering(plain, i)) for i in moving.replacement},
+        charges={i: tuple(b.index for b in covering(input_cluster, i)) for i in moving.replacement},
         rules=moving.rules,
-        kept=kept,
+        kept=_kept_nodes(input_cluster, unmovable, protected),
         prices=prices,
         most=request.most,
         memory=request.memory,
         waiting=request.waiting,
     )
-    return MoveRound(plain, moving, mobility, unmovable, unit, protected)
+    return MoveRound(input_cluster, moving, mobility, unmovable, unit, protected)
+
+
+def _nodes_held_by_rules(cluster: Cluster, moving: Moving, *, admits: bool) -> Iterator[tuple[str, str]]:
+    """Yield the name of each node that a nomination or a Job's retry limit keeps in use, and the reason."""
+    if not admits:
+        for i, node in moving.rules.nominees.items():
+            yield cluster.node_names[node], f"{cluster.pods[i].key} is nominated to it"
+    for limit in moving.rules.allowances.jobs.values():
+        for node, count in Counter(cluster.pods[i].initial_node for i in limit.pods).items():
+            if count > limit.retries:
+                yield cluster.node_names[node], f"evicting its pods would fail Job {limit.job}"
+
+
+def _kept_nodes(cluster: Cluster, unmovable_pods: Iterable[int], protected_names: Iterable[str]) -> Bools:
+    """Return the mask of nodes that cannot be freed: they run an unmovable pod or are protected."""
+    kept = np.zeros(cluster.n_nodes, dtype=np.bool_)
+    kept[[cluster.pods[i].initial_node for i in unmovable_pods]] = True
+    kept[[cluster.node_index[name] for name in protected_names]] = True
+    return kept
 
 
 def _blocked_by_pdbs(cluster: Cluster, options: MoveOptions) -> dict[int, str]:
@@ -176,10 +191,10 @@ def _prices(nodes: tuple[Node, ...], request: MoveRequest) -> tuple[Ints | None,
     prices = [_price(node, request.price) for node in nodes]
     digits = max((-int(p.as_tuple().exponent) for p in prices), default=0)
     digits = max(digits, 0)
-    if digits > _DIGITS or sum(prices) * 10**digits > _MAX_TOTAL_PRICE:
+    if digits > _MAX_PRICE_DECIMALS or sum(prices) * 10**digits > _MAX_TOTAL_PRICE:
         raise KubestowError(
-            f"{request.price}: prices cannot be summed exactly with more than {_DIGITS} decimals, or a "
-            "total above 10^15 of the smallest unit; round them"
+            f"{request.price}: prices cannot be summed exactly with more than {_MAX_PRICE_DECIMALS} "
+            "decimals, or a total above 10^15 of the smallest unit; round them"
         )
     integers = [int(p.scaleb(digits)) for p in prices]
     return np.array(integers, dtype=np.int64), str(Decimal(1).scaleb(-digits))

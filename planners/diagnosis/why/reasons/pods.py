@@ -96,7 +96,9 @@ def _own_terms(subject: Subject, info: PodInfo) -> Iterator[Reason]:
         return
     for attribute, field_name in (("pod_affinity", "podAffinity"), ("pod_anti_affinity", "podAntiAffinity")):
         rules = getattr(affinity, attribute)
-        for number, term in enumerate(() if rules is None else rules.required):
+        if rules is None:
+            continue
+        for number, term in enumerate(rules.required):
             field = f"spec.affinity.{field_name}.requiredDuringSchedulingIgnoredDuringExecution[{number}]"
             yield Reason(
                 kind=field_name,
