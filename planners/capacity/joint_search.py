@@ -77,7 +77,6 @@ class JointModel(Method):
     """The master problem proposes a purchase. Solving its round confirms it, or adds a no-good cut."""
 
     name = "CP-SAT"
-    parallel = True
     state: BuyingState
 
     def _size(self) -> int:

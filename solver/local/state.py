@@ -57,8 +57,9 @@ def usable_nodes(model: ArrayModel) -> list[Bools]:
             masks[c] = masks[c] & ~model.overcommitted[:, demand > 0].any(axis=1)
     for gang in model.gangs.gangs:
         for leaf in gang.leaves:
-            for c in leaf.classes if leaf.nodes is not None or gang.blocked else ():
-                masks[c] = masks[c] & (False if gang.blocked else leaf.nodes)
+            if (nodes := False if gang.blocked else leaf.nodes) is not None:
+                for c in leaf.classes:
+                    masks[c] = masks[c] & nodes
     return masks
 
 

@@ -130,8 +130,8 @@ def _blocks(form: IntegerForm, rack: Ints) -> Ints:
     neighbours: dict[int, set[int]] = defaultdict(set)
     for row in form.rows:
         blocks = set(block_of[row.columns].tolist())
-        for column in row.columns if _LINKING in blocks else ():
-            if not form.on_node[column]:
+        if _LINKING in blocks:
+            for column in (column for column in row.columns if not form.on_node[column]):
                 neighbours[column] |= blocks - {_LINKING}
     for column, blocks in neighbours.items():
         block_of[column] = blocks.pop() if len(blocks) == 1 else _LINKING

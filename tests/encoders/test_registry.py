@@ -37,10 +37,12 @@ FOUNDATION = {
 
 ALLOWED_IMPORTS = {
     ("encoders.build", "encoders.devices.build"): "classifies devices and claims before pod classes",
-    ("planners.disruption.rebalance.skew_repair", "encoders.moves"): "whose successors are of a class",
-    ("planners.packing.priced_model", "encoders.moves"): "whose successors are of a class",
+    ("planners.disruption.rebalance.skew_repair", "encoders.moves"): "finds the pods that a class replaces",
+    ("planners.packing.priced_model", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.packing.aggregate.spread", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.packing.aggregate.spread", "encoders.topology_spread"): "bounds by spread domain",
+    ("planners.disruption.rebalance.spread_rows", "encoders.moves"): "finds the pods that a class replaces",
+    ("planners.disruption.rebalance.spread_rows", "encoders.topology_spread"): "bounds the final counts",
     ("encoders.excess", "encoders.topology_spread"): "groups and counts of soft and fallen-back spread",
     ("encoders.fallback", "encoders.topology_spread"): "a fallen-back constraint ties what a hard one does",
     (
@@ -54,13 +56,16 @@ ALLOWED_IMPORTS = {
     ("encoders.domains.tree", "encoders.pod_groups"): "which classes belong to a group",
     ("encoders.composite_pod_groups", "encoders.pod_groups"): "literals of the groups that a tree stands on",
     ("solver.search.domain_relaxation", "encoders.pod_groups"): "which classes belong to a group",
-    ("planners.disruption.rebalance.assignment", "encoders.moves"): "whose successors are of a class",
-    ("planners.disruption.rebalance.decoding", "encoders.moves"): "whose successors are of a class",
+    ("planners.disruption.rebalance.assignment", "encoders.moves"): "finds the pods that a class replaces",
+    ("planners.disruption.rebalance.decoding", "encoders.moves"): "finds the pods that a class replaces",
     (
         "planners.disruption.rebalance.evenness",
         "encoders.moves",
     ): "the same pods and places, summed over the nodes",
-    ("planners.disruption.rebalance.exhaustive_order", "encoders.moves"): "whose successors are of a class",
+    (
+        "planners.disruption.rebalance.exhaustive_order",
+        "encoders.moves",
+    ): "finds the pods that a class replaces",
     ("planners.packing.aggregate.coverage", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.packing.aggregate.dimensions", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.packing.aggregate.relaxation", "encoders.moves"): "finds the pods that a class replaces",

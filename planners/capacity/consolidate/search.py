@@ -163,7 +163,6 @@ class PurchaseMoves(Method):
     """The search of `rebalance` after each of some purchases, and then again after the best one."""
 
     name = "moves"
-    parallel = True
     state: ConsolidationState
 
     def __init__(self, state: ConsolidationState, purchases: list[Counts], joint_model: JointModel) -> None:

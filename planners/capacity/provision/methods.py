@@ -169,7 +169,6 @@ class BestRound(_PurchaseMethod):
     """The whole search of `solve` on the best purchase. It knows the rules that local search lacks."""
 
     name = "round"
-    parallel = True
 
     def applies(self, tier: int) -> bool:
         """Whether the best purchase may hold more pods."""
