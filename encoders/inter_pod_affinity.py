@@ -186,14 +186,36 @@ def _require_eviction(ctx: Context, cls: PodClass, nodes: Bools, victims: Iterab
             ctx.model.add_implication(is_placed, ctx.all_gone(v))
 
 
-def _add_affinity(ctx: Context) -> None:
-    problem = ctx.problem
+def _classes_by_terms(problem: Problem) -> dict[tuple[AffinityTerm, ...], list[PodClass]]:
     groups: dict[tuple[AffinityTerm, ...], list[PodClass]] = {}
     for cls in problem.asking(name, problem.classes):
-        terms = tuple(required_affinity(problem.cluster, cls.pod))
-        if terms:
+        if terms := tuple(required_affinity(problem.cluster, cls.pod)):
             groups.setdefault(terms, []).append(cls)
-    for terms, classes in groups.items():
+    return groups
+
+
+def deadlocked_classes(problem: Problem) -> set[int]:
+    """Return the classes that can never bind, because every pod that their affinity matches waits too.
+
+    The rows on the final placement would accept such a cycle, although none of its pods can be the first.
+    """
+    awaited: dict[int, set[int]] = {}
+    for terms, classes in _classes_by_terms(problem).items():
+        matching = _matching(problem, *terms)
+        if not (matching.victims or len(matching.fixed_nodes)):
+            pending = {cls.index for cls in matching.classes}
+            awaited |= {cls.index: pending for cls in classes if cls.index not in pending}
+    while released := [cls for cls, matches in awaited.items() if not matches <= awaited.keys()]:
+        for cls in released:
+            del awaited[cls]
+    return set(awaited)
+
+
+def _add_affinity(ctx: Context) -> None:
+    problem = ctx.problem
+    for index in sorted(deadlocked_classes(problem)):
+        _forbid(ctx, problem.classes[index], problem.classes[index].mask)
+    for terms, classes in _classes_by_terms(problem).items():
         _add_affinity_terms(ctx, terms, classes)
 
 

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from ...encoders.inter_pod_affinity import deadlocked_classes
 from ...framework.definitions import names
 from ...framework.rules.affinity import required_affinity
 from ...framework.rules.spread import hard_constraints
@@ -135,7 +136,11 @@ def build_model(problem: Problem, costs: Costs, *, groups_and_shares: bool = Tru
     capacity, running = np.maximum(free, 0), home != OUT
     np.add.at(capacity, home[running], demand[running] * size[running, None])
     keys, regions = TopologyKeys(problem.cluster.n_nodes), Regions()
-    region = [regions.number(_with_topology_keys(problem, c.pod, c.mask)) for c in checked(problem.classes)]
+    deadlocked, nowhere = deadlocked_classes(problem), np.zeros(problem.cluster.n_nodes, dtype=np.bool_)
+    region = [
+        regions.number(nowhere if c.index in deadlocked else _with_topology_keys(problem, c.pod, c.mask))
+        for c in checked(problem.classes)
+    ]
     return ArrayModel(
         problem=problem,
         size=size,

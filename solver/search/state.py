@@ -42,6 +42,8 @@ if TYPE_CHECKING:
 
 _SWEEP_SECONDS: Final = 0.2
 _SECONDS_PER_POD: Final = 2e-5
+# The share of the remaining time for ordering one solution. If that fails, its valid part must be completed.
+_ORDERING_SHARE: Final = 0.5
 
 
 class Decoded(Enum):
@@ -300,7 +302,7 @@ class SearchState:
         """Turn a solution into a plan, and offer it; `names` are the tiers that the plan is to attain."""
         assignment = assign_pods(self.problem, solution)
         chosen = assignment.allocations
-        result = self.sequencer.order(assignment, self.deadline)
+        result = self.sequencer.order(assignment, self.deadline.fraction(_ORDERING_SHARE))
         if result.moves is None:
             retained = salvage(self.problem, result.partial, chosen)
             self.offer(*complete(self.problem, retained, chosen, deadline=self.deadline))

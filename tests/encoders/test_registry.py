@@ -74,6 +74,7 @@ ALLOWED_IMPORTS = {
     ("api.legacy", "encoders.volume_binding"): "a function of an earlier release",
     ("planners.packing.aggregate.pools", "encoders.topology_spread"): "the same groups of carriers",
     ("solver.arrays.capacities", "encoders.volume_binding"): "the local volumes that claims compete for",
+    ("solver.arrays.model", "encoders.inter_pod_affinity"): "the classes that can never bind",
     ("solver.arrays.costs", "encoders.eviction"): "the budgets that can bind",
     ("planners.certificates.by_node.export", "encoders.eviction"): "the budgets that can bind",
     ("solver.arrays.counters", "encoders.topology_spread"): "the same groups of carriers",

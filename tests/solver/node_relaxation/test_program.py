@@ -71,3 +71,13 @@ def test_pods_with_affinity_to_a_pending_pod_share_its_node():
     cache = pod("cache").label(app="cache").req(cpu="2")
     api = pod("api").req(cpu="1").affinity("hostname", {"app": "cache"})
     assert bound(*nodes, cache, api.times(6)) == 3
+
+
+@pytest.mark.parametrize("running, expected", [(False, 1), (True, 7)], ids=["deadlock", "one match runs"])
+def test_affinity_cycle_binds_only_with_a_running_match(running, expected):
+    def app(name, needs):
+        return pod(name).label(app=name).req(cpu="100m").affinity("zone", {"app": needs})
+
+    cycle = [app(name, needs).times(2) for name, needs in ("ab", "bc", "ca")]
+    first = [pod("first").label(app="a").on("n")] if running else []
+    assert bound(node("n", zone="z"), pod("other"), *cycle, *first) == expected
