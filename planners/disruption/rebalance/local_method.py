@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -106,9 +107,20 @@ class LocalMoves(Method):
                 pass
         elif position == len(search.placement.levels):  # the tier is the price of `node_costs`
             max_saving = search.costs[position] - floor
-            search.exchange_nodes((price - max_saving, self._n_pods), deadline)
+            if not search.exchange_nodes((price - max_saving, self._n_pods), deadline):
+                self._try_relaxed_optimum(search, tier, deadline)
         else:  # free nodes break ties in price
             search.exchange_nodes((price, 0), deadline)
+
+    def _try_relaxed_optimum(self, search: MoveLocalSearch, tier: int, deadline: Deadline) -> None:
+        """Pack the nodes of the aggregate relaxation's optimum, which no small exchange may reach."""
+        state = self.state
+        options = replace(state.options, seed=int(search.random.integers(2**30)))
+        optimum = state.relaxation.solve(
+            state.names[tier], state.above(tier), options, deadline.fraction(0.5)
+        )
+        if optimum.used is not None:
+            search.switch_nodes(optimum.used, deadline)
 
     @staticmethod
     def _lower_moves(search: MoveLocalSearch, floor: int, deadline: Deadline) -> None:

@@ -18,7 +18,7 @@ from .placement import Placement
 from .starts import try_moving
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ....encoders.problem import Problem
     from ....framework.definitions.arrays import Bools, Ints
@@ -214,6 +214,13 @@ class MoveLocalSearch(NodeExchange):
         """See `NodeExchange`."""
         closing = layout.nodes[exchange.closing].tolist()
         return self._exchange(closing, exchange.opening, max(failures, self._next_effort()), deadline)
+
+    def switch_nodes(self, used: Mapping[int, float], deadline: Deadline) -> bool:
+        """Try to open and close the optional nodes as in `used`; return whether that is no worse."""
+        is_open = self.placement.open
+        closing = [node for node, count in used.items() if is_open[node] and not count]
+        opening = [node for node, count in used.items() if count and not is_open[node]]
+        return self._exchange(closing, opening, max(_FIRST_EFFORT, self._next_effort()), deadline)
 
     def _exchange(self, closing: list[int], opening: list[int], effort: int, deadline: Deadline) -> bool:
         """Empty some nodes, and let the pods of others return; return whether that is no worse."""

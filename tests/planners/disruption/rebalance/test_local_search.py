@@ -11,6 +11,7 @@ from support.sweeps import few_or_all
 from kubestow.encoders.build import build_problem
 from kubestow.planners.disruption.rebalance.decoding import replay_error
 from kubestow.planners.disruption.rebalance.local_method import LocalMoves
+from kubestow.planners.disruption.rebalance.local_search import MoveLocalSearch
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.search import MoveSearch
 from kubestow.planners.packing.aggregate import relaxation as relaxation_module
@@ -52,6 +53,12 @@ def loaded(*loads, template=None, pending=()):
 
 def test_the_nodes_with_fewest_pods_are_freed():
     assert search(loaded("1111", "6", "221", "5")) == (2, 2, 2)
+
+
+def test_relaxed_optimum_is_packed_when_no_exchange_is_left(monkeypatch):
+    monkeypatch.setattr(MoveLocalSearch, "start", lambda *_: None)
+    monkeypatch.setattr(MoveLocalSearch, "exchange_nodes", lambda *_: False)
+    assert search(loaded("1111", "6", "221", "5"), 0.4)[0] == 2
 
 
 @pytest.mark.slow
