@@ -53,5 +53,7 @@ def test_bounds_are_valid_at_any_work_limit(make, seed, limit):
         )
         assert limited_tier.proven == (limited_tier.bound == limited_tier.value)
         if limited_tier.value != best_tier.value:
-            assert not limited_tier.proven
+            # Both runs have a limit, so either may be ahead. The one behind must not claim a proof.
+            worse = min if limited_tier.sense == "max" else max
+            assert not worse(limited_tier, best_tier, key=lambda tier: tier.value).proven
             break
