@@ -1,4 +1,9 @@
-"""Changes to an assignment, with incremental capacities and costs, and two levels of undo."""
+"""The basic changes of local search: put an item on a node or take it out, and undo that.
+
+Each change updates free capacities, counters and costs incrementally. There are two levels of undo: `undo`
+reverts the latest entries of the *journal*, and `finish` commits or reverts the *log*, which holds everything
+since the last commit. `search_state` defines the arrays and the other terms.
+"""
 
 from __future__ import annotations
 
@@ -8,11 +13,15 @@ from .search_state import (
     FOOTPRINT,
     GANG_KEY,
     GANG_TIER,
+    HARD,
+    ITEM,
     JOURNALLED,
     LOGGED,
     MAX_FOOTPRINT,
     MOVES,
     NONE,
+    OLD_CARDS,
+    OLD_NODE,
     OVERFLOW,
     OVERLOAD,
     OVERLOADED,
@@ -26,9 +35,9 @@ from .search_state import (
 
 
 def draw(s: SearchArrays, count: int) -> int:
-    """Draw an integer below `count`."""
+    """Draw a random integer below `count`, with a linear congruential generator."""
     s.scalars[SEED] = (s.scalars[SEED] * 1_664_525 + 1_013_904_223) & 0xFFFF_FFFF
-    return int(s.scalars[SEED] * count >> 32)
+    return int(s.scalars[SEED] * count >> 32)  # scales the 32 random bits to the range
 
 
 def class_on(s: SearchArrays, item: int, node: int) -> int:
@@ -37,12 +46,16 @@ def class_on(s: SearchArrays, item: int, node: int) -> int:
 
 
 def list_head(s: SearchArrays, node: int, victims: int) -> int:
-    """Return the head of a node's list of new pods (0) or of victims that stay (1)."""
+    """Return the entry of `next` that heads a node's list; `victims` is `NEW_PODS` or `STAYING_VICTIMS`."""
     return len(s.node) + 2 * node + victims
 
 
 def choose_cards(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
-    """Store the cards that a pod overloads least, by best fit, in `CARDS`; return the weighted overload."""
+    """Choose the cards of a node that a pod overloads least, and return that weighted overload.
+
+    Ties go to the card with the least free capacity. The load of the item `leaving`, which may be `NONE`,
+    counts as free. The cards are stored in the scalar `CARDS`.
+    """
     chosen, total = 0, 0.0
     for _ in range(s.share_count[cls]):
         best, best_overload, best_free = 0, 1e300, 0.0
@@ -125,7 +138,9 @@ def account(s: SearchArrays, item: int, sign: int) -> None:
 
 
 def _set_absent(s: SearchArrays, item: int, sign: int) -> None:
+    """Update costs, peer groups and gangs when an item becomes absent (1) or present (-1)."""
     account(s, item, sign)
+    # Swap the item to the border between the absent and the present items of its group.
     group = s.peer_group[item]
     border = s.peer_start[group] + s.absent[group] - int(sign < 0)
     other, position = s.peers[border], s.peer_position[item]
@@ -139,11 +154,12 @@ def _set_absent(s: SearchArrays, item: int, sign: int) -> None:
         present = s.leaves[leaf, PRESENT]
         s.leaves[leaf, PRESENT] -= sign
         s.gangs[s.leaves[leaf, PARENT], PRESENT] -= sign
-        if s.leaves[leaf, GANG_TIER]:
+        if s.leaves[leaf, GANG_TIER]:  # a tier counts the gang as a whole: it costs 1 if no pod is present
             s.cost[s.leaves[leaf, GANG_TIER]] += int(present == sign) - int(present == 0)
 
 
 def _add_load(s: SearchArrays, item: int, node: int, sign: int) -> None:
+    """Add an item's load to a node (1) or remove it (-1), and update the list of overloaded nodes."""
     exceeded = 0
     for d in range(s.free.shape[1]):
         free = s.free[node, d] - sign * s.load[item, d]
@@ -165,7 +181,10 @@ def _add_load(s: SearchArrays, item: int, node: int, sign: int) -> None:
 
 
 def set_node(s: SearchArrays, item: int, node: int, cards: int) -> None:
-    """Put an item on a node or take it out, without any test or record. Cards of 0 are chosen here."""
+    """Put an item on a node, or take it out if that is `NONE`, without any check or undo record.
+
+    If `cards` is 0, the cards are chosen here. The last entry of `cost` counts pods away from their home.
+    """
     old = s.node[item]
     s.scalars[MOVES] += 1
     if old != NONE:
@@ -195,14 +214,23 @@ def set_node(s: SearchArrays, item: int, node: int, cards: int) -> None:
 
 
 def move(s: SearchArrays, item: int, node: int, cards: int) -> None:
-    """Do the same, and record where the item was."""
+    """Call `set_node`, after recording the item's previous place in the log and the journal."""
     if not s.logged[item]:
         k = s.scalars[LOGGED]
-        s.logged[item], s.log[k, 0], s.log[k, 1], s.log[k, 2] = True, item, s.node[item], s.cards[item]
+        s.logged[item], s.log[k, ITEM], s.log[k, OLD_NODE], s.log[k, OLD_CARDS] = (
+            True,
+            item,
+            s.node[item],
+            s.cards[item],
+        )
         s.scalars[LOGGED] += 1
     k = s.scalars[JOURNALLED]
     if k < len(s.journal):
-        s.journal[k, 0], s.journal[k, 1], s.journal[k, 2] = item, s.node[item], s.cards[item]
+        s.journal[k, ITEM], s.journal[k, OLD_NODE], s.journal[k, OLD_CARDS] = (
+            item,
+            s.node[item],
+            s.cards[item],
+        )
         s.scalars[JOURNALLED] += 1
     else:
         s.scalars[OVERFLOW] = 1
@@ -212,7 +240,7 @@ def move(s: SearchArrays, item: int, node: int, cards: int) -> None:
 def undo(s: SearchArrays, length: int) -> None:
     """Revert the changes after the first `length` entries of the journal."""
     for k in range(s.scalars[JOURNALLED] - 1, length - 1, -1):
-        set_node(s, s.journal[k, 0], s.journal[k, 1], s.journal[k, 2])
+        set_node(s, s.journal[k, ITEM], s.journal[k, OLD_NODE], s.journal[k, OLD_CARDS])
     s.scalars[JOURNALLED] = length
 
 
@@ -220,9 +248,9 @@ def finish(s: SearchArrays, keep: bool) -> bool:
     """Commit or revert all logged changes, and reset the weights; return whether they were kept."""
     keep = keep and s.scalars[OVERFLOW] == 0
     for k in range(s.scalars[LOGGED]):
-        item = s.log[k, 0]
-        if not keep and (s.node[item] != s.log[k, 1] or s.cards[item] != s.log[k, 2]):
-            set_node(s, item, s.log[k, 1], s.log[k, 2])
+        item = s.log[k, ITEM]
+        if not keep and (s.node[item] != s.log[k, OLD_NODE] or s.cards[item] != s.log[k, OLD_CARDS]):
+            set_node(s, item, s.log[k, OLD_NODE], s.log[k, OLD_CARDS])
         s.logged[item] = False
     for k in range(s.scalars[WEIGHTED]):
         s.is_weighted[s.weighted[k]] = False
@@ -252,8 +280,11 @@ def is_no_worse(s: SearchArrays, tier: int) -> bool:
 
 
 def within_limit(s: SearchArrays, tier: int) -> bool:
-    """Whether the cost is within its limit, lexicographically down to a tier. Hard limits earn no credit."""
-    if s.cost[0] > s.limit[0]:
+    """Whether the cost is within its limit, compared lexicographically down to a tier.
+
+    Fewer breaches of hard limits do not make up for a higher cost in a tier.
+    """
+    if s.cost[HARD] > s.limit[HARD]:
         return False
     for t in range(1, tier + 1):
         if s.cost[t] != s.limit[t]:

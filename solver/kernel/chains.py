@@ -1,7 +1,10 @@
-"""Ejection chains: place a pod or a whole gang, eject what is in its way, and place that in turn.
+"""Ejection chains: place a pod or a whole gang, eject the pods in its way, and place those in turn.
 
-Unlike `repair`, a chain never overloads a node. It moves gangs between domains, and resolves conflicts
-between pods.
+This is one of the two neighbourhoods of local search. Unlike `repair`, a chain never overloads a node. It
+moves gangs between domains, and resolves conflicts between pods. `search_state` defines the terms.
+
+Candidates are compared by trying each one and undoing it; the best is then repeated with the same random
+seed. An argument `nodes` is an index into `node_lists`, and `eject` says whether pods may be ejected.
 """
 
 from __future__ import annotations
@@ -27,9 +30,12 @@ from .search_state import (
     AFFINITY,
     CHAIN,
     GANG_KEY,
+    HARD,
+    ITEM,
     JOURNALLED,
     KEY,
     NONE,
+    OLD_NODE,
     OVERLOADED,
     PARENT,
     PRESENT,
@@ -51,14 +57,15 @@ from .victims import (
 )
 
 # Fitting nodes, full nodes and domains that one placement compares.
-_FITTING: Final = 16
-_FULL: Final = 8
-_DOMAINS: Final = 4
+_MAX_FITTING_NODES: Final = 16
+_MAX_FULL_NODES: Final = 8
+_MAX_DOMAINS: Final = 4
 # Conflicting pods that one placement may eject, and placements of a chain that may eject at all.
-_CONFLICTS: Final = 4
-_DEPTH: Final = 4
+_MAX_CONFLICTS: Final = 4
+_MAX_DEPTH: Final = 4
 # Absent items that are tried on each vacated node.
 _REFILLS: Final = 6
+# The price or score of a placement that failed; higher than any other.
 _FAILED: Final = 1e308
 
 
@@ -66,7 +73,7 @@ def _ejection_price(s: SearchArrays, item: int) -> float:
     """Return the cost of an item's absence as one number. Larger pods are harder to place again."""
     cls = s.item_class[item]
     if s.scalars[RELOCATING] and s.home[item] == NONE:
-        return float(1e-200 * s.size[cls])
+        return float(1e-200 * s.size[cls])  # nearly free, since the chain will try other nodes for it
     price = s.price[cls]
     for k in range(s.budgets.start[cls], s.budgets.start[cls + 1]):
         if s.home[item] != NONE and s.budget_left[s.budgets.values[k, 0]] < int(s.node[item] != NONE):
@@ -74,16 +81,17 @@ def _ejection_price(s: SearchArrays, item: int) -> float:
     return float(price)
 
 
-def _ejected_price(s: SearchArrays, length: int) -> float:
-    """Return the price of the items that have left the plan since the journal had some length."""
+def _ejected_price(s: SearchArrays, checkpoint: int) -> float:
+    """Return the price of the items that have left the plan since the journal had `checkpoint` entries."""
     price = 0.0
-    for k in range(length, s.scalars[JOURNALLED]):
-        if s.journal[k, 1] != NONE and s.node[s.journal[k, 0]] == NONE:
-            price += _ejection_price(s, s.journal[k, 0])
+    for k in range(checkpoint, s.scalars[JOURNALLED]):
+        if s.journal[k, OLD_NODE] != NONE and s.node[s.journal[k, ITEM]] == NONE:
+            price += _ejection_price(s, s.journal[k, ITEM])
     return price
 
 
 def _may_eject(s: SearchArrays, item: int) -> bool:
+    """Whether an item may leave: this chain has not placed it, and if it runs, it has a preemptor."""
     if not s.movable[item] or s.chain[item] == s.scalars[CHAIN]:
         return False
     return s.home[item] == NONE or has_preemptor(s, item, top_priority(s, s.home[item]))
@@ -99,7 +107,7 @@ def _cheapest_relief(s: SearchArrays, node: int) -> int:
             for d in range(s.free.shape[1]):
                 relief += s.scale[d] * min(s.load[item, d], max(-s.free[node, d], 0.0))
             if relief > 0:
-                ratio = _ejection_price(s, item) * (16 + draw(s, 8)) / relief
+                ratio = _ejection_price(s, item) * (16 + draw(s, 8)) / relief  # with up to 44 % of noise
                 if not is_independent(s, item):
                     ratio *= s.gangs[s.leaves[s.leaf[item], PARENT], PRESENT]
                 if ratio < best_ratio and _may_eject(s, item):
@@ -134,11 +142,12 @@ def _conflicting_item(s: SearchArrays, counter: int, node: int) -> int:
 def _displace(s: SearchArrays, item: int, node: int) -> bool:
     """Put an absent item on a node and eject others until all rules hold; the caller undoes a failure."""
     s.scalars[STEPS] += 1
-    length, breaches = s.scalars[JOURNALLED], s.cost[0]
-    for _ in range(_CONFLICTS):
+    checkpoint, breaches = s.scalars[JOURNALLED], s.cost[HARD]
+    for _ in range(_MAX_CONFLICTS):
         counter = blocking_counter(s, s.item_class[item], NONE, node, NONE, 0)
         if counter == NONE:
             break
+        # No ejection can satisfy an affinity or colocation rule.
         other = NONE if s.counters[counter, RULE] >= AFFINITY else _conflicting_item(s, counter, node)
         if other == NONE:
             return False
@@ -150,26 +159,28 @@ def _displace(s: SearchArrays, item: int, node: int) -> bool:
         if other == NONE:
             return False
         remove(s, other)
-    for k in range(s.scalars[JOURNALLED] - 1, length - 1, -1):
-        other = s.journal[k, 0]
+    # Put back the victims that fit after all. Each of the others needs a preemptor.
+    for k in range(s.scalars[JOURNALLED] - 1, checkpoint - 1, -1):
+        other = s.journal[k, ITEM]
         evicted = s.home[other] != NONE and s.node[other] == NONE and not try_restore(s, other)
         if evicted and not has_preemptor(s, other, top_priority(s, s.home[other])):
             return False
-    return bool(s.cost[0] <= breaches)
+    return bool(s.cost[HARD] <= breaches)
 
 
 def _try_place(s: SearchArrays, item: int, node: int, cards: int) -> bool:
-    length, breaches, overloaded = s.scalars[JOURNALLED], s.cost[0], s.scalars[OVERLOADED]
+    """Put an item on a node, unless that breaches a hard limit or overloads the node."""
+    checkpoint, breaches, overloaded = s.scalars[JOURNALLED], s.cost[HARD], s.scalars[OVERLOADED]
     move(s, item, node, cards)
-    if s.cost[0] > breaches or s.scalars[OVERLOADED] > overloaded:
-        undo(s, length)
+    if s.cost[HARD] > breaches or s.scalars[OVERLOADED] > overloaded:
+        undo(s, checkpoint)
         return False
     s.chain[item] = s.scalars[CHAIN]
     return True
 
 
 def try_node(s: SearchArrays, item: int, node: int, cards: int) -> bool:
-    """Put an absent item on a node if it fits there as things are."""
+    """Put an absent item on a node if it fits there without any ejection."""
     return (
         is_allowed(s, item, node) and fits(s, s.item_class[item], node) and _try_place(s, item, node, cards)
     )
@@ -179,26 +190,26 @@ def _best_fit(s: SearchArrays, item: int, nodes: int, tier: int) -> int:
     """Return the node with the least capacity left, among the first few of a list that fit an item."""
     cls, first = s.item_class[item], s.node_lists.start[nodes]
     count = s.node_lists.start[nodes + 1] - first
-    best, best_left, start, seen = NONE, _FAILED, draw(s, count), 0
+    best, best_slack, start, compared = NONE, _FAILED, draw(s, count), 0
     for k in range(count):
         node = s.node_lists.values[first + start + k - count * (start + k >= count)]
-        s.scalars[STEPS] += k & 255 == 255
+        s.scalars[STEPS] += k & 255 == 255  # 256 nodes count as one step
         if not (fits(s, cls, node) and is_allowed(s, item, node)):
             continue
-        left = 0.0
+        slack = 0.0
         for d in range(s.first_card):
-            left += (s.scale[d] * (s.free[node, d] - s.demand[cls, d])) ** 2
-        better = left < best_left and blocking_counter(s, cls, NONE, node, NONE, tier) == NONE
+            slack += (s.scale[d] * (s.free[node, d] - s.demand[cls, d])) ** 2
+        better = slack < best_slack and blocking_counter(s, cls, NONE, node, NONE, tier) == NONE
         if better and (s.evictions[node] == 0 or _needs_no_preemptor(s, item, node)):
-            best, best_left = node, left
-        seen += best != NONE
-        if seen >= _FITTING:
+            best, best_slack = node, slack
+        compared += best != NONE
+        if compared >= _MAX_FITTING_NODES:
             break
     return best
 
 
 def _needs_no_preemptor(s: SearchArrays, item: int, node: int) -> bool:
-    """Whether the victims of a node that neither its new pods nor an item could preempt would still fit."""
+    """Whether an item fits a node even if the absent victims that no pod there may preempt return."""
     cls = s.item_class[item]
     priority = max(top_priority(s, node), s.priority[cls])
     for d in range(s.first_card):
@@ -218,15 +229,17 @@ def _place_pod(s: SearchArrays, item: int, nodes: int, eject: bool, tier: int) -
     node = _best_fit(s, item, nodes, tier)
     if node != NONE and _try_place(s, item, node, 0):
         return True
-    first, length = s.node_lists.start[nodes], s.scalars[JOURNALLED]
+    first, checkpoint = s.node_lists.start[nodes], s.scalars[JOURNALLED]
     count = s.node_lists.start[nodes + 1] - first
-    best, best_price, best_seed, start, seen = NONE, _FAILED, 0, draw(s, count), 0
-    for k in range(min(count, 8 * _FULL) if eject else 0):
-        node = s.node_lists.values[first + ((start + k) % count if count <= 8 * _FULL else draw(s, count))]
-        if seen < _FULL and is_allowed(s, item, node):
-            seed, seen = s.scalars[SEED], seen + 1
-            price = _ejected_price(s, length) if _displace(s, item, node) else _FAILED
-            undo(s, length)
+    best, best_price, best_seed, start, compared = NONE, _FAILED, 0, draw(s, count), 0
+    for k in range(min(count, 8 * _MAX_FULL_NODES) if eject else 0):
+        node = s.node_lists.values[
+            first + ((start + k) % count if count <= 8 * _MAX_FULL_NODES else draw(s, count))
+        ]
+        if compared < _MAX_FULL_NODES and is_allowed(s, item, node):
+            seed, compared = s.scalars[SEED], compared + 1
+            price = _ejected_price(s, checkpoint) if _displace(s, item, node) else _FAILED
+            undo(s, checkpoint)
             if price < best_price:
                 best, best_price, best_seed = node, price, seed
     if best == NONE:
@@ -235,20 +248,23 @@ def _place_pod(s: SearchArrays, item: int, nodes: int, eject: bool, tier: int) -
     placed = _displace(s, item, best)
     s.scalars[SEED] = seed
     if not placed:
-        undo(s, length)
+        undo(s, checkpoint)
     return placed
 
 
 def _place_leaf(s: SearchArrays, leaf: int, nodes: int, eject: bool) -> bool:
-    """Place the members of a pod group on a list of nodes; False once the gang cannot reach its quorum."""
-    gang, missing, failed = s.leaves[leaf, PARENT], 0, NONE
-    size = s.leaf_items.start[s.gangs[gang + 1, PARENT]] - s.leaf_items.start[s.gangs[gang, PARENT]]
+    """Place the members of a pod group; return False as soon as the gang cannot reach its quorum.
+
+    If `nodes` is `NONE`, each member may use its whole region.
+    """
+    gang, missing, failed_class = s.leaves[leaf, PARENT], 0, NONE
+    gang_size = s.leaf_items.start[s.gangs[gang + 1, PARENT]] - s.leaf_items.start[s.gangs[gang, PARENT]]
     for k in range(s.leaf_items.start[leaf], s.leaf_items.start[leaf + 1]):
         item = s.leaf_items.values[k]
-        members = s.region_list[s.region[s.item_class[item]]] if nodes == NONE else nodes
-        if s.item_class[item] == failed or not _place_pod(s, item, members, eject, 0):
-            missing, failed = missing + 1, s.item_class[item]
-            if size - missing < s.gangs[gang, QUORUM]:
+        member_nodes = s.region_list[s.region[s.item_class[item]]] if nodes == NONE else nodes
+        if s.item_class[item] == failed_class or not _place_pod(s, item, member_nodes, eject, 0):
+            missing, failed_class = missing + 1, s.item_class[item]
+            if gang_size - missing < s.gangs[gang, QUORUM]:
                 return False
     return True
 
@@ -256,7 +272,7 @@ def _place_leaf(s: SearchArrays, leaf: int, nodes: int, eject: bool) -> bool:
 def _place_tree(s: SearchArrays, gang: int, nodes: int, eject: bool) -> bool:
     """Place each pod group of a gang within a list of nodes, in the first of its domains that takes it."""
     for leaf in range(s.gangs[gang, PARENT], s.gangs[gang + 1, PARENT]):
-        key, length, placed = s.leaves[leaf, GANG_KEY], s.scalars[JOURNALLED], False
+        key, checkpoint, placed = s.leaves[leaf, GANG_KEY], s.scalars[JOURNALLED], False
         if key == s.gangs[gang, GANG_KEY] or key == 0:
             placed = _place_leaf(s, leaf, nodes, eject)
         else:
@@ -266,8 +282,9 @@ def _place_tree(s: SearchArrays, gang: int, nodes: int, eject: bool) -> bool:
                 s.node_lists.start[within],
                 s.node_lists.start[within + 1] - s.node_lists.start[within],
             )
-            for attempt in range(2 * _DOMAINS + _DOMAINS * eject):
-                ejecting = attempt >= 2 * _DOMAINS
+            # First try domains in which the first pod fits, and then, with ejections, random domains.
+            for attempt in range(2 * _MAX_DOMAINS + _MAX_DOMAINS * eject):
+                ejecting = attempt >= 2 * _MAX_DOMAINS
                 node = (
                     s.node_lists.values[first + draw(s, count)]
                     if ejecting
@@ -277,7 +294,7 @@ def _place_tree(s: SearchArrays, gang: int, nodes: int, eject: bool) -> bool:
                     placed = _place_leaf(s, leaf, s.first_list[key] + s.domain[key, node], ejecting)
                     if placed:
                         break
-                    undo(s, length)
+                    undo(s, checkpoint)
         if not placed:
             return False
     return bool(s.gangs[gang, PRESENT] >= s.gangs[gang, QUORUM])
@@ -293,24 +310,25 @@ def _free_capacity(s: SearchArrays, nodes: int) -> float:
 
 def _place_gang(s: SearchArrays, item: int, eject: bool) -> bool:
     """Place an absent gang in the tightest of a few domains that fit it, or else in the cheapest full one."""
-    gang, length = s.leaves[s.leaf[item], PARENT], s.scalars[JOURNALLED]
+    gang, checkpoint = s.leaves[s.leaf[item], PARENT], s.scalars[JOURNALLED]
     key = s.gangs[gang, GANG_KEY]
     count = s.first_list[key + 1] - s.first_list[key] if key else 1
     best, best_score, best_seed, ejecting = NONE, _FAILED, 0, False
+    # Phase 0 ejects nothing, and prefers the domain that takes the most pods. Phase 1 follows if it fails.
     for phase in range(1 + eject):
         if best_score < _FAILED:
             break
-        start, seen, ejecting = draw(s, count), 0, phase == 1
+        start, compared, ejecting = draw(s, count), 0, phase == 1
         for k in range(count):
             nodes = s.first_list[key] + (draw(s, count) if ejecting else (start + k) % count) if key else NONE
             seed = s.scalars[SEED]
             if _place_tree(s, gang, nodes, ejecting):
-                score = _ejected_price(s, length) if ejecting or not key else _free_capacity(s, nodes)
-                score, seen = score - 1e9 * s.gangs[gang, PRESENT] * (not ejecting), seen + 1
+                score = _ejected_price(s, checkpoint) if ejecting or not key else _free_capacity(s, nodes)
+                score, compared = score - 1e9 * s.gangs[gang, PRESENT] * (not ejecting), compared + 1
                 if score < best_score:
                     best, best_score, best_seed = nodes, score, seed
-            undo(s, length)
-            if seen >= _DOMAINS or (ejecting and k >= 4 * _DOMAINS):
+            undo(s, checkpoint)
+            if compared >= _MAX_DOMAINS or (ejecting and k >= 4 * _MAX_DOMAINS):
                 break
     if best_score == _FAILED:
         return False
@@ -318,7 +336,7 @@ def _place_gang(s: SearchArrays, item: int, eject: bool) -> bool:
     placed = _place_tree(s, gang, best, ejecting)
     s.scalars[SEED] = seed
     if not placed:
-        undo(s, length)
+        undo(s, checkpoint)
     return placed
 
 
@@ -326,12 +344,12 @@ def _return_victim(s: SearchArrays, victim: int, eject: bool) -> bool:
     """Put a victim back with its gang, ejecting new pods and other victims if allowed."""
     if try_restore(s, victim) or not eject:
         return bool(s.node[victim] != NONE)
-    length = s.scalars[JOURNALLED]
+    checkpoint = s.scalars[JOURNALLED]
     first, end = (0, 1) if s.leaf[victim] == NONE else gang_items(s, victim)
     for k in range(first, end):
         member = victim if s.leaf[victim] == NONE else s.leaf_items.values[k]
         if not _displace(s, member, s.home[member]):
-            undo(s, length)
+            undo(s, checkpoint)
             return False
     return True
 
@@ -360,46 +378,48 @@ def _refill(s: SearchArrays, node: int, tier: int) -> None:
             if is_independent(s, item):
                 try_node(s, item, node, 0)
             elif s.gangs[s.leaves[s.leaf[item], PARENT], GANG_KEY] and fits(s, s.item_class[item], node):
-                gang, length = s.leaves[s.leaf[item], PARENT], s.scalars[JOURNALLED]
+                gang, checkpoint = s.leaves[s.leaf[item], PARENT], s.scalars[JOURNALLED]
                 key = s.gangs[gang, GANG_KEY]
                 if s.domain[key, node] < 0 or not _place_tree(
                     s, gang, s.first_list[key] + s.domain[key, node], False
                 ):
-                    undo(s, length)
+                    undo(s, checkpoint)
 
 
 def run_chain(s: SearchArrays, item: int, tier: int) -> bool:
     """Insert an absent item or relocate a placed one; keep the result unless it is worse down to a tier."""
     set_limit(s)
     s.scalars[CHAIN] += 1
-    s.scalars[RELOCATING], depth = draw(s, 2), draw(s, _DEPTH + 1)
-    if s.node[item] != NONE:
+    s.scalars[RELOCATING], depth = draw(s, 2), draw(s, _MAX_DEPTH + 1)
+    if s.node[item] != NONE:  # a relocation: first free the item's node
         remove(s, item)
         for k in range(s.scalars[JOURNALLED]):
-            reprieve(s, s.journal[k, 1])
+            reprieve(s, s.journal[k, OLD_NODE])
         if draw(s, 2) and s.leaf[item] != NONE:
-            _refill(s, s.journal[0, 1], tier)
+            _refill(s, s.journal[0, OLD_NODE], tier)
     start = s.scalars[JOURNALLED]
     if s.node[item] == NONE and not place(s, item, True, tier) and start == 0:
         return finish(s, False)
-    k, failed = start, NONE
+    # Place the ejected pending pods in turn. The journal is the queue, and grows with each further ejection.
+    k, failed_class = start, NONE
     while k < s.scalars[JOURNALLED]:
-        other = s.journal[k, 0]
+        other = s.journal[k, ITEM]
         if (
             s.node[other] == NONE
             and s.home[other] == NONE
             and not s.parked[other]
-            and s.item_class[other] != failed
+            and s.item_class[other] != failed_class
         ):
             s.scalars[RELOCATING] &= depth > 1
-            length = s.scalars[JOURNALLED]
+            checkpoint = s.scalars[JOURNALLED]
             if not place(s, other, depth > 0, tier):
-                failed = s.item_class[other]
-            depth -= s.scalars[JOURNALLED] > length + 1
+                failed_class = s.item_class[other]
+            depth -= s.scalars[JOURNALLED] > checkpoint + 1  # only placements of several changes count
         k += 1
+    # Refill the nodes that an item has left.
     for k in range(s.scalars[JOURNALLED]):
-        if s.journal[k, 1] != NONE and s.journal[k, 1] != s.node[s.journal[k, 0]]:
-            _refill(s, s.journal[k, 1], tier)
+        if s.journal[k, OLD_NODE] != NONE and s.journal[k, OLD_NODE] != s.node[s.journal[k, ITEM]]:
+            _refill(s, s.journal[k, OLD_NODE], tier)
     if within_limit(s, tier):
         enforce_all_preemptors(s)
     return finish(s, s.scalars[OVERLOADED] == 0 and is_no_worse(s, tier))

@@ -29,14 +29,16 @@ if TYPE_CHECKING:
 Kernel: TypeAlias = Callable[..., int]
 """The `run_task` of `search` or of `relaxation`."""
 
+# The entry module of each kernel, and all modules that are compiled into it.
 _MODULES: Final = {
     search: (counters, assignment, victims, repair, chains, search),
     relaxation: (master, node_rules, knapsack, relaxation),
 }
+# Numba's options: no reference counting, no checks for division by zero, and no rewrite passes.
 _OPTIONS: Final = {"_nrt": False, "error_model": "numpy", "no_rewrites": True}
 # Seconds that must be left to import Numba and read its cache, and to compile if there is no writable cache.
-_TO_LOAD: Final = 0.5
-_TO_COMPILE: Final = 120.0
+_MIN_SECONDS_TO_LOAD: Final = 0.5
+_MIN_SECONDS_TO_COMPILE: Final = 120.0
 
 _lock: Final = threading.Lock()
 _loaded: dict[str, Kernel] = {}
@@ -48,8 +50,8 @@ def load_kernel(module: ModuleType, deadline: Deadline, *, optional: bool = Fals
     A missing kernel is compiled for later, unless it is `optional`.
     """
     if metered():  # the result must not depend on what was loaded before
-        return _load(module, compiling=True) if deadline.remaining >= _TO_LOAD else None
-    if module.__name__ in _loaded or deadline.remaining < _TO_LOAD:
+        return _load(module, compiling=True) if deadline.remaining >= _MIN_SECONDS_TO_LOAD else None
+    if module.__name__ in _loaded or deadline.remaining < _MIN_SECONDS_TO_LOAD:
         return _loaded.get(module.__name__)
     if is_compiling():
         return None
@@ -58,7 +60,7 @@ def load_kernel(module: ModuleType, deadline: Deadline, *, optional: bool = Fals
         return kernel
     if _has_cache(module):
         start_compiler()
-    elif deadline.remaining > _TO_COMPILE:
+    elif deadline.remaining > _MIN_SECONDS_TO_COMPILE:
         return _load(module, compiling=True)
     return None
 
@@ -87,6 +89,7 @@ def source_digest(module: ModuleType) -> str:
 
 @cache
 def _dispatcher(module: ModuleType) -> Any:
+    """Return Numba's dispatcher for a kernel, without compiling it."""
     from numba import njit
 
     from . import numba_support
@@ -101,13 +104,14 @@ def _dispatcher(module: ModuleType) -> Any:
 
 
 def _has_cache(module: ModuleType) -> bool:
+    """Whether Numba can be imported and has a writable cache folder."""
     with suppress(ImportError):
         return bool(_dispatcher(module).stats.cache_path)
     return False
 
 
 class _NotCached(Exception):
-    pass
+    """A kernel is not in the cache, and compiling was not allowed."""
 
 
 def _load(module: ModuleType, *, compiling: bool) -> Kernel | None:
@@ -128,22 +132,24 @@ def _load(module: ModuleType, *, compiling: bool) -> Kernel | None:
 
 
 def _compile(dispatcher: Any, *, compiling: bool) -> None:
+    """Load a kernel from the cache. If it is missing, compile it if allowed, or raise `_NotCached`."""
     from numba.core.event import Listener, install_listener
 
     from .numba_support import entry_signature
 
-    class Refusal(Listener):
+    class CompilationGuard(Listener):
         def on_start(self, event: object) -> None:
             if not compiling:
                 raise _NotCached
 
         def on_end(self, event: object) -> None: ...
 
-    with install_listener("numba:compile", Refusal()):
+    with install_listener("numba:compile", CompilationGuard()):
         dispatcher.compile(entry_signature(dispatcher.py_func))
 
 
 def _delete_cache(dispatcher: Any, pattern: str, keep: str = "/") -> None:
+    """Delete the cache files that match a pattern, except those with `keep` in their name."""
     if folder := dispatcher.stats.cache_path:
         for path in Path(folder).glob(pattern):
             if path.suffix in (".nbi", ".nbc") and keep not in path.name:

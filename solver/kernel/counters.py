@@ -1,4 +1,12 @@
-"""Counters per topology domain. Each has a hash table of its occupied domains, so memory is linear."""
+"""Incremental counts for the constraints between pods: spread, affinity, anti-affinity and host ports.
+
+A *counter* is one such constraint (see `solver.arrays.counters`). For each topology domain it counts the
+*matching* pods, which the constraint selects, and the *carriers*, which have the constraint. Its *excess*,
+the amount by which the rule is broken, is added to the cost of its tier.
+
+The counts of one domain form a *cell*. Each counter has a hash table of cells with linear probing, which
+holds only occupied domains, so that memory is linear in the number of pods.
+"""
 
 from __future__ import annotations
 
@@ -39,12 +47,12 @@ def _release_cell(s: SearchArrays, counter: int, cell: int) -> None:
     first, mask = s.counters[counter, FIRST_CELL], s.counters[counter, CELL_MASK]
     hole = slot = cell - first
     s.cells[cell, DOMAIN] = NONE
-    while s.counters[counter, DOMAINS] > mask + 1:
+    while s.counters[counter, DOMAINS] > mask + 1:  # a table with a cell for every domain has no collisions
         slot = (slot + 1) & mask
         domain = s.cells[first + slot, DOMAIN]
         if domain == NONE:
             return
-        if (slot - domain) & mask >= (slot - hole) & mask:
+        if (slot - domain) & mask >= (slot - hole) & mask:  # the hole is on this domain's probe sequence
             for column in range(3):
                 s.cells[first + hole, column] = s.cells[first + slot, column]
                 s.cells[first + slot, column] = 0
@@ -61,7 +69,7 @@ def excess_of(s: SearchArrays, counter: int, matching: int, carriers: int) -> in
 
 
 def _recount(s: SearchArrays, counter: int) -> int:
-    """Find the minimum of a spread counter again, and return its total excess."""
+    """Recompute the lowest count of a spread counter's domains, and return the counter's total excess."""
     first = s.counters[counter, FIRST_CELL]
     end = first + s.counters[counter, CELL_MASK] + 1
     minimum, at_minimum = 0, s.counters[counter, DOMAINS] - s.counters[counter, OCCUPIED]
@@ -104,13 +112,13 @@ def count(s: SearchArrays, counter: int, node: int, matching: int, carriers: int
 
 
 def count_class(s: SearchArrays, cls: int, node: int, sign: int) -> None:
-    """Add or remove one pod of a class in all of its counters."""
+    """Add one pod of a class to all of its counters (1), or remove it (-1)."""
     for k in range(s.links.start[cls], s.links.start[cls + 1]):
         count(s, s.links.values[k, 0], node, sign * s.links.values[k, 1], sign * s.links.values[k, 2])
 
 
 def is_linked(s: SearchArrays, cls: int, counter: int) -> bool:
-    """Whether a class takes part in a counter."""
+    """Whether a class matches or carries a counter, by binary search in the class's sorted links."""
     low, high = s.links.start[cls], s.links.start[cls + 1]
     while low < high:
         middle = (low + high) >> 1
@@ -124,9 +132,10 @@ def is_linked(s: SearchArrays, cls: int, counter: int) -> bool:
 
 
 def blocking_counter(s: SearchArrays, cls: int, source: int, node: int, leaving: int, tier: int) -> int:
-    """Return a counter, down to a tier, that keeps a pod from entering a node's domains; `NONE` if none does.
+    """Return a counter whose excess would grow if a pod of a class entered a node, or `NONE`.
 
-    The pod comes from the node `source`. Counters of the class `leaving` are skipped.
+    The pod comes from the node `source`, which may be `NONE`. Counters of tiers after `tier` are skipped, and
+    so are those of the class `leaving`, since a pod of that class is about to leave the node.
     """
     for k in range(s.links.start[cls], s.links.start[cls + 1]):
         counter = s.links.values[k, 0]

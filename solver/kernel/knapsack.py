@@ -7,6 +7,9 @@ pattern (`node_rules`).
 
 Pods whose affinity needs a pending pod on the same node are items only in bundles with that *supporter*. A
 pattern may hold several bundles of the same pods, which is a relaxation.
+
+An item's *size* is its demand in the surrogate dimension, and its *efficiency* is its profit per size.
+Throughout, `count` is the number of items, `best` the profit to beat, and `work` a limit on the effort.
 """
 
 from __future__ import annotations
@@ -30,13 +33,13 @@ if TYPE_CHECKING:
     from .tables import IntVector
 
 # Columns of `items`, columns of `item_values`, and rows of `residual`.
-_VARIABLE, _COPIES, _TAKEN, _BEST, _CODE, _BUNDLED = range(6)
+_VARIABLE, _COPIES, _TAKEN, _BEST_NODE_TYPE, _CODE, _BUNDLED = range(6)
 _PROFIT, _SIZE, _EFFICIENCY, _PROFIT_SUM, _SIZE_SUM = range(5)
 _FREE, _CAPACITY, _WEIGHT, _BASIC, _DIRECTION, _UNIT = range(6)
 # Far above the relative rounding error of a search; the bound includes it.
 _ROUNDING: Final = 1e-8
 # The share of the surrogate capacity from which an item is large.
-_LARGE: Final = 0.1
+_LARGE_SHARE: Final = 0.1
 _MAX_PIVOTS: Final = 400
 # The pending pods that a quick search chooses from: this many, or twice or four times as many.
 _SAMPLE: Final = 32
@@ -223,7 +226,7 @@ def _linear_bound(m: MasterArrays, count: int) -> tuple[float, float, float]:
     return bound, capacity, 0.0
 
 
-def _mark_ruled(m: MasterArrays, node_type: int, count: int) -> None:
+def _mark_constrained(m: MasterArrays, node_type: int, count: int) -> None:
     """Set `_CODE` to 1 for each item with a node rule that all items together would break, and else to 0."""
     for k in range(count):
         _count_item(m, m.order[k], node_type, m.items[m.order[k], _COPIES])
@@ -235,12 +238,12 @@ def _mark_ruled(m: MasterArrays, node_type: int, count: int) -> None:
 
 def _drop_dominated(m: MasterArrays, count: int, work: int) -> int:
     """Remove from `order` the items for which a smaller one with no less profit is always left."""
-    kept, dimensions = 0, m.demand.shape[1]
+    n_retained, dimensions = 0, m.demand.shape[1]
     for k in range(count):
         item, needed = m.order[k], True
         for d in range(dimensions):
             m.residual[_FREE, d] = m.residual[_CAPACITY, d] - m.item_demand[item, d]
-        for j in range(kept if kept * kept <= work else 0):
+        for j in range(n_retained if n_retained * n_retained <= work else 0):
             other = m.order[j]
             dominates = m.item_values[m.order[j], _PROFIT] >= m.item_values[item, _PROFIT]
             for d in range(dimensions * dominates):
@@ -251,18 +254,18 @@ def _drop_dominated(m: MasterArrays, count: int, work: int) -> int:
                     needed &= m.residual[_FREE, d] >= 0
                 if not needed:
                     break
-        m.scalars[WORK] += kept if kept * kept <= work else 0
-        m.order[kept], kept = item, kept + needed
-    return kept
+        m.scalars[WORK] += n_retained if n_retained * n_retained <= work else 0
+        m.order[n_retained], n_retained = item, n_retained + needed
+    return n_retained
 
 
 def _sample_items(m: MasterArrays, count: int) -> int:
     """Keep a sample of the pending pods in `order`. A search among many never gets beyond the first few."""
-    kept, size = 0, _SAMPLE << draw(m, 3)
+    n_retained, size = 0, _SAMPLE << draw(m, 3)
     for k in range(count):
         if m.items[m.order[k], _VARIABLE] >= m.n_pending or draw(m, count) < size:
-            m.order[kept], kept = m.order[k], kept + 1
-    return kept
+            m.order[n_retained], n_retained = m.order[k], n_retained + 1
+    return n_retained
 
 
 def _encode_items(m: MasterArrays, count: int) -> bool:
@@ -272,9 +275,9 @@ def _encode_items(m: MasterArrays, count: int) -> bool:
     """
     radix = 1.0
     for k in range(count):
-        item, ruled = m.order[k], m.items[m.order[k], _CODE]
-        m.items[item, _CODE] = int(radix) * ruled
-        radix = min(radix * (1 + m.items[item, _COPIES] * ruled), 2.0**54)
+        item, constrained = m.order[k], m.items[m.order[k], _CODE]
+        m.items[item, _CODE] = int(radix) * constrained
+        radix = min(radix * (1 + m.items[item, _COPIES] * constrained), 2.0**54)
     for d in range(m.demand.shape[1]):
         ratio, weighted = 0.0, 0.0
         for other in range(m.demand.shape[1]):
@@ -295,8 +298,8 @@ def _encode_items(m: MasterArrays, count: int) -> bool:
 def _is_dominated(m: MasterArrays, code: int, state: int, profit: float) -> bool:
     """Whether this use of the node was seen with no less profit and no fewer items left; else note it."""
     slot = ((code ^ (code >> 27)) & 0x7FF_FFFF) * 2_654_435_761 >> 12 & (len(m.visited) - 1)
-    known = m.visited[slot, 0] == m.scalars[SEARCHES] and m.visited[slot, 1] == code
-    if known and m.visited[slot, 2] <= state and m.visited_profit[slot] >= profit:
+    same_use = m.visited[slot, 0] == m.scalars[SEARCHES] and m.visited[slot, 1] == code
+    if same_use and m.visited[slot, 2] <= state and m.visited_profit[slot] >= profit:
         return True
     m.visited[slot, 0], m.visited[slot, 1], m.visited[slot, 2] = m.scalars[SEARCHES], code, state
     m.visited_profit[slot] = profit
@@ -343,7 +346,7 @@ def _put_large_first(m: MasterArrays, count: int, capacity: float) -> int:
     large = 0
     for k in range(count):
         item = m.order[k]
-        if m.item_values[item, _SIZE] >= _LARGE * capacity:
+        if m.item_values[item, _SIZE] >= _LARGE_SHARE * capacity:
             for j in range(k, large, -1):
                 m.order[j] = m.order[j - 1]
             m.order[large], large = item, large + 1
@@ -351,6 +354,7 @@ def _put_large_first(m: MasterArrays, count: int, capacity: float) -> int:
 
 
 def _take(m: MasterArrays, item: int, node_type: int, sign: int) -> bool:
+    """Take one copy of an item (1) or put it back (-1); return whether the node's ceilings hold."""
     m.items[item, _TAKEN] += sign
     for d in range(m.demand.shape[1]):
         m.residual[_FREE, d] -= sign * m.item_demand[item, d]
@@ -526,17 +530,22 @@ def _list_candidates(m: MasterArrays, count: int, best: float) -> tuple[int, flo
 
 
 def price_node(m: MasterArrays, node_type: int, work: int, bounding: bool) -> None:
-    """Add a node type's best pattern if it beats `block_cost`, and replace that by a lower bound."""
+    """Add a node type's best pattern if it beats `block_cost`, and replace that by a lower bound.
+
+    Without `bounding`, only a sample of the pods is searched, so the new `block_cost` is no valid bound.
+    """
     count_fixed(m, node_type, 1)
     count, base = _collect_items(m, node_type)
-    known, m.scalars[BEST_LENGTH] = base - m.block_cost[node_type], 0
+    known_profit, m.scalars[BEST_LENGTH] = base - m.block_cost[node_type], 0
     _round_capacity(m, node_type, count)
     _solve_lp(m, count)
-    candidates, bound, capacity = _list_candidates(m, count, max(known, 0.0))
-    _mark_ruled(m, node_type, candidates)
+    candidates, bound, capacity = _list_candidates(m, count, max(known_profit, 0.0))
+    _mark_constrained(m, node_type, candidates)
     candidates = _drop_dominated(m, candidates, work)
     candidates = candidates if bounding else _sample_items(m, candidates)
-    best, unrestricted, optimal = _branch(m, node_type, candidates, capacity, max(known, 0.0), work, True)
+    best, unrestricted, optimal = _branch(
+        m, node_type, candidates, capacity, max(known_profit, 0.0), work, True
+    )
     if bounding and not optimal:
         bound = min(bound, _table_bound(m, candidates, work))
         optimal = bound <= best + m.tolerance
@@ -544,7 +553,7 @@ def price_node(m: MasterArrays, node_type: int, work: int, bounding: bool) -> No
         bound, candidates = unrestricted, _list_candidates(m, count, best)[0]
         best, _, optimal = _branch(m, node_type, candidates, capacity, best, work, False)
     count_fixed(m, node_type, -1)
-    if best > known + _ROUNDING * abs(known):
+    if best > known_profit + _ROUNDING * abs(known_profit):
         _add_column(m, node_type)
     m.block_gap[node_type] = 0.0 if optimal else max(bound - best, 0.0)
     m.block_cost[node_type] = base - (best + m.block_gap[node_type]) * (1 + 2 * _ROUNDING) - m.tolerance
@@ -564,7 +573,7 @@ def price_pods(m: MasterArrays, node_types: IntVector) -> None:
     gets a column of one variable that it attracts, drawn with a bias towards large gains.
     """
     for variable in range(m.n_pending):
-        m.items[variable, _BEST], m.item_values[variable, _PROFIT] = -1, m.block_cost[variable]
+        m.items[variable, _BEST_NODE_TYPE], m.item_values[variable, _PROFIT] = -1, m.block_cost[variable]
     start = draw(m, len(node_types))  # ties then go to different nodes
     for k in range(len(node_types)):
         node_type, attracted, attraction = node_types[(start + k) % len(node_types)], -1, 0.0
@@ -575,7 +584,7 @@ def price_pods(m: MasterArrays, node_types: IntVector) -> None:
                 gain = m.item_values[variable, _PROFIT] - cost
                 if gain > 0 and max_copies(m, variable, node_type) > 0:
                     if cost < m.block_cost[variable]:
-                        m.block_cost[variable], m.items[variable, _BEST] = cost, node_type
+                        m.block_cost[variable], m.items[variable, _BEST_NODE_TYPE] = cost, node_type
                     gain = (gain - m.tolerance) * (1 + draw(m, 64))
                     if gain > attraction:
                         attracted, attraction = variable, gain
@@ -584,5 +593,5 @@ def price_pods(m: MasterArrays, node_types: IntVector) -> None:
         if attracted >= 0:
             _add_pod_column(m, attracted, node_type)
     for variable in range(m.n_pending):
-        if m.items[variable, _BEST] >= 0:
-            _add_pod_column(m, variable, m.items[variable, _BEST])
+        if m.items[variable, _BEST_NODE_TYPE] >= 0:
+            _add_pod_column(m, variable, m.items[variable, _BEST_NODE_TYPE])

@@ -3,6 +3,10 @@
 A step moves weight between two columns of one block, or changes one free variable, to the minimum of the
 augmented Lagrangian along that direction. A sweep takes time linear in the non-zeros, and needs no basis. The
 result is approximate, which costs no exactness: any non-negative dual values give a valid bound.
+
+A *block* is a set of columns whose weights have a constant sum, such as the patterns of one node type. A
+*free variable* belongs to no block. `master_state` describes the arrays, which every function receives as
+`m`.
 """
 
 from __future__ import annotations
@@ -11,7 +15,7 @@ from .master_state import MASTER_SEED, WORK, MasterArrays
 
 
 def draw(m: MasterArrays, count: int) -> int:
-    """Draw an integer below `count`."""
+    """Draw a random integer below `count`, with a linear congruential generator."""
     m.scalars[MASTER_SEED] = (m.scalars[MASTER_SEED] * 1_664_525 + 1_013_904_223) & 0xFFFF_FFFF
     return int(m.scalars[MASTER_SEED] * count >> 32)
 
@@ -53,6 +57,7 @@ def expand_columns(m: MasterArrays) -> None:
 
 
 def _dual(m: MasterArrays, row: int) -> float:
+    """Return a row's dual value, clipped to its valid range."""
     return float(min(max(m.dual[row], 0.0), m.max_dual[row]))
 
 
@@ -89,6 +94,7 @@ def _balance_block(m: MasterArrays, block: int) -> None:
     count = m.block_start[block + 1] - first
     if count < 2:
         return
+    # The pivot is the first column with weight from a random start. The indices wrap around the block.
     start, pivot = draw(m, count), first
     for k in range(count):
         pivot = first + start + k - count * (start + k >= count)
@@ -119,6 +125,7 @@ def _add_value(m: MasterArrays, variable: int, amount: float) -> None:
 
 
 def _balance_variable(m: MasterArrays, variable: int) -> None:
+    """Move a free variable to the minimum of the augmented Lagrangian, within its bounds."""
     slope, curvature = 0.0, 1e-12
     for term in range(m.terms.start[variable], m.terms.start[variable + 1]):
         row = row_of(m, term, m.node_type[variable])
@@ -133,7 +140,7 @@ def _balance_variable(m: MasterArrays, variable: int) -> None:
 def add_activities(m: MasterArrays) -> None:
     """Add the penalties times the rows' activities to `dual`."""
     for column in range(len(m.weight)):
-        weight, m.weight[column] = m.weight[column], 0.0
+        weight, m.weight[column] = m.weight[column], 0.0  # `_add_weight` restores it
         _add_weight(m, column, weight)
     for variable in m.free_variables:
         value, m.value[variable] = m.value[variable], 0.0
@@ -141,7 +148,7 @@ def add_activities(m: MasterArrays) -> None:
 
 
 def _stride(m: MasterArrays, count: int) -> int:
-    """Draw a step that visits all of `count` positions."""
+    """Draw a step size that is coprime to `count`, so that it visits all of `count` positions."""
     while True:
         stride = 1 + draw(m, count)
         a, b = stride, count
@@ -152,7 +159,7 @@ def _stride(m: MasterArrays, count: int) -> int:
 
 
 def sweep(m: MasterArrays, sweeps: int) -> None:
-    """Visit all blocks and free variables in random order some times, updating the multipliers after each."""
+    """Visit all blocks and free variables in random order and update the multipliers, `sweeps` times."""
     blocks = len(m.block_start) - 1
     count = blocks + len(m.free_variables)
     for _ in range(sweeps):
@@ -180,36 +187,41 @@ def cheapest_column(m: MasterArrays, block: int) -> None:
         m.block_cost[block] = min(m.block_cost[block], total)
 
 
-def _add_to_direction(m: MasterArrays, row: int, amount: float, rows: int) -> int:
-    """Add to `row_scratch`, whose `rows` touched rows are listed in `touched`; return their new number."""
+def _add_to_direction(m: MasterArrays, row: int, amount: float, n_touched: int) -> int:
+    """Add to a row of the search direction in `row_scratch`; return the new number of rows in `touched`.
+
+    Zero marks a row that is not listed in `touched`, so a listed row holds 1e-200 instead of zero.
+    """
     if m.row_scratch[row] == 0:
-        m.touched[rows], m.row_scratch[row], rows = row, 1e-200, rows + 1
+        m.touched[n_touched], m.row_scratch[row], n_touched = row, 1e-200, n_touched + 1
     m.row_scratch[row] = m.row_scratch[row] + amount or 1e-200
-    return rows
+    return n_touched
 
 
 def enter_column(m: MasterArrays, new: int) -> None:
     """Shift weight to a new column from the earlier ones of its block, and update `dual` and `price`."""
-    block, rows, total = m.new_block[new], 0, 0.0
+    block, n_touched, block_weight = m.new_block[new], 0, 0.0
     for column in range(m.block_start[block], m.block_start[block + 1]):
-        total += m.weight[column]
+        block_weight += m.weight[column]
         for k in range(m.entry_start[column], m.entry_start[column + 1] * (m.weight[column] > 0)):
-            rows = _add_to_direction(m, m.entry_row[k], -m.weight[column] * m.entry_value[k], rows)
+            n_touched = _add_to_direction(m, m.entry_row[k], -m.weight[column] * m.entry_value[k], n_touched)
     for k in range(m.new_start[new], m.new_start[new + 1]):
         variable = m.new_pattern[k, 0]
         for term in range(m.terms.start[variable], m.terms.start[variable + 1]):
             row = row_of(m, term, m.new_type[new])
             if row >= 0 and m.max_dual[row] > 0:
-                rows = _add_to_direction(m, row, total * m.coefficients[term] * m.new_pattern[k, 1], rows)
+                n_touched = _add_to_direction(
+                    m, row, block_weight * m.coefficients[term] * m.new_pattern[k, 1], n_touched
+                )
     slope, curvature = 0.0, 1e-12
-    for row in m.touched[:rows]:
+    for row in m.touched[:n_touched]:
         slope += _dual(m, row) * m.row_scratch[row]
         curvature += m.penalty[row] * m.row_scratch[row] ** 2
     step = min(max(-slope / curvature, 0.0), 1.0)
-    for row in m.touched[:rows]:
+    for row in m.touched[:n_touched]:
         m.dual[row] += step * m.penalty[row] * m.row_scratch[row]
         m.price[row], m.row_scratch[row] = _dual(m, row), 0.0
     for column in range(m.block_start[block], m.block_start[block + 1]):
         m.weight[column] *= 1 - step
-    m.new_weight[new] = step * total
+    m.new_weight[new] = step * block_weight
     m.scalars[WORK] += 2 * (m.entry_start[m.block_start[block + 1]] - m.entry_start[m.block_start[block]])

@@ -1,8 +1,13 @@
-"""The arrays of the compiled node relaxation. `solver.node_relaxation` builds them."""
+"""The arrays of the compiled node relaxation, which `solver.node_relaxation` builds.
+
+The relaxation is solved by column generation. `master` solves the linear program over the known columns, and
+`knapsack` *prices* a node type: it searches for a *pattern*, the pods to place and evict on one node, with a
+negative reduced cost. A *node type* is a set of equivalent nodes.
+"""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
     from .tables import (
@@ -17,7 +22,11 @@ if TYPE_CHECKING:
     )
 
 # Entries of `MasterArrays.scalars`.
-MASTER_SEED, WORK, NEW_COLUMNS, SEARCHES, BEST_LENGTH = range(5)
+MASTER_SEED: Final = 0  # the state of the random number generator
+WORK: Final = 1  # a deterministic measure of the effort so far
+NEW_COLUMNS: Final = 2  # the number of columns in the `new_*` arrays
+SEARCHES: Final = 3  # the number of the current knapsack search; older entries of `visited` are stale
+BEST_LENGTH: Final = 4  # the number of entries in `best_pattern`
 
 
 class MasterArrays(NamedTuple):
@@ -28,17 +37,18 @@ class MasterArrays(NamedTuple):
     and is a pattern of variables on one node type.
     """
 
-    n_pending: int
+    # The program.
+    n_pending: int  # the number of variables that place pending pods
     tolerance: float  # gains that a knapsack need not search for; its bound includes them
     terms: RowLists  # by variable: (first row, key); the row is offset by the domain of the node type
     coefficients: FloatVector  # float, parallel to `terms.values`
     domain: SmallMatrix  # [keys, B]
     node_type: IntVector  # [J]: of an eviction; 0 for other variables
-    upper: IntVector  # [J]
+    upper: IntVector  # [J]: upper bounds
     demand: FloatMatrix  # float[J, D]
     capacity: FloatMatrix  # float[B, D], without the victims that must stay
-    region: IntVector  # [pending variables]
-    allowed: BoolMatrix  # bool[regions, B]
+    region: IntVector  # [pending variables]: the row of `allowed`
+    allowed: BoolMatrix  # bool[regions, B]: the node types that pass the static filters
     victims: Lists  # by node type: its eviction variables
     rules: RowLists  # by variable: (rule, whether it matches, whether it carries)
     rule_limit: IntVector  # [rules]
@@ -48,25 +58,25 @@ class MasterArrays(NamedTuple):
     supporter: IntVector  # [J]: the only pending variable that satisfies a pod's affinity by node, or NONE
     supported_region: IntVector  # [J]: the row of `allowed` with the nodes on which it needs no supporter
 
+    # The master problem: its dual values, free variables and columns.
     penalty: FloatVector  # float[R]: 0 keeps a row's dual value constant
     max_dual: FloatVector  # float[R]
     multiplier: FloatVector  # float[R]
     dual: FloatVector  # float[R]: multiplier + penalty * (activity - limit), before clipping
     price: FloatVector  # float[R]: the dual values that pricing uses
     free_variables: IntVector  # the variables that belong to no block
-    value: FloatVector  # float[J]: of those
+    value: FloatVector  # float[J]: the values of the free variables
     pattern_start: IntVector  # [columns + 1]
     pattern: IntMatrix  # [any, 2]: (variable, count)
     column_type: IntVector  # [columns]: the node type
     weight: FloatVector  # float[columns]
     block_start: IntVector  # [blocks + 1]
-    entry_start: IntVector  # [columns + 1]
+    entry_start: IntVector  # [columns + 1]: with the next two, the matrix in compressed sparse columns
     entry_row: IntVector
     entry_value: FloatVector
 
-    block_cost: (
-        FloatVector  # float[blocks]: the cheapest known column; after pricing, a lower bound on any column
-    )
+    # The results of pricing.
+    block_cost: FloatVector  # float[blocks]: the cheapest column's cost; after pricing, a lower bound
     block_gap: FloatVector  # float[blocks]: after pricing, the best known column's distance from that bound
     new_block: IntVector  # [blocks]: the columns that pricing found, laid out like the others
     new_type: IntVector
@@ -74,16 +84,15 @@ class MasterArrays(NamedTuple):
     new_start: IntVector
     new_pattern: IntMatrix
 
+    # Scratch space, mostly for the knapsack.
     scalars: IntVector
     row_scratch: FloatVector  # float[R], zero between calls
     touched: IntVector  # [R]
     items: IntMatrix  # [items, 6]: variable, copies, copies taken, best node type, code, bundled pods
     item_demand: FloatMatrix  # float[items, D]
-    item_values: (
-        FloatMatrix  # float[items + 1, 5]: profit, size, efficiency, and prefix sums of the first two
-    )
-    order: IntVector  # [items]
-    stack: IntVector
+    item_values: FloatMatrix  # float[items + 1, 5]: profit, size, efficiency, prefix sums of the first two
+    order: IntVector  # [items]: the items in the order of branching
+    stack: IntVector  # the position in `order` of each copy taken
     profit: FloatVector  # float[J]: of a new pod on the node, or of a victim that stays
     candidate: IntVector  # the variable of each pod of the current pattern, staying victims included
     best_pattern: IntVector  # the same for the best pattern

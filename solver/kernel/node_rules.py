@@ -1,8 +1,11 @@
-"""The rules within one node's pattern.
+"""The rules that the pods of one node must satisfy, for the knapsack that prices the node.
 
-Anti-affinity, host ports and spread are *ceilings* on the pods, which the knapsack tests for each item that
-it takes. The preemptor rule instead asks for a further pod. That pod may have no profit, so it is added only
-to a pattern that is otherwise the best so far.
+Anti-affinity, host ports and spread are *ceilings*: if a pod that has the constraint (a *carrier*) is on the
+node, the matching pods there must not exceed a limit. The knapsack tests them for each item that it takes.
+
+The *preemptor rule* says that a victim is evicted only if a new pod on its node may preempt it. That pod may
+have no profit, so it is added only to a pattern that is otherwise the best so far. `master_state` describes
+the arrays.
 """
 
 from __future__ import annotations
@@ -15,41 +18,50 @@ from .search_state import NO_PRIORITY, NONE
 UNAVAILABLE: Final = -1e200
 """The profit of a pod that may not use the node."""
 
+# Columns of `rules.values`, and of `rule_counts`.
+_RULE, _MATCHES, _CARRIES = range(3)
+_MATCHING, _CARRIERS = range(2)
+
 
 def count_rules(m: MasterArrays, variable: int, node_type: int, sign: int) -> bool:
-    """Add pods to the node's rules, or remove them; return whether those rules hold."""
+    """Add `sign` pods of a variable to the node's ceilings; return whether the variable's ceilings hold.
+
+    A negative `sign` removes pods.
+    """
     valid = True
     for k in range(m.rules.start[variable], m.rules.start[variable + 1]):
-        rule = m.rules.values[k, 0]
+        rule = m.rules.values[k, _RULE]
         if m.domain[m.rule_key[rule], node_type] >= 0:
-            m.rule_counts[rule, 0] += sign * m.rules.values[k, 1]
-            m.rule_counts[rule, 1] += sign * m.rules.values[k, 2]
-            valid &= m.rule_counts[rule, 1] == 0 or m.rule_counts[rule, 0] <= m.rule_limit[rule]
+            m.rule_counts[rule, _MATCHING] += sign * m.rules.values[k, _MATCHES]
+            m.rule_counts[rule, _CARRIERS] += sign * m.rules.values[k, _CARRIES]
+            valid &= (
+                m.rule_counts[rule, _CARRIERS] == 0 or m.rule_counts[rule, _MATCHING] <= m.rule_limit[rule]
+            )
     return bool(valid)
 
 
 def count_fixed(m: MasterArrays, node_type: int, sign: int) -> None:
-    """Add the pods that stay on a node to its rules, or remove them."""
+    """Add the pods that run on a node in every plan to its ceilings (1), or remove them (-1)."""
     for k in range(m.fixed_counts.start[node_type], m.fixed_counts.start[node_type + 1]):
-        m.rule_counts[m.fixed_counts.values[k, 0], 0] += sign * m.fixed_counts.values[k, 1]
+        m.rule_counts[m.fixed_counts.values[k, 0], _MATCHING] += sign * m.fixed_counts.values[k, 1]
 
 
 def max_copies(m: MasterArrays, variable: int, node_type: int) -> int:
-    """Return how many pods of a variable a node holds by themselves. The fixed pods must be counted."""
+    """Return how many pods of a variable fit a node with no other new pod. Call `count_fixed` first."""
     copies = m.upper[variable]
     for d in range(m.demand.shape[1]):
         if m.demand[variable, d] * copies > m.capacity[node_type, d]:
             copies = int(m.capacity[node_type, d] // m.demand[variable, d])
     for k in range(m.rules.start[variable], m.rules.start[variable + 1]):
-        rule = m.rules.values[k, 0]
-        if m.rules.values[k, 2] and m.domain[m.rule_key[rule], node_type] >= 0:
-            spare = m.rule_limit[rule] - m.rule_counts[rule, 0]
-            copies = min(copies, spare) if m.rules.values[k, 1] or spare < 0 else copies
+        rule = m.rules.values[k, _RULE]
+        if m.rules.values[k, _CARRIES] and m.domain[m.rule_key[rule], node_type] >= 0:
+            spare = m.rule_limit[rule] - m.rule_counts[rule, _MATCHING]
+            copies = min(copies, spare) if m.rules.values[k, _MATCHES] or spare < 0 else copies
     return int(copies)
 
 
 def needs_supporter(m: MasterArrays, variable: int, node_type: int) -> bool:
-    """Whether a pod's affinity holds on a node only with its supporter."""
+    """Whether a pod's affinity holds on a node only if a pending pod, its *supporter*, goes there too."""
     return bool(m.supporter[variable] != NONE and not m.allowed[m.supported_region[variable], node_type])
 
 
@@ -59,9 +71,10 @@ def _count_candidate(m: MasterArrays, length: int, sign: int) -> None:
 
 
 def missing_priority(m: MasterArrays, node_type: int, length: int) -> int:
-    """Return the priority of the preemptor that the victims of `candidate` lack, or `NO_PRIORITY`.
+    """Return the priority of a preemptor that the pattern in `candidate` still needs, or `NO_PRIORITY`.
 
-    Victims whose eviction costs nothing are no items. They could often stay, so they need no preemptor.
+    A victim whose eviction costs nothing is never in the pattern, although it could often stay. Such victims
+    therefore need no preemptor.
     """
     required = NO_PRIORITY
     _count_candidate(m, length, 1)

@@ -46,21 +46,26 @@ class Reference(types.Type):
 
 @register_model(Reference)
 class _Model(models.PrimitiveModel):
-    def __init__(self, manager: Any, kind: Reference) -> None:
-        super().__init__(manager, kind, manager.lookup(kind.target).get_value_type().as_pointer())
+    """Tells Numba that a `Reference` is stored as a pointer."""
+
+    def __init__(self, manager: Any, ref_type: Reference) -> None:
+        super().__init__(manager, ref_type, manager.lookup(ref_type.target).get_value_type().as_pointer())
 
 
 @infer_getattr
 class _Fields(AttributeTemplate):
+    """Gives Numba the type of each field behind a `Reference`."""
+
     key = Reference
 
-    def generic_resolve(self, kind: Reference, name: str) -> Any:
-        return kind.target[kind.target.fields.index(name)]
+    def generic_resolve(self, ref_type: Reference, name: str) -> Any:
+        return ref_type.target[ref_type.target.fields.index(name)]
 
 
 @lower_getattr_generic(Reference)
-def _field(context: Any, builder: Any, kind: Reference, pointer: Any, name: str) -> Any:
-    field = builder.load(cgutils.gep_inbounds(builder, pointer, 0, kind.target.fields.index(name)))
+def _field(context: Any, builder: Any, ref_type: Reference, pointer: Any, name: str) -> Any:
+    """Generate the code that loads a field through a `Reference`."""
+    field = builder.load(cgutils.gep_inbounds(builder, pointer, 0, ref_type.target.fields.index(name)))
     field.set_metadata("invariant.load", builder.module.add_metadata([]))  # a tuple never changes
     return field
 
@@ -115,6 +120,7 @@ def _verified(content: bytes, checksum: bytes) -> Any:
 
 @cache
 def _type_of(annotation: str) -> Any:
+    """Return the Numba type for the text of an annotation."""
     if annotation.startswith("tuple["):
         return types.BaseTuple.from_types([_type_of(name) for name in annotation[6:-1].split(", ")])
     for arrays in (SearchArrays, MasterArrays):
@@ -135,6 +141,7 @@ def register(modules: Iterable[ModuleType]) -> None:
 
 
 def _register(function: FunctionType, library: Any) -> None:
+    """Declare a function's signature to Numba, and compile it into `library` when it is first called."""
     *arguments, result = map(_type_of, function.__annotations__.values())
     infer_global(function)(type("Template", (ConcreteTemplate,), {"cases": [result(*arguments)]}))
 

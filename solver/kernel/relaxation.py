@@ -1,8 +1,11 @@
-"""The tasks of the compiled node relaxation."""
+"""The entry point of the compiled node relaxation, which `solver.node_relaxation.master` calls.
+
+One entry point with a task number compiles faster than several. `master_state` describes the arrays.
+"""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from .knapsack import improve_node, price_node, price_pods
 from .master import add_activities, cheapest_column, expand_columns, sweep, variable_price
@@ -11,16 +14,27 @@ if TYPE_CHECKING:
     from .master_state import MasterArrays
     from .tables import IntVector
 
-LOAD, SWEEP, CHEAPEST, PRICE_PODS, PRICE_NODES, IMPROVE_NODES = range(6)
+LOAD: Final = 0  # build the matrix from the columns' patterns, and the dual values from their weights
+SWEEP: Final = 1  # improve the solution of the master problem
+CHEAPEST: Final = 2  # compute the lowest reduced cost of each block, and that of each free variable
+PRICE_PODS: Final = 3  # find columns that place single pods
+PRICE_NODES: Final = 4  # find the best pattern of each node type, and a bound on its reduced cost
+IMPROVE_NODES: Final = 5  # find good patterns quickly, and give them weight at once
 
 
-def run_task(m: MasterArrays, task: int, node_types: IntVector, first: int, second: int, third: int) -> int:
-    """Carry out a task; its function describes the arguments."""
+def run_task(
+    m: MasterArrays, task: int, node_types: IntVector, amount: int, _unused: int, _also_unused: int
+) -> int:
+    """Run a task on some node types. The results are stored in the arrays.
+
+    `amount` is the number of sweeps, or the work limit of each knapsack. The last two arguments and the
+    return value only give this function the same signature as `search.run_task`.
+    """
     if task == LOAD:
         expand_columns(m)
         add_activities(m)
     elif task == SWEEP:
-        sweep(m, first)
+        sweep(m, amount)
     elif task == CHEAPEST:
         for block in range(len(m.block_start) - 1):
             cheapest_column(m, block)
@@ -30,8 +44,8 @@ def run_task(m: MasterArrays, task: int, node_types: IntVector, first: int, seco
         price_pods(m, node_types)
     elif task == PRICE_NODES:
         for node_type in node_types:
-            price_node(m, node_type, first, True)
+            price_node(m, node_type, amount, True)
     else:
         for node_type in node_types:
-            improve_node(m, node_type, first)
+            improve_node(m, node_type, amount)
     return 0

@@ -5,6 +5,11 @@ overload grows while no move reduces it. Constraints between pods and the cost a
 
 Many plans have the same cost. Among them the search prefers a small *footprint*: the dual price of all that
 the present pods use. Exchanging a pod for one with a smaller footprint frees capacity for a later insertion.
+
+A *relocation* moves a pod to another node, a *swap* trades the nodes of two pods, and an *exchange* replaces
+a present item by an absent one, its *peer*. A move's *change* is its effect on the weighted overload and the
+footprint, so lower is better. `relief` is the change if the item just left its node, and `d` is the
+overloaded dimension. `search_state` defines the other terms.
 """
 
 from __future__ import annotations
@@ -34,7 +39,9 @@ from .search_state import (
     JOURNALLED,
     LOGGED,
     MAX_FOOTPRINT,
+    NEW_PODS,
     NONE,
+    OLD_NODE,
     OVERLOAD,
     OVERLOADED,
     STEPS,
@@ -50,11 +57,11 @@ _PEERS: Final = 8
 _CLOSE_SWAPS: Final = 64
 _CLOSE_PEERS: Final = 24
 # Growth of the weight of an overload that a step fails to reduce.
-_GROWTH: Final = 1.06
+_WEIGHT_GROWTH: Final = 1.06
 # The most steps of one repair, as a multiple of its patience.
-_LONGEST: Final = 20
-# Steps without a gain after which one step in so many deals out the pods of two nodes again.
-_STUCK: Final = 128
+_MAX_PATIENCE_MULTIPLE: Final = 20
+# Steps without a gain after which one step in so many redistributes the pods of two nodes.
+_STUCK_STEPS: Final = 128
 _REPARTITION_ODDS: Final = 12
 # Penalty for moving one more running pod, as a share of the overload that a move may remove.
 _MOVE_PENALTY: Final = 0.5
@@ -98,7 +105,7 @@ def _draw_target(s: SearchArrays, nodes: int, d: int) -> int:
     first = s.node_lists.start[nodes]
     count = s.node_lists.start[nodes + 1] - first
     best = s.node_lists.values[first + draw(s, count)]
-    for _ in range((1 << draw(s, 4)) - 1):
+    for _ in range((1 << draw(s, 4)) - 1):  # the best of 1, 2, 4 or 8 nodes
         node = s.node_lists.values[first + draw(s, count)]
         if s.open[node] and (s.free[node, d] > s.free[best, d] or not s.open[best]):
             best = node
@@ -112,16 +119,16 @@ def least_overloaded_node(s: SearchArrays, item: int) -> int:
     nodes = node_list(s, item)
     first = s.node_lists.start[nodes]
     count = s.node_lists.start[nodes + 1] - first
-    best, best_change, start, seen = NONE, 1e300, draw(s, count), 0
+    best, best_change, start, candidates = NONE, 1e300, draw(s, count), 0
     for k in range(count):
         node = s.node_lists.values[first + start + k - count * (start + k >= count)]
-        s.scalars[STEPS] += k & 127 == 127
+        s.scalars[STEPS] += k & 127 == 127  # 128 nodes count as one step
         if not is_allowed(s, item, node):
             continue
-        change, seen = overload_change(s, node, class_on(s, item, node), NONE), seen + 1
+        change, candidates = overload_change(s, node, class_on(s, item, node), NONE), candidates + 1
         if change < best_change and admits(s, item, node, NONE):
             best, best_change = node, change
-        if best != NONE and (best_change == 0 or seen >= 4 * _TARGETS):
+        if best != NONE and (best_change == 0 or candidates >= 4 * _TARGETS):
             break
     return int(best)
 
@@ -142,7 +149,11 @@ def _cheapest_node(s: SearchArrays, item: int) -> int:
 
 
 def _draw_peer(s: SearchArrays, item: int) -> int:
-    """Draw an item that might enter the plan if another leaves it; it may not be absent."""
+    """Draw an item that might enter the plan if `item` leaves it. The caller checks that it is absent.
+
+    It comes from one of the item's budgets, from the victims of a node that has changed, or else from the
+    absent items of the same tier, with a bias towards small ones.
+    """
     cls, choice = s.item_class[item], draw(s, 4)
     budgets = s.budgets.start[cls + 1] - s.budgets.start[cls]
     if choice == 0 and budgets:
@@ -150,7 +161,7 @@ def _draw_peer(s: SearchArrays, item: int) -> int:
         first = s.budget_items.start[budget]
         return int(s.budget_items.values[first + draw(s, s.budget_items.start[budget + 1] - first)])
     if choice == 1 and s.away_class[item] == NONE and s.scalars[LOGGED]:
-        node = s.log[draw(s, s.scalars[LOGGED]), 1]  # a pod has left this node
+        node = s.log[draw(s, s.scalars[LOGGED]), OLD_NODE]  # a pod has left this node
         if node != NONE and s.evictions[node]:
             first = s.residents.start[node]
             return int(s.residents.values[first + draw(s, s.residents.start[node + 1] - first)])
@@ -164,15 +175,15 @@ def _draw_peer(s: SearchArrays, item: int) -> int:
 
 def _draw_item(s: SearchArrays, node: int, d: int) -> int:
     """Draw an item of a node that uses a dimension and may move. New pods are drawn more often."""
-    chosen, seen = NONE, 0
+    chosen, candidates = NONE, 0
     for victims in range(2):
-        if seen and draw(s, 3):
+        if candidates and draw(s, 3):
             break
-        item, seen = s.next[list_head(s, node, victims)], 0
+        item, candidates = s.next[list_head(s, node, victims)], 0
         while item < len(s.node):
             if s.load[item, d] > 0 and _is_mobile(s, item):
-                seen += 1
-                chosen = chosen if draw(s, seen) else item
+                candidates += 1
+                chosen = chosen if draw(s, candidates) else item  # reservoir sampling
             item = s.next[item]
     return chosen
 
@@ -181,7 +192,7 @@ def _best_relocation(s: SearchArrays, item: int, d: int, relief: float) -> tuple
     """Return the best change among some relocations and swaps, its node, and the other item of a swap."""
     source, nodes = s.node[item], node_list(s, item)
     best, best_node, best_other = 1e-9 * relief, NONE, NONE
-    if d >= s.first_card:
+    if d >= s.first_card:  # another card of the same node may do
         change = overload_change(s, source, s.away_class[item], item)
         if change < best:
             best, best_node = change, source
@@ -193,7 +204,7 @@ def _best_relocation(s: SearchArrays, item: int, d: int, relief: float) -> tuple
         change = relief + overload_change(s, node, cls, NONE)
         if change < best and admits(s, item, node, NONE):
             best, best_node, best_other = change, node, NONE
-        other = s.next[list_head(s, node, 0)]
+        other = s.next[list_head(s, node, NEW_PODS)]
         while other < len(s.node):
             if d >= s.first_card or s.load[other, d] < s.load[item, d]:
                 change = overload_change(s, node, cls, other)
@@ -210,7 +221,10 @@ def _best_relocation(s: SearchArrays, item: int, d: int, relief: float) -> tuple
 
 
 def _draw_smaller(s: SearchArrays, item: int, d: int) -> int:
-    """Draw an item that asks for a little less of a dimension, at any scale; `NONE` if there is none."""
+    """Draw an item that requests a little less of a dimension; `NONE` if no item requests less.
+
+    It is among the nearest half of the smaller items, or the nearest quarter, and so on down to a 32nd.
+    """
     rank = s.demand_rank[d, s.item_class[item]]
     return int(s.by_demand[d, rank - 1 - draw(s, 1 + (rank - 1 >> 1 + draw(s, 5)))]) if rank else NONE
 
@@ -263,14 +277,14 @@ def _best_exchange(
     return best_peer, best_node
 
 
-def _relieve(s: SearchArrays, source: int, d: int, tier: int) -> bool:
+def _reduce_overload(s: SearchArrays, source: int, d: int, tier: int) -> bool:
     """Make the best of some relocations, swaps and exchanges of one item, if it lowers the overload."""
     item = _draw_item(s, source, d)
     if item == NONE:
         return False
     relief = overload_change(s, source, NONE, item)
-    optional = s.peer_group[item] < len(s.cost) - 1 and is_independent(s, item)
-    if optional and _may_exchange(s, item, NONE, tier) and _try_moves(s, item, NONE, NONE, NONE, tier):
+    may_be_absent = s.peer_group[item] < len(s.cost) - 1 and is_independent(s, item)
+    if may_be_absent and _may_exchange(s, item, NONE, tier) and _try_moves(s, item, NONE, NONE, NONE, tier):
         return True
     best, node, other, other_node = 1e-9 * relief, NONE, NONE, source
     if s.away_class[item] != NONE:
@@ -278,7 +292,7 @@ def _relieve(s: SearchArrays, source: int, d: int, tier: int) -> bool:
         if best > relief and d < s.first_card:
             best, smaller = _best_close_swap(s, item, d, relief, best)
             node, other = (node, other) if smaller == NONE else (s.node[smaller], smaller)
-    if optional and best > relief:
+    if may_be_absent and best > relief:
         peer, peer_node = _best_exchange(s, item, d, relief, best, tier)
         if peer != NONE:
             node, other, other_node = NONE, peer, peer_node
@@ -286,21 +300,21 @@ def _relieve(s: SearchArrays, source: int, d: int, tier: int) -> bool:
 
 
 def _sample_items(s: SearchArrays, node: int, destination: int, first: int, end: int) -> int:
-    """Put a sample of a node's pods that may go to another into `subset`, from `first`; return its end."""
-    seen, item = 0, s.next[list_head(s, node, 0)]
+    """Put a sample of a node's pods that may go to `destination` into `subset[first:end]`; return its end."""
+    candidates, item = 0, s.next[list_head(s, node, NEW_PODS)]
     while item < len(s.node):
-        plain = s.cards[item] == 0 and s.home[item] != node and s.home[item] != destination
-        if plain and s.movable[item] and admits(s, item, destination, NONE):
-            position = first + (seen if first + seen < end else draw(s, seen + 1))
+        eligible = s.cards[item] == 0 and s.home[item] != node and s.home[item] != destination
+        if eligible and s.movable[item] and admits(s, item, destination, NONE):
+            position = first + (candidates if first + candidates < end else draw(s, candidates + 1))
             if position < end:
                 s.subset[position] = item
-            seen += 1
+            candidates += 1
         item = s.next[item]
-    return min(first + seen, end)
+    return min(first + candidates, end)
 
 
 def _repartition(s: SearchArrays, source: int, d: int, tier: int) -> bool:
-    """Deal out some pods of two nodes again, trying all subsets. This closes the gaps of exact packings."""
+    """Redistribute some pods between two nodes, trying all subsets. This helps with exact packings."""
     item = _draw_item(s, source, d)
     if item == NONE or s.away_class[item] == NONE or d >= s.first_card:
         return False
@@ -325,7 +339,7 @@ def _repartition(s: SearchArrays, source: int, d: int, tier: int) -> bool:
             overload -= s.weight[target, k] * min(s.free[target, k] - s.transfer[k], 0.0)
         if step == 0 or overload < best_overload * (1 - 1e-9):
             best, best_overload = moved, overload
-    s.scalars[STEPS] += 1 << count >> 8
+    s.scalars[STEPS] += 1 << count >> 8  # 256 subsets count as one step
     s.scalars[JOURNALLED] = 0
     for position in range(count):
         if best >> position & 1:
@@ -338,7 +352,7 @@ def _repartition(s: SearchArrays, source: int, d: int, tier: int) -> bool:
 def repair(s: SearchArrays, tier: int, patience: int) -> bool:
     """Remove all overload; give up after `patience` steps without a gain."""
     lowest, idle = s.totals[OVERLOAD], 0
-    end = s.scalars[STEPS] + _LONGEST * patience
+    end = s.scalars[STEPS] + _MAX_PATIENCE_MULTIPLE * patience
     while True:
         if s.scalars[OVERLOADED] == 0:
             s.scalars[JOURNALLED] = 0
@@ -349,11 +363,11 @@ def repair(s: SearchArrays, tier: int, patience: int) -> bool:
         node, d = s.overloaded[draw(s, s.scalars[OVERLOADED])], draw(s, len(s.scale))
         while s.free[node, d] >= 0:
             d = (d + 1) % len(s.scale)
-        stuck = idle >= _STUCK and draw(s, _REPARTITION_ODDS) == 0
-        if _repartition(s, node, d, tier) if stuck else _relieve(s, node, d, tier):
+        stuck = idle >= _STUCK_STEPS and draw(s, _REPARTITION_ODDS) == 0
+        if _repartition(s, node, d, tier) if stuck else _reduce_overload(s, node, d, tier):
             reprieve(s, node)
         elif s.weight[node, d] < 1e100:
-            s.weight[node, d] *= _GROWTH
+            s.weight[node, d] *= _WEIGHT_GROWTH
             if not s.is_weighted[node]:
                 s.is_weighted[node], s.weighted[s.scalars[WEIGHTED]] = True, node
                 s.scalars[WEIGHTED] += 1
@@ -361,7 +375,10 @@ def repair(s: SearchArrays, tier: int, patience: int) -> bool:
 
 
 def insert(s: SearchArrays, item: int, tier: int, patience: int) -> bool:
-    """Lower the cost of a tier by inserting an absent item; a different plan that is no worse is kept too."""
+    """Try to lower the cost of a tier by inserting an absent item; return whether the cost fell.
+
+    If it does not fall, a different plan that is no worse is still committed.
+    """
     s.scalars[STEPS] += 1
     node = least_overloaded_node(s, item) if is_independent(s, item) else NONE
     if node == NONE:

@@ -1,4 +1,9 @@
-"""The tasks of the compiled local search. One entry point compiles faster than several."""
+"""The entry point of the compiled local search, and its tasks.
+
+`solver.local` calls `run_task` with a task number, since one entry point compiles faster than several.
+`search_state` defines the arrays and the terms. `patience` is the number of steps that a repair may take
+without a gain.
+"""
 
 from __future__ import annotations
 
@@ -17,16 +22,28 @@ from .assignment import (
 from .chains import place, run_chain, try_node
 from .counters import count
 from .repair import insert, repair, replace
-from .search_state import CHAIN, NONE, OVERLOAD, OVERLOADED, PARENT, PRESENT, QUORUM, STEPS, SearchArrays
+from .search_state import (
+    CHAIN,
+    HARD,
+    NONE,
+    OVERLOAD,
+    OVERLOADED,
+    PARENT,
+    PRESENT,
+    QUORUM,
+    STEPS,
+    SearchArrays,
+)
 from .victims import enforce_all_preemptors, enforce_preemptors, gang_items, remove, restore
 
 if TYPE_CHECKING:
     from .tables import IntVector
 
+# The tasks. `run_task` shows the function of each.
 COUNT, ASSIGN, PARK, FOLLOW, FILL, INSERT, REPLACE, CHAINS, SETTLE, REPAIR, MEND = range(11)
 
 # Share of the ejection chains, in eighths, that start from a placed pod.
-_RELOCATIONS: Final = 3
+_RELOCATION_EIGHTHS: Final = 3
 
 
 def _count_fixed_pods(s: SearchArrays, pairs: IntVector) -> int:
@@ -37,7 +54,7 @@ def _count_fixed_pods(s: SearchArrays, pairs: IntVector) -> int:
 
 
 def _assign(s: SearchArrays, items: IntVector) -> int:
-    """Give items their targets, without any check."""
+    """Give items the nodes and cards in `target`, without any check."""
     for item in items:
         if s.node[item] != s.target[item, 0] or s.cards[item] != s.target[item, 1]:
             set_node(s, item, s.target[item, 0], s.target[item, 1])
@@ -45,7 +62,7 @@ def _assign(s: SearchArrays, items: IntVector) -> int:
 
 
 def _park(s: SearchArrays, items: IntVector, tier: int) -> int:
-    """Take items out unless that costs anything down to a tier; return how many left."""
+    """Take out the items whose absence costs nothing down to a tier; return how many were taken out."""
     set_limit(s)
     removed = 0
     for item in items:
@@ -60,11 +77,12 @@ def _park(s: SearchArrays, items: IntVector, tier: int) -> int:
 
 
 def _commit_insertion(s: SearchArrays, tier: int) -> bool:
+    """Commit the logged changes if they are feasible and within the limit, and else revert them."""
     enforce_all_preemptors(s)
     return finish(s, s.scalars[OVERLOADED] == 0 and within_limit(s, tier))
 
 
-def _follow(s: SearchArrays, items: IntVector, tier: int) -> int:
+def _follow_targets(s: SearchArrays, items: IntVector, tier: int) -> int:
     """Put absent items on their target nodes where they fit, gangs as a whole; return how many entered."""
     placed = 0
     for item in items:
@@ -76,6 +94,7 @@ def _follow(s: SearchArrays, items: IntVector, tier: int) -> int:
                 try_node(s, item, s.target[item, 0], 0)
         else:
             first, end = gang_items(s, item)
+            # Only the gang's first item places the gang.
             for k in range(first, end if item == s.leaf_items.values[first] else first):
                 member = s.leaf_items.values[k]
                 if s.target[member, 0] != NONE:
@@ -88,33 +107,38 @@ def _follow(s: SearchArrays, items: IntVector, tier: int) -> int:
 
 
 def _fill(s: SearchArrays, items: IntVector, tier: int) -> int:
-    """Put absent items wherever they fit, if that gains down to a tier; return how many entered.
+    """Put absent items wherever they fit, if that lowers the cost down to a tier; return how many entered.
 
-    A failure skips the rest of its class. Beyond the last tier, no gain is needed.
+    After a failure, the following items of the same class are skipped. If `tier` is beyond the last tier, the
+    cost need not fall.
     """
-    placed, failed, soft = 0, NONE, len(s.cost)
+    placed, failed_class, n_tiers = 0, NONE, len(s.cost)
     for item in items:
-        if s.node[item] == NONE and s.item_class[item] != failed:
+        if s.node[item] == NONE and s.item_class[item] != failed_class:
             set_limit(s)
-            s.limit[min(tier, soft - 1)] -= tier < soft
+            s.limit[min(tier, n_tiers - 1)] -= tier < n_tiers
             s.scalars[CHAIN] += 1
-            if not place(s, item, False, soft) and s.has_soft_counters:
+            if not place(s, item, False, n_tiers) and s.has_soft_counters:
                 place(s, item, False, 0)
-            entered = _commit_insertion(s, min(tier, soft - 1)) and s.node[item] != NONE
-            placed, failed = placed + entered, NONE if entered else s.item_class[item]
+            entered = _commit_insertion(s, min(tier, n_tiers - 1)) and s.node[item] != NONE
+            placed, failed_class = placed + entered, NONE if entered else s.item_class[item]
     return placed
 
 
 def _insert(s: SearchArrays, items: IntVector, tier: int, patience: int, steps: int) -> int:
-    """Insert absent items until the tier's floor or about `steps` steps; return how many were tried."""
-    end, failed = s.scalars[STEPS] + steps, NONE
+    """Insert absent items until the tier's bound or about `steps` steps; return how many were tried."""
+    end, failed_class = s.scalars[STEPS] + steps, NONE
     for k in range(len(items)):
         item = items[k]
         if s.scalars[STEPS] >= end or s.cost[tier] <= s.floor[tier]:
             return k
-        if s.node[item] == NONE and s.item_class[item] != failed and not insert(s, item, tier, patience):
-            failed = s.item_class[item]
-            s.failures[failed] += 1
+        if (
+            s.node[item] == NONE
+            and s.item_class[item] != failed_class
+            and not insert(s, item, tier, patience)
+        ):
+            failed_class = s.item_class[item]
+            s.failures[failed_class] += 1
     return len(items)
 
 
@@ -127,13 +151,13 @@ def _replace(s: SearchArrays, pairs: IntVector, tier: int, patience: int, steps:
     return gains
 
 
-def _chains(s: SearchArrays, items: IntVector, tier: int, steps: int) -> int:
+def _run_chains(s: SearchArrays, items: IntVector, tier: int, steps: int) -> int:
     """Run ejection chains from some items, or from placed pods, for about `steps` steps."""
     end = s.scalars[STEPS] + steps
     while s.scalars[STEPS] < end and s.cost[tier] > s.floor[tier]:
         s.scalars[STEPS] += 1
-        item, relocating = items[draw(s, len(items))], draw(s, 8) < _RELOCATIONS
-        for _ in range(16):
+        item, relocating = items[draw(s, len(items))], draw(s, 8) < _RELOCATION_EIGHTHS
+        for _ in range(16):  # draw again until the item suits the kind of chain
             if s.movable[item] and (s.node[item] != NONE) == relocating and not s.parked[item]:
                 break
             item = draw(s, len(s.node)) if relocating else items[draw(s, len(items))]
@@ -144,10 +168,13 @@ def _chains(s: SearchArrays, items: IntVector, tier: int, steps: int) -> int:
 
 
 def _mend(s: SearchArrays, items: IntVector, overload: bool) -> int:
-    """Undo placements and evictions that break a rule, or `overload` a node; return how many changed."""
+    """Undo placements and evictions that break a rule; return how many were undone.
+
+    With `overload`, placements on overloaded nodes are undone too.
+    """
     changes = 0
     for item in items:
-        node, breaches, excess = s.node[item], s.cost[0], s.totals[OVERLOAD]
+        node, breaches, excess = s.node[item], s.cost[HARD], s.totals[OVERLOAD]
         if (node == NONE) == (s.home[item] == NONE):
             continue
         gang = NONE if s.leaf[item] == NONE else s.leaves[s.leaf[item], PARENT]
@@ -161,29 +188,32 @@ def _mend(s: SearchArrays, items: IntVector, overload: bool) -> int:
             invalid |= not is_allowed(s, item, node)
             if invalid or breaches or (overload and s.exceeded[node]):
                 remove(s, item)
-        relieved = overload and s.cost[0] == breaches and s.totals[OVERLOAD] < excess - 1e-9
-        changes += finish(s, invalid or s.cost[0] < breaches or relieved)
+        relieved = overload and s.cost[HARD] == breaches and s.totals[OVERLOAD] < excess - 1e-9
+        changes += finish(s, invalid or s.cost[HARD] < breaches or relieved)
     return changes
 
 
 def _settle(s: SearchArrays) -> int:
     """Put back every victim that has no preemptor; return whether the result is feasible."""
-    breaches = s.cost[0]
+    breaches = s.cost[HARD]
     for node in range(len(s.free)):
         enforce_preemptors(s, node)
         finish(s, True)
-    return int(s.scalars[OVERLOADED] == 0 and s.cost[0] <= breaches)
+    return int(s.scalars[OVERLOADED] == 0 and s.cost[HARD] <= breaches)
 
 
 def _repair(s: SearchArrays, patience: int, moves: int) -> int:
-    """Remove all overload, with at most so many more running pods moved; change nothing on failure."""
+    """Remove all overload, moving at most `moves` more running pods; change nothing on failure."""
     set_limit(s)
     s.limit[-1] += moves
     return int(finish(s, repair(s, len(s.cost) - 1, patience)))
 
 
 def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: int, steps: int) -> int:
-    """Carry out a task; its function describes the arguments and the result."""
+    """Run a task. Its function describes the arguments and the result.
+
+    `MEND` reads `tier` as its `overload` flag, and `REPAIR` reads `steps` as its `moves`.
+    """
     if task == COUNT:
         return _count_fixed_pods(s, items)
     if task == ASSIGN:
@@ -191,7 +221,7 @@ def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: 
     if task == PARK:
         return _park(s, items, tier)
     if task == FOLLOW:
-        return _follow(s, items, tier)
+        return _follow_targets(s, items, tier)
     if task == FILL:
         return _fill(s, items, tier)
     if task == INSERT:
@@ -199,7 +229,7 @@ def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: 
     if task == REPLACE:
         return _replace(s, items, tier, patience, steps)
     if task == CHAINS:
-        return _chains(s, items, tier, steps)
+        return _run_chains(s, items, tier, steps)
     if task == MEND:
         return _mend(s, items, tier > 0)
     return _settle(s) if task == SETTLE else _repair(s, patience, steps)

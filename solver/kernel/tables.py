@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 IntVector: TypeAlias = NDArray[np.int64]
 IntMatrix: TypeAlias = NDArray[np.int64]
-SmallMatrix: TypeAlias = NDArray[np.int32]
+SmallMatrix: TypeAlias = NDArray[np.int32]  # 32-bit entries, to save memory
 FloatVector: TypeAlias = NDArray[np.float64]
 FloatMatrix: TypeAlias = NDArray[np.float64]
 BoolVector: TypeAlias = NDArray[np.bool_]
@@ -31,7 +31,7 @@ RowLists: TypeAlias = Lists
 
 
 def group_by(owners: ArrayLike, values: ArrayLike, count: int) -> Lists:
-    """Return the values, or rows, of each of `count` owners, in their given order."""
+    """Group values, or rows, into `count` lists: `values[i]` goes to list `owners[i]`, in the given order."""
     owners = np.asarray(owners, dtype=np.int64)
     start = np.concatenate(([0], np.cumsum(np.bincount(owners, minlength=count)))).astype(np.int64)
     return Lists(
@@ -40,7 +40,7 @@ def group_by(owners: ArrayLike, values: ArrayLike, count: int) -> Lists:
 
 
 def lists_of(lists: Sequence[Any], width: int = 0) -> Lists:
-    """Concatenate lists of integers, or of rows of some width."""
+    """Pack lists of integers, or of rows with `width` columns, into one `Lists`."""
     start = np.concatenate(([0], np.cumsum([len(each) for each in lists], dtype=np.int64))).astype(np.int64)
     if lists and all(isinstance(each, np.ndarray) for each in lists):
         values = np.concatenate(lists).astype(np.int32)
@@ -69,4 +69,4 @@ EMPTY: Final[dict[str, Any]] = {
     "Lists": lists_of([]),
     "RowLists": lists_of([], 2),
 }
-"""A value of each type, by its name."""
+"""An empty value of each type, by the type's name. `numba_support` derives Numba's types from them."""

@@ -1,9 +1,25 @@
-"""The preemptor rule, and evicting and restoring whole gangs."""
+"""Evict and restore victims in local search, together with their gangs, and enforce the preemptor rule.
+
+The *preemptor rule* says that a victim may be absent only if a new pod on its node, or on the node of another
+member of its gang, has the priority to preempt it. `search_state` defines the other terms.
+"""
 
 from __future__ import annotations
 
 from .assignment import admits, fits, is_independent, list_head, move, undo
-from .search_state import JOURNALLED, LOGGED, NO_PRIORITY, NONE, OVERLOADED, PARENT, SearchArrays
+from .search_state import (
+    HARD,
+    ITEM,
+    JOURNALLED,
+    LOGGED,
+    NEW_PODS,
+    NO_PRIORITY,
+    NONE,
+    OLD_NODE,
+    OVERLOADED,
+    PARENT,
+    SearchArrays,
+)
 
 
 def gang_items(s: SearchArrays, item: int) -> tuple[int, int]:
@@ -14,7 +30,7 @@ def gang_items(s: SearchArrays, item: int) -> tuple[int, int]:
 
 def top_priority(s: SearchArrays, node: int) -> int:
     """Return the highest priority of a new pod on a node that may preempt."""
-    priority, item = NO_PRIORITY, s.next[list_head(s, node, 0)]
+    priority, item = NO_PRIORITY, s.next[list_head(s, node, NEW_PODS)]
     while item < len(s.node):
         priority, item = max(priority, s.priority[s.item_class[item]]), s.next[item]
     return int(priority)
@@ -25,6 +41,7 @@ def has_preemptor(s: SearchArrays, victim: int, priority: int) -> bool:
     cls = s.item_class[victim]
     required = s.priority[cls]
     for k in range(s.budgets.start[cls], s.budgets.start[cls + 1]):
+        # An eviction beyond a budget needs a higher priority. A present victim has not been charged yet.
         if s.budget_left[s.budgets.values[k, 0]] < int(s.node[victim] != NONE):
             required = max(required, s.guard[cls])
     if priority < required and s.leaf[victim] != NONE:
@@ -60,10 +77,10 @@ def try_restore(s: SearchArrays, victim: int) -> bool:
     node = s.home[victim]
     if not (fits(s, s.item_class[victim], node) and admits(s, victim, node, NONE)):
         return False
-    length, overloaded, breaches = s.scalars[JOURNALLED], s.scalars[OVERLOADED], s.cost[0]
+    checkpoint, overloaded, breaches = s.scalars[JOURNALLED], s.scalars[OVERLOADED], s.cost[HARD]
     restore(s, victim)
-    if s.scalars[OVERLOADED] > overloaded or s.cost[0] > breaches:
-        undo(s, length)
+    if s.scalars[OVERLOADED] > overloaded or s.cost[HARD] > breaches:
+        undo(s, checkpoint)
         return False
     return True
 
@@ -79,20 +96,20 @@ def reprieve(s: SearchArrays, node: int) -> None:
 
 
 def enforce_preemptors(s: SearchArrays, node: int) -> None:
-    """Put back the victims of a node that have no preemptor. Parked ones may wait while it has no new pod."""
+    """Put back the victims of a node that have no preemptor. Parked ones are exempt if it has no new pod."""
     if node == NONE or s.evictions[node] == 0:
         return
-    priority, vacant = top_priority(s, node), s.next[list_head(s, node, 0)] >= len(s.node)
+    priority, no_new_pod = top_priority(s, node), s.next[list_head(s, node, NEW_PODS)] >= len(s.node)
     for k in range(s.residents.start[node], s.residents.start[node + 1]):
         victim = s.residents.values[k]
-        waits = s.node[victim] != NONE or not s.movable[victim] or (vacant and s.parked[victim])
-        if not waits and not has_preemptor(s, victim, priority):
+        exempt = s.node[victim] != NONE or not s.movable[victim] or (no_new_pod and s.parked[victim])
+        if not exempt and not has_preemptor(s, victim, priority):
             restore(s, victim)
 
 
 def enforce_all_preemptors(s: SearchArrays) -> None:
-    """Do that on every node that has changed since the last commit."""
+    """Call `enforce_preemptors` on every node that has changed since the last commit."""
     for k in range(s.scalars[LOGGED]):
-        if s.node[s.log[k, 0]] != s.log[k, 1]:
-            enforce_preemptors(s, s.log[k, 1])
-            enforce_preemptors(s, s.node[s.log[k, 0]])
+        if s.node[s.log[k, ITEM]] != s.log[k, OLD_NODE]:
+            enforce_preemptors(s, s.log[k, OLD_NODE])
+            enforce_preemptors(s, s.node[s.log[k, ITEM]])
