@@ -90,17 +90,19 @@ def test_update_lowers_baseline_only_if_accepted(gate, tiers, placed, scaled, ac
 
 
 def test_generated_rounds_name_existing_families_and_parameters(gate):
-    for gate_round in gate.rounds.ROUNDS:
-        if gate_round.is_generated:
-            family, *parameters = gate_round.instance.split()
-            assert {item.partition("=")[0] for item in parameters} <= {
-                k.name for k in FAMILIES[family].parameters
-            }
+    generated = [gate_round for gate_round in gate.rounds.ROUNDS if gate_round.is_generated]
+    assert generated
+    for gate_round in generated:
+        family, *settings = gate_round.instance.split()
+        names = {setting.partition("=")[0] for setting in settings}
+        assert names <= {parameter.name for parameter in FAMILIES[family].parameters}
 
 
 def test_stored_results_belong_to_existing_rounds_and_are_consistent(gate):
     names = {gate_round.name for gate_round in gate.rounds.ROUNDS}
-    for key, record in gate.records.read_records(gate.records.BEST_KNOWN).items():
+    records = gate.records.read_records(gate.records.BEST_KNOWN)
+    assert records
+    for key, record in records.items():
         assert key.partition("/")[0] in names
         assert not gate.records.judge(record.digest, record.baseline, record).fails
 

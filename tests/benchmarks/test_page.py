@@ -24,7 +24,9 @@ def benchmarks(monkeypatch):
 def test_small_case_of_every_benchmark_runs(benchmarks):
     specs = benchmarks.load_all()
     page = importlib.import_module("benchmarks.page")
+    assert specs
     for spec in specs.values():
+        assert spec.quick
         for case in spec.quick:
             row = {**case, **spec.measure(**case), "peak_mb": 1.0}
             heading, rule, *lines = page.table(spec, [row])

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 from ortools.sat.python import cp_model
+from support.applicable import require, retry_until_applicable
 from support.builders.core import cluster, composite, group, node, pod
 
 from kubestow.encoders.build import build_problem
@@ -206,13 +207,16 @@ def test_exclusion_applies_to_all_equivalent_groups():
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_merging_equivalent_groups_keeps_bound(seed, monkeypatch):
+@retry_until_applicable
+def test_merging_equivalent_groups_keeps_bound(seed):
     """The reference model has one type per group; the chosen domains must be valid in it."""
     snapshot = replace(snapshot_of(tree(seed, nodes=40)), kube_version=KubeVersion.V1_37)
     problem = build_problem(build_cluster(snapshot))
     merged = [make() for make in domain_masters(problem)]
-    monkeypatch.setattr(_Shapes, "of", lambda self, cls: cls.index)
-    separate = [make() for make in domain_masters(problem)]
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(_Shapes, "of", lambda self, cls: cls.index)
+        separate = [make() for make in domain_masters(problem)]
+    require(merged or separate)
     assert all(kind.size == 1 for master in separate for kind in master.types)
     for merged_master, separate_master in zip(merged, separate, strict=True):
         placed, pairs = optimum(merged_master)

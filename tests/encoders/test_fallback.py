@@ -63,8 +63,12 @@ def test_minimum_fallback_cost_matches_definition(snapshot):
     """Whatever node each pod is on, the cheapest value that the model admits is the definition's."""
     cluster = build_cluster(snapshot)
     assert cluster.pending
-    for nodes in product(range(cluster.n_nodes), repeat=len(cluster.pending)):
-        placed = dict(zip(cluster.pending, nodes, strict=True))
-        if admits(cluster, placed):
-            min_cost = next(k for k in count() if admits(cluster, placed, (), {"fallback": k}))
-            assert min_cost == fallback_excess(cluster, placed, ())
+    placements = [
+        dict(zip(cluster.pending, nodes, strict=True))
+        for nodes in product(range(cluster.n_nodes), repeat=len(cluster.pending))
+    ]
+    feasible = [placed for placed in placements if admits(cluster, placed)]
+    assert feasible
+    for placed in feasible:
+        min_cost = next(k for k in count() if admits(cluster, placed, (), {"fallback": k}))
+        assert min_cost == fallback_excess(cluster, placed, ())

@@ -5,6 +5,7 @@ from random import Random
 
 import numpy as np
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.generators.devices import small_mixed
 from support.generators.why import round_with_queried_pod
 from support.runners.simulation import Run, bundled
@@ -22,10 +23,13 @@ SEEDS = [0, 2, 3, 4, 6, 8, 9]
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@retry_until_applicable
 def test_derived_cluster_equals_fresh_cluster(seed):
     snapshot = round_with_queried_pod(seed)
     first = build_cluster(snapshot)
-    for reason in reasons_of(find_subject(first, snapshot.asked[0])):
+    reasons = list(reasons_of(find_subject(first, snapshot.asked[0])))
+    require(reasons)
+    for reason in reasons:
         changed = lifted(snapshot, [reason])
         fresh, derived = build_cluster(changed), build_cluster(changed, like=first)
         assert [comparable_fields(info) for info in derived.pods] == [
@@ -40,6 +44,7 @@ def test_derived_cluster_equals_fresh_cluster(seed):
         )
 
 
+@retry_until_applicable
 def test_derived_cluster_equals_fresh_after_time_change():
     snapshot = round_with_queried_pod(SEEDS[0])
     first = build_cluster(snapshot)
@@ -67,6 +72,7 @@ def test_derived_classes_equal_fresh_after_pod_churn(seed):
 
 
 @pytest.mark.parametrize("name", ["guarded-service", "stockout-falls-back", "a-driver-prepares-a-claim"])
+@retry_until_applicable
 def test_derived_cluster_equals_fresh_in_each_simulation_round(name, monkeypatch):
     """Pods come, are bound, written to and go, time passes, and constraints fall back."""
     last, rounds = None, 0

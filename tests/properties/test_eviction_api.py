@@ -1,8 +1,9 @@
 """The Eviction API, called step by step, refuses exactly the victims that the plan reports as violations."""
 
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.assertions.expected_optima import high, low
-from support.assertions.plans import OPTIONS, SHORT, solve_and_replay
+from support.assertions.plans import SHORT, solve_and_replay
 from support.builders.core import budget, cluster, node, pod
 from support.generators.groups import small_groups
 from support.generators.guards import tiny_guards
@@ -34,12 +35,9 @@ def refused_evictions(snapshot, plan, action):
     return refusals
 
 
-def check_refusals(snapshot, options=OPTIONS):
-    optimal, _ = solve_and_replay(snapshot, options)
-    reported = {e.pod: e.violates for e in optimal.evictions if e.violates}
-    if optimal.stats.admissible:
-        assert refused_evictions(snapshot, optimal, "mark") == reported
-    return reported
+def reported_violations(plan):
+    """Return each victim that the plan reports as a violation, with the PDBs that it violates."""
+    return {eviction.pod: eviction.violates for eviction in plan.evictions if eviction.violates}
 
 
 web = pod("v").label(app="web").req(cpu="1").priority(0)
@@ -91,14 +89,21 @@ ROUNDS = [
 
 @pytest.mark.parametrize("snapshot", ROUNDS)
 def test_refused_victims_are_reported_as_violations(snapshot):
-    assert check_refusals(snapshot)
+    optimal, _ = solve_and_replay(snapshot)
+    assert optimal.stats.admissible
+    assert reported_violations(optimal)
+    assert refused_evictions(snapshot, optimal, "mark") == reported_violations(optimal)
 
 
 @pytest.mark.parametrize("make", [tiny_guards, small, small_groups])
 @pytest.mark.parametrize("seed", range(few_or_all(30, 80)))
+@retry_until_applicable
 def test_only_reported_victims_are_refused(make, seed):
-    """Whatever plan is found in a short time."""
-    check_refusals(make(seed), SHORT)
+    """This holds for any admissible plan, so a short search is enough."""
+    snapshot = make(seed)
+    plan, _ = solve_and_replay(snapshot, SHORT)
+    require(plan.stats.admissible and plan.evictions)
+    assert refused_evictions(snapshot, plan, "mark") == reported_violations(plan)
 
 
 def test_filter_order_overrides_eviction_order():

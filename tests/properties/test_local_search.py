@@ -5,6 +5,7 @@ from itertools import count
 from random import Random
 
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.assertions.plans import OPTIONS
 from support.generators.devices import small_mixed
 from support.generators.groups import small_groups
@@ -24,6 +25,7 @@ from kubestow.solver.polish import reprieve
 
 @pytest.mark.parametrize("make", [small, small_groups, small_mixed, small_volumes, tiny_guards, tiny_wholes])
 @pytest.mark.parametrize("seed", range(few_or_all(6, 100)))
+@retry_until_applicable
 def test_every_victim_is_needed_wherever_search_stops(make, seed, monkeypatch):
     """Each reading of the clock takes a millisecond, so the time limit selects a point in the search."""
     if seed % 2:
@@ -34,7 +36,9 @@ def test_every_victim_is_needed_wherever_search_stops(make, seed, monkeypatch):
         solved = solve_round(make(seed), replace(OPTIONS, time_limit=Random(seed).randint(1, 300) / 1000))
     cluster, outcome = solved.cluster, solved.outcome
     assert solved.plan.stats.verified
-    for victim in outcome.victims if outcome.admissible else ():
+    evicted = [victim for victim in outcome.victims if not cluster.pods[victim].terminating]
+    require(outcome.admissible and evicted)
+    for victim in evicted:
         moves = [move for move in outcome.moves if isinstance(move, Deallocate) or move.pod != victim]
         needed = replay_moves(cluster, moves, outcome.allocations).error or any(inadmissible(cluster, moves))
-        assert needed or cluster.pods[victim].terminating, cluster.pods[victim].key
+        assert needed, cluster.pods[victim].key

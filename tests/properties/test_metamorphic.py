@@ -8,6 +8,7 @@ from dataclasses import replace
 from random import Random
 
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.assertions.plans import (
     OPTIONS,
     SHORT,
@@ -50,34 +51,38 @@ OTHER_OPTIONS = {
 
 
 @pytest.mark.parametrize("make, seed", ROUNDS)
+@retry_until_applicable
 def test_irrelevant_changes_keep_bounds_consistent(make, seed):
-    check_changes(make(seed), Random(seed))
-
-
-def check_changes(snapshot, rng, changes=CHANGES):
+    snapshot, rng = make(seed), Random(seed)
     before = solve(snapshot, SHORT)
-    skip_unless_admissible(before)
+    require(before.stats.admissible)
     documents = to_documents(snapshot)
-    for change in changes:
-        after = solve(from_documents(change(documents, rng), snapshot), SHORT)
-        if after.stats.admissible:
-            check_bounds_agree(snapshot, before, after, change.__name__)
+    plans = {
+        change.__name__: solve(from_documents(change(documents, rng), snapshot), SHORT) for change in CHANGES
+    }
+    for label, after in admissible_only(plans).items():
+        check_bounds_agree(snapshot, before, after, label)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("make, seed", ROUNDS)
+@retry_until_applicable
 def test_search_options_keep_bounds_consistent(make, seed):
-    check_searches(make(seed))
-
-
-def check_searches(snapshot, other_options=OTHER_OPTIONS):
-    plans = {"usual": solve(snapshot, SHORT)}
-    skip_unless_admissible(plans["usual"])
-    plans |= {label: solve(snapshot, options) for label, options in other_options.items()}
+    snapshot = make(seed)
+    usual = solve(snapshot, SHORT)
+    require(usual.stats.admissible)
+    other_plans = {label: solve(snapshot, options) for label, options in OTHER_OPTIONS.items()}
+    plans = {"usual": usual, **admissible_only(other_plans)}
     for label, plan in plans.items():
         for other in plans.values():
-            if plan.stats.admissible and other.stats.admissible:
-                check_bounds_agree(snapshot, plan, other, label)
+            check_bounds_agree(snapshot, plan, other, label)
+
+
+def admissible_only(plans):
+    """Return the admissible plans by label, and reject the round if there are none."""
+    admissible = {label: plan for label, plan in plans.items() if plan.stats.admissible}
+    require(admissible)
+    return admissible
 
 
 def disjoint(snapshot):

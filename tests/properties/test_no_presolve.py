@@ -6,6 +6,7 @@ of a plan can see.
 
 import pytest
 from ortools.sat.python import cp_model
+from support.applicable import require, retry_until_applicable
 from support.assertions.plans import SHORT, check_bounds_agree
 from support.builders.core import cluster, node, pod
 from support.generators.devices import tiny_devices, tiny_mixed
@@ -22,38 +23,32 @@ ROUNDS = [
 ]
 
 
-@pytest.fixture
-def without_presolve(monkeypatch):
-    """Make every search from now on go without presolve; returns a list that grows with each of them."""
-    solve_model = cp_model.CpSolver.solve
-    solvers = []
-
-    def plain(self, *args):
-        self.parameters.cp_model_presolve = False
-        solvers.append(self)
-        return solve_model(self, *args)
-
-    def switch():
-        monkeypatch.setattr(cp_model.CpSolver, "solve", plain)
-        return solvers
-
-    return switch
-
-
-def solve_twice(snapshot, without_presolve):
-    """Solve with presolve and without it, and compare every tier; return how often CP-SAT was asked."""
+def compare_without_presolve(snapshot):
+    """Solve with and without presolve, and compare every tier; return the second run's CP-SAT calls."""
     presolved = solve(snapshot, SHORT)
-    solvers = without_presolve()
-    check_bounds_agree(snapshot, presolved, solve(snapshot, SHORT))
-    return len(solvers)
+    original_solve = cp_model.CpSolver.solve
+    calls = 0
+
+    def solve_without_presolve(self, *args):
+        nonlocal calls
+        calls += 1
+        self.parameters.cp_model_presolve = False
+        return original_solve(self, *args)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(cp_model.CpSolver, "solve", solve_without_presolve)
+        check_bounds_agree(snapshot, presolved, solve(snapshot, SHORT))
+    return calls
 
 
 @pytest.mark.parametrize("make, seed", ROUNDS)
-def test_values_are_same_without_presolve(make, seed, without_presolve):
-    solve_twice(make(seed), without_presolve)
+@retry_until_applicable
+def test_values_are_same_without_presolve(make, seed):
+    cp_sat_calls = compare_without_presolve(make(seed))
+    require(cp_sat_calls > 0)
 
 
-def test_wide_memory_rows_are_same_without_presolve(without_presolve):
+def test_wide_memory_rows_are_same_without_presolve():
     """Bytes past 2**31 with no common divisor, on an over-committed node: enforced digit rows."""
     snapshot = cluster(
         node("a", cpu="8", memory="8589934593"),
@@ -64,4 +59,4 @@ def test_wide_memory_rows_are_same_without_presolve(without_presolve):
         pod("q").req(memory="4294967291").priority(5),
         pod("r").req(cpu="1").priority(5).times(2),
     )
-    assert solve_twice(snapshot, without_presolve) > 0
+    assert compare_without_presolve(snapshot) > 0

@@ -5,6 +5,7 @@ from random import Random
 
 import numpy as np
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.generators.families import TINY
 from support.oracle import exhaustive
 from support.runners.kernels import compiled, model_of
@@ -39,6 +40,12 @@ def admissible_costs(model):
     )
 
 
+def bounded_tiers(model):
+    """Return the indices of the tiers above the fallback tier, and reject a round that has none."""
+    require(len(model.costs.names) > 1)
+    return range(len(model.costs.names) - 1)
+
+
 def limits_above(plans, tier, random):
     """Return the optimum's costs above a tier, and those of up to two worse plans."""
     best, *worse = sorted({costs[:tier] for costs in plans})
@@ -53,12 +60,13 @@ def check_bound(bound, plans, tier):
 
 @pytest.mark.parametrize("make", TINY)
 @pytest.mark.parametrize("seed", SEEDS)
+@retry_until_applicable
 def test_no_admissible_plan_beats_a_bound(make, seed):
     """Every cut of both forms is checked, and then the bounds that `NodeRelaxation` makes of them."""
     model, random, kernel = model_of(make(seed)), Random(seed), compiled(relaxation_kernel)
     plans, program, start = admissible_costs(model), build_program(model), assignment_of(model, Outcome())
     relaxation = NodeRelaxation(model, kernel, seed)
-    for tier in range(len(model.costs.names) - 1):
+    for tier in bounded_tiers(model):
         for limits in limits_above(plans, tier, random):
             for patterns in (False, True):
                 master = Master(program, limits, kernel, seed, patterns=patterns)
@@ -77,11 +85,12 @@ def test_no_admissible_plan_beats_a_bound(make, seed):
 
 @pytest.mark.parametrize("make", TINY)
 @pytest.mark.parametrize("seed", SEEDS[: few_or_all(2, 100)])
+@retry_until_applicable
 def test_no_admissible_plan_beats_the_integer_form_or_its_rack_blocks(make, seed):
     model = model_of(make(seed))
     plans, program = admissible_costs(model), build_program(model)
     solver = partial(new_solver, SolveOptions(workers=1))
-    for tier in range(len(model.costs.names) - 1):
+    for tier in bounded_tiers(model):
         for limits in limits_above(plans, tier, Random(seed)):
             cost = min(costs[tier] for costs in plans if costs[:tier] == limits)
             with metering():

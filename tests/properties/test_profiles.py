@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.assertions.plans import OPTIONS, check_optimal, solve_and_replay
 from support.builders.core import KEYS, cluster, group, node, pod, workload
 from support.builders.devices import claim, device_class, gpu, request, slice_on, user
@@ -172,10 +173,11 @@ def test_desired_count_is_met_without_resource_filter():
 
 @pytest.mark.parametrize("prefer", ["scores", "pack", "spread"])
 @pytest.mark.parametrize("seed", range(4))
-def test_preferences_are_bounded_under_random_profiles(seed, prefer):
-    """The valuation of the tests knows the default weights only, so this asks for proof and replay alone."""
+@retry_until_applicable
+def test_preference_tiers_are_proven_under_random_profiles(seed, prefer):
+    """The oracle knows only the default score weights, so this checks just the proof and the replay."""
     snapshot = tiny_profiled(seed)
-    if unsupported(build_cluster(snapshot)):
-        pytest.skip("refused by name")
+    require(not unsupported(build_cluster(snapshot)))
     optimal, _ = solve_and_replay(snapshot, replace(OPTIONS, prefer=prefer))
-    assert all(tier.proven for tier in optimal.tiers) or not optimal.stats.admissible
+    require(optimal.stats.admissible)
+    assert all(tier.proven for tier in optimal.tiers)

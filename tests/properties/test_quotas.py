@@ -3,6 +3,7 @@
 from collections import Counter
 
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.generators.quotas import tiny_quotas
 from support.oracle.exhaustive import best_plan
 from support.sweeps import few_or_all
@@ -16,11 +17,14 @@ SEEDS = range(few_or_all(40, 600))
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@retry_until_applicable
 def test_best_plan_satisfies_the_linear_rows(seed):
     cluster = build_cluster(tiny_quotas(seed))
+    rows = quota_rows(build_problem(cluster))
+    require(rows)
     moves = best_plan(cluster).moves
     placed, evicted = bound_nodes(moves), pods_leaving(moves)
-    for row in quota_rows(build_problem(cluster)):
+    for row in rows:
         consumed = sum(
             amount for cls, nodes, amount in row.placed for i in cls.pods if i in placed and nodes[placed[i]]
         )

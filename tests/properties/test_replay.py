@@ -1,6 +1,7 @@
 """The replay rejects tampered plans: each row changes one thing and gives the expected message."""
 
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.assertions.expected_optima import high, low
 from support.assertions.plans import OPTIONS
 from support.assertions.tampering import Tampering, lists, steps, tier
@@ -224,16 +225,15 @@ def test_inadmissible_outcome_is_still_checked_against_its_steps():
 
 
 @pytest.mark.parametrize("seed", range(40))
+@retry_until_applicable
 def test_plan_missing_any_step_is_rejected(seed):
-    """A plan without any one of its steps is refused, whichever step it is."""
     snapshot = small(seed)
     full_plan = solve_greedy(snapshot)
+    require(full_plan.steps)
     for number in range(len(full_plan.steps)):
+        drop_step = steps(*full_plan.steps[:number], *full_plan.steps[number + 1 :])
         with pytest.raises(ReplayFailure):
-            replay(
-                build_cluster(snapshot),
-                steps(*full_plan.steps[:number], *full_plan.steps[number + 1 :])(full_plan),
-            )
+            replay(build_cluster(snapshot), drop_step(full_plan))
 
 
 def test_cost_below_its_lower_bound_is_refused(plan):

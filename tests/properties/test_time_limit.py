@@ -4,6 +4,7 @@ from dataclasses import replace
 from functools import cache
 
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.assertions.plans import SHORT, failure_report, solve_and_replay
 from support.generators.devices import small_devices, small_mixed
 from support.generators.groups import small_groups
@@ -31,6 +32,7 @@ def best_known_plan(make, seed):
 
 @pytest.mark.parametrize("limit", LIMITS)
 @pytest.mark.parametrize("make, seed", ROUNDS)
+@retry_until_applicable
 def test_bounds_are_valid_at_any_work_limit(make, seed, limit):
     """The bound of a tier admits the best known value, as long as the tiers above are equal."""
     snapshot = make(seed)
@@ -38,8 +40,7 @@ def test_bounds_are_valid_at_any_work_limit(make, seed, limit):
     optimal, greedy = solve_and_replay(snapshot, replace(SHORT, work_limit=limit))
     assert optimal.vector() <= greedy.vector(), failure_report(snapshot, "worse than greedy", plan=optimal)
     assert (optimal.status == "OPTIMAL") == all(t.proven for t in optimal.tiers)
-    if not (best.stats.admissible and optimal.stats.admissible):
-        return
+    require(best.stats.admissible and optimal.stats.admissible)
     for limited_tier, best_tier in zip(optimal.tiers, best.tiers, strict=True):
         admits = (
             limited_tier.bound >= best_tier.value

@@ -3,6 +3,7 @@
 from dataclasses import dataclass, replace
 
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.assertions.plans import OPTIONS, check_optimal, check_same, solve_and_replay
 from support.assertions.tampering import steps
 from support.builders.combined_rounds import side_by_side
@@ -28,10 +29,12 @@ from kubestow.solver.plans.replay import ReplayFailure, replay
 
 @pytest.mark.parametrize("seed", range(few_or_all(20, 60)))
 @pytest.mark.parametrize("generator", [tiny_wholes, tiny_wholes_in_trees, tiny_whole_trees])
+@retry_until_applicable
 def test_greedy_of_1_37_evicts_no_part_of_a_group(generator, seed):
     snapshot = replace(generator(seed), kube_version=KubeVersion.V1_37)
     index = build_cluster(snapshot)
     evicted = [index.pod_index[item.pod] for item in solve_greedy(snapshot).evictions]
+    require(evicted)
     assert partly_evicted(index, evicted) == []
 
 

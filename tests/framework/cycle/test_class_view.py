@@ -78,14 +78,15 @@ def test_cached_cycles_match_uncached_after_random_changes(seed):
     cluster_index = build_cluster(generate(rng, WIDE, f"wide-{seed}"))
     state = State.initial(cluster_index, nominations=True)
     free = list(cluster_index.pending)
+    compared = 0
     for _ in range(60):
         i = rng.choice(cluster_index.pending)
         if state.node_of[i] < 0:
             within = np.array([rng.random() < 0.5 for _ in range(cluster_index.n_nodes)])
             within = rng.choice((None, within))
-            assert cached_result(cluster_index, state, i, within) == uncached_result(
-                cluster_index, state, i, within
-            )
+            cached = cached_result(cluster_index, state, i, within)
+            assert cached == uncached_result(cluster_index, state, i, within)
+            compared += 1
         j = rng.randrange(len(cluster_index.pods))
         match rng.choice(("move", "move", "mark", "nominate", "copy")):
             case "move" if state.node_of[j] >= 0:
@@ -101,6 +102,7 @@ def test_cached_cycles_match_uncached_after_random_changes(seed):
                     state.nominate(k, rng.randrange(cluster_index.n_nodes))
             case "copy":
                 state = state.copy()
+    assert compared
 
 
 def test_cached_cycles_match_uncached_beyond_64_bits():

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.generators.devices import tiny_devices, tiny_mixed
 
 from kubestow.framework.build import build_cluster
@@ -73,17 +74,24 @@ def checker_faults(cluster, state, n, answer):
 
 
 @pytest.mark.parametrize("make, seed", ROUNDS)
+@retry_until_applicable
 def test_retrace_accepts_allocator_result(make, seed):
-    for cluster, state, n, answer in allocations(make(seed)):
+    cases = list(allocations(make(seed)))
+    require(cases)
+    for cluster, state, n, answer in cases:
         assert verdict(cluster, state, n, answer) == ""
 
 
 @pytest.mark.parametrize("make, seed", ROUNDS)
+@retry_until_applicable
 def test_allocations_accepted_by_retrace_pass_checker(make, seed):
+    accepted = 0
     for cluster, state, n, answer in allocations(make(seed)):
         for other in swapped(cluster, n, answer):
             if verdict(cluster, state, n, other) == "":
                 assert checker_faults(cluster, state, n, other) == []
+                accepted += 1
+    require(accepted)
 
 
 @pytest.mark.slow

@@ -10,6 +10,7 @@ several terms at once, self-affinity, and spreading over nodes that a selector c
 from random import Random
 
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.builders.changes import Queue, built
 from support.builders.core import cluster, node, pod
 
@@ -147,7 +148,9 @@ class RandomCluster:
 @pytest.mark.slow
 @pytest.mark.parametrize("constraint", CONSTRAINTS)
 @pytest.mark.parametrize("seed", range(4))
+@retry_until_applicable
 def test_no_pod_stays_unschedulable_while_it_fits(seed, constraint):
+    checked = 0
     simulation = RandomCluster(seed, constraint)
     for _ in range(30):
         simulation.happen()
@@ -159,3 +162,5 @@ def test_no_pod_stays_unschedulable_while_it_fits(seed, constraint):
             for item in simulation.queue.queue.unschedulable:
                 feasible, _ = simulation.judge(item)
                 assert not feasible, f"{item.key}, rejected by {item.rejectors}, fits {feasible}"
+                checked += 1
+    require(checked)

@@ -196,7 +196,9 @@ def test_pod_group_reference_overrides_workload_reference():
     ],
 )
 def test_incomplete_group_reports_waiting_reason(objects, reason):
-    for parsed in GroupRound(NODES, *objects).groups:
+    parsed_groups = GroupRound(NODES, *objects).groups
+    assert parsed_groups
+    for parsed in parsed_groups:
         assert parsed.waits == reason
         assert parsed.enqueued == (reason is None)
 

@@ -142,6 +142,7 @@ def test_batch_filter_matches_per_node_after_preemptions(seed):
 def test_reasons_reflect_state_at_filter_time(seed):
     rng = Random(seed)
     state = random_state(build_cluster(generate(rng, TIGHT, f"later-{seed}")), rng)
+    assert unplaced(state)
     for i in unplaced(state):
         check_batch_filter(state.copy(), i, later=list(state.nominated))
 
@@ -151,6 +152,7 @@ def test_nomination_cache_follows_every_change(seed):
     rng = Random(seed)
     cluster_index = build_cluster(generate(rng, CROWDED, f"kept-{seed}"))
     state = random_state(cluster_index, rng)
+    assert unplaced(state)
     for current in (state, state.copy()):
         for i in unplaced(state):
             expected = current.nominations.expected(i)

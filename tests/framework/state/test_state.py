@@ -4,6 +4,7 @@ from random import Random
 
 import numpy as np
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.builders.core import cluster, node, pod
 from support.generators.rounds import small
 
@@ -80,12 +81,14 @@ def test_single_node_and_batch_filters_agree(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_a_dry_run_agrees_with_really_removing(seed):
+@retry_until_applicable
+def test_dry_run_verdict_matches_real_removal(seed):
     """No pod is terminating here: as upstream, the hooks count those differently."""
     state, rng = random_state(seed)
     cluster_index = state.cluster
     for i in np.flatnonzero(state.terminating).tolist():
         state.unmark(i)
+    compared = 0
     for i in cluster_index.pending:
         n = rng.randrange(cluster_index.n_nodes)
         on_node = [j for j in state.pods_on(n) if j != i]
@@ -104,6 +107,8 @@ def test_a_dry_run_agrees_with_really_removing(seed):
         for j in removed:
             dry.add(j)
         assert dry.check() == framework.filter_node(state, i, n)
+        compared += 1
+    require(compared)
 
 
 def test_a_copy_is_independent():

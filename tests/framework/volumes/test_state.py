@@ -1,7 +1,7 @@
 """Volume bindings made during a round, and undoing them."""
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 from support.builders.core import cluster, node, pod
 from support.builders.storage import MAKE, WAIT, attachment, bound, claim, csi_node, volume
@@ -127,8 +127,7 @@ def test_take_back_restores_volume_state(snapshot, rng):
     """Place what passes, one after the other, then take all of it back."""
     cluster_index = build_cluster(snapshot)
     state = State.initial(cluster_index)
-    if state.volumes is None:
-        return
+    assume(state.volumes is not None)
     before, placed = [], []
     for i in cluster_index.pending:
         feasible = framework_for(cluster_index, i).filter_all(state, i).feasible.tolist()
@@ -136,6 +135,7 @@ def test_take_back_restores_volume_state(snapshot, rng):
             before.append(volume_state(state))
             state.place(i, rng.choice(feasible))
             placed.append(i)
+    assume(placed)
     for i in reversed(placed):
         state.take_back(i)
         assert volume_state(state) == before.pop()

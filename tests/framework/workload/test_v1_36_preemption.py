@@ -4,6 +4,7 @@ from random import Random
 
 import numpy as np
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.builders.core import budget, cluster, group, node, pod
 from support.runners.groups import GroupRound
 
@@ -434,18 +435,19 @@ def random_round(seed):
 
 
 @pytest.mark.parametrize("seed", range(60))
+@retry_until_applicable
 def test_early_exit_fit_check_matches_full_attempt(seed):
     """Random pods are removed in successive states, as during the reprieve."""
     rng = Random(seed)
     run = build_cluster(cluster(*random_round(seed)))
     state, pdb_tracker = initial_state(run), PdbTracker(run)
     pod_group = next(g for g in groups(run) if g.name == "g")
-    if not pod_group.enqueued:
-        return
+    require(pod_group.enqueued)
     info, variant = info_of(run, state, pod_group), variant_for(run, pod_group.pending[0])
     everywhere = Placement("", np.ones(run.n_nodes, dtype=bool))
     trial = with_members_in_flight(state, info)
     before = trial.node_of.copy()
+    require((before >= 0).any())
     for error_free in (False, is_error_free(variant, trial, info)):
         for j in np.flatnonzero(trial.node_of >= 0).tolist():
             if rng.random() < 0.5:

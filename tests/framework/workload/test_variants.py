@@ -4,6 +4,7 @@ from random import Random
 
 import numpy as np
 import pytest
+from support.applicable import require, retry_until_applicable
 from support.builders.core import cluster, group, node, pod
 from support.paths import ROOT
 from support.runners.groups import CURRENT, GroupRound, profile, rack
@@ -229,22 +230,24 @@ def random_round(seed):
 
 @pytest.mark.parametrize("configuration", [None, CURRENT], ids=["proposal", "current"])
 @pytest.mark.parametrize("seed", range(60))
+@retry_until_applicable
 def test_greedy_respects_group_rules(seed, configuration):
     run = build_cluster(cluster(*random_round(seed), configuration=configuration))
     outcome = run_to_quiescence(run)
     evicted = [victim for victim, _, _ in outcome.victims]
-    if set(evicted) <= set(run.bound):
-        assert list(faults_of_groups(run, outcome.node_of_new, evicted)) == []
+    require(set(evicted) <= set(run.bound))
+    assert list(faults_of_groups(run, outcome.node_of_new, evicted)) == []
 
 
 @pytest.mark.parametrize("seed", range(60))
+@retry_until_applicable
 def test_pruning_keeps_best_placement(seed):
     """The best of all placements, each tried, is the one that the cycle finds."""
     round_ = GroupRound(*random_round(seed))
     run, state, pdb_tracker = round_.cluster, round_.state, PdbTracker(round_.cluster)
-    for one in round_.groups:
-        if one.waits is not None or not one.pending or not one.constrained:
-            continue
+    constrained = [one for one in round_.groups if one.waits is None and one.pending and one.constrained]
+    compared = 0
+    for one in constrained:
         cycle = schedule_group(run, state, one, pdb_tracker)
         placements = [round_.everywhere()]
         for generator in cycle.variant.generators:
@@ -261,6 +264,8 @@ def test_pruning_keeps_best_placement(seed):
                 best.placement.name,
                 best.assignment,
             )
+            compared += 1
+    require(compared)
 
 
 def test_variant_is_cached_per_profile():

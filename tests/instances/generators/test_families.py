@@ -138,6 +138,7 @@ def test_utilisation_is_pending_demand_over_free_capacity():
 
 def test_in_use_caps_running_load_per_node():
     objects = generate("spread", nodes=20, in_use=0.5)
+    assert of_kind(objects, "Node")
     for node in of_kind(objects, "Node"):
         on_node = [
             pod for pod in of_kind(objects, "Pod") if pod["spec"].get("nodeName") == node["metadata"]["name"]
