@@ -1,4 +1,9 @@
-"""Build the problem of a round: classes of pending pods, and classes of possible victims."""
+"""Build the `Problem` that the encoders read: classes of pending pods, and classes of possible victims.
+
+Equivalent pods form a class, so that the model counts them instead of having variables for each pod. Pods
+are equivalent if they have the same *class key*. A pod's *static mask* holds the nodes that pass those
+filters that do not depend on other pods. In array shapes, N is the number of nodes and P of pods.
+"""
 
 from __future__ import annotations
 
@@ -89,11 +94,12 @@ def _refined_class_key(
     cluster: Cluster, class_key: Callable[[int], Hashable], mobility: Mobility | None
 ) -> Callable[[int], Hashable]:
     """Extend a class key so that pods stay apart if the objective or the move rules distinguish them."""
-    distinct = {} if mobility is None else mobility.distinctions
+    move_keys = {} if mobility is None else mobility.distinctions
     weights = weights_of(cluster).of_pod
-    if not (cluster.asked or cluster.kept or distinct or weights):
+    queried, protected = cluster.asked, cluster.kept  # each set of pods has a tier (`encoders.scheduled`)
+    if not (queried or protected or move_keys or weights):
         return class_key
-    return lambda i: (i in cluster.asked, i in cluster.kept, distinct.get(i), weights.get(i), class_key(i))
+    return lambda i: (i in queried, i in protected, move_keys.get(i), weights.get(i), class_key(i))
 
 
 def _class_key(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int], Hashable]:
@@ -110,8 +116,8 @@ def _class_key(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int
         info = cluster.pods[i]
         private = devices.private[i]
         specs = tuple(devices.spec(claim) for claim in private)
-        named = info.pod.spec.resource_claims
-        if not private or len(private) != len(named) or not all(may_merge(spec) for spec in specs):
+        all_private = len(private) == len(info.pod.spec.resource_claims)
+        if not private or not all_private or not all(may_merge(spec) for spec in specs):
             return info.cls
         numbers = tuple(spec.number for spec in specs)
         return (info.unit, *signature(info, volumes.of(i), numbers))
@@ -264,9 +270,10 @@ def _unevictable_groups(
 
 
 def _victim_class(cluster: Cluster, index: int, key: tuple[object, ...], pods: Iterable[int]) -> VictimClass:
+    """Build the class of the running pods that share `key`, listing the most recently started pod first."""
     infos = [cluster.pods[i] for i in pods]
     infos.sort(key=lambda p: (p.start, p.index), reverse=True)
-    node, unit, charged_pdbs = key[0], key[1], key[-1]
+    node, unit, *_, charged_pdbs = key  # `unit` is the pod group that is evicted as a whole, or None
     assert isinstance(node, int)
     assert unit is None or isinstance(unit, int)
     assert isinstance(charged_pdbs, tuple)

@@ -47,6 +47,7 @@ def encode(ctx: Context) -> None:
             continue
         victims = problem.victims_on.get(node, ())
         evicted = ctx.evicted(victims)
+        # Transpose to one tuple per resource, with an amount for each class or victim class.
         requests = zip(*(c.request.tolist() for c in classes), strict=True)
         usages = zip(*(v.usage.tolist() for v in victims), strict=True) if victims else ((),) * len(resources)
         for r, (resource, request, usage) in enumerate(zip(resources, requests, usages, strict=True)):
@@ -69,8 +70,10 @@ def encode(ctx: Context) -> None:
 def _add_capacity_row(
     ctx: Context, node: int, requesting: Sequence[PodClass], terms: Terms, free: int, label: str
 ) -> None:
+    """Add `terms <= free`; on an overcommitted node, only if a pod of `requesting` is placed there."""
     if node in ctx.bought and free > 0:  # a node that is not bought has no capacity
-        terms, free = Terms().extend(terms).add(ctx.bought[node], 1, -free), 0
+        terms = Terms().extend(terms).add(ctx.bought[node], upper=1, coefficient=-free)
+        free = 0
     args = (ctx.model, terms.coefficients, terms.variables, terms.uppers, free)
     if free >= 0:
         add_at_most(*args, name=label)
@@ -80,6 +83,7 @@ def _add_capacity_row(
 
 
 def _is_served_by_devices(cls: PodClass, r: int, node: int) -> bool:
+    """Whether the node provides extended resource r through DRA devices, which other rows limit."""
     return r in cls.served and bool(cls.served[r][node])
 
 
@@ -97,9 +101,9 @@ def limit(problem: Problem, cls: PodClass) -> Ints | None:
     for r, request in enumerate(cls.request.tolist()):
         if request > 0:
             fitting = problem.most_free[r] // request  # negative on an overcommitted node
-            max_pods = np.minimum(
-                max_pods, np.where(cls.served[r], max_pods, fitting) if r in cls.served else fitting
-            )
+            if r in cls.served:  # no limit on the nodes where DRA devices provide the resource
+                fitting = np.where(cls.served[r], max_pods, fitting)
+            max_pods = np.minimum(max_pods, fitting)
     return max_pods
 
 

@@ -60,7 +60,8 @@ def applies(problem: Problem) -> bool:
 def encode(ctx: Context) -> None:
     """Add the rows of every tree that may gain members and whose pending pods are all in the problem."""
     for root in composites(ctx.problem.cluster):
-        if root.waits is None and root.pending and _has_all_members(ctx.problem, root):
+        can_start = root.waits is None  # `waits` is the reason why no member can be placed
+        if can_start and root.pending and _has_all_members(ctx.problem, root):
             _gains_members(ctx, root)
             for composite in root.inner():
                 for key in composite.topology_keys:
@@ -76,7 +77,8 @@ def _gains_members(ctx: Context, group: Group) -> cp_model.IntVar | None:
     """Return the literal that is true whenever a member of a group is newly placed; None if none can be."""
     if not isinstance(group, Composite):
         return starts(ctx, group) if group.pending else None
-    below = [literal for child in group.children if (literal := _gains_members(ctx, child)) is not None]
+    child_literals = [_gains_members(ctx, child) for child in group.children]
+    below = [literal for literal in child_literals if literal is not None]
     if not below:
         return None
     gains = ctx.model.new_bool_var(f"gains[{group.key}]")
@@ -105,12 +107,13 @@ def _new_quorum_literal(ctx: Context, group: Group) -> cp_model.IntVar:
 
 
 def _keep_in_one_domain(ctx: Context, composite: Composite, key: str) -> None:
+    """Choose one domain of a topology key for all members below a CompositePodGroup."""
     problem = ctx.problem
-    ids = problem.cluster.domains(key).ids
+    ids = problem.cluster.domains(key).ids  # each node's domain; -1 if it lacks the label
     classes = [cls for leaf in composite.leaves() for cls in classes_of(problem, leaf)]
     reachable = sorted({int(d) for cls in classes for d in np.unique(ids[cls.mask]) if d >= 0})
     chosen = {d: ctx.model.new_bool_var(f"in[{composite.key},{key},{d}]") for d in reachable}
-    ctx.memo(("in composite", composite.index, key), lambda: chosen)
+    ctx.memo(("in composite", composite.index, key), lambda: chosen)  # stored for `_domain_literals`
     ctx.model.add_at_most_one(chosen.values())
     follow_running_members(ctx, composite, ids, chosen)
     restrict_to_domains(ctx, classes, ids, chosen)
@@ -133,6 +136,7 @@ def _link_nested_domains(
 
 
 def _domain_literals(ctx: Context, group: Group, key: str) -> dict[int, cp_model.IntVar]:
+    """Return a group's literals in[group,key,d] by domain; empty for a composite that has none yet."""
     if isinstance(group, Composite):
         return ctx.memo(("in composite", group.index, key), dict)
     return chosen_domain(ctx, group, key)

@@ -4,6 +4,8 @@ There are two kinds of decision variables. y[c,n] is the number of pods of class
 evicted[v] the number of evicted pods of victim class v. Encoders use them through `count`, `placed`, `lands`
 and `evicted`. A class has no variable for a node that it cannot use, and helper literals (Boolean variables)
 are created on first use. Variables are named so that exported models are readable.
+
+`checked` and `checkpoint` report the work done, so that a time limit or Ctrl-C can interrupt a long build.
 """
 
 from __future__ import annotations
@@ -40,6 +42,7 @@ class Context:
         names = problem.cluster.node_names
         pods = problem.cluster.pods
         self.counts: dict[tuple[int, int], cp_model.IntVar] = {}
+        """The variables y[c,n], by (class index, node)."""
         self._limits = [cls.limit.tolist() for cls in checked(problem.classes)]
         self._counts_by_class: list[dict[int, cp_model.IntVar]] = []
         self._classes_on: dict[int, list[PodClass]] = {}
@@ -59,6 +62,7 @@ class Context:
             v.index: self.model.new_int_var(0, v.size, f"evicted[{pods[v.pod].key}]")
             for v in checked(problem.victims)
         }
+        """The variables evicted[v], by the index of the victim class."""
         self.bought: dict[int, cp_model.IntVar] = {
             n: self.model.new_bool_var(f"bought[{names[n]}]") for n in sorted(problem.optional)
         }
@@ -66,6 +70,7 @@ class Context:
         for (index, node), variable in self.counts.items():
             if node in self.bought:
                 limit = self._limits[index][node]
+                # y[c,n] <= limit·bought[n]
                 add_row(self.model, (1, -limit), (variable, self.bought[node]), LOWEST, 0)
         self._placed_literals: dict[tuple[int, tuple[int, ...]], cp_model.IntVar] = {}
         self._evicted_literals: dict[int, cp_model.IntVar] = {}
@@ -141,11 +146,11 @@ class Context:
         key = (cls.index, feasible_nodes)
         if key not in self._placed_literals:
             if len(feasible_nodes) == 1 and limits[feasible_nodes[0]] == 1:
-                self._placed_literals[key] = row[feasible_nodes[0]]
+                self._placed_literals[key] = row[feasible_nodes[0]]  # the count is already a Boolean
             else:
                 label = self.problem.cluster.pods[cls.pod].key
                 literal = self.model.new_bool_var(f"lands[{label},{len(self._placed_literals)}]")
-                for n in feasible_nodes:
+                for n in feasible_nodes:  # y[c,n] <= limit·literal
                     add_row(self.model, (1, -limits[n]), (row[n], literal), LOWEST, 0)
                 self._placed_literals[key] = literal
         return self._placed_literals[key]

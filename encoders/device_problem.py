@@ -5,6 +5,9 @@ counts them. A claim is *private* if exactly one pending pod uses it and it is n
 pods that differ only in equivalent private claims form one class. Other claims are *common*: shared by
 several pods, owned by a pod group, or already allocated. An *alternative* is a claim's exact request, or one
 entry of its `firstAvailable` list.
+
+A *shared* device may be allocated to several claims at once. A `View` holds the devices that one node can
+access. Pods and nodes are indices into the `Cluster`, and N is the number of nodes.
 """
 
 from __future__ import annotations
@@ -144,18 +147,15 @@ class DeviceProblem:
         return [c.device for c in matches if c.device is not None and c.error is None]
 
     def all_devices(self, alternative: Alternative, node: int) -> tuple[list[Device], list[Device]]:
-        """Return the required and the optional devices of a request for all devices on a node.
+        """Return the exclusive and the shared devices of a request for all devices on a node.
 
-        An unshared device is included whether or not it is held; a shared one only while it can serve the
-        request. A device that can never serve it is in neither set.
+        The request needs every exclusive device, even if another claim holds it. It skips a shared device
+        while that is full. A device whose capacity can never serve the request is in neither list.
         """
         exclusive: list[Device] = []
         shared: list[Device] = []
         for device in self.matching(alternative, node):
-            if (
-                not (device.shared or alternative.capacity_requests)
-                or alternative.consumption(device) is not None
-            ):
+            if _has_enough_capacity(alternative, device):
                 (shared if device.shared else exclusive).append(device)
         return exclusive, shared
 
@@ -177,12 +177,13 @@ class DeviceProblem:
             return True
         if not self.cluster.gates.enabled("DRAPrioritizedList") and any(r.prioritized for r in spec.requests):
             return True
-        if any(alternative.all_devices for alternative in alternatives) and any(
-            p.incomplete or p.invalid for p in view.pools
-        ):
-            return True
-        if any(c.error for w in alternatives if w.all_devices for c in candidates(view, w.selection)):
-            return True
+        # A request for all devices needs complete pools, and selectors that fail on no device.
+        for alternative in alternatives:
+            if alternative.all_devices:
+                if any(pool.incomplete or pool.invalid for pool in view.pools):
+                    return True
+                if any(candidate.error for candidate in candidates(view, alternative.selection)):
+                    return True
         min_devices = sum(
             min(self._min_devices(alternative, view) for alternative in request.alternatives)
             for request in spec.requests
@@ -190,18 +191,16 @@ class DeviceProblem:
         return min_devices > MAX_RESULTS
 
     def _min_devices(self, alternative: Alternative, view: View) -> int:
-        return (
-            len(self.all_devices(alternative, view.node)[0]) if alternative.all_devices else alternative.count
-        )
+        if not alternative.all_devices:
+            return alternative.count
+        exclusive, _ = self.all_devices(alternative, view.node)
+        return len(exclusive)
 
     def usable(self, alternative: Alternative, device: Device) -> bool:
         """Whether taints, gates and capacities allow an alternative to use a device."""
         if device.barred or (device.taints and not tolerated(device.taints, alternative.tolerations)):
             return False
-        return (
-            not (device.shared or alternative.capacity_requests)
-            or alternative.consumption(device) is not None
-        )
+        return _has_enough_capacity(alternative, device)
 
     def max_pods(self, pod: int, limit: Ints) -> Ints:
         """Bound the copies of a pod whose private claims each node can serve; int64[N].
@@ -224,15 +223,15 @@ class DeviceProblem:
             alternatives = [
                 request.alternatives[0] for request in spec.requests if len(request.alternatives) == 1
             ]
-            limits = (
-                [0]
-                if self.is_rejected(spec, node)
-                else [self._max_requests(alternative, node) for alternative in alternatives]
-            )
+            if self.is_rejected(spec, node):
+                limits = [0]
+            else:
+                limits = [self._max_requests(alternative, node) for alternative in alternatives]
             self._max_claims_cache[key] = min(limits, default=UNBOUNDED)
         return self._max_claims_cache[key]
 
     def _max_requests(self, alternative: Alternative, node: int) -> int:
+        """Bound how many copies of an alternative the devices of a node can serve at once."""
         options = self.options(alternative, node)
         if alternative.admin or any(kind.shared and self.may_be_free(kind) for kind, _ in options):
             return UNBOUNDED if options else 0
@@ -333,6 +332,12 @@ class DeviceProblem:
         return {number: (visible[number][0], tuple(visible[number][1])) for number in sorted(visible)}
 
 
+def _has_enough_capacity(alternative: Alternative, device: Device) -> bool:
+    """Whether an unused device has the capacity that an alternative would consume, if it consumes any."""
+    consumes_capacity = device.shared or alternative.capacity_requests
+    return not consumes_capacity or alternative.consumption(device) is not None
+
+
 def may_merge(spec: ClaimSpec) -> bool:
     """Whether several pods with such a claim can be counted together without losing exactness.
 
@@ -340,15 +345,13 @@ def may_merge(spec: ClaimSpec) -> bool:
     claim's limit under any choice of alternatives, and the only constraint may be one `matchAttribute`. Any
     distribution of the counted devices then satisfies each pod's requests.
     """
-    plain = all(
+    exact_counts = all(
         not alternative.all_devices and not alternative.admin
         for r in spec.requests
         for alternative in r.alternatives
     )
-    if (
-        sum(max(alternative.count for alternative in request.alternatives) for request in spec.requests)
-        > MAX_RESULTS
-    ):
-        return False
-    matching = sum(not c.distinct for c in spec.constraints)
-    return plain and matching == len(spec.constraints) <= 1
+    max_devices = sum(
+        max(alternative.count for alternative in request.alternatives) for request in spec.requests
+    )
+    at_most_one_match = len(spec.constraints) <= 1 and not any(c.distinct for c in spec.constraints)
+    return exact_counts and max_devices <= MAX_RESULTS and at_most_one_match

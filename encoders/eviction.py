@@ -55,7 +55,7 @@ def applies(problem: Problem) -> bool:
 def encode(ctx: Context) -> None:
     """Add the rows for preemptors and budgets and register the tiers."""
     preemptors = _Preemptors(ctx)
-    if not ctx.problem.partial:
+    if not ctx.problem.partial:  # in a subproblem, the preemptor may be one of the omitted pods
         for v in ctx.problem.victims:
             variable = ctx.evictions[v.index]
             ctx.model.add(variable <= v.size * preemptors.of(v))
@@ -70,14 +70,17 @@ class _Preemptors:
     def __init__(self, ctx: Context) -> None:
         self._ctx = ctx
         cluster = ctx.problem.cluster
-        self._restricted = not all(preempts_by_priority(cluster, c.pod) for c in ctx.problem.classes)
+        self._queues_limit_preemption = not all(
+            preempts_by_priority(cluster, c.pod) for c in ctx.problem.classes
+        )
+        # Both caches are keyed by (nodes, priority): the lowest priority found, and the one requested.
         self._literals: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
         self._by_priority: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
 
     def of(self, v: VictimClass) -> cp_model.IntVar:
         """Return a literal that implies that a pod which may evict the victim is placed, given job queues."""
         ctx, cluster = self._ctx, self._ctx.problem.cluster
-        if not (self._restricted or victim_class(cluster, v.pod)):
+        if not (self._queues_limit_preemption or victim_class(cluster, v.pod)):
             return self.above(v, v.min_preemptor_priority)
         nodes = preemptor_nodes(cluster, v.pod)
         everywhere = len(nodes) == cluster.n_nodes
@@ -155,6 +158,7 @@ def _counted_victims(problem: Problem) -> list[VictimClass]:
 
 
 def _violating(ctx: Context, preemptors: _Preemptors, v: VictimClass) -> cp_model.IntVar:
+    """Add violating[v], and require a preemptor that reaches the victim's guard if it is positive."""
     key = ctx.problem.cluster.pods[v.pod].key
     variable = ctx.model.new_int_var(0, v.size, f"violating[{key}]")
     ctx.model.add(variable <= ctx.evictions[v.index])
@@ -168,7 +172,7 @@ def _add_tiers(ctx: Context, violating: dict[int, cp_model.IntVar]) -> None:
     evictions = (
         EvictionCount(v.priority, v.guard, ctx.evictions[v.index], v.size, violating.get(v.index))
         for v in ctx.problem.victims
-        if not v.free
+        if not v.free  # terminating pods cost nothing
     )
     for tier, terms in eviction_tiers(ctx.problem, evictions).items():
         # A class has no more violating victims than evicted ones.
@@ -233,7 +237,8 @@ def couplings(problem: Problem) -> Iterator[Tie]:
     exceeded = list(violable_budgets(problem))
     for _, victims in exceeded:
         yield Tie((), victims)
-    limits, counted = problem.cluster.snapshot.limits, _counted_victims(problem)
+    limits = problem.cluster.snapshot.limits
+    counted = _counted_victims(problem)
     if limits.evictions is not None and sum(v.size for v in counted) > limits.evictions:
         yield Tie((), counted)
     violations = {v.index: v for _, victims in exceeded for v in victims}

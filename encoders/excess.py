@@ -40,6 +40,7 @@ def excess(
 
 
 def _group_excess(ctx: Context, group: SpreadGroup, label: str) -> Terms:
+    """Return the cost of one constraint, summed over its domains."""
     min_count = _lowest(ctx, group, label)
     cost = Terms()
     for domain in group.domains:
@@ -67,6 +68,7 @@ def _group_excess(ctx: Context, group: SpreadGroup, label: str) -> Terms:
 
 
 def _lowest(ctx: Context, group: SpreadGroup, label: str) -> Terms:
+    """Return `lowest`: a variable that is at most every domain's count, or the constant 0."""
     min_count = Terms()
     if group.counts_from_zero or not group.domains:
         return min_count

@@ -41,10 +41,10 @@ def encode(ctx: Context) -> None:
     problem = ctx.problem
     pods = problem.cluster.pods
     with_ports = [c for c in problem.asking(name, problem.classes) if pods[c.pod].ports]
-    fixed: dict[int, list[int]] = {}
+    unevictable_on: dict[int, list[int]] = {}
     for p in problem.fixed_pods:
         if pods[p].ports:
-            fixed.setdefault(int(problem.state.node_of[p]), []).append(p)
+            unevictable_on.setdefault(int(problem.state.node_of[p]), []).append(p)
     conflicting = cliques(
         (i, j)
         for i, j in combinations(range(len(with_ports)), 2)
@@ -56,7 +56,7 @@ def encode(ctx: Context) -> None:
             if is_placed is None:
                 continue
             ports = pods[c.pod].ports
-            if any(conflict(ports, pods[p].ports) for p in fixed.get(node, ())):
+            if any(conflict(ports, pods[p].ports) for p in unevictable_on.get(node, ())):
                 ctx.model.add(is_placed == 0)
             for v in problem.victims_on.get(node, ()):
                 if conflict(ports, pods[v.pod].ports):

@@ -14,6 +14,9 @@ cannot be each other's first match: except for the starter, they need another on
 matches, because they may be evicted later; this makes the model a relaxation.
 
 Source: kube-scheduler 1.34.1 interpodaffinity/filtering.go.
+
+*Fixed* pods are the running pods that no plan evicts. `ids` gives each node's domain, or -1 if the node lacks
+the topology label. `Problem.asking` selects the classes whose scheduler profile has this filter.
 """
 
 from __future__ import annotations
@@ -106,15 +109,16 @@ def _is_rejected_after(problem: Problem, key: str, later: PodClass, earlier: Pod
 
 
 def _anti_affinity_among_pending(ctx: Context) -> None:
+    """Keep new pods that conflict in both binding orders out of each other's domains."""
     problem = ctx.problem
     cluster = problem.cluster
-    subject = problem.asking(name, problem.classes)
-    keys = sorted({t.topology_key for c in subject for t in required_anti_affinity(cluster, c.pod)})
-    filtered = frozenset(subject)
+    filtered_classes = problem.asking(name, problem.classes)
+    keys = sorted({t.topology_key for c in filtered_classes for t in required_anti_affinity(cluster, c.pod)})
+    filtered = frozenset(filtered_classes)
     for key in keys:
         candidates = {
             (a, b) if a.index <= b.index else (b, a)
-            for a in subject
+            for a in filtered_classes
             for term in required_anti_affinity(cluster, a.pod)
             if term.topology_key == key
             for b in _matching(problem, term).classes
@@ -141,6 +145,7 @@ def _anti_affinity_among_pending(ctx: Context) -> None:
 
 
 def _anti_affinity_of_pending(ctx: Context) -> None:
+    """Place a pending carrier in a domain only if the running pods that its term matches are evicted."""
     problem = ctx.problem
     cluster = problem.cluster
     for cls in problem.asking(name, problem.classes):
@@ -154,6 +159,7 @@ def _anti_affinity_of_pending(ctx: Context) -> None:
 
 
 def _anti_affinity_of_running(ctx: Context) -> None:
+    """Place a pod in a domain only if the running carriers whose terms match it are evicted."""
     problem = ctx.problem
     cluster = problem.cluster
     victims = _repelling_victims(problem)
@@ -205,6 +211,7 @@ def deadlocked_classes(problem: Problem) -> set[int]:
         if not (matching.victims or len(matching.fixed_nodes)):
             pending = {cls.index for cls in matching.classes}
             awaited |= {cls.index: pending for cls in classes if cls.index not in pending}
+    # A class is released once one of its matches is no longer waiting. Those that remain are deadlocked.
     while released := [cls for cls, matches in awaited.items() if not matches <= awaited.keys()]:
         for cls in released:
             del awaited[cls]
@@ -220,17 +227,18 @@ def _add_affinity(ctx: Context) -> None:
 
 
 def _add_affinity_terms(ctx: Context, terms: tuple[AffinityTerm, ...], classes: list[PodClass]) -> None:
+    """Require a match or the starter in each domain that receives a pod with these affinity terms."""
     problem = ctx.problem
     cluster = problem.cluster
     matches = problem.by_labels(lambda j: all(matches_incoming(cluster, t, j) for t in terms))
     matching = _matching(problem, *terms)
     starters = [c for c in classes if matches(c.pod)]
-    keyed = np.zeros(cluster.n_nodes, bool)
+    has_topology_key = np.zeros(cluster.n_nodes, bool)
     for term in terms:
-        keyed |= cluster.domains(term.topology_key).ids >= 0
-    running = [v for v in matching.victims if keyed[v.node]]
+        has_topology_key |= cluster.domains(term.topology_key).ids >= 0
+    running = [v for v in matching.victims if has_topology_key[v.node]]
     start: dict[int, Terms] = {}
-    if starters and not matching.fixed[keyed].any():
+    if starters and not matching.fixed[has_topology_key].any():
         start = _starters(ctx, starters, running)
     for cls in classes:
         support = (
@@ -344,11 +352,12 @@ def _one_way_pairs(problem: Problem) -> dict[PodClass, dict[PodClass, None]]:
             continue
         matching = _matching(problem, term).classes
         mutual = frozenset(_repelled(problem, term).classes) - unfiltered
-        suspects = [c for c in matching if c not in mutual]
+        one_sided = [c for c in matching if c not in mutual]
         for a in carriers:
-            for b in matching if a in unfiltered else suspects:
+            for b in matching if a in unfiltered else one_sided:
                 if _one_way(cluster, a.pod, b.pod):
-                    pairs.setdefault(a, {})[b] = pairs.setdefault(b, {})[a] = None
+                    pairs.setdefault(a, {})[b] = None
+                    pairs.setdefault(b, {})[a] = None
     return pairs
 
 

@@ -24,7 +24,8 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
-LIMIT = 2**31
+LIMIT = 2**31  # the range of a row's left side must be below this
+# The extremes of int64, which CP-SAT reads as "no bound".
 LOWEST = -(2**63)
 HIGHEST = 2**63 - 1
 
@@ -81,7 +82,8 @@ def add_at_most(
         Upper limit of each variable; every variable starts at 0.
     """
     checkpoint(1 + len(variables) // 8)
-    if sum(r for r in map(mul, coefficients, uppers) if r > 0) <= bound:
+    highest = sum(term for term in map(mul, coefficients, uppers) if term > 0)
+    if highest <= bound:  # the row always holds
         return
     if not all(coefficients) or not all(uppers):
         nonzero = [k for k, (c, s) in enumerate(zip(coefficients, uppers, strict=True)) if c and s]
@@ -94,11 +96,13 @@ def add_at_most(
         bound //= divisor
     extremes = list(map(mul, coefficients, uppers))
     lowest = sum(r for r in extremes if r < 0)
-    if sum(extremes) - 2 * lowest < LIMIT:
+    value_range = sum(extremes) - 2 * lowest  # the highest sum minus the lowest
+    if value_range < LIMIT:
         # Past the lowest sum the row is infeasible; clamping keeps its right side inside the safe range.
         add_row(model, coefficients, variables, LOWEST, max(bound, lowest - 1), when=when, name=name)
         return
     count = sum(uppers)
+    # With count·base <= 2**29, the range of the low row, including the carry, is below LIMIT.
     bits = max(1, 29 - count.bit_length())
     base = 1 << bits
     low = [c % base for c in coefficients]

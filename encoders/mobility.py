@@ -62,9 +62,13 @@ class Mobility:
 
     @cached_property
     def distinctions(self) -> dict[int, Hashable]:
-        """A key for each pending pod that the move rules single out; other keys mean other classes."""
+        """A key for each pending pod that a move rule treats specially.
+
+        Pods with different keys must be in different classes, so that the model can count them separately.
+        """
         rules = self.rules
         jobs = {i: limit.job for limit in self.retry_limits for i in limit.pods}
+        # Unhealthy pods, and pods that must move to the same node (`sharers`), each form their own class.
         unique = {i for pods in rules.sharers for i in pods} | rules.allowances.unhealthy
         keys: dict[int, Hashable] = {
             self.successors[i]: i if i in unique else jobs[i] for i in {*jobs, *unique}
@@ -85,7 +89,10 @@ class Mobility:
         return self.waiting or self.goal == "admit"
 
     def at_floor(self, node: int, in_use: Bools) -> bool:
-        """Whether emptying a node would take its node group below its minimum size."""
+        """Whether emptying a node would take its node group below its minimum size.
+
+        `in_use` is the mask of the nodes that are not emptied so far.
+        """
         return any(
             node in nodes and (~in_use[list(nodes)]).sum() >= max_emptied
             for nodes, max_emptied in self.floors

@@ -63,28 +63,31 @@ def encode_move_rules(ctx: Context, mobility: Mobility) -> None:
         victims = {victim_of[i].index: victim_of[i] for i in limit.pods}
         ctx.at_most(ctx.evicted(victims.values()), limit.retries, name=f"retries[{limit.job}]")
     for quota, growth, free in rules.allowances.quotas:
+        # `growth` is the additional quota that each pod's replacement uses. One pod represents its class.
         one_each = {victim_of[i].index: i for i in growth}.values()
         added = ctx.evicted([victim_of[i] for i in one_each]).weighted([growth[i] for i in one_each])
         ctx.at_most(added, free, name=f"quota[{quota}]")
-    for pods in rules.wholes:
+    for pods in rules.wholes:  # all of these pods move, or none
         moves = ctx.model.new_bool_var(f"whole[{pods[0]}]")
         for i in pods:
             ctx.model.add(ctx.evictions[victim_of[i].index] == victim_of[i].size * moves)
-    for pods in rules.sharers:
+    for pods in rules.sharers:  # these pods move to the same node
         for one, other in pairwise(class_of[mobility.successors[i]] for i in pods):
             for node in np.flatnonzero(one.mask | other.mask).tolist():
                 ctx.model.add(
                     ctx.placed([one], [node]).expression() == ctx.placed([other], [node]).expression()
                 )
     if not mobility.admits:  # otherwise a nominated pod may be placed elsewhere
-        for node, priority in sorted(
-            {(n, problem.cluster.pods[i].priority) for i, n in rules.nominees.items()}
-        ):
+        nominations = {(node, problem.cluster.pods[i].priority) for i, node in rules.nominees.items()}
+        for node, priority in sorted(nominations):
             _reserve(ctx, mobility, node, priority)
 
 
 def _reserve(ctx: Context, mobility: Mobility, node: int, priority: int) -> None:
-    """Keep the capacity of nominated pods of this priority or higher from pods of this priority or lower."""
+    """Reserve capacity on a node for its nominated pods of at least this priority.
+
+    As in kube-scheduler, the reservation applies only to pods of at most this priority.
+    """
     problem, cluster = ctx.problem, ctx.problem.cluster
     nominees = [
         i for i, n in mobility.rules.nominees.items() if n == node and cluster.pods[i].priority >= priority
@@ -156,6 +159,7 @@ def n_pending(problem: Problem, cls: PodClass) -> int:
 
 
 def _add_goal_tiers(ctx: Context, mobility: Mobility, movable: dict[int, list[VictimClass]]) -> None:
+    """Register the tiers for pending pods, if the round schedules them, and then those of the goal."""
     problem = ctx.problem
     if mobility.admits:
         for level in problem.levels:
@@ -174,9 +178,11 @@ def _add_goal_tiers(ctx: Context, mobility: Mobility, movable: dict[int, list[Vi
 
 
 def _free_nodes(ctx: Context, mobility: Mobility) -> None:
+    """Add free[n] for each node that may be emptied, and the tiers for the price and the free nodes."""
     cluster = ctx.problem.cluster
     free, price = Terms(), Terms()
-    for node in np.flatnonzero(~mobility.kept).tolist():
+    emptiable_nodes = np.flatnonzero(~mobility.kept).tolist()
+    for node in emptiable_nodes:
         literal = ctx.model.new_bool_var(f"free[{cluster.node_names[node]}]")
         if node in ctx.bought:  # every purchase is paid for
             ctx.model.add(literal + ctx.bought[node] == 1)
@@ -191,9 +197,7 @@ def _free_nodes(ctx: Context, mobility: Mobility) -> None:
         free.add(literal, 1)
         if mobility.prices is not None:
             price.add(literal, 1, -int(mobility.prices[node]))
-    add_floors(
-        ctx.model, mobility, dict(zip(np.flatnonzero(~mobility.kept).tolist(), free.variables, strict=True))
-    )
+    add_floors(ctx.model, mobility, dict(zip(emptiable_nodes, free.variables, strict=True)))
     if mobility.prices is not None:
         price.constant = int(mobility.prices.sum())
         ctx.goal(tiers.PRICE, "min", price)
@@ -209,6 +213,7 @@ def _add_load_rows(ctx: Context, node: int, victims: Sequence[VictimClass], lite
         if c.bounded and not c.served
     ]
     placed, moved = ctx.placed(classes, [node]), ctx.evicted(victims)
+    # (request by class, usage by victim class, free capacity), for the pod slots and then each resource
     amounts: list[tuple[list[int], list[int], int]] = [
         ([1] * len(classes), [1] * len(victims), int(problem.slots_now[node]))
     ]
@@ -224,7 +229,7 @@ def _add_load_rows(ctx: Context, node: int, victims: Sequence[VictimClass], lite
         capacity = free_now + sum(u * v.size for u, v in zip(usages, victims, strict=True))
         if free_now < 0 or capacity <= 0 or not (any(requests) or any(usages)):
             continue
-        scale = -(-capacity // _MAX_SCALED_CAPACITY)
+        scale = -(-capacity // _MAX_SCALED_CAPACITY)  # rounded up
         scaled_usages = [u // scale for u in usages]
         row = placed.weighted([a // scale for a in requests]).extend(
             moved.weighted([-h for h in scaled_usages])

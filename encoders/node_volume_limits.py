@@ -71,6 +71,7 @@ class _DriverLimit:
     driver: str
 
     def encode(self, classes: list[PodClass], limit: int) -> None:
+        """Add the row that keeps the volumes of the classes and of the running pods within `limit`."""
         problem = self.ctx.problem
         assert problem.state.volumes is not None
         n_attached = int(problem.state.volumes.counts[self.driver][self.node])
@@ -83,9 +84,7 @@ class _DriverLimit:
                 terms.extend(self.ctx.placed([cls], [self.node]), n_exclusive)
                 attaching.append(cls)
             for volume in shared:
-                if volume.identity not in users:
-                    users[volume.identity] = []
-                users[volume.identity].append(cls)
+                users.setdefault(volume.identity, []).append(cls)
         victims: dict[tuple[str, str], list[VictimClass]] = {}
         for victim in problem.victims_on.get(self.node, ()):
             n_exclusive, shared = self._volumes_of(victim.pod)
@@ -100,8 +99,8 @@ class _DriverLimit:
             holders = victims.get(identity, [])
             terms.add(self._attached(identity, users.get(identity, []), holders), 1)
             if holders:
-                n_attached -= 1
-            elif not self._unchecked(identity):
+                n_attached -= 1  # the literal now counts this volume
+            elif not self._unfiltered_users(identity):
                 attaching += users[identity]
         self._add(
             terms,
@@ -148,7 +147,7 @@ class _DriverLimit:
         literal = model.new_bool_var(
             f"attached[{identity[1]},{self.ctx.problem.cluster.node_names[self.node]}]"
         )
-        before = self._unchecked(identity) if users else []
+        before = self._unfiltered_users(identity) if users else []
         for cls in users:
             is_placed = self.ctx.lands(cls, [self.node])
             if is_placed is not None:
@@ -157,7 +156,7 @@ class _DriverLimit:
             model.add_bool_or([literal, self.ctx.all_gone(victim)])
         return literal
 
-    def _unchecked(self, identity: tuple[str, str]) -> list[cp_model.IntVar]:
+    def _unfiltered_users(self, identity: tuple[str, str]) -> list[cp_model.IntVar]:
         """Return literals of pending pods that attach the volume and whose profile has no limit filter."""
         problem = self.ctx.problem
         attachments = attachments_of(problem.cluster)
@@ -170,6 +169,7 @@ class _DriverLimit:
         ]
 
     def _add(self, terms: Terms, free: int, *, over_limit: bool, new: list[PodClass]) -> None:
+        """Add `terms <= free`; on a node that is over its limit, only if a class of `new` is placed."""
         label = f"{self.driver}[{self.ctx.problem.cluster.node_names[self.node]}]"
         args = (self.ctx.model, terms.coefficients, terms.variables, terms.uppers, free)
         if not over_limit:
@@ -182,11 +182,11 @@ class _DriverLimit:
 def order_sensitive(problem: Problem) -> Iterator[Relation]:
     """Relate a class to the other users of its driver, if one of them may attach its volume first."""
     attachments = attachments_of(problem.cluster)
-    subject = problem.asking(name, problem.classes)
-    pod_volumes = [(c, attachments.of(c.pod)) for c in subject if attachments.of(c.pod)]
+    filtered_classes = problem.asking(name, problem.classes)
+    pod_volumes = [(c, attachments.of(c.pod)) for c in filtered_classes if attachments.of(c.pod)]
     if not pod_volumes:
         return
-    filtered = frozenset(subject)
+    filtered = frozenset(filtered_classes)
     unfiltered_classes = [c for c in problem.classes if c not in filtered and attachments.of(c.pod)]
     if unfiltered_classes:
         for cls, volumes in pod_volumes:
@@ -203,6 +203,7 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
         for volume in volumes
         if _is_over_limit(problem, v.node, volume.driver)
     }
+    # The classes and victims that use any of a set of drivers, cached by that set.
     users: dict[frozenset[str], tuple[list[PodClass], list[VictimClass]]] = {}
     for cls, volumes in pod_volumes:
         drivers = frozenset(v.driver for v in volumes if attachments.is_known(v) or v.identity in over_limit)

@@ -78,7 +78,7 @@ def encode(ctx: Context) -> None:
         classes = classes_of(ctx.problem, group)
         if not classes:
             continue
-        if group.waits is not None:
+        if group.waits is not None:  # the group is blocked, and `waits` is the reason
             _forbid_placement(ctx, classes)
             continue
         if group.min_count is not None:
@@ -138,6 +138,7 @@ def _starts(ctx: Context, group: Group) -> cp_model.IntVar:
 
 
 def _evict_atomically(ctx: Context, unit: Group) -> None:
+    """Add whole[g] for a `unit`: a group or subtree whose pods are evicted all together or not at all."""
     is_evicted = ctx.model.new_bool_var(f"whole[{unit.key}]")
     for v in ctx.problem.units[unit.index]:
         ctx.model.add(ctx.evictions[v.index] == v.size * is_evicted)
@@ -160,12 +161,14 @@ def _all_or_none(ctx: Context, atomic_gangs: Sequence[tuple[Group, PodClass]]) -
         key = (cls.priority, cls.size, cls.request.tobytes(), cls.mask.tobytes(), group.topology_keys[:1])
         equivalent.setdefault(key, []).append((group, cls))
     for entries in equivalent.values():
-        gangs, classes = [group for group, _ in entries], [cls for _, cls in entries]
-        if not classes[0].bounded or classes[0].served:
+        gangs = [group for group, _ in entries]
+        classes = [cls for _, cls in entries]
+        if not classes[0].bounded or classes[0].served:  # the nodes' resources do not limit these pods
             continue
         _count_gangs(ctx, gangs, classes[0])
         level = classes[0].priority
-        if sum(c.priority == level for c in ctx.problem.classes) == len(classes):
+        classes_of_level = [c for c in ctx.problem.classes if c.priority == level]
+        if len(classes_of_level) == len(classes):
             size = classes[0].size
             number = ctx.model.new_int_var(0, len(gangs), f"gangs[priority={level}]")
             ctx.model.add(ctx.placed(classes).expression() == size * number)

@@ -276,9 +276,11 @@ class Problem:
         groups = self._by_label_class
         labels = groups if among is None else self.cluster.units.select(namespaces, among)
         selected = [groups[k] for k in labels if k in groups and ask(groups[k].pod)]
-        fixed = [
-            n for g in selected for n in (*g.running_nodes, *(g.terminating_nodes if terminating else ()))
-        ]
+        fixed: list[int] = []  # the node of each matching pod that cannot be evicted
+        for group in selected:
+            fixed += group.running_nodes
+            if terminating:
+                fixed += group.terminating_nodes
         victims = sorted((v for group in selected for v in group.victims), key=lambda v: v.index)
         checkpoint(4 + len(labels) // 8)
         return Matching(
@@ -311,7 +313,10 @@ class Problem:
 
 @dataclass(eq=False)
 class _LabelGroup:
-    """Pods of one namespace with equal labels: the nodes of fixed ones, victim classes, pending classes."""
+    """The pods of one namespace that have equal labels, of which `pod` is a representative.
+
+    The two lists of nodes have an entry for each pod that cannot be evicted.
+    """
 
     pod: int
     running_nodes: list[int] = field(default_factory=list)

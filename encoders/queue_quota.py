@@ -12,6 +12,8 @@ decides. Otherwise checking the final state is enough: placements only add usage
 first.
 
 Source: docs/quotas.md; kueue pkg/cache/scheduler/resource_node.go.
+
+A `QuotaNode` is a node of the quota tree, not of the cluster. Its `lent` is the initial value of E.
 """
 
 from __future__ import annotations
@@ -57,7 +59,7 @@ def encode(ctx: Context) -> None:
         if node.usage <= limit:
             _at_most(ctx, node, _usage(ctx, node), limit)
         else:
-            _within_or_unreached(ctx, node, limit, None)
+            _within_limit_or_not_raised(ctx, node, limit, None)
 
 
 def _at_most(
@@ -68,7 +70,7 @@ def _at_most(
 
 
 def _usage(ctx: Context, node: QuotaNode) -> Terms:
-    """Return an expression that is at least the final usage, and may equal it."""
+    """Return U for a quota: an expression that is at least its final usage, and may equal it."""
     terms = Terms()
     terms.constant = node.usage - sum(child.lent for child in node.children)
     for cls, nodes, amount in node.placed:
@@ -88,6 +90,7 @@ def _parent_usage(ctx: Context, node: QuotaNode) -> Terms:
         if not usage.variables:
             parent_usage.constant = node.lent
             return parent_usage
+        # E is a multiple of the gcd. It gets one variable per digit, and `unit` is that digit's place value.
         unit = gcd(usage.constant - node.quota.retained, *usage.coefficients)
         highest = usage.high - node.quota.retained
         while unit <= highest:
@@ -102,20 +105,22 @@ def _parent_usage(ctx: Context, node: QuotaNode) -> Terms:
     return ctx.memo(("borrowed", node), build)
 
 
-def _within_or_unreached(ctx: Context, node: QuotaNode, limit: int, when: cp_model.IntVar | None) -> None:
+def _within_limit_or_not_raised(
+    ctx: Context, node: QuotaNode, limit: int, when: cp_model.IntVar | None
+) -> None:
     """If `when` holds, keep the usage within a limit, or let no placement raise it."""
-    within, unreached = (
+    within, not_raised = (
         ctx.model.new_bool_var(f"{case}[{node.quota.name}]") for case in ("within", "unreached")
     )
-    ctx.model.add_bool_or([within, unreached, *([] if when is None else [~when])])
+    ctx.model.add_bool_or([within, not_raised, *([] if when is None else [~when])])
     _at_most(ctx, node, _usage(ctx, node), limit, within)
     below = [node]
-    for item in below:
+    for item in below:  # the list grows while it is traversed
         for cls, nodes, _ in item.placed:
-            ctx.at_most(ctx.placed([cls], np.flatnonzero(nodes & cls.mask).tolist()), 0, when=unreached)
+            ctx.at_most(ctx.placed([cls], np.flatnonzero(nodes & cls.mask).tolist()), 0, when=not_raised)
         for child in item.children:
             if child.quota.retained:
-                _within_or_unreached(ctx, child, child.quota.retained, unreached)
+                _within_limit_or_not_raised(ctx, child, child.quota.retained, not_raised)
             else:
                 below.append(child)
 

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from ..models.quota_tree import Quota
     from .problem import PodClass, Problem, VictimClass
 
+# Enough for both cases of five descendants with a retained amount (see `quota_rows`).
 _MAX_ROWS_PER_QUOTA: Final = 32
 
 Placed = list[tuple["PodClass", "Bools", int]]
@@ -109,19 +110,24 @@ def quota_rows(problem: Problem) -> list[QuotaRow]:
 
 
 def _lower_bounds(node: QuotaNode) -> list[tuple[Placed, Released, int]]:
-    """Return linear lower bounds of the change in a quota's usage."""
-    cases = []
+    """Return linear lower bounds of the change in a quota's usage, each as (placed, released, constant).
+
+    A child adds `max(0, usage − retained)` to its parent, which is at least each of its two arguments. Each
+    choice of one argument per child therefore gives one bound.
+    """
+    cases = []  # for each child, the lower bounds of the change in what it adds
     for child in node.children:
         shift = child.usage - child.quota.retained - child.lent
         borrowing = [(placed, released, offset + shift) for placed, released, offset in _lower_bounds(child)]
         is_constant = not any(item.placed or item.released for item in child.subtree())
         if not is_constant:
             cases.append([*borrowing, ([], [], -child.lent)] if child.quota.retained else borrowing)
-    return [
-        (
-            [*node.placed, *(term for case in chosen for term in case[0])],
-            [*node.released, *(term for case in chosen for term in case[1])],
-            sum(case[2] for case in chosen),
-        )
-        for chosen in islice(product(*cases), _MAX_ROWS_PER_QUOTA)
-    ]
+    bounds = []
+    for chosen in islice(product(*cases), _MAX_ROWS_PER_QUOTA):
+        all_placed, all_released, constant = list(node.placed), list(node.released), 0
+        for placed, released, offset in chosen:
+            all_placed += placed
+            all_released += released
+            constant += offset
+        bounds.append((all_placed, all_released, constant))
+    return bounds

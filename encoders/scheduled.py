@@ -42,7 +42,9 @@ def encode(ctx: Context) -> None:
 
 
 def _add_weight_tier(ctx: Context, tier: str, classes: list[PodClass]) -> None:
-    cluster, terms = ctx.problem.cluster, Terms()
+    """Register a tier that sums the weights of the placed pods, plus 1 for each of its gangs that starts."""
+    cluster = ctx.problem.cluster
+    terms = Terms()
     weights = weights_of(cluster)
     for cls in classes:
         if weights.of_pod[cls.pod]:
@@ -58,6 +60,7 @@ def _add_weight_tier(ctx: Context, tier: str, classes: list[PodClass]) -> None:
 
 
 def _add_asked_tier(ctx: Context) -> None:
+    """Register a tier that is 1 if any pod of the query is placed, and otherwise 0."""
     classes = [c for c in ctx.problem.classes if c.pod in ctx.problem.cluster.asked]
     placed = ctx.placed(classes)
     if sum(c.size for c in classes) > 1:

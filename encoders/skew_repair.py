@@ -59,7 +59,8 @@ def skews_of(problem: Problem) -> list[Skew]:
         cluster, skews = problem.cluster, []
         for pod, constraint in checked(running_constraints(cluster)):
             ids = cluster.domains(constraint.topology_key).ids
-            if not (counted := eligible_nodes(cluster, pod, constraint) & (ids >= 0)).any():
+            counted = eligible_nodes(cluster, pod, constraint) & (ids >= 0)
+            if not counted.any():
                 continue
             domain_of = np.full(cluster.n_nodes, -1)
             domain_of[counted] = np.unique(ids[counted], return_inverse=True)[1]
@@ -70,6 +71,7 @@ def skews_of(problem: Problem) -> list[Skew]:
                 namespaces=frozenset((constraint.namespace,)),
             )
             victim_nodes = [v.node for v in matching.victims for _ in v.pods]
+            # Count by domain. Adding 1 moves the uncounted nodes (-1) to bin 0, which is then dropped.
             fixed, movable = (
                 np.bincount(domain_of[nodes] + 1, minlength=domain_of.max() + 2)[1:]
                 for nodes in (matching.fixed_nodes, victim_nodes)
@@ -91,7 +93,7 @@ def encode(ctx: Context) -> None:
             if (domain := int(skew.domain_of[v.node])) >= 0:
                 counts[domain].extend(ctx.evicted([v]), -1)
         pods = int(skew.running.sum()) + sum(cls.size for cls in skew.matching.classes)
-        highest = 0 if skew.counts_from_zero else pods // len(counts)
+        highest = 0 if skew.counts_from_zero else pods // len(counts)  # the minimum is at most the average
         min_count = ctx.model.new_int_var(0, highest, f"skew[{number}]/lowest")
         for domain, count in enumerate(counts):
             ctx.model.add(min_count <= count.expression())

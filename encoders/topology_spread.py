@@ -61,8 +61,16 @@ name = names.POD_TOPOLOGY_SPREAD
 class SpreadGroup:
     """The carriers of one constraint, with its domains and the pods that its selector matches.
 
-    `counting` holds the indices of the carriers that match the selector themselves. The first `n_existing`
-    domains exist regardless of purchases.
+    Attributes
+    ----------
+    counting : frozenset of int
+        The indices of the carrier classes that match the selector themselves.
+    domain_of : int32[nodes]
+        Each node's domain; -1 if it lacks the topology label.
+    eligible : bool[nodes]
+        The nodes whose pods are counted under the constraint's inclusion policies.
+    domains : tuple of int
+        The domains with eligible nodes. The first `n_existing` exist even if no node is bought.
     """
 
     constraint: SpreadConstraint
@@ -202,6 +210,7 @@ def _build_groups(
     domains: dict[tuple[object, ...], tuple[tuple[int, ...], int]] = {}
     for constraint, eligible, carriers, counting in by_key.values():
         domain_of = cluster.domains(constraint.topology_key).ids
+        # `domains` caches (all domains, the number that exist without a purchase) for each scope.
         scope = constraint.topology_key, id(eligible)  # equal masks are one object
         if scope not in domains:
             existing = np.unique(domain_of[eligible & (domain_of >= 0) & exists])
@@ -278,7 +287,8 @@ def _add_min_count(ctx: Context, group: SpreadGroup, label: str) -> Terms:
         return min_count
     min_count.add(ctx.model.new_int_var(0, upper, f"lowest[{label}]"), upper)
     purchases = [ctx.any_bought(group.members(d)) for d in group.domains[group.n_existing :]]
-    for total, is_bought in zip(totals, (*(None,) * group.n_existing, *purchases), strict=True):
+    conditions = [None] * group.n_existing + purchases  # None: the domain always counts
+    for total, is_bought in zip(totals, conditions, strict=True):
         if total.low < upper:
             ctx.at_most(Terms().extend(min_count).extend(total, -1), 0, when=is_bought)
     if group.may_count_from_zero:
@@ -295,6 +305,7 @@ def _add_min_count(ctx: Context, group: SpreadGroup, label: str) -> Terms:
 def _skew_rows(
     ctx: Context, group: SpreadGroup, domain: int, carriers: Terms, min_count: Terms, label: str
 ) -> None:
+    """Keep one domain within maxSkew of `min_count` whenever it receives a carrier."""
     limit = group.constraint.max_skew
     running = group.running_in(ctx, domain, after_evictions=True)
     skew = Terms().extend(running).extend(min_count, -1)

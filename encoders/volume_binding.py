@@ -43,6 +43,7 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
+    from ..framework.definitions.arrays import Bools
     from .context import Context
     from .problem import PodClass, Problem
 
@@ -96,6 +97,11 @@ def encode(ctx: Context) -> None:
     cells.limit_usage()
 
 
+def _provisionable_nodes(problem: Problem, requirements: VolumeRequirements) -> Bools:
+    """Return the mask of the nodes for which a new volume can be provisioned."""
+    return np.asarray(provisioning(problem.cluster, requirements) == 0)  # other values are failure reasons
+
+
 @dataclass(frozen=True)
 class _SharedClaim:
     """A claim that several pods use, and their classes."""
@@ -110,12 +116,13 @@ class _VolumeCells:
     def __init__(self, ctx: Context, all_requirements: dict[VolumeRequirements, None]) -> None:
         self._ctx = ctx
         self._volumes = unbound_volumes_of(ctx.problem.cluster)
+        # volume -> (its group of volumes with equal accessible nodes, the requirements that it satisfies)
         compatible: dict[int, tuple[int, list[VolumeRequirements]]] = {}
         for requirements in all_requirements:
             for g, volumes in self._volumes.groups(requirements).items():
                 for v in volumes:
                     compatible.setdefault(v, (g, []))[1].append(requirements)
-        sizes = Counter((g, tuple(matched)) for g, matched in compatible.values())
+        sizes = Counter((g, tuple(matched)) for g, matched in compatible.values())  # one entry per cell
         self._groups = [g for g, _ in sizes]
         self._sizes = list(sizes.values())
         self._compatible_cells: dict[VolumeRequirements, list[int]] = {
@@ -129,7 +136,7 @@ class _VolumeCells:
     def serve(self, requirements: VolumeRequirements, classes: list[tuple[PodClass, int]]) -> None:
         """Require existing volumes for the pods' claims on nodes where none can be provisioned."""
         ctx = self._ctx
-        provisionable = provisioning(ctx.problem.cluster, requirements) == 0
+        provisionable = _provisionable_nodes(ctx.problem, requirements)
         needing = [
             (cls, n, n_claims)
             for cls, n_claims in classes
@@ -153,7 +160,7 @@ class _VolumeCells:
     def share(self, item: _SharedClaim) -> None:
         """Require one volume for each claim of several pods."""
         ctx, claim = self._ctx, item.claim
-        provisionable = provisioning(ctx.problem.cluster, claim.requirements) == 0
+        provisionable = _provisionable_nodes(ctx.problem, claim.requirements)
         chosen: dict[int, cp_model.IntVar] = {}
         for q in self._compatible_cells[claim.requirements]:
             chosen[q] = ctx.model.new_bool_var(f"volume[{claim.key},{q}]")
@@ -212,7 +219,7 @@ def _competing_classes(problem: Problem) -> list[list[PodClass]]:
     """Group the classes that compete for a volume or share an unbound claim into components."""
     unbound = unbound_volumes_of(problem.cluster)
     sets = DisjointSets(len(problem.classes))
-    first: dict[object, int] = {}
+    first: dict[object, int] = {}  # volume or shared claim -> the first class that may take it
     for cls in problem.classes:
         for claim in unbound_claims(problem, cls):
             volumes = (v for members in unbound.groups(claim.requirements).values() for v in members)
@@ -236,7 +243,7 @@ def _is_order_independent(problem: Problem, classes: list[PodClass]) -> bool:
     claims = [claim for cls in classes for claim in open_claims(problem, cls)]
     if len(claims) < sum(len(unbound_claims(problem, cls)) for cls in classes):
         return False  # a class that binds no volume must precede those that do
-    if any(claim.shared or not provisioning(problem.cluster, claim.requirements).all() for claim in claims):
+    if any(claim.shared or _provisionable_nodes(problem, claim.requirements).any() for claim in claims):
         return False
     compatible: dict[int, list[tuple[int, ...]]] = {}
     for requirements in {claim.requirements for claim in claims}:
@@ -246,6 +253,7 @@ def _is_order_independent(problem: Problem, classes: list[PodClass]) -> bool:
     for g, lists in compatible.items():
         reached += unbound.masks[g]
         longest = max(lists, key=len)
+        # Volumes are sorted by size, so claims that differ only in size match suffixes of one list.
         if any(volumes != longest[len(longest) - len(volumes) :] for volumes in lists):
             return False
     return bool((reached <= 1).all())

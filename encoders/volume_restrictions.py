@@ -46,10 +46,10 @@ def applies(problem: Problem) -> bool:
 def encode(ctx: Context) -> None:
     """Exclude conflicting disks on each node, and second users of exclusive claims."""
     problem = ctx.problem
-    subject = problem.asking(name, problem.classes)
+    filtered_classes = problem.asking(name, problem.classes)
     uses = uses_of(problem.cluster)
-    _encode_disks(ctx, [c for c in subject if uses.of(c.pod).disks], uses)
-    for key, users in _exclusive_claims(problem, subject).items():
+    _encode_disks(ctx, [c for c in filtered_classes if uses.of(c.pod).disks], uses)
+    for key, users in _exclusive_claims(problem, filtered_classes).items():
         _encode_claim(ctx, key, users, uses)
 
 
@@ -69,10 +69,10 @@ def _exclusive_claims(
 def _encode_disks(ctx: Context, with_disks: list[PodClass], uses: VolumeUses) -> None:
     problem = ctx.problem
     disks = {c.index: uses.of(c.pod).disks for c in with_disks}
-    fixed: dict[int, list[int]] = {}
+    unevictable_on: dict[int, list[int]] = {}
     for p in problem.fixed_pods:
         if uses.of(p).disks:
-            fixed.setdefault(int(problem.state.node_of[p]), []).append(p)
+            unevictable_on.setdefault(int(problem.state.node_of[p]), []).append(p)
     pairs = [(a, b) for a, b in combinations(with_disks, 2) if conflict(disks[a.index], disks[b.index])]
     for node in range(problem.cluster.n_nodes):
         for c in with_disks:
@@ -82,7 +82,7 @@ def _encode_disks(ctx: Context, with_disks: list[PodClass], uses: VolumeUses) ->
             class_disks = disks[c.index]
             if conflict(class_disks, class_disks):
                 ctx.model.add(count <= 1)
-            if any(conflict(class_disks, uses.of(p).disks) for p in fixed.get(node, ())):
+            if any(conflict(class_disks, uses.of(p).disks) for p in unevictable_on.get(node, ())):
                 ctx.model.add(is_placed == 0)
             for v in problem.victims_on.get(node, ()):
                 if conflict(class_disks, uses.of(v.pod).disks):
@@ -100,6 +100,7 @@ def _require_eviction(ctx: Context, *, cls: PodClass, node: int, victim: VictimC
 
 
 def _encode_claim(ctx: Context, key: str, users: list[PodClass], uses: VolumeUses) -> None:
+    """Allow one new user of a ReadWriteOncePod claim, and only if its running users are evicted."""
     problem = ctx.problem
     placed = ctx.placed(users)
     holders = {p for p in uses.users.get(key, ()) if any(u.key == key for u in uses.of(p).named_claims)}

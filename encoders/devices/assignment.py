@@ -32,6 +32,7 @@ Source: KEP-4381, KEP-4816, KEP-5075; k8s.io/dynamic-resource-allocation/structu
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -114,6 +115,8 @@ def assign_devices(
 
 
 class _AssignmentBuilder:
+    """Adds the variables and rows of the module's formulas for one claim on one node."""
+
     def __init__(
         self, ctx: Context, devices: DeviceProblem, spec: ClaimSpec, node: int, active: Terms, label: str
     ) -> None:
@@ -152,6 +155,7 @@ class _AssignmentBuilder:
         return Terms().add(variable, self._upper)
 
     def _add_request(self, value: Attribute | None, r: int, request: Request, part: Terms) -> None:
+        """Divide `part`, the pods with this attribute value, among the alternatives of request r."""
         alternatives: list[Terms] = []
         for rank, alternative in checked(enumerate(request.alternatives)):
             if len(request.alternatives) == 1:
@@ -171,6 +175,7 @@ class _AssignmentBuilder:
     def _add_alternative(
         self, value: Attribute | None, r: int, rank: int, alternative: Alternative, pods: Terms
     ) -> None:
+        """Give `pods` the devices of an alternative; `rank` is its position in the list of request r."""
         options = [
             (kind, devices)
             for kind, devices in self._devices.options(alternative, self._node)
@@ -188,16 +193,19 @@ class _AssignmentBuilder:
             return
         total = Terms().extend(pods, -alternative.count)
         for kind, devices in checked(options):
-            once = kind.shared and not self._allows_repeated_shares
-            per_pod = (
-                1 if once else alternative.count if kind.shared else min(alternative.count, len(devices))
-            )
+            one_share_per_pod = kind.shared and not self._allows_repeated_shares
+            if one_share_per_pod:
+                per_pod = 1
+            elif kind.shared:
+                per_pod = alternative.count
+            else:
+                per_pod = min(alternative.count, len(devices))
             upper = self._upper * per_pod
             variable = self._ctx.model.new_int_var(
                 0, upper, f"devices[{self._label},{r},{rank},{kind.index}]"
             )
             count = Terms().add(variable, upper)
-            if once:
+            if one_share_per_pod:
                 self._ctx.model.add(variable <= pods.expression())
             total.extend(count)
             self._assignment.device_counts.append(DeviceCount(value, r, alternative, rank, kind, count))
@@ -212,11 +220,7 @@ class _AssignmentBuilder:
         if not (exclusive or shared) or not usable:
             self._ctx.model.add(pods.expression() == 0)
             return
-        numbers: dict[int, tuple[DeviceKind, int]] = {}
-        for device in exclusive:
-            kind = self._devices.kind(device)
-            numbers[kind.index] = (kind, numbers.get(kind.index, (kind, 0))[1] + 1)
-        for kind, number in numbers.values():
+        for kind, number in Counter(map(self._devices.kind, exclusive)).items():
             self._assignment.device_counts.append(
                 DeviceCount(value, r, alternative, rank, kind, Terms().extend(pods, number))
             )
@@ -270,8 +274,8 @@ class _AssignmentBuilder:
             for value in _values(device_count.kind, constraint):
                 if value not in literals:
                     literals[value] = self._ctx.model.new_bool_var(f"has[{self._label},{j},{value}]")
-            shared = sum(literals[value] for value in _values(device_count.kind, constraint))
-            self._ctx.model.add(device_count.count.expression() <= device_count.count.high * shared)
+            has_value = sum(literals[value] for value in _values(device_count.kind, constraint))
+            self._ctx.model.add(device_count.count.expression() <= device_count.count.high * has_value)
         self._ctx.model.add_at_most_one(literals.values())
 
     def _values(self, constraint: Constraint) -> list[Attribute | None]:

@@ -1,4 +1,8 @@
-"""Build the `DeviceProblem` of a round: sort claims into private and common ones, and devices into kinds."""
+"""Build the `DeviceProblem` of a round: sort claims into private and common ones, and devices into kinds.
+
+A ResourceClaim is *private* if it has one user, does not belong to a pod group, and is neither allocated nor
+reserved. Every other claim is *common*. A *kind* is a set of equivalent devices.
+"""
 
 from __future__ import annotations
 
@@ -25,9 +29,10 @@ def device_problem(
     if index is None or state.claims is None or not any(index.needs_devices(i) for i in cluster.pending):
         return None
     problem = DeviceProblem(cluster, index, state.claims, movable)
-    users: dict[str, list[int]] = {}
-    grouped: set[str] = set()
+    users: dict[str, list[int]] = {}  # claim key -> the unscheduled pods that use it
+    group_claims: set[str] = set()
     needing = [i for i in cluster.pending if index.needs_devices(i)]
+    # These pods use claims, but their profile has no device filter, so other pods must allocate the claims.
     following = [i for i in cluster.pending if index.follows(i)]
     for i in checked((*needing, *following, *cluster.gated, *cluster.untried)):
         try:
@@ -38,7 +43,7 @@ def device_problem(
         for claim in claims:
             users.setdefault(claim.key, []).append(i)
             if claim.group:
-                grouped.add(claim.key)
+                group_claims.add(claim.key)
     needing_set = set(needing)
     problem.private = dict.fromkeys(cluster.pending, ())
     for i in checked(needing):
@@ -47,7 +52,7 @@ def device_problem(
             key
             for key in claim_keys
             if users[key] == [i]
-            and key not in grouped
+            and key not in group_claims
             and key not in state.claims.allocations
             and not state.claims.reserved.get(key)
         )

@@ -17,6 +17,9 @@ Amounts are fractions; each row is scaled by their common denominator to stay ex
 rejects only claims that request it.
 
 Source: KEP-4815, KEP-5075; k8s.io/dynamic-resource-allocation/structured.
+
+A *kind* is a set of equivalent devices (`DeviceKind`). An allocation is *retained* if the plan does not
+deallocate its claim.
 """
 
 from __future__ import annotations
@@ -54,6 +57,8 @@ def add_device_capacities(ctx: Context, devices: DeviceProblem, variables: Devic
 
 
 class _CapacityRows:
+    """Adds the rows of the module's formulas, over the device assignments of all claims."""
+
     def __init__(self, ctx: Context, devices: DeviceProblem, variables: DeviceVariables) -> None:
         self._ctx = ctx
         self._devices = devices
@@ -110,11 +115,11 @@ class _CapacityRows:
             pod_counts = {
                 id(device_count) for assignment in assignments for device_count in assignment.device_counts
             }
-            for optional in (
-                optional for assignment in assignments for optional in assignment.optional_devices
-            ):
-                others = [t for t in consumers.get(optional.kind.index, ()) if id(t) not in pod_counts]
-                self._skip_only_if_full(optional, others)
+            for assignment in assignments:
+                for optional in assignment.optional_devices:
+                    device_users = consumers.get(optional.kind.index, ())
+                    of_other_pods = [count for count in device_users if id(count) not in pod_counts]
+                    self._skip_only_if_full(optional, of_other_pods)
             self._capacity_for_admin(assignments)
 
     def _capacities(self, index: int) -> dict[str, Fraction]:
@@ -133,6 +138,7 @@ class _CapacityRows:
 
     def _skip_only_if_full(self, optional: OptionalDevice, others: Sequence[DeviceCount]) -> None:
         """Let a request skip a device only if other claims leave too little of one of its capacities."""
+        # An allocated request needs one of these: it gets the device, or one of the capacities is full.
         reasons = Terms().extend(optional.count)
         for name, value in self._capacities(optional.kind.index).items():
             before = sum(
@@ -207,7 +213,7 @@ class _CapacityRows:
         return Terms().add(literal, 1)
 
     def _allocated_counter(self, number: int, without: Iterable[int] = ()) -> list[ScaledTerms]:
-        """Return the amount of a counter that earlier allocations still consume."""
+        """Return what earlier allocations still consume of a counter, except on the devices `without`."""
         inventory = self._devices.index.inventory
         consumers = inventory.counters.consumers[number]
         holders: dict[int, list[str]] = {}
@@ -252,7 +258,7 @@ class _CapacityRows:
     def _add_limit(
         self, new: Sequence[ScaledTerms], old: Sequence[ScaledTerms], value: Fraction, label: str
     ) -> None:
-        """Add `new + old <= value`.
+        """Add `new + old <= value`, for the consumption of new and of retained allocations.
 
         If `old` alone exceeds it, the row applies only once `new` is positive.
         """

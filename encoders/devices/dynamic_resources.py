@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 name = names.DYNAMIC_RESOURCES
 
-MAX_CONSUMERS = 256
+MAX_CONSUMERS = 256  # the API's limit on the entries of a claim's `status.reservedFor`
 
 
 def applies(problem: Problem) -> bool:
@@ -65,6 +65,8 @@ def encode(ctx: Context) -> None:
 
 
 class _ClaimEncoder:
+    """Adds the variables and rows of all claims, and records the variables in `DeviceVariables`."""
+
     def __init__(self, ctx: Context, devices: DeviceProblem, variables: DeviceVariables) -> None:
         self._ctx = ctx
         self._devices = devices
@@ -81,7 +83,8 @@ class _ClaimEncoder:
         for key in checked(claims.allocations):
             consumers = claims.reserved.get(key, frozenset())
             others = [i for i in consumers if i not in queued]
-            if len(consumers) - len(others) > 1 or any(i not in victims for i in others):
+            n_pending_consumers = len(consumers) - len(others)
+            if n_pending_consumers > 1 or any(i not in victims for i in others):
                 continue
             if key in self._devices.index.never_deallocated and not self._devices.is_released_with(consumers):
                 continue
@@ -165,6 +168,7 @@ class _ClaimEncoder:
                 is_placed = ctx.lands(cls, [node])
                 if is_placed is None:
                     continue
+                # A user needs one of these: a new allocation that the node can access, or the old one.
                 reasons = Terms()
                 for allocated_for in {node, *multi_node} & chosen.keys():
                     if allocated_for == node or self._may_be_accessible(key, allocated_for, node):
@@ -182,9 +186,9 @@ class _ClaimEncoder:
     def _may_be_accessible(self, key: str, allocated_for: int, node: int) -> bool:
         """Whether an allocation for one node can consist of devices that another node can access."""
         assignment, _ = self._variables.common[key, allocated_for]
-        needed = {(t.request, t.rank) for t in assignment.device_counts if t.kind.is_accessible_from(node)}
+        servable = {(t.request, t.rank) for t in assignment.device_counts if t.kind.is_accessible_from(node)}
         return all(
-            any((r, rank) in needed for rank in range(len(request.alternatives)))
+            any((r, rank) in servable for rank in range(len(request.alternatives)))
             for r, request in enumerate(assignment.spec.requests)
         )
 
@@ -203,6 +207,7 @@ class _ClaimEncoder:
                 )
 
     def _limit_consumers(self, key: str, classes: list[PodClass]) -> None:
+        """Keep the number of pods that reserve a claim within `MAX_CONSUMERS`."""
         reserved = self._devices.claims.reserved.get(key, frozenset())
         placed = self._ctx.placed(classes)
         if len(reserved) + sum(c.size for c in classes) > MAX_CONSUMERS:

@@ -59,8 +59,9 @@ def may_break_constraint(devices: DeviceProblem, spec: ClaimSpec, node: int) -> 
         if any(alternative.all_devices for alternative in covered):
             matching = {d.number: d for alternative in covered for d in devices.matching(alternative, node)}
             values = [elements(device.attributes.get(constraint.attribute)) for device in matching.values()]
-            several = len(values) > 1 if constraint.distinct else len(set(values)) > 1
-            if several or not all(values):
+            # `distinctAttribute` may fail with any two devices, `matchAttribute` with two different values.
+            may_conflict = len(values) > 1 if constraint.distinct else len(set(values)) > 1
+            if may_conflict or not all(values):
                 return True
     return False
 
@@ -74,6 +75,7 @@ def _requested_specs(devices: DeviceProblem) -> Iterator[tuple[ClaimSpec, int]]:
     for spec in specs.values():
         for node in nodes:
             yield spec, node
+    # Extended resources that devices provide get a generated claim, which depends on the node.
     seen: set[tuple[int, int]] = set()
     pod_of_class = {
         cluster.pods[i].cls: i

@@ -49,7 +49,10 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
     if index is None or claims is None:
         return
     following = [c for c in problem.classes if index.follows(c.pod)]
-    if not following and (problem.devices is None or not any(_order_dependence(problem, problem.devices))):
+    order_matters = bool(following) or (
+        problem.devices is not None and any(_order_dependence(problem, problem.devices))
+    )
+    if not order_matters:
         return
     consumer_pods = {i for consumers in claims.reserved.values() for i in consumers}
     holding = [v for v in problem.victims if consumer_pods.intersection(v.pods)]
@@ -65,7 +68,7 @@ def may_deallocate(problem: Problem, cls: PodClass) -> bool:
 
 
 def _order_dependence(problem: Problem, devices: DeviceProblem) -> Iterator[bool]:
-    """Yield for each claim whether its devices depend on the order."""
+    """Yield the outcome of each test for order dependence, lazily, so that the first true one ends them."""
     seen: set[tuple[int, int]] = set()
     for cls in (c for c in problem.classes if devices.index.needs_devices(c.pod)):
         for node in np.flatnonzero(cls.mask).tolist():
@@ -99,8 +102,11 @@ def _depends_on_other_claims(devices: DeviceProblem, spec: ClaimSpec, node: int)
 
 
 def _depends_on_usage(devices: DeviceProblem, alternative: Alternative, node: int) -> bool:
-    if alternative.all_devices and devices.all_devices(alternative, node)[1]:
-        return True
+    """Whether an alternative's devices depend on the capacity or counters that are in use at its step."""
+    if alternative.all_devices:
+        _, shared = devices.all_devices(alternative, node)
+        if shared:
+            return True
     return alternative.admin and any(d.shared or d.counters for d in devices.matching(alternative, node))
 
 

@@ -1,4 +1,7 @@
-"""The model's device variables, from which the solver reads the allocations of a solution."""
+"""The model's device variables, from which the solver reads the allocations of a solution.
+
+A *private* ResourceClaim is unallocated and belongs to one pending pod. Any other claim is *common*.
+"""
 
 from __future__ import annotations
 
@@ -34,9 +37,9 @@ class DeviceVariables:
 
     def assignments(self) -> list[ClaimAssignment]:
         """Return the assignments of all private and common claims."""
-        return [c for assignments in self.private.values() for c in assignments] + [
-            c for c, _ in self.common.values()
-        ]
+        private = [assignment for assignments in self.private.values() for assignment in assignments]
+        common = [assignment for assignment, _ in self.common.values()]
+        return private + common
 
     def decision_variables(self) -> list[cp_model.IntVar]:
         """Return the variables that determine which claim has which devices, each once."""

@@ -29,7 +29,10 @@ _MAX_SIZES: Final = 12
 
 
 class PlacedPods(NamedTuple):
-    """Pods of a class placed in a domain: `unit` times a variable that is at most `upper`."""
+    """The pods of a class that are placed in a domain, whose number is `unit * variable`.
+
+    `upper` bounds the variable. `unit` is 1 if it counts pods, and a gang's size if it counts gangs.
+    """
 
     cls: PodClass
     variable: cp_model.IntVar
@@ -52,13 +55,17 @@ class DomainCapacity:
         `placed` are the pods placed in it, and `options` the CompositePodGroups that may choose it.
         """
         problem = self._problem
-        free, slots = np.maximum(problem.most_free, 0)[:, nodes], np.maximum(problem.most_slots, 0)
+        free = np.maximum(problem.most_free, 0)[:, nodes]
+        slots = np.maximum(problem.most_slots, 0)
+        # Each row is (the amount that one pod of each entry of `placed` uses, the domain's capacity).
+        # The first row is for pod slots, which only pods with a resource filter (`bounded`) need.
         rows = [([int(pods.cls.bounded) for pods in placed], int(slots[nodes].sum()))]
         for r in range(len(problem.cluster.resources)):
-            if any(r in pods.cls.served for pods in placed):
+            if any(r in pods.cls.served for pods in placed):  # DRA devices may provide the resource
                 continue
             requests = [int(pods.cls.request[r]) for pods in placed]
             rows.append((requests, int(free[r].sum())))
+            # Rounding cuts: a pod cannot be split, so each node holds only whole multiples of a size.
             for size in sorted({amount for amount in requests if amount}, reverse=True)[:_MAX_SIZES]:
                 rows.append(([amount // size for amount in requests], int((free[r] // size).sum())))
         max_pods = [pods.upper * pods.unit for pods in placed]

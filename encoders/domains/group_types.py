@@ -90,11 +90,12 @@ def group_types(problem: Problem, choosing: Collection[int], within: Bools) -> l
     shapes = _Shapes(problem, within)
     types: dict[Hashable, GroupType] = {}
     for index, classes in pending_group_classes(problem).items():
-        group, parents = groups(cluster)[index], above(cluster, groups(cluster)[index])
+        group = groups(cluster)[index]
+        parents = above(cluster, group)  # its ancestors, nearest first
         chooser = next((item for item in parents if item.index in choosing), None)
         ordered = sorted(((shapes.of(cls), cls) for cls in classes), key=lambda pair: pair[0])
         type_key = (
-            index if group.running else (),
+            index if group.running else (),  # a group with running members is unique
             group.quorum,
             frozenset(key for ancestor in (group, *parents) for key in ancestor.topology_keys),
             None if chooser is None else chooser.index,
@@ -124,6 +125,7 @@ class _Shapes:
         return self._numbers.setdefault(key, len(self._numbers))
 
     def _needs_only_capacity(self, cls: PodClass) -> bool:
+        """Whether a class uses no host ports, devices or volumes."""
         info = self._problem.cluster.pods[cls.pod]
         return not (
             info.ports

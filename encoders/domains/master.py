@@ -127,8 +127,12 @@ class DomainMaster:
         The capacity of each intersection then applies to all pods in it. This is tighter but larger.
         """
         arrivals, self.arrivals = self.arrivals, []
-        if not arrivals or np.sum([nodes for nodes, _ in arrivals], axis=0).max() <= 1:
+        if not arrivals:
             return
+        domains_per_node = np.sum([nodes for nodes, _ in arrivals], axis=0)
+        if domains_per_node.max() <= 1:
+            return
+        # A *cell* is a set of nodes that lie in exactly the same domains.
         cell_of = np.unique([nodes for nodes, _ in arrivals], axis=1, return_inverse=True)[1].reshape(-1)
         inside: dict[int, list[PlacedPods]] = {}
         for nodes, placed in arrivals:
@@ -136,8 +140,10 @@ class DomainMaster:
             shapes: dict[object, list[PlacedPods]] = {}
             for pods in placed:
                 cls = pods.cls
-                claims = cls.served or self.problem.cluster.pods[cls.pod].pod.spec.resource_claims
-                shapes.setdefault(cls.index if claims else (cls.bounded, *cls.request), []).append(pods)
+                # Classes with equal requests share variables, unless they need devices.
+                needs_devices = cls.served or self.problem.cluster.pods[cls.pod].pod.spec.resource_claims
+                shape = cls.index if needs_devices else (cls.bounded, *cls.request)
+                shapes.setdefault(shape, []).append(pods)
             for equivalent in shapes.values():
                 max_pods = sum(pods.upper * pods.unit for pods in equivalent)
                 parts = [self.model.new_int_var(0, max_pods, "") for _ in cells]
@@ -159,9 +165,7 @@ class DomainMaster:
 
 
 def domain_masters(problem: Problem) -> list[Callable[[], DomainMaster]]:
-    """Return builders of the domain models; if there are several, they are alternatives.
-
-    Empty if no group has a constraint.
+    """Return builders of the domain models, which are alternatives; none if no group has a constraint.
 
     If all groups are below one that must be in a single domain, each of its domains gets its own model, which
     is quicker to search than one combined model. Each is built on demand, those with the most free cpu first,
@@ -197,6 +201,7 @@ def domain_master(problem: Problem, within: Bools) -> DomainMaster:
 
     choices = domains_to_choose(problem, within)
     master = DomainMaster(problem, cp_model.CpModel(), within, group_types(problem, choices.keys(), within))
+    # A region is a set of nodes that gets capacity rows. Its key is the bytes of its node mask.
     arrivals: dict[bytes, list[PlacedPods]] = {}
     regions: dict[bytes, Bools] = {}
     for t in range(len(master.types)):
@@ -210,8 +215,8 @@ def domain_master(problem: Problem, within: Bools) -> DomainMaster:
         options.setdefault(option.nodes.tobytes(), []).append(option)
     capacity = DomainCapacity(problem, master.model)
     for number, (region_key, region) in enumerate(regions.items()):
-        parts = (placed_pods for key, placed_pods in arrivals.items() if not (regions[key] & ~region).any())
-        placed = [pods for placed_pods in parts for pods in placed_pods]
+        subregions = [key for key in arrivals if not (regions[key] & ~region).any()]
+        placed = [pods for key in subregions for pods in arrivals[key]]
         capacity.add(region, placed, f"region-{number}", options.get(region_key, ()))
     grouped = {cls.index for classes in pending_group_classes(problem).values() for cls in classes}
     for cls in problem.classes:

@@ -37,7 +37,10 @@ if TYPE_CHECKING:
 
 
 class DomainCount(NamedTuple):
-    """How many groups, at most `upper`, of a type or of one CompositePodGroup, are in a domain (bool[N])."""
+    """A variable, at most `upper`, that counts groups in the domain with the node mask `nodes`.
+
+    It counts either the PodGroups of one type, or a single CompositePodGroup.
+    """
 
     variable: cp_model.IntVar
     upper: int
@@ -79,9 +82,12 @@ def domains_to_choose(problem: Problem, within: Bools) -> dict[int, list[Bools]]
     domains_by_group = {}
     for root in roots_of(problem):
         for composite in root.inner():
+            if not composite.topology_keys:
+                continue
             reachable = _reachable_nodes(problem, composite) & within
-            domains = list(_domains(problem, composite, reachable)) if composite.topology_keys else []
-            if composite.topology_keys and not (len(domains) == 1 and not (reachable & ~domains[0]).any()):
+            domains = list(_domains(problem, composite, reachable))
+            one_domain_covers_all = len(domains) == 1 and not (reachable & ~domains[0]).any()
+            if not one_domain_covers_all:
                 domains_by_group[composite.index] = [nodes & within for nodes in domains]
     return domains_by_group
 
@@ -145,8 +151,8 @@ class TreeRows:
         for child in composite.children:
             if isinstance(child, Composite):
                 children.extend(self._add_quorum(child, scheduled))
-            else:
-                children.constant += len(child.running) >= child.quorum
+            elif len(child.running) >= child.quorum:
+                children.constant += 1
         for count in scheduled.get(composite.index, ()):
             if not count.has_quorum:
                 children.add(count.variable, count.upper)

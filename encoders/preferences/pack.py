@@ -20,9 +20,9 @@ def encode(ctx: Context) -> None:
     """Register the tier `pack`."""
     problem = ctx.problem
     node_of = problem.state.node_of
-    n_fixed = np.bincount(node_of[list(problem.fixed_pods)], minlength=problem.cluster.n_nodes)
-    used = Terms(constant=int((n_fixed > 0).sum()))
-    for node in checked(np.flatnonzero(n_fixed == 0).tolist()):
+    n_unevictable = np.bincount(node_of[list(problem.fixed_pods)], minlength=problem.cluster.n_nodes)
+    used = Terms(constant=int((n_unevictable > 0).sum()))
+    for node in checked(np.flatnonzero(n_unevictable == 0).tolist()):
         victims = problem.victims_on.get(node, ())
         if not ctx.classes_on(node) and not victims:
             continue

@@ -22,9 +22,9 @@ def encode(ctx: Context) -> None:
     """Register the tier `spread`."""
     problem = ctx.problem
     node_of = problem.state.node_of
-    n_fixed = np.bincount(node_of[list(problem.fixed_pods)], minlength=problem.cluster.n_nodes).tolist()
-    load = Terms(constant=sum(k * k for k in n_fixed))
-    for node, base in checked(enumerate(n_fixed)):
+    n_unevictable = np.bincount(node_of[list(problem.fixed_pods)], minlength=problem.cluster.n_nodes).tolist()
+    load = Terms(constant=sum(k * k for k in n_unevictable))
+    for node, base in checked(enumerate(n_unevictable)):
         victims = problem.victims_on.get(node, ())
         placed = ctx.placed(ctx.classes_on(node), [node])
         max_pods = placed.high + sum(v.size for v in victims)
