@@ -70,6 +70,7 @@ def classify(cluster: Cluster, watch: ProgressListener = ignore_progress) -> Non
     for info in cluster.pods:
         if info.index % _PODS_PER_REPORT == 0:
             watch("classifying: pods", info.index, len(cluster.pods))
+        # Throughout, `table.setdefault(key, len(table))` numbers the distinct keys from 0.
         first = first_with_objects.setdefault(
             (info.namespace, id(info.labels), id(info.terms), info.ports), info
         )
@@ -84,7 +85,7 @@ def classify(cluster: Cluster, watch: ProgressListener = ignore_progress) -> Non
                 number_of_terms[id(info.terms)] = term_numbers.setdefault(info.terms, len(term_numbers))
             unit = (info.label_cls, number_of_terms[id(info.terms)], info.ports)
             info.unit = units.setdefault(unit, len(units))
-            if info.unit == len(unit_labels):
+            if info.unit == len(unit_labels):  # a new count class
                 unit_labels.append(info.label_cls)
                 unit_pods.append(info.index)
         info.signature, without_claims = signatures.of(info)
@@ -115,7 +116,8 @@ class _Signatures:
     def of(self, info: PodInfo) -> tuple[int, int]:
         """Return the numbers of a pod's full signature and of its signature without the content of claims."""
         spec = info.pod.spec
-        if info.signature >= 0 and not (spec.volumes or spec.resource_claims):
+        is_reused = info.signature >= 0  # a new pod has no number yet
+        if is_reused and not (spec.volumes or spec.resource_claims):
             return info.signature, info.signature
         if not (spec.volumes or spec.resource_claims):
             # Replicas share these objects, which determine the rest of the signature.
@@ -124,8 +126,10 @@ class _Signatures:
                 self._by_objects[shared] = self._number(signature(info, (), ""))
             return self._by_objects[shared], self._by_objects[shared]
         claims = claims_as_written(info, self._consumers)
-        plain = self._number(signature(info, self._volumes.of(info.index), _HAS_CLAIMS if claims else ""))
-        return self._number((plain, claims)) if claims else plain, plain
+        volumes = self._volumes.of(info.index)
+        without_claims = self._number(signature(info, volumes, _HAS_CLAIMS if claims else ""))
+        full = self._number((without_claims, claims)) if claims else without_claims
+        return full, without_claims
 
     def _number(self, pod_signature: "Hashable") -> int:
         return self._table.setdefault(pod_signature, len(self._table))

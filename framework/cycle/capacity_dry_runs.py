@@ -8,6 +8,10 @@ victims.
 An entry is recomputed on demand after the node's potential victims, its nominated pods or its *forced victim*
 have changed. A forced victim is a pod that must leave because of another filter, such as a host port conflict
 (see `dry_runs`).
+
+In array shapes, N counts all nodes, K the nodes of one call, M their potential victims and R the requested
+resources. A victim's *position* is the index of its node among the K nodes. A *moment* is a point in a log of
+changed nodes (`DirtyNodes`).
 """
 
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -88,11 +92,14 @@ class CapacityDryRuns:
         """Recompute the stale results of `nodes`; `forced` holds each node's forced victim, or -1."""
         log = attempt.state.nominations.dirty_nodes
         renominated = log.since(self._moment)
-        self._versions[slice(None) if renominated is None else renominated] = 0
+        if renominated is None:  # the log does not reach back far enough, so any node may have changed
+            self._versions[:] = 0
+        else:
+            self._versions[renominated] = 0
         self._moment = log.moment
         attempt.victims.prepare(attempt.state, attempt.pdb_tracker, nodes)
-        new = (self._versions[nodes] != attempt.victims.versions[nodes]) | (self._forced[nodes] != forced)
-        nodes, forced = nodes[new], forced[new]
+        stale = (self._versions[nodes] != attempt.victims.versions[nodes]) | (self._forced[nodes] != forced)
+        nodes, forced = nodes[stale], forced[stale]
         if not nodes.size:
             return
         self.fits[nodes], victims = _dry_run(attempt, nodes, forced)
@@ -107,14 +114,16 @@ class CapacityDryRuns:
         importance = importance_of(cluster)
         count = np.bincount(victims.positions)
         with_victims = count.nonzero()[0]
-        first, nodes = victims.positions.searchsorted(with_victims), nodes[with_victims]
+        nodes = nodes[with_victims]
+        # The victims are sorted by node, so `reduceat` from each node's first victim aggregates by node.
+        first = victims.positions.searchsorted(with_victims)
         priorities = importance.priorities[victims.pods]
         highest = np.maximum.reduceat(priorities, first)
         starts = np.where(
             priorities == highest.repeat(count[with_victims]), importance.starts[victims.pods], _LATEST
         )
         self.evicts[nodes] = True
-        self.costs[:, nodes] = (
+        self.costs[:, nodes] = (  # in the order of the fields of `CandidateCost`
             np.add.reduceat(victims.violates, first, dtype=np.int64),
             highest,
             np.add.reduceat(priorities + OFFSET, first),
@@ -166,7 +175,8 @@ def _dry_run(attempt: Attempt, nodes: Ints, forced: Ints) -> tuple[Bools, Victim
     victims : VictimList
         The victims on the nodes where the preemptor fits.
     """
-    requests, freed = attempt.requests, attempt.victims.evictable_usage
+    requests = attempt.requests
+    freed = attempt.victims.evictable_usage  # the last row is the number of evictable pods
     listed = attempt.victims.on(nodes)
     pods, positions = listed.pods, listed.positions
     usage = np.ones((len(requests.rows) + 1, len(pods)), dtype=np.int64)  # the last row is for pod slots
@@ -179,8 +189,9 @@ def _dry_run(attempt: Attempt, nodes: Ints, forced: Ints) -> tuple[Bools, Victim
             (spare, capacity.spare[nodes] + _sum_by_position(amounts, positions, len(nodes)))
         )
     is_forced = pods == forced[positions]
+    # A node is usable if it has no forced victim, or if that victim is among the evictable pods.
     usable = forced < 0
-    usable[positions[is_forced]] = True  # a forced victim may be protected
+    usable[positions[is_forced]] = True
     fits: Bools = usable & (freed[-1, nodes] > 0) & (spare >= 0).all(axis=0)
     is_victim = fits[positions]
     _reprieve(is_victim, (is_victim & ~is_forced).nonzero()[0], positions, usage, spare)
@@ -200,9 +211,8 @@ def spare_capacity(attempt: Attempt, freed: Ints, nodes: Ints, *, nominated: boo
         Whether to subtract the requests of nominated pods.
     """
     state, requests = attempt.state, attempt.requests
-    free = block(state.cluster.allocatable, requests.row_index, nodes) - block(
-        state.requested, requests.row_index, nodes
-    )
+    allocatable = block(state.cluster.allocatable, requests.row_index, nodes)
+    free = allocatable - block(state.requested, requests.row_index, nodes)
     free += block(freed, requests.row_index, nodes)
     slots = state.cluster.allowed_pods[nodes] - state.pod_count[nodes] + freed[-1].take(nodes)
     if nominated and state.nominated:
@@ -242,13 +252,13 @@ def _reprieve(is_victim: Bools, candidates: Ints, positions: Ints, usage: Ints, 
         The capacity left after removing all pods and placing the preemptor; changed.
     """
     while True:
-        candidates = candidates[
-            (usage.take(candidates, axis=1) <= spare.take(positions[candidates], axis=1)).all(axis=0)
-        ]
+        fits_alone = (usage.take(candidates, axis=1) <= spare.take(positions[candidates], axis=1)).all(axis=0)
+        candidates = candidates[fits_alone]
         if not candidates.size:
             return
         node_positions, amounts = positions[candidates], usage.take(candidates, axis=1)
         totals = _prefix_sums(amounts)
+        # Restart the running totals at the first candidate of each node.
         prefixes = totals[:, 1:] - totals.take(node_positions.searchsorted(node_positions), axis=1)
         reprieved = (prefixes <= spare.take(node_positions, axis=1)).all(axis=0)
         spare -= _sum_by_position(amounts * reprieved, node_positions, spare.shape[1])

@@ -7,6 +7,9 @@ nodes run in every cycle, at the cost of a few array operations.
 
 A node is *open* if it passes all node-local filters. Its *points* are the weighted sum of its node-local
 scores.
+
+N is the number of nodes. Ranks are stored as `points * N + tie-breaker`, so that one `argmax` finds the best
+node. A *moment* is a point in a log of changed nodes (`DirtyNodes`).
 """
 
 from collections.abc import Hashable, Iterable, Sequence
@@ -30,6 +33,7 @@ _MAX_BYTES: Final = 2**26
 """Memory limit for all views of one framework; the least recently used are dropped first."""
 
 _BYTES_PER_NODE: Final = 17
+"""The size of a view for each node: two int64 rankings and one Boolean mask."""
 
 _LAST: Final = np.iinfo(np.int64).min
 """The rank of an infeasible node, below all others."""
@@ -84,7 +88,7 @@ class StaticScores:
         return ranking
 
     def _rank(self, key: Hashable, i: int) -> StaticRanking:
-        unused = cast("State", None)
+        unused = cast("State", None)  # plugins of this scope never read the state
         total: Ints = np.zeros(len(self.nodes), dtype=np.int64)
         relative: list[ScorePlugin] = []
         errors: dict[ScorePlugin, Status] = {}
@@ -137,21 +141,23 @@ class ClassView:
     def __init__(
         self, scorers: list[ScorePlugin], profile: "Profile", cycle: "CycleState", static: StaticScores
     ) -> None:
-        fixed = static.of(cycle.pod)
-        self._base = fixed.ranking
-        n_nodes = self._n_nodes = len(self._base)
-        self._moment = self._node_change_moment = NEVER
+        static_ranking = static.of(cycle.pod)
+        self._base = static_ranking.ranking
+        n_nodes = len(self._base)
+        self._n_nodes = n_nodes
+        self._moment = NEVER
+        self._node_change_moment = NEVER
         self._static_mask: Bools = np.ones(n_nodes, dtype=np.bool_)
-        self._local: list[tuple[ScorePlugin, Any, int]] = []
+        self._local: list[tuple[ScorePlugin, Any, int]] = []  # (node-local scorer, PreScore data, weight)
         self.relative: list[ScorePlugin] = []
         self.error: Status | None = None
         for scorer in scorers:
             if scorer.scope is not Scope.NODE:
                 self._classify_scorer(scorer, profile.weights[scorer.name], cycle.pod, static.nodes)
-            elif scorer in fixed.relative:
+            elif scorer in static_ranking.relative:
                 self.relative.append(scorer)
             else:
-                self.error = self.error or fixed.errors.get(scorer)
+                self.error = self.error or static_ranking.errors.get(scorer)
         local_plugins: list[tuple[Plugin, Any]] = [
             *_local_filters(cycle),
             *((s, data) for s, data, _ in self._local),
@@ -166,7 +172,9 @@ class ClassView:
         shared = self._by_load and all(
             plugin.name in names.BUILT_IN for plugin, _ in (*inputs, *local_plugins)
         )
-        self.key = (fixed.key, id(cycle.outside), self.error, *self.relative, *inputs) if shared else None
+        self.key = (
+            (static_ranking.key, id(cycle.outside), self.error, *self.relative, *inputs) if shared else None
+        )
         self.order: Ints = self._base.copy()
         # For a few nodes, Python integers read through memory views are faster than array operations.
         self._static_mask_view = self._static_mask.data
@@ -230,25 +238,29 @@ class ClassView:
         self._moment = state.dirty_nodes.moment
         changed = changed_nodes.since(self._node_change_moment)
         self._node_change_moment = changed_nodes.moment
+        # A log returns None if it cannot tell which nodes changed. All nodes are then evaluated.
         if changed is None:
             self._filter_static(cycle)
             dirty = None
         elif changed:
             self._refilter_static(cycle, set(changed))
             dirty = None if dirty is None else [*dirty, *changed]
-        if dirty is None or len(dirty) * 4 > self._n_nodes:
+        if dirty is None or len(dirty) * 4 > self._n_nodes:  # beyond a quarter, evaluating all is faster
             nodes = self._static_mask.nonzero()[0]
         else:
             static_mask = self._static_mask_view
-            few = [n for n in set(dirty) if static_mask[n]]
-            if not few:
+            dirty_nodes_to_check = [n for n in set(dirty) if static_mask[n]]
+            if not dirty_nodes_to_check:
                 return
-            if len(few) <= _MAX_SINGLE_NODES and self._by_load:
+            if len(dirty_nodes_to_check) <= _MAX_SINGLE_NODES and self._by_load:
                 self._record(
-                    few, loads.points(cls, state, few, lambda nodes: self._evaluate(cycle, state, nodes))
+                    dirty_nodes_to_check,
+                    loads.points(
+                        cls, state, dirty_nodes_to_check, lambda nodes: self._evaluate(cycle, state, nodes)
+                    ),
                 )
                 return
-            nodes = np.array(few, dtype=np.int64)
+            nodes = np.array(dirty_nodes_to_check, dtype=np.int64)
         passes, points = self._evaluate(cycle, state, nodes)
         self.order[nodes] = np.where(passes, self._base[nodes] + points * self._n_nodes, _LAST)
 
@@ -259,7 +271,8 @@ class ClassView:
             for plugin, data in _local_filters(cycle):
                 passes &= plugin.judge(data, state, cycle.pod, nodes) == 0
         points = np.zeros(len(nodes), dtype=np.int64)
-        if len(passed := nodes[passes]):
+        passed = nodes[passes]
+        if len(passed):
             points[passes] = sum(s.score(data, state, cycle.pod, passed) * w for s, data, w in self._local)
         return passes, points
 
@@ -331,11 +344,13 @@ class ClassViews:
         """Return the up-to-date view of a class; None if its filters must run individually."""
         if cycle.rejected is not None or cycle.in_turn:
             return None
-        number, view = self._number_of_class.get(cls), None
+        number = self._number_of_class.get(cls)
+        view = None
         if number is None:
             view = ClassView(self._scorers, self._profile, cycle, self._static)
             number = cls if view.key is None else self._number_of_key.setdefault(view.key, cls)
             self._number_of_class[cls] = number
+        # Removing and reinserting the view keeps the dictionary in order of last use.
         view = self._views.pop(number, view) or ClassView(self._scorers, self._profile, cycle, self._static)
         if len(self._views) >= self._max_views:
             del self._views[next(iter(self._views))]

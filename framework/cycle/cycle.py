@@ -4,6 +4,8 @@ Every tie that kube-scheduler breaks at random goes to the smallest node name, a
 `apply` binds the pod (DefaultBinder), with the devices that DynamicResources reserved.
 
 Source: kube-scheduler 1.34.1 schedule_one.go.
+
+Pods (`i`) and nodes (`n`) are indices into the `Cluster`. N is the number of nodes, and K of feasible nodes.
 """
 
 from collections.abc import Mapping
@@ -169,6 +171,8 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
         cycle.feasible = np.array([nominated], dtype=np.int64)
         _bind(framework, state, cycle, nominated)
         return cycle
+    # Normally the class's cached view chooses the node. After a failed cycle the next one probably fails too,
+    # and needs every node's verdict for its message, so all nodes are filtered first.
     result = framework.filter_all(state, i, nominated=True, within=within) if framework.last_failed else None
     view = framework.view(state, i) if result is None or len(result.feasible) else None
     chosen = None if view is None else _choose(framework, view, state, cycle)
@@ -192,6 +196,7 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
 def _choose(framework: "Framework", view: "ClassView", state: "State", cycle: Cycle) -> int | Status | None:
     """Choose the pod's node from its class's cached results; None if no node passes."""
     i = cycle.pod
+    # Without scores that depend on the set of feasible nodes, the view's cached order is final.
     by_order = not view.relative and view.error is None
     if by_order and cycle.within is None:
         first = framework.first(view, state, i)
@@ -283,11 +288,10 @@ def run_post_filter(
             cycle.post_filter = (*cycle.post_filter, freed.reason)
             cycle.deallocated = freed.claim
         elif name == names.DEFAULT_PREEMPTION:
-            preemption = (
-                Preemption(ineligible=ineligible)
-                if ineligible
-                else preempt(framework, state, cycle.pod, cycle.result, pdb_tracker)
-            )
+            if ineligible:
+                preemption = Preemption(ineligible=ineligible)
+            else:
+                preemption = preempt(framework, state, cycle.pod, cycle.result, pdb_tracker)
             cycle.preemption = preemption
             cycle.keeps_nomination = bool(preemption.ineligible)
             if preemption.best is not None:
@@ -297,7 +301,7 @@ def run_post_filter(
 
 
 def _pre_filter_ran(framework: "Framework", rejection: Status | None, plugin: str) -> bool:
-    """Whether a plugin's PreFilter ran, given PreFilter's refusal."""
+    """Whether a plugin's PreFilter ran, given the status with which PreFilter rejected the pod, if any."""
     order = framework.profile.points[PRE_FILTER]
     if plugin not in order:
         return False

@@ -71,7 +71,7 @@ class CachedPreFilter:
         The state-dependent plugins, in order.
     """
 
-    __slots__ = ("_constant_data", "_filters", "_patterns", "outside", "stateful")
+    __slots__ = ("_constant_data", "_filters", "_templates", "outside", "stateful")
 
     def __init__(
         self,
@@ -82,7 +82,7 @@ class CachedPreFilter:
     ) -> None:
         self._filters = filters
         self._constant_data = constant_data
-        self._patterns: dict[tuple[str, ...], tuple[Entries, list[int], bool]] = {}
+        self._templates: dict[tuple[str, ...], tuple[Entries, list[int], bool]] = {}
         self.outside = outside
         self.stateful = stateful
 
@@ -95,22 +95,22 @@ class CachedPreFilter:
             The PreFilter data of the `stateful` plugins that did not skip the pod, by plugin name.
         """
         names = tuple(variable_data)
-        pattern = self._patterns.get(names)
-        if pattern is None:
-            pattern = self._patterns[names] = self._pattern(names)
-        entries, places, in_turn = pattern
-        if places:
+        template = self._templates.get(names)
+        if template is None:
+            template = self._templates[names] = self._template(names)
+        entries, placeholder_positions, in_turn = template
+        if placeholder_positions:
             entries = entries.copy()
-            for k in places:
+            for k in placeholder_positions:
                 plugin = entries[k][0]
                 entries[k] = (plugin, variable_data[plugin.name])
         return entries, in_turn
 
-    def _pattern(self, names: tuple[str, ...]) -> tuple[Entries, list[int], bool]:
+    def _template(self, names: tuple[str, ...]) -> tuple[Entries, list[int], bool]:
         """Return the entries with placeholders for `names`, the placeholders' positions, and `in_turn`."""
         data_by_plugin = {**self._constant_data, **dict.fromkeys(names, _PLACEHOLDER)}
         entries = [
             (plugin, data_by_plugin[plugin.name]) for plugin in self._filters if plugin.name in data_by_plugin
         ]
-        places = [k for k, (_, data) in enumerate(entries) if data is _PLACEHOLDER]
-        return entries, places, any(plugin.in_turn for plugin, _ in entries)
+        placeholder_positions = [k for k, (_, data) in enumerate(entries) if data is _PLACEHOLDER]
+        return entries, placeholder_positions, any(plugin.in_turn for plugin, _ in entries)

@@ -74,7 +74,8 @@ def screen(
         return screening
     victims = framework.potential_victims.of(state, i, pdb_tracker)
     spare = spare_capacity(Attempt(state, i, pdb_tracker, requests, victims), victims.usage, nodes)
-    fits = (victims.usage[-1].take(nodes) > 0) & (spare >= 0).all(axis=0)
+    has_victims = victims.usage[-1].take(nodes) > 0  # the last row counts the pods
+    fits = has_victims & (spare >= 0).all(axis=0)
     capacities = {
         plugin.name: capacity
         for plugin, data in result.cycle.entries
@@ -83,12 +84,14 @@ def screen(
     additive = np.ones(len(nodes), dtype=np.bool_)
     for capacity in capacities.values():
         additive &= capacity.nodes[nodes]
+    # On `additive` nodes, the filters in `capacities` count as resources, so they are left out here.
     for without, part in ((tuple(capacities), fits & additive), ((), fits & ~additive)):
-        if (places := part.nonzero()[0]).size:
+        places = part.nonzero()[0]
+        if places.size:
             partial_screening = _by_other_filters(framework, state, i, result, nodes[places], without)
-            screening.hopeless[places], screening.special[places], screening.forced[places], _ = (
-                partial_screening
-            )
+            screening.hopeless[places] = partial_screening.hopeless
+            screening.special[places] = partial_screening.special
+            screening.forced[places] = partial_screening.forced
     screening.special[~additive] = True
     return screening._replace(capacities=tuple(capacities.values()))
 
@@ -140,19 +143,21 @@ class DryRuns:
         self.decided: Bools = failed
         self.helps: Bools = np.zeros(len(nodes), dtype=np.bool_)
         self.violations: Ints = np.zeros(len(nodes), dtype=np.int64)
-        requests, plain = requests_of(result), ~(failed | special)
+        requests = requests_of(result)
+        plain = ~(failed | special)
         if requests is None or not plain.any():
             return
         attempt = Attempt(
             state, i, pdb_tracker, requests, framework.potential_victims.of(state, i, pdb_tracker), capacities
         )
-        runs = self._runs = framework.capacity_dry_runs.of(attempt, forcing=bool((forced >= 0).any()))
+        runs = framework.capacity_dry_runs.of(attempt, forcing=bool((forced >= 0).any()))
+        self._runs = runs
         runs.update(attempt, nodes[plain], forced[plain])
         fits = runs.fits[nodes] & plain
         self.helps = fits & runs.evicts[nodes]
         # Fitting without a victim contradicts Filter. Leave such a node undecided, so `dry_run` reports it.
         self.decided = failed | (plain & ~fits) | self.helps
-        self.violations = runs.costs[0].take(nodes) * self.helps
+        self.violations = np.where(self.helps, runs.costs[0].take(nodes), 0)  # row 0 holds the violations
 
     def cheapest(self, places: Ints) -> tuple[CandidateCost, int]:
         """Return the lowest cost among the candidates at some positions (at least one), and its position."""
@@ -169,6 +174,7 @@ def requests_of(result: "FilterResult") -> ResourceRequests | None:
     for plugin, data in cycle.entries:
         if isinstance(plugin, NodeResourcesFit):
             requests: ResourceRequests = data
+            # Array arithmetic is exact unless amounts exceed 64 bits or DRA devices provide a resource.
             exact = plugin.cluster.dtype is not object and not any(requests.served)
             return requests if exact else None
     return None
@@ -207,6 +213,8 @@ def _by_other_filters(
     forced = np.full(len(nodes), -1, dtype=np.int64)
     single = ~(failed | special)[positions]
     if single.any():
-        single &= hopeless(result, state, i, nodes, relevant, _NONE, _NONE, without)[0][positions]
+        # A node's only relevant pod is forced out if the filters reject the preemptor while no pod leaves.
+        rejected_now, _ = hopeless(result, state, i, nodes, relevant, _NONE, _NONE, without)
+        single &= rejected_now[positions]
         forced[positions[single]] = pods[single]
     return Screening(failed, special, forced)

@@ -1,4 +1,9 @@
-"""Equivalent pods: those that fit on the same nodes, even if each has its own ResourceClaims."""
+"""Recognise pods that fit on the same nodes, so that a result for one of them can be reused for the others.
+
+Pods of one class (`PodInfo.cls`) always do. Pods that each have their own ResourceClaims are in different
+classes, but fit on the same nodes if they are otherwise equal (`PodInfo.but_claims`) and their claims are
+unallocated and have equal requests.
+"""
 
 from collections.abc import Hashable
 from typing import TYPE_CHECKING

@@ -40,7 +40,7 @@ def failure_keys(
     without them. Its status is that of the first filter that rejects the preemptor. If that filter cannot be
     determined for all nodes at once, the node gets a unique key.
     """
-    keys: Ints = ~nodes
+    keys: Ints = ~nodes  # negative and unique, until a node's reason is known
     requests = requests_of(result)
     if requests is None or len(requests.rows) > _MAX_RESOURCES:
         return keys
@@ -53,11 +53,14 @@ def failure_keys(
     keys[no_victims] = 0
     undecided &= ~no_victims
     relevant = framework.relevant_pods(result.cycle)
-    removed, added = relevant_victims(state, i, nodes, relevant), relevant_nominees(state, i, nodes, relevant)
-    pods, positions = (np.concatenate(both) for both in zip(removed, added, strict=True))
-    signs = np.where(np.arange(len(pods)) < len(removed[0]), -1, 1)
+    victims, victim_positions = relevant_victims(state, i, nodes, relevant)
+    nominees, nominee_positions = relevant_nominees(state, i, nodes, relevant)
+    # The change that the dry run makes: victims leave (sign -1), and nominated pods arrive (sign 1).
+    pods = np.concatenate((victims, nominees))
+    positions = np.concatenate((victim_positions, nominee_positions))
+    signs = np.where(np.arange(len(pods)) < len(victims), -1, 1)
     for nominated in (True, False):
-        size = len(pods) if nominated else len(removed[0])
+        size = len(pods) if nominated else len(victims)
         for place, (plugin, data) in enumerate(result.cycle.entries, 1):
             if not undecided.any():
                 return keys
@@ -69,7 +72,7 @@ def failure_keys(
                     attempt, plugin, data, nodes, (pods[:changed], positions[:changed], signs[:changed])
                 )
             failed = undecided & (reasons > 0)
-            keys[failed] = reasons[failed] * 256 + place
+            keys[failed] = reasons[failed] * 256 + place  # the lowest byte identifies the filter
             undecided &= reasons == 0
     return keys
 
@@ -81,6 +84,7 @@ def _shortages(attempt: Attempt, nodes: Ints, *, nominated: bool) -> Ints:
     oversized = (
         short[:-1] & (requests.demand > attempt.state.cluster.allocatable[requests.row_index][:, nodes])
     ).any(axis=0)
+    # Bit 0: a request exceeds the node's allocatable. The other bits: each resource, then the pod slots.
     bits: Ints = (2 << np.arange(len(short))) @ short + oversized
     return bits
 
@@ -93,7 +97,8 @@ def _reasons(
     after = plugin.judge_after(data, nodes, *change) if pods.size else None
     verdicts = plugin.filter_all(data, attempt.state, attempt.i)[nodes] if after is None else after
     reasons: Ints = verdicts.astype(np.int64)
-    if (failed := reasons.nonzero()[0]).size:
+    failed = reasons.nonzero()[0]
+    if failed.size:  # the lowest byte is the verdict, and the rest distinguishes its messages
         reasons[failed] += plugin.reason_keys(data, attempt.state, nodes[failed]) * 256
     if after is None:
         reasons[positions] = -1

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 
 _OVERRIDDEN: Final = -3
+"""In place of a filter's index: the node's status was set by `override`. Below `PASSED` and `OUTSIDE`."""
 
 REASON_OUTSIDE: Final = "node(s) didn't satisfy plugin(s) [NodeAffinity]"
 STATUS_OUTSIDE: Final = Status(Code.UNRESOLVABLE, names.NODE_AFFINITY, (REASON_OUTSIDE,))
@@ -29,6 +30,10 @@ STATUS_OUTSIDE: Final = Status(Code.UNRESOLVABLE, names.NODE_AFFINITY, (REASON_O
 
 @cache
 def _code_table(codes: tuple[tuple[Code, ...], ...]) -> NDArray[np.int8]:
+    """Return a flat table in which entry `filter index * 256 + verdict` is the `Code` of that verdict.
+
+    Three extra rows at the end serve the negative indices `_OVERRIDDEN`, `OUTSIDE` and `PASSED`.
+    """
     table = np.zeros((len(codes) - _OVERRIDDEN, 256), dtype=np.int8)
     for row, plugin_codes in zip(table, codes, strict=False):
         row[: len(plugin_codes)] = plugin_codes
@@ -70,8 +75,6 @@ class FilterResult:
         if cycle.rejected is not None:
             self.codes[:] = cycle.rejected.code
         else:
-            # A row of codes by verdict for each filter; the negative values of `rejected_by` are the last
-            # rows.
             table = _code_table(tuple([plugin.codes for plugin, _ in cycle.entries]))
             self.codes[:] = table.take(rejected_by.astype(np.intp) * 256 + verdicts)
 
@@ -107,7 +110,9 @@ class FilterResult:
             return frozenset((self.cycle.rejected.plugin,))
         plugin_names = {s.plugin for n, s in self._overrides.items() if within is None or within[n]}
         rejected_by = self._rejected_by if within is None else self._rejected_by[within]
-        for k in (np.bincount(rejected_by - _OVERRIDDEN).nonzero()[0] + _OVERRIDDEN).tolist():
+        # The distinct values of `rejected_by`. They are shifted because `bincount` accepts no negative ones.
+        distinct = np.bincount(rejected_by - _OVERRIDDEN).nonzero()[0] + _OVERRIDDEN
+        for k in distinct.tolist():
             if k == OUTSIDE:
                 plugin_names.add(STATUS_OUTSIDE.plugin)
             elif k >= 0:
@@ -156,6 +161,7 @@ class FilterResult:
             individual |= self._nominated_pods.capacity_only[nodes] | np.isin(
                 nodes, self._nominated_pods.mixed
             )
+        # Combine the reason, the filter and the verdict in one key. `~nodes` gives a node a unique reason.
         keys = (np.where(individual, ~nodes, keys) * 256 + rejected_by) * 256 + self._verdicts[nodes]
         _, first, sizes = np.unique(keys, return_index=True, return_counts=True)
         counts: Counter[Status] = Counter()

@@ -1,4 +1,8 @@
-"""Importance of pods: higher priority, then earlier start, then earlier arrival on the node."""
+"""Rank pods by kube-scheduler's importance, the order in which preemption tries to keep them.
+
+A pod is more important if it has a higher priority, then if it started earlier, then if it arrived on the
+node earlier. P is the number of pods.
+"""
 
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Final
@@ -36,10 +40,10 @@ class Importance:
         self.priorities: Ints = np.array([info.priority for info in cluster.pods], dtype=np.int64)
         self.starts: Ints = np.array([microseconds(info.start) for info in cluster.pods], dtype=np.int64)
         order = np.lexsort((self.starts, -self.priorities))
-        new = np.ones(len(order), dtype=np.int64)
-        new[1:] = (np.diff(self.priorities[order]) != 0) | (np.diff(self.starts[order]) != 0)
+        starts_new_rank = np.ones(len(order), dtype=np.int64)
+        starts_new_rank[1:] = (np.diff(self.priorities[order]) != 0) | (np.diff(self.starts[order]) != 0)
         self.ranks: Ints = np.zeros(len(order), dtype=np.int64)
-        self.ranks[order] = np.cumsum(new)
+        self.ranks[order] = np.cumsum(starts_new_rank)
 
 
 @cached(Dependency.PODS | Dependency.START_TIMES)

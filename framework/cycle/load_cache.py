@@ -33,10 +33,10 @@ class LoadCache:
     __slots__ = ("_allocatable", "_moment", "_numbers", "_of_node", "_points", "_size")
 
     def __init__(self) -> None:
-        self._points: dict[int, dict[int, Points]] = {}
+        self._points: dict[int, dict[int, Points]] = {}  # class -> load number -> points
         self._size = 0
-        self._numbers: dict[tuple[int, ...], int] = {}
-        self._of_node: dict[int, int] = {}
+        self._numbers: dict[tuple[int, ...], int] = {}  # load -> its number
+        self._of_node: dict[int, int] = {}  # node -> the number of its current load
         self._allocatable: dict[int, tuple[int, ...]] = {}
         self._moment = NEVER
 
@@ -60,17 +60,17 @@ class LoadCache:
         of_node = self._of_node
         numbers = [of_node[n] if n in of_node else self._number(state, n) for n in nodes]
         points_by_load = self._points.setdefault(cls, {})
-        new = [k for k, number in enumerate(numbers) if number not in points_by_load]
-        if new:
-            if self._size + len(new) > _MAX_ENTRIES:
+        uncached = [k for k, number in enumerate(numbers) if number not in points_by_load]
+        if uncached:
+            if self._size + len(uncached) > _MAX_ENTRIES:
                 self._clear()
                 points_by_load = self._points.setdefault(cls, {})
                 numbers = [self._number(state, n) for n in nodes]
-                new = list(range(len(numbers)))
-            passes, points = evaluate(np.array([nodes[k] for k in new], dtype=np.int64))
+                uncached = list(range(len(numbers)))
+            passes, points = evaluate(np.array([nodes[k] for k in uncached], dtype=np.int64))
             before = len(points_by_load)
-            for k, passed, sum_ in zip(new, passes.tolist(), points.tolist(), strict=True):
-                points_by_load[numbers[k]] = sum_ if passed else None
+            for k, passed, node_points in zip(uncached, passes.tolist(), points.tolist(), strict=True):
+                points_by_load[numbers[k]] = node_points if passed else None
             self._size += len(points_by_load) - before
         return [points_by_load[number] for number in numbers]
 

@@ -3,6 +3,8 @@
 Preemption dry runs and filtering with nominated pods need this. Each plugin works on a *fork*, a copy of its
 data for this node, so the state is unchanged. Adding and removing pods corresponds to upstream's AddPod and
 RemovePod hooks. Like those, it checks neither for terminating pods nor for empty spread selectors.
+
+`Nominees.empty` counts nominated pods that have no requests and only take a pod slot.
 """
 
 from typing import TYPE_CHECKING, Any
@@ -21,29 +23,29 @@ if TYPE_CHECKING:
 class NodeFilter:
     """The filters of one pod on one node."""
 
-    __slots__ = ("_forks", "_moving")
+    __slots__ = ("_forks", "_pod_dependent")
 
     def __init__(self, cluster: "Cluster", state: "State", cycle: CycleState, n: int) -> None:
         self._forks: list[tuple[FilterPlugin, Any]] = []
-        self._moving: list[tuple[FilterPlugin, Any]] = []
+        self._pod_dependent: list[tuple[FilterPlugin, Any]] = []
         for plugin, data in cycle.entries:
             if isinstance(plugin, StaticFilter) and not data[n]:
-                continue
+                continue  # verdict 0: the node passes, whatever its pods are
             fork = plugin.fork(data, state, cycle.pod, n)
             if plugin.follows_pods:
-                self._moving.append((plugin, fork))
+                self._pod_dependent.append((plugin, fork))
             elif not plugin.in_turn and not plugin.check(fork):
                 continue  # it passes regardless of the node's pods
             self._forks.append((plugin, fork))
 
     def add(self, j: int) -> None:
         """Add pod j to the node."""
-        for plugin, fork in self._moving:
+        for plugin, fork in self._pod_dependent:
             plugin.add(fork, j)
 
     def remove(self, j: int) -> None:
         """Remove pod j from the node."""
-        for plugin, fork in self._moving:
+        for plugin, fork in self._pod_dependent:
             plugin.remove(fork, j)
 
     def check(self) -> Status:
@@ -80,6 +82,6 @@ class NodeFilter:
     def _take_slots(self, count: int) -> None:
         """Add this many pods without requests to the node, or remove them."""
         if count:
-            for plugin, fork in self._moving:
+            for plugin, fork in self._pod_dependent:
                 if isinstance(plugin, NodeResourcesFit):
                     plugin.take_slots(fork, count)

@@ -45,18 +45,22 @@ class RelevantPods(NamedTuple):
     @classmethod
     def of(cls, cycle: "CycleState", without: tuple[str, ...] = ()) -> "RelevantPods | None":
         """Return the pods relevant to the filters not in `without`; None if none of them depends on pods."""
-        concerned: dict[str, Ints] = {
-            plugin.name: np.flatnonzero(pods) if pods.dtype == np.bool_ else pods.astype(np.int64, copy=False)
-            for plugin, data in cycle.entries
-            if not isinstance(plugin, NodeResourcesFit)
-            and plugin.name not in without
-            and (pods := plugin.concerned(data)) is not None
-        }
+        concerned: dict[str, Ints] = {}
+        for plugin, data in cycle.entries:
+            if isinstance(plugin, NodeResourcesFit) or plugin.name in without:
+                continue
+            pods = plugin.concerned(data)  # a mask, a list of pods, or None
+            if pods is not None:
+                is_mask = pods.dtype == np.bool_
+                concerned[plugin.name] = (
+                    np.flatnonzero(pods) if is_mask else pods.astype(np.int64, copy=False)
+                )
         if not concerned:
             return None
         # Masks and the pods of one matcher are sorted runs, which a stable sort merges in linear time.
         merged = np.sort(np.concatenate(list(concerned.values())), kind="stable")
-        return cls(merged[np.diff(merged, prepend=-1) > 0], frozenset(concerned))
+        distinct = merged[np.diff(merged, prepend=-1) > 0]
+        return cls(distinct, frozenset(concerned))
 
 
 class NodeVerdicts(NamedTuple):
@@ -116,6 +120,7 @@ class NominatedPods:
         self._expected = state.nominations.expected(i)
         self._nominees_on: Callable[[int], Nominees] | None = None
         self.capacity_only: Bools = self._expected.count > 0
+        # The relevant nominated pods, and below, the position of each one's node in `mixed`.
         self._pods, nodes = (_NONE, _NONE) if relevant is None else state.nominations.among(i, relevant.pods)
         self.mixed: Ints = np.bincount(nodes).nonzero()[0]
         self._positions: Ints = self.mixed.searchsorted(nodes)
@@ -189,9 +194,9 @@ class NominatedPods:
                 new_verdicts = plugin.filter_all(data, state, self._cycle.pod)[self.mixed]
             if new_verdicts is None:
                 return None
-            new = (new_verdicts != 0) & (rejected_by == PASSED)
-            rejected_by[new] = place
-            verdicts[new] = new_verdicts[new]
+            newly_rejected = (new_verdicts != 0) & (rejected_by == PASSED)
+            rejected_by[newly_rejected] = place
+            verdicts[newly_rejected] = new_verdicts[newly_rejected]
         return NodeVerdicts(rejected_by, verdicts)
 
     def fill(self, place: int, fork: Any, n: int) -> None:
@@ -201,7 +206,8 @@ class NominatedPods:
         ----------
         place : int
             The filter's index in `CycleState.entries`.
-        fork
+        fork : object
+            The filter's copy of its data for this node (`FilterPlugin.fork`).
         n : int
         """
         if self.capacity_only[n]:
@@ -209,14 +215,14 @@ class NominatedPods:
                 plugin, _ = self._fit
                 plugin.take(fork, self._expected.usage[:, n], int(self._expected.count[n]))
             return
-        beside = None if self._nominees_on is None else self._nominees_on(n)
-        if beside is None:
+        nominees = None if self._nominees_on is None else self._nominees_on(n)
+        if nominees is None:
             return
         filtering, _ = self._cycle.entries[place]
-        for j in beside.pods:
+        for j in nominees.pods:
             filtering.add(fork, j)
         if isinstance(filtering, NodeResourcesFit):
-            filtering.take_slots(fork, beside.empty)
+            filtering.take_slots(fork, nominees.empty)
 
     def _fit_verdicts(self, state: "State", nodes: Ints) -> NDArray[np.uint8]:
         if self._fit is None or not nodes.size:

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 
-_series = count(1)
+_series = count(1)  # gives each tracker a unique number
 
 
 @dataclass(slots=True)

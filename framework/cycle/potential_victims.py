@@ -5,6 +5,9 @@ requests. Both are computed on demand, and again after the node's pods or one of
 
 A *protected* pod has a lower priority but may not be evicted: it is exempt from eviction, is left to a
 queueing system, or is guarded by a PDB that is exhausted (`reprieve_order.protected`).
+
+To *reprieve* a pod is to put it back on its node in a dry run, so that it is not evicted. In array shapes, N
+counts the nodes and R the resources. A *moment* is a point in a log of changes.
 """
 
 from dataclasses import dataclass
@@ -80,6 +83,7 @@ class PotentialVictims:
         dirty = state.dirty_nodes.since(self._moment)
         self._moment = state.dirty_nodes.moment
         cluster = state.cluster
+        # Sum all nodes at once if the changed ones are unknown (None) or more than a quarter.
         if dirty is None or len(dirty) * 4 > cluster.n_nodes:
             pods = np.flatnonzero((state.node_of >= 0) & (self.importance.priorities < self._priority))
             self.usage[:] = 0
@@ -88,21 +92,25 @@ class PotentialVictims:
             self.versions[slice(None) if dirty is None else dirty] = 0
         else:
             for n in set(dirty):
-                self._sum_into(self.usage, n, cluster, self._lower(state, n))
+                self._sum_into(self.usage, n, cluster, self._lower_priority_pods(state, n))
                 self.versions[n] = 0
         if pdb_tracker.moment != self._pdb_moment:
             self._follow_pdbs(state, pdb_tracker)
 
     def _follow_pdbs(self, state: "State", pdb_tracker: "PdbTracker") -> None:
-        allowed, charged_pods = np.array(pdb_tracker.allowed, dtype=np.int64), pdb_tracker.charged_pods
+        """Invalidate the nodes with a pod that was newly charged, or whose PDB's allowance has changed."""
+        allowed = np.array(pdb_tracker.allowed, dtype=np.int64)
+        charged_pods = pdb_tracker.charged_pods
         if self._allowed is not None:
             for budget in np.flatnonzero(allowed != self._allowed).tolist():
                 self.versions[list(self._nodes_of_budget.pop(budget, ()))] = 0
             nodes = state.node_of[list(charged_pods ^ self._charged_pods)]
             self.versions[nodes[nodes >= 0]] = 0
-        self._pdb_moment, self._allowed, self._charged_pods = pdb_tracker.moment, allowed, charged_pods
+        self._pdb_moment = pdb_tracker.moment
+        self._allowed = allowed
+        self._charged_pods = charged_pods
 
-    def _lower(self, state: "State", n: int) -> list[int]:
+    def _lower_priority_pods(self, state: "State", n: int) -> list[int]:
         infos, priority = state.cluster.pods, self._priority
         return [j for j in state.pods_on(n) if infos[j].priority < priority]
 
@@ -115,7 +123,7 @@ class PotentialVictims:
         """Compute the victim lists of those of the given nodes that have no valid one."""
         cluster = state.cluster
         for n in nodes[self.versions[nodes] == 0].tolist():
-            lower = sorted(self._lower(state, n), key=self.importance.ranks.item)
+            lower = sorted(self._lower_priority_pods(state, n), key=self.importance.ranks.item)
             if pdb_tracker.allowed:
                 for j in lower:
                     for budget in pdb_tracker.charges(j):
@@ -130,11 +138,9 @@ class PotentialVictims:
             if len(lower) > self._pods.shape[1]:
                 self._pods = np.pad(self._pods, ((0, 0), (0, len(lower) - self._pods.shape[1])))
             self._pods[n, : len(lower)] = lower
-            self._sizes[n], self._n_violating[n], self.versions[n] = (
-                len(lower),
-                len(violating_pods),
-                next(_versions),
-            )
+            self._sizes[n] = len(lower)
+            self._n_violating[n] = len(violating_pods)
+            self.versions[n] = next(_versions)
 
     def on(self, nodes: Ints) -> VictimList:
         """Return the evictable pods of some prepared nodes."""

@@ -6,6 +6,9 @@ by descending importance. The rest are victims. The node with the lowest cost wi
 
 Sources: kube-scheduler 1.34.1 framework/preemption/preemption.go,
 plugins/defaultpreemption/default_preemption.go; KEP-4664 for the guard.
+
+To *reprieve* a pod is to put it back on the node. A *budget* is a PodDisruptionBudget (PDB). A *unit* is a
+pod, or a group of pods that can only be evicted together (`group_victims`).
 """
 
 from collections import Counter
@@ -147,7 +150,9 @@ def preempt(
         cluster.pods[i].priority <= cluster.lowest_priority
         and nodes_with_atomic_groups(cluster, state) is None
     ):
-        failed_in_bulk[potential], outcome.keys = True, np.zeros_like  # no node has a victim
+        # No node has a victim, so all fail with the same status and get the same key.
+        failed_in_bulk[potential] = True
+        outcome.keys = np.zeros_like
         return outcome
     screening = screen(framework, state, i, result, pdb_tracker, potential)
     failed_in_bulk[potential[screening.hopeless]] = True
@@ -156,6 +161,9 @@ def preempt(
         cluster.n_nodes * args.min_candidate_nodes_percentage // 100, args.min_candidate_nodes_absolute
     )
     size = min_candidates + min_candidates // 8  # the batch size: usually enough, with little waste
+    # As upstream, try the nodes in order until there are enough candidates and one violates no PDB. Each
+    # batch decides most of its nodes at once, and the others get an individual dry run. The best candidate is
+    # only a node index if it comes from a batch; its victims are computed at the end.
     best: tuple[CandidateCost, Candidate | int] | None = None
     n_candidates, has_clean_candidate = 0, False
     for start in range(0, len(promising), size):
@@ -165,16 +173,14 @@ def preempt(
         helps = batch.helps.copy()
         violations = batch.violations.copy()
         for place in np.flatnonzero(~batch.decided).tolist():
-            if (
-                _stop_position(
-                    helps[:place],
-                    violations[:place],
-                    n_candidates,
-                    has_clean_candidate=has_clean_candidate,
-                    min_candidates=min_candidates,
-                )
-                is not None
-            ):
+            earlier_stop = _stop_position(
+                helps[:place],
+                violations[:place],
+                n_candidates,
+                has_clean_candidate=has_clean_candidate,
+                min_candidates=min_candidates,
+            )
+            if earlier_stop is not None:
                 break
             candidate = retry(int(nodes[place]))
             if isinstance(candidate, Status):
@@ -202,7 +208,8 @@ def preempt(
         n_candidates += int(helps.sum())
         has_clean_candidate |= bool((violations[helps] == 0).any())
     if best is not None:
-        chosen = retry(best[1]) if isinstance(best[1], int) else best[1]
+        _, winner = best
+        chosen = retry(winner) if isinstance(winner, int) else winner
         assert isinstance(chosen, Candidate)  # dry runs on many nodes at once agree with those on one
         if pdb_tracker.within_limits(chosen.victims):
             outcome.best = chosen
@@ -281,12 +288,13 @@ def dry_run(
     violating_pods = violating(framework.cluster, state, lower, priority, pdb_tracker)
     victims: list[int] = []
     violations = 0
-    for j in (*(j for j in lower if j in violating_pods), *(j for j in lower if j not in violating_pods)):
+    for j in sorted(lower, key=lambda j: j not in violating_pods):  # violating pods are reprieved first
         node.add(j)
         if not node.passes(nominated):
             node.remove(j)
             victims.append(j)
-            violations += j in violating_pods
+            if j in violating_pods:
+                violations += 1
     if not victims:
         # With all pods back the node is as it was when Filter rejected it.
         raise InternalError(f"{pods[i].key}: node {framework.cluster.node_names[n]} passes without a victim")
@@ -310,13 +318,16 @@ def _dry_run_of_units(
     node = NodeFilter(cluster, state, result.cycle, n)
     nominated = state.nominations.beside(i, n)
     on_node = {unit: [j for j in unit.pods if state.node_of[j] == n] for unit in all_units}
-    for j in (j for unit in all_units for j in on_node[unit]):
-        node.remove(j)
+    for unit in all_units:
+        for j in on_node[unit]:
+            node.remove(j)
     status = node.run(nominated)
     if not status.ok:
         return status
-    for j in (j for unit in all_units if unit not in lower for j in on_node[unit]):
-        node.add(j)
+    for unit in all_units:
+        if unit not in lower:  # it has a protected pod, so it stays
+            for j in on_node[unit]:
+                node.add(j)
     if protected_pods and not node.passes(nominated):
         return guarded_by(cluster, protected_pods)
     violating_pods = violating(
@@ -336,7 +347,8 @@ def _dry_run_of_units(
 
 def guarded_by(cluster: "Cluster", protected_pods: Collection[int]) -> Status:
     """Return the status of a node on which preemption fails because `protected_pods` may not be evicted."""
-    guard = min((guard for j in protected_pods if (guard := cluster.pods[j].guard) is not None), default=None)
+    guards = [cluster.pods[j].guard for j in protected_pods]
+    guard = min((priority for priority in guards if priority is not None), default=None)
     if guard is None:
         return NOT_HELPFUL
     return Status(Code.UNRESOLVABLE, names.DEFAULT_PREEMPTION, (GUARDED.format(guard=guard),))

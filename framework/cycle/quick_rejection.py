@@ -55,15 +55,15 @@ def hopeless(
         Whether the nodes that are not in `failed` are certain to pass. If false, this is certain only for
         the nodes from which no pod leaves.
     """
-    changes = [(pods, positions, np.full(len(pods), -1, dtype=np.int64))]
+    # A change is (pods, their nodes' positions, signs): -1 removes a pod and 1 adds it. The preemptor must
+    # pass after each change, that is, both without and with the nominated pods.
+    leaving = np.full(len(pods), -1, dtype=np.int64)
+    changes = [(pods, positions, leaving)]
     nominees, nominee_positions = relevant_nominees(state, i, nodes, relevant)
     if nominees.size:
-        joined = (
-            (pods, nominees),
-            (positions, nominee_positions),
-            (changes[0][2], np.ones(len(nominees), dtype=np.int64)),
-        )
-        changed_pods, places, signs = (np.concatenate(two) for two in joined)
+        changed_pods = np.concatenate((pods, nominees))
+        places = np.concatenate((positions, nominee_positions))
+        signs = np.concatenate((leaving, np.ones(len(nominees), dtype=np.int64)))
         changes.append((changed_pods, places, signs))
     affected = relevant.filters if relevant is not None and (pods.size or nominees.size) else frozenset()
     failed, exact = np.zeros(len(nodes), dtype=np.bool_), True
@@ -72,15 +72,17 @@ def hopeless(
             if not isinstance(plugin, NodeResourcesFit) and plugin.name not in without:
                 failed |= ~plugin.passing(data, state, i)[nodes]
             continue
-        results = [v for change in changes if (v := plugin.judge_after(data, nodes, *change)) is not None]
+        results = [plugin.judge_after(data, nodes, *change) for change in changes]
         for verdicts in results:
-            failed |= verdicts != 0
-        if len(results) < len(changes):
-            exact, same = False, np.bincount(positions, minlength=len(nodes)) == 0
-            failed |= same & ~plugin.passing(data, state, i)[nodes]
-            for place in set(
-                nominee_positions[same[nominee_positions] & ~failed[nominee_positions]].tolist()
-            ):
+            if verdicts is not None:
+                failed |= verdicts != 0
+        if any(verdicts is None for verdicts in results):
+            # The filter cannot evaluate a change in bulk, so only nodes that no pod leaves are decided.
+            exact = False
+            no_pod_leaves = np.bincount(positions, minlength=len(nodes)) == 0
+            failed |= no_pod_leaves & ~plugin.passing(data, state, i)[nodes]
+            undecided = no_pod_leaves[nominee_positions] & ~failed[nominee_positions]
+            for place in set(nominee_positions[undecided].tolist()):
                 failed[place] = _rejects(plugin, data, state, i, int(nodes[place]))
     return failed, exact
 

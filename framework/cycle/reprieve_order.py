@@ -43,9 +43,9 @@ def protected(
     left after the earlier potential victims. Pods that a queueing system may preempt are left to it.
     """
     never_evict = never_evict_mask(cluster)
-    protected_pods: set[int] = (
-        set() if never_evict is None else {j for j in lower if never_evict[j] and not state.terminating[j]}
-    )
+    protected_pods: set[int] = set()
+    if never_evict is not None:
+        protected_pods.update(j for j in lower if never_evict[j] and not state.terminating[j])
     protected_pods.update(j for j in lower if victim_class(cluster, j))
     guarded = set(_guarded(cluster, state, lower, priority))
     used: dict[int, int] = {}
@@ -74,7 +74,8 @@ def violating(
     guarded = set(_guarded(cluster, state, lower, priority))
     used: dict[int, int] = {}
     violating_pods: set[int] = set()
-    for j in sorted(lower, key=lambda j: j not in guarded) if guarded else lower:
+    guarded_first = sorted(lower, key=lambda j: j not in guarded) if guarded else lower
+    for j in guarded_first:
         for b in pdb_tracker.charges(j):
             used[b] = used.get(b, 0) + 1
             if used[b] > pdb_tracker.allowed[b]:

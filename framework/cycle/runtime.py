@@ -1,5 +1,10 @@
 """The scheduling framework of one profile: calls plugins at their extension points.
 
+`cycle` and `preemption` use it to filter and score nodes. Pods (`i`) and nodes (`n`) are indices into the
+`Cluster`; N is the number of nodes and K of a subset. A filter returns a *verdict* for each node: 0 passes,
+and any other value is a reason. A *view* holds the cached results of one class of equivalent pods
+(`class_view`), and a *fork* is a filter's copy of its data for one node.
+
 Source: kube-scheduler 1.34.1 framework/runtime/framework.go, schedule_one.go.
 """
 
@@ -64,7 +69,9 @@ class Framework:
             return [plugins[name] for name in profile.points[point]]
 
         self._pre_filters = [p for p in plugins_at(PRE_FILTER) if isinstance(p, FilterPlugin)]
-        lost, unscored = profile.missing_state(FILTER, PRE_FILTER), profile.missing_state(SCORE, PRE_SCORE)
+        # Plugins whose PreFilter or PreScore is disabled although they need it are replaced by failing ones.
+        lost = profile.missing_state(FILTER, PRE_FILTER)
+        unscored = profile.missing_state(SCORE, PRE_SCORE)
         filters = (
             p if p in self._pre_filters else without_pre_filter(cluster, p, lost=p.name in lost)
             for p in plugins_at(FILTER)
@@ -75,11 +82,12 @@ class Framework:
         self._binding = Binding(cluster, profile)
         # A plugin without PreFilter (NodeName, ...) still prepares its verdicts, after all that have one.
         self._order = [*self._pre_filters, *(p for p in self._filters if p not in self._pre_filters)]
-        self._of_taints = [p for p in self._order if type(p).follow_taints is not Plugin.follow_taints]
+        self._taint_readers = [p for p in self._order if type(p).follow_taints is not Plugin.follow_taints]
         self._static_masks = StaticMasks(
             cluster, self._binding, self._order, self._filters, self._pre_filters
         )
         self._cached_pre_filters: dict[int, CachedPreFilter | None] = {}
+        # The latest result of `pre_filter`: (version of the state, pod class, result).
         self._last: tuple[int, int, CycleState] | None = None
         self._relevant: dict[Hashable, RelevantPods | None] = {}
         self._relevant_size = 0
@@ -100,11 +108,10 @@ class Framework:
             return last[2]
         cycle = CycleState(i)
         claimless_class = self.cluster.pods[i].but_claims
-        constant = (
-            self._cached_pre_filters[claimless_class]
-            if claimless_class in self._cached_pre_filters
-            else self._cache_pre_filters(state, i)
-        )
+        if claimless_class in self._cached_pre_filters:
+            constant = self._cached_pre_filters[claimless_class]
+        else:
+            constant = self._cache_pre_filters(state, i)
         order = self._order
         if constant is not None:
             cycle.outside, order = constant.outside, constant.stateful
@@ -178,11 +185,9 @@ class Framework:
                 )
                 if np.count_nonzero(plugin_verdicts):
                     rejected = np.logical_and(plugin_verdicts, passed).nonzero()[0]
-                    rejected_by[rejected], verdicts[rejected], passed[rejected] = (
-                        k,
-                        plugin_verdicts[rejected],
-                        False,
-                    )
+                    rejected_by[rejected] = k
+                    verdicts[rejected] = plugin_verdicts[rejected]
+                    passed[rejected] = False
         if not (nominated and state.nominated and cycle.rejected is None):
             return FilterResult(cycle, state, rejected_by, verdicts)
         nominated_pods = NominatedPods(state, i, cycle, self.relevant_pods(cycle))
@@ -342,7 +347,7 @@ class Framework:
 
         PreferNoSchedule taints must be unchanged, and no spread constraint may count nodes by their taints.
         """
-        for plugin in self._of_taints:
+        for plugin in self._taint_readers:
             plugin.follow_taints(nodes)
         self._static_masks.forget()
         self._last = None
@@ -350,7 +355,9 @@ class Framework:
 
     def forget_pods(self) -> None:
         """Clear the per-pod caches after pods of existing classes were added."""
-        self._last, self._relevant, self._relevant_size = None, {}, 0
+        self._last = None
+        self._relevant = {}
+        self._relevant_size = 0
 
     def static_mask(self, i: int) -> Bools:
         """Return where pod i passes the filters that do not depend on other pods; bool[N], shared."""

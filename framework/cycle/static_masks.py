@@ -39,7 +39,9 @@ class StaticMasks:
     ) -> None:
         self._cluster = cluster
         self._binding = binding
-        self._order, self._filters, self._pre_filters = order, filters, pre_filters
+        self._order = order
+        self._filters = filters
+        self._pre_filters = pre_filters
         self._masks: dict[int, Bools] = {}
         self._by_claimless_class: dict[int, Bools] = {}
         self._pool = ArrayPool()
@@ -49,8 +51,10 @@ class StaticMasks:
         info = self._cluster.pods[i]
         mask = self._masks.get(info.cls)
         if mask is None:
-            never = self._binding.never(i) or any(plugin.refuses(i) for plugin in self._pre_filters)
-            mask = self._pool.shared(np.zeros(self._cluster.n_nodes, np.bool_)) if never else self._passed(i)
+            if self._binding.never(i) or any(plugin.refuses(i) for plugin in self._pre_filters):
+                mask = self._pool.shared(np.zeros(self._cluster.n_nodes, np.bool_))
+            else:
+                mask = self._passed(i)
             self._masks[info.cls] = mask
         return mask
 
@@ -72,6 +76,7 @@ class StaticMasks:
                     if possible is not None and plugin in self._filters:
                         mask &= possible
                     continue
+                # A static filter ignores the state, and its data is a verdict for each node, where 0 passes.
                 data = plugin.pre_filter(cast("State", None), i)
                 if isinstance(data, Status):
                     mask[:] = False

@@ -21,4 +21,5 @@ class ArrayPool:
         """Return the pooled array equal to `array`, adding it if it is new. Do not modify either."""
         content = array.tobytes()
         first: _Array = self._arrays.setdefault((array.dtype, array.shape, hash(content)), array)
+        # After a hash collision the contents differ, and the new array stays outside the pool.
         return first if first is array or first.tobytes() == content else array

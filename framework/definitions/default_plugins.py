@@ -1,4 +1,6 @@
-"""The plugins of the default profile and their extension points: the one registry.
+"""The registry of kube-scheduler's default plugins, with the extension points that each implements.
+
+`registry.PluginEntry` explains the fields of an entry.
 
 Source: kube-scheduler apis/config/v1/default_plugins.go and the plugins' own files.
 """

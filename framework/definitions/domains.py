@@ -1,4 +1,7 @@
-"""Topology domains: the sets of nodes that have the same value of one label, such as a zone."""
+"""Topology domains: the sets of nodes that have the same value of one label, such as a zone.
+
+The spread and affinity plugins count pods by domain with these arrays. N is the number of nodes.
+"""
 
 from array import array
 from collections.abc import Sequence
@@ -68,6 +71,7 @@ class Domains:
         self.size = len(numbers)
         self.ids = ids
         self.present: Bools = ids >= 0
+        # Like `ids`, but nodes without the label go to an extra last bin, so that this can index an array.
         self._bins = np.where(self.present, ids, self.size).astype(np.intp)
         self.bins = Bins(self._bins, self.size)
         self._subsets: dict[bytes, Bins] = {}

@@ -60,6 +60,8 @@ class Profile:
         The release's plugins by name, including those that the profile does not call.
     workload_cycle : WorkloadCycle
         How the groups of its pods are scheduled.
+    configured : KubeSchedulerProfile
+        The profile as the configuration gives it.
     """
 
     scheduler_name: str
@@ -186,13 +188,14 @@ def _expand(
         return tuple(enabled)
     from_multi = [r.name for r in multi if point in plugins[r.name].points and r.name not in disabled]
     overrides = [name for name in enabled if name in from_multi]
-    plain = [name for name in from_multi if name not in overrides]
-    return (*overrides, *plain, *(name for name in enabled if name not in overrides))
+    inherited = [name for name in from_multi if name not in overrides]
+    return (*overrides, *inherited, *(name for name in enabled if name not in overrides))
 
 
 def _check(
     profile: KubeSchedulerProfile, refs: Iterable[tuple[str, PluginRef]], available: Mapping[str, PluginEntry]
 ) -> None:
+    """Raise `KubestowError` if a plugin is unknown, lacks its extension point, or is listed twice."""
     seen: set[tuple[str, str]] = set()
     for point, ref in refs:
         where = f"KubeSchedulerConfiguration: profile {profile.scheduler_name}: plugins.{spelled(point)}"
@@ -232,6 +235,7 @@ def expand(profile: KubeSchedulerProfile, release: Release, gates: FeatureGates)
     available = release.enabling(gates.on).plugins
     sets: dict[str, PluginSet] = {point: getattr(plugins, point) for point in POINTS}
     sets[_MULTI_POINT] = plugins.multi_point
+    # Coscheduling has its own queue sort, which is not modelled; PrioritySort takes its place.
     if plugins.queue_sort.enables(_COSCHEDULING) or plugins.multi_point.enables(_COSCHEDULING):
         sets[QUEUE_SORT] = PluginSet(enabled=(PluginRef(name=names.PRIORITY_SORT),))
     for point, chosen in sets.items():

@@ -27,7 +27,7 @@ def rows_of(numbers: Sequence[int]) -> Rows:
 
 
 def block(table: NDArray[Any], rows: Rows, nodes: Ints | slice) -> NDArray[Any]:
-    """Return some rows of a table for some nodes; (rows, nodes), a view where both are slices."""
+    """Return the given rows and node columns of a table. If both are slices, the result is a view."""
     if isinstance(nodes, slice):
         return table[rows, nodes]
     if isinstance(rows, slice):

@@ -20,7 +20,7 @@ from .capacity import Amounts
 from .claims import Alternative
 from .devices import Device, DeviceId, qualified
 
-_SHARES: Final = uuid.UUID("6f6f8f9a-0d0e-5b0c-9d2b-0b9a3f1f2f10")
+_SHARE_ID_NAMESPACE: Final = uuid.UUID("6f6f8f9a-0d0e-5b0c-9d2b-0b9a3f1f2f10")
 _NAME: Final = "metadata.name"
 
 
@@ -140,7 +140,9 @@ def write(claim: str, picks: Iterable[Pick], node: str) -> Allocation:
             id=pick.device.id,
             admin=pick.alternative.admin,
             # Upstream draws a random ID. This one is derived from the decision, so that runs repeat.
-            share="" if pick.consumed is None else str(uuid.uuid5(_SHARES, f"{claim} {k} {pick.device.id}")),
+            share=""
+            if pick.consumed is None
+            else str(uuid.uuid5(_SHARE_ID_NAMESPACE, f"{claim} {k} {pick.device.id}")),
             consumed=tuple((pick.consumed or {}).items()),
         )
         for k, pick in enumerate(picks)
@@ -227,10 +229,12 @@ def has_failed(claim: api.ResourceClaim, now: datetime) -> bool:
         if not result.binding_conditions:
             continue
         status = statuses.get((result.driver, result.pool, result.device, result.share_id))
-        true = set() if status is None else {c.type for c in status.conditions if c.status == "True"}
-        if not true.isdisjoint(result.binding_failure_conditions):
+        true_conditions = (
+            set() if status is None else {c.type for c in status.conditions if c.status == "True"}
+        )
+        if not true_conditions.isdisjoint(result.binding_failure_conditions):
             return True
-        if not true.issuperset(result.binding_conditions):
+        if not true_conditions.issuperset(result.binding_conditions):
             since = allocation.allocation_timestamp
             return since is not None and since + BINDING_TIMEOUT < now
     return False

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
     from .state import ClaimState
 
+# The allocator's verdicts on a node. They are also the verdicts of the DynamicResources filter.
 FITS: Final = 0
 NO_FIT: Final = 1
 TIMEOUT: Final = 3
@@ -113,9 +114,9 @@ class AllocationCache:
         inventory = self._inventory
         view, counters = inventory.view(n), inventory.counters
         exhausted = []
-        for number in sorted(
-            {number for pool in view.pools for device in pool.devices for number, _ in device.counters}
-        ):
+        devices = [device for pool in view.pools for device in pool.devices]
+        counter_numbers = {number for device in devices for number, _ in device.counters}
+        for number in sorted(counter_numbers):
             freed = counters.without_limit(number)
             if allocate(view, self._specs, claims, freed, self._options) is not None:
                 amounts = (amount for i, amount in counters.consumers[number].items() if claims.held(i))

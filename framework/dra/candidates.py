@@ -32,6 +32,7 @@ def candidates(view: View, selection: Selection | None) -> tuple[DeviceCandidate
 
 
 def _scan(view: View, selection: Selection) -> Iterator[DeviceCandidate]:
+    """Yield the candidates of a selection among the pools that one node can access."""
     for pool in view.pools:
         if pool.invalid and not view.tolerant:
             yield DeviceCandidate(None, AllocatorError(f"pool {pool.name} is invalid: {pool.invalid}"))

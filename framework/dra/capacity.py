@@ -25,9 +25,9 @@ def rounded(requested: Fraction | None, capacity: api.DeviceCapacity) -> Fractio
     if policy is None:
         return capacity.value if requested is None else requested
     if requested is None:
-        requested = capacity.value if policy.default is None else policy.default
         if policy.default is not None:
-            return requested
+            return policy.default
+        requested = capacity.value
     if policy.valid_range is not None:
         return _in_range(requested, policy.valid_range)
     if policy.valid_values:
@@ -39,15 +39,15 @@ def _in_range(requested: Fraction, allowed: api.CapacityRequestPolicyRange) -> F
     minimum = allowed.min if allowed.min is not None else Fraction(0)
     amount = max(requested, minimum)
     if allowed.step:
-        steps = -((minimum - amount) // allowed.step)
+        steps = -((minimum - amount) // allowed.step)  # rounded up
         amount = minimum + steps * allowed.step
     return None if allowed.max is not None and amount > allowed.max else amount
 
 
 def capacities(device: api.Device, driver: str) -> dict[str, api.DeviceCapacity]:
     """Return a device's capacities by full name; one spelled with its domain wins over one without."""
-    spelled = sorted(device.capacity.items(), key=lambda item: "/" in item[0])
-    return {qualified(name, driver): capacity for name, capacity in spelled}
+    qualified_last = sorted(device.capacity.items(), key=lambda item: "/" in item[0])
+    return {qualified(name, driver): capacity for name, capacity in qualified_last}
 
 
 def consumption(device: api.Device, driver: str, requested: Mapping[str, Fraction]) -> Amounts | None:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ...models.kubernetes.node import Node
     from ...models.snapshot import Snapshot
 
-_MAX_RESULTS = 32
+_MAX_RESULTS = 32  # the API's limit on the devices of one claim
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,6 +119,7 @@ class _ClaimCheck:
         for name, (_, device_request) in alternatives.items():
             if name in served:
                 yield from self._check_alternative(f"{self._where}: {name}", device_request, served[name])
+        # For each device: (the request's name, the name of its chosen alternative, the device).
         allocated = [
             (alternatives[result.request][0], result.request, self._accessible[result.id])
             for result in results
@@ -126,7 +127,7 @@ class _ClaimCheck:
         ]
         for constraint in self._item.claim.constraints:
             yield from self._check_constraint(constraint, allocated)
-        yield from self._check_nodes([served for _, _, served in allocated])
+        yield from self._check_nodes([device for _, _, device in allocated])
 
     def _alternatives(self) -> Iterator[tuple[str, tuple[str, AnyRequest]]]:
         """Iterate over the requests and subrequests that results may refer to, with their names."""
@@ -142,7 +143,8 @@ class _ClaimCheck:
         if device_request.allocation_mode == "ExactCount" and len(results) != device_request.count:
             yield f"{where} has {len(results)} devices, not {device_request.count}"
         if not self._devices.release.repeated_shares:
-            twice = {r.id for k, r in enumerate(results) if r.share and r.id in {s.id for s in results[:k]}}
+            ids = [result.id for result in results]
+            twice = {result.id for k, result in enumerate(results) if result.share and result.id in ids[:k]}
             yield from (f"{where} has {id_} twice" for id_ in sorted(twice))
         admin = isinstance(device_request, api.ExactDeviceRequest) and device_request.admin_access
         for result in results:

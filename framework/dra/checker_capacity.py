@@ -1,4 +1,8 @@
-"""The checker's capacity rules: exclusive use of devices, shared capacities and counters."""
+"""The capacity rules of `checker`: exclusive use of devices, shared capacities and counters.
+
+A device is allocated either exclusively to one claim, or in *shares* that each consume some of its capacity.
+Partitions of one physical device consume common *counters*. Each check yields a message for every violation.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -15,7 +19,7 @@ def has_capacities(request: AnyRequest, published: PublishedDevice) -> bool:
     requests = request.capacity.requests if request.capacity is not None else {}
     capacities = _capacities(published)
     for name, amount in requests.items():
-        capacity = capacities.get(_full(published.driver, name))
+        capacity = capacities.get(_qualified_name(published.driver, name))
         if capacity is None or amount > capacity.value:
             return False
     return True
@@ -36,18 +40,18 @@ def of_result(
         return
     consumed = dict(result.consumed)
     requests = request.capacity.requests if request.capacity is not None else {}
-    requested = {_full(published.driver, name): amount for name, amount in requests.items()}
+    requested = {_qualified_name(published.driver, name): amount for name, amount in requests.items()}
     for name, capacity in _capacities(published).items():
         amount = consumed.get(name)
         if amount is None:
             yield f"{where} consumes no {name} of {result.id}"
-        elif amount < requested.get(name, 0) or not _legal(amount, capacity):
+        elif amount < requested.get(name, 0) or not _allowed_by_policy(amount, capacity):
             yield f"{where} consumes {format_quantity(amount)} of {name} of {result.id}: not a valid amount"
         elif name not in requested and amount != _default_amount(capacity):
             yield f"{where} consumes {format_quantity(amount)} of {name} of {result.id} without requesting it"
 
 
-def _legal(amount: Fraction, capacity: api.DeviceCapacity) -> bool:
+def _allowed_by_policy(amount: Fraction, capacity: api.DeviceCapacity) -> bool:
     policy = capacity.request_policy
     if policy is None or amount == policy.default:
         return True
@@ -78,7 +82,7 @@ def faults(
         The claims that may be blamed. Overcommitment that existed before them is not reported.
     """
     blamed = frozenset(new)
-    fresh: set[Id] = {result.id for key in new for result in allocations[key].results}
+    newly_allocated: set[Id] = {result.id for key in new for result in allocations[key].results}
     published = {
         PublishedDevice(item, device).id: PublishedDevice(item, device)
         for item in devices.slices
@@ -90,24 +94,26 @@ def faults(
         in_claim: Counter[Id] = Counter()
         for result in allocation.results:
             share = bool(result.share) and devices.sharing
-            in_claim[result.id] += not share
+            in_claim[result.id] += 0 if share else 1
             if share and not result.admin:
                 shares.setdefault(result.id, []).append(result)
             elif not result.admin:
                 exclusive[result.id] += 1
         if key in blamed:
             yield from (f"claim {key}: has {'/'.join(id_)} twice" for id_, n in in_claim.items() if n > 1)
-    shared = {id_ for id_ in fresh if id_ not in published or devices.shared(published[id_].device)}
-    for id_ in fresh:
+    shared = {id_ for id_ in newly_allocated if id_ not in published or devices.shared(published[id_].device)}
+    for id_ in newly_allocated:
         # Shares allocated before a device stopped being shared do not block an exclusive claim: upstream only
         # looks for shares on shareable devices.
-        holders = exclusive[id_] + (id_ in shared and id_ in shares)
+        holders = exclusive[id_]
+        if id_ in shared and id_ in shares:
+            holders += 1
         if holders > 1:
             yield f"device {'/'.join(id_)}: belongs to {holders} claims"
     for id_ in shared & shares.keys() & published.keys():
         yield from _capacity_faults(published[id_], shares[id_])
     if devices.partitions:
-        yield from _counter_faults(devices.slices, {*exclusive, *shares}, fresh)
+        yield from _counter_faults(devices.slices, {*exclusive, *shares}, newly_allocated)
 
 
 def _capacity_faults(published: PublishedDevice, shares: Sequence[DeviceResult]) -> Iterator[str]:
@@ -121,7 +127,13 @@ def _capacity_faults(published: PublishedDevice, shares: Sequence[DeviceResult])
             )
 
 
-def _counter_faults(slices: Sequence[api.ResourceSlice], allocated: set[Id], fresh: set[Id]) -> Iterator[str]:
+def _counter_faults(
+    slices: Sequence[api.ResourceSlice], allocated: set[Id], newly_allocated: set[Id]
+) -> Iterator[str]:
+    """Yield a message for each over-consumed counter that a newly allocated device consumes.
+
+    A slice with both devices and counters keeps its counters to itself. Other counters belong to the pool.
+    """
     total: dict[tuple[str, ...], Fraction] = {}
     value: dict[tuple[str, ...], Fraction] = {}
     touched: set[tuple[str, ...]] = set()
@@ -141,7 +153,7 @@ def _counter_faults(slices: Sequence[api.ResourceSlice], allocated: set[Id], fre
                 for name, counter in consumption.counters.items():
                     key = (*scope, consumption.counter_set, name)
                     total[key] = total.get(key, Fraction(0)) + counter.value
-                    if id_ in fresh:
+                    if id_ in newly_allocated:
                         touched.add(key)
     for key in touched:
         if total[key] > value.get(key, Fraction(0)):
@@ -149,11 +161,11 @@ def _counter_faults(slices: Sequence[api.ResourceSlice], allocated: set[Id], fre
             yield f"counter {'/'.join(key)}: {consumed} consumed, but the capacity is {available}"
 
 
-def _full(driver: str, name: str) -> str:
+def _qualified_name(driver: str, name: str) -> str:
     return name if "/" in name else f"{driver}/{name}"
 
 
 def _capacities(published: PublishedDevice) -> dict[str, api.DeviceCapacity]:
     capacity, driver = published.device.capacity, published.driver
-    short = {_full(driver, name): item for name, item in capacity.items() if "/" not in name}
+    short = {_qualified_name(driver, name): item for name, item in capacity.items() if "/" not in name}
     return short | {name: item for name, item in capacity.items() if "/" in name}

@@ -60,22 +60,21 @@ class PublishedPools:
         self._partitions = partitions
         self._pools = _by_pool(enabled)
         self._all_pools = _by_pool(all_slices)
-        # Node-local pools by node name. Pools that several nodes may see are under "".
-        self._numbered: dict[str, list[tuple[int, tuple[str, str]]]] = {}
+        # Node name -> (position, name) of its local pools. Pools that several nodes may see are under "".
+        self._pools_by_node: dict[str, list[tuple[int, tuple[str, str]]]] = {}
         for number, (name, slices) in enumerate(self._pools.items()):
             node_names = {_only_node(item) for item in slices}
             for node_name in {""} if "" in node_names else node_names:
-                self._numbered.setdefault(node_name, []).append((number, name))
+                self._pools_by_node.setdefault(node_name, []).append((number, name))
 
     def of(self, node: "Node", sees: Sees) -> Iterator[PublishedPool]:
         """Iterate over the pools that a node sees."""
-        candidates = sorted((*self._numbered.get("", ()), *self._numbered.get(node.name, ())))
-        for name, slices in ((name, self._pools[name]) for _, name in candidates):
-            pool = (
-                self._pool_from_all(name, slices, node, sees)
-                if self._validates_whole_pools
-                else _pool_from_visible(name, slices, node, sees)
-            )
+        candidates = sorted((*self._pools_by_node.get("", ()), *self._pools_by_node.get(node.name, ())))
+        for _, name in candidates:
+            if self._validates_whole_pools:
+                pool = self._pool_from_all(name, self._pools[name], node, sees)
+            else:
+                pool = _pool_from_visible(name, self._pools[name], node, sees)
             if pool is not None:
                 yield pool
 
@@ -103,6 +102,7 @@ class PublishedPools:
         return PublishedPool(name, [item for item in visible if usable and item.spec.devices], complete)
 
     def _is_consistent(self, visible: list[api.ResourceSlice], members: list[api.ResourceSlice]) -> bool:
+        """Whether device and counter set names are unique, and every consumed counter is declared."""
         names = Counter(device.name for item in visible for device in item.spec.devices)
         if any(number > 1 for number in names.values()):
             return False

@@ -65,6 +65,7 @@ class PublishedDevices:
 
     def __init__(self, snapshot: "Snapshot") -> None:
         gates = snapshot.feature_gates.known_to(snapshot.kube_version)
+        # Each flag says whether a DRA feature gate is on.
         self._tainting = gates.enabled("DRADeviceTaints")
         self.sharing = gates.enabled("DRAConsumableCapacity")
         self._binding = gates.enabled("DRADeviceBindingConditions")
@@ -98,9 +99,7 @@ class PublishedDevices:
                 for item in pool.slices
                 for device in item.spec.devices
             )
-            accessible = {
-                published.id: published for published in published if published.accessible_from(node)
-            }
+            accessible = {device.id: device for device in published if device.accessible_from(node)}
             self._accessible[node.name] = accessible
         return accessible
 
@@ -179,6 +178,7 @@ class PublishedDevices:
         return typed_values
 
     def _value(self, item: api.DeviceAttribute) -> Any:
+        """Return an attribute's value in the form that a CEL selector sees."""
         if item.version_value is not None:
             return pack_version(parse_version(item.version_value))
         given = (item.int_value, item.bool_value, item.string_value)
@@ -262,9 +262,9 @@ def _sees(node: "Node", item: api.ResourceSlice) -> bool:
 def _by_domain(values: Mapping[str, Any], driver: str) -> dict[str, dict[str, Any]]:
     """Group named values by domain; a fully qualified name takes precedence."""
     grouped: dict[str, dict[str, Any]] = {}
-    for spelled in (False, True):
+    for is_qualified in (False, True):
         for name, value in values.items():
-            if ("/" in name) == spelled:
-                domain, short = name.split("/", 1) if spelled else (driver, name)
+            if ("/" in name) == is_qualified:
+                domain, short = name.split("/", 1) if is_qualified else (driver, name)
                 grouped.setdefault(domain, {})[short] = value
     return grouped

@@ -40,9 +40,10 @@ class Alternative:
     count : int
         The number of devices requested, unless `all_devices` is set.
     admin : bool
+        Whether it requests `adminAccess`.
     tolerations : tuple of DeviceToleration
     capacity_requests : dict
-        Capacity requests.
+        The requested amount of each device capacity, by name.
     error : AllocatorError or None
         Why the allocator rejects it without a search.
     """
@@ -76,7 +77,7 @@ class Alternative:
 
 @dataclass(slots=True, eq=False)
 class Request:
-    """A request: one `Alternative`, or the first satisfiable one of several."""
+    """A request: one exact `Alternative`, or if `prioritized`, the first satisfiable one of a list."""
 
     name: str
     alternatives: tuple[Alternative, ...]
@@ -144,11 +145,11 @@ class ClaimSpecs:
     def _read(self, claim: api.DeviceClaim) -> ClaimSpec:
         constraints: list[Constraint] = []
         error: AllocatorError | None = None
-        distinct = self._gates.enabled("DRAConsumableCapacity")
+        allows_distinct = self._gates.enabled("DRAConsumableCapacity")
         for k, item in enumerate(claim.constraints):
             if item.match_attribute is not None:
                 constraints.append(Constraint(item.match_attribute, False, frozenset(item.requests)))
-            elif item.distinct_attribute is not None and distinct:
+            elif item.distinct_attribute is not None and allows_distinct:
                 constraints.append(Constraint(item.distinct_attribute, True, frozenset(item.requests)))
             else:
                 text = f", constraint #{k}: empty constraint (unsupported constraint type?)"

@@ -31,6 +31,7 @@ IN_MEMORY: Final = "<extended-resources>"
 
 def class_by_resource(classes: Iterable[DeviceClass]) -> dict[str, str]:
     """Return the DeviceClass of each resource; if several name the same resource, the newest wins."""
+    # Later entries overwrite earlier ones, so the newest class comes last. The smallest name wins ties.
     listed = sorted(classes, key=lambda item: item.name, reverse=True)
     listed.sort(key=lambda item: item.metadata.creation_timestamp or EARLIEST)
     classes_by_resource = {f"{PREFIX}{item.name}": item.name for item in listed}
@@ -62,7 +63,7 @@ def requested(cluster: "Cluster", i: int) -> tuple[str, ...]:
 @cached(Dependency.NODES)
 def offered(cluster: "Cluster", resource: str) -> Bools:
     """Return which nodes offer a resource themselves; bool[N], shared."""
-    minimum = 0 if cluster.release.empty_offers else 1
+    minimum = 0 if cluster.release.empty_offers else 1  # a node that does not list the resource gets -1
     amounts = [node.status.allocatable.get(resource, -1) for node in cluster.nodes]
     return np.array([amount >= minimum for amount in amounts], dtype=np.bool_)
 

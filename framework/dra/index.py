@@ -1,6 +1,8 @@
-"""The index of a cluster's devices and claims.
+"""The index of a cluster's devices and ResourceClaims: the data about them that is constant during a round.
 
-Selectors are compiled only when a pod needs devices, so never if all claims belong to running pods.
+`state.ClaimState` holds the allocations and reservations, which change. A pod `i` is an index into
+`Cluster.pods`, and a claim's key is `namespace/name`. Selectors are compiled only when a pod needs devices,
+so never if all claims belong to running pods.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -46,9 +48,9 @@ class DeviceIndex:
     classes : dict
         DeviceClasses by name.
     shares : bool
-        Whether devices may be shared by capacity (gate).
+        Whether the feature gates let several claims share a device's capacity.
     grouped : bool
-        Whether pod groups have claims (gates).
+        Whether the feature gates let pod groups have claims.
     """
 
     def __init__(self, cluster: "Cluster") -> None:
@@ -66,7 +68,8 @@ class DeviceIndex:
     @cached_property
     def initial_allocations(self) -> dict[str, Allocation]:
         """The allocations of the input by claim, the same objects in every state."""
-        binding, now = self.cluster.gates.enabled("DRADeviceBindingConditions"), self.cluster.snapshot.now
+        binding = self.cluster.gates.enabled("DRADeviceBindingConditions")
+        now = self.cluster.snapshot.now
         return {
             key: read(claim.status.allocation, failed=binding and has_failed(claim, now))
             for key, claim in self.claims.items()
@@ -109,6 +112,7 @@ class DeviceIndex:
         return selections
 
     def _selectors(self) -> Iterator[tuple[KubeObject, str, Sequence[api.DeviceSelector]]]:
+        """Yield every list of selectors in the input, with its object and its parent field's path."""
         snapshot = self.cluster.snapshot
         for item in snapshot.device_classes:
             yield item, "spec", item.spec.selectors

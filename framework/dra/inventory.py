@@ -47,6 +47,7 @@ class Inventory:
 
     def __init__(self, cluster: "Cluster") -> None:
         self._cluster = cluster
+        # Each flag says whether a DRA feature gate is on.
         self._partitions = cluster.gates.enabled("DRAPartitionableDevices")
         self._binding = cluster.gates.enabled("DRADeviceBindingConditions")
         self._lists = cluster.gates.enabled("DRAListTypeAttributes")
@@ -194,6 +195,7 @@ class Inventory:
             multi_node = [s for s in self._multi_node if s.nodes is None or s.nodes[n]]
             slices = sorted((*self._local.get(n, ()), *multi_node), key=lambda s: s.number)
             name = self._cluster.node_names[n]
+            # Nodes that see the same slices share a view (-1), unless access differs within those slices.
             private_node = (
                 n if self._pools.has_private_view(name) or any(s.per_device for s in slices) else -1
             )
@@ -202,16 +204,16 @@ class Inventory:
             if view is None:
                 pools = self._pools.of(slices, name)
                 # Pools whose devices bind under conditions come last.
-                last = sorted(pools, key=lambda p: any(d.spec.binding_conditions for d in p.devices))
-                view = self._views[key] = View(tuple(last), n, self._pools.tolerant)
+                ordered = sorted(pools, key=lambda p: any(d.spec.binding_conditions for d in p.devices))
+                view = self._views[key] = View(tuple(ordered), n, self._pools.tolerant)
             self._of_node[n] = view
         return view
 
 
 def _attributes(spec: api.Device, driver: str, *, lists: bool) -> dict[str, Attribute]:
     """Return attributes by full name; one that is spelled with its domain wins over one without."""
-    spelled = sorted(spec.attributes.items(), key=lambda item: "/" in item[0])
-    return {qualified(name, driver): _typed(attribute, lists=lists) for name, attribute in spelled}
+    qualified_last = sorted(spec.attributes.items(), key=lambda item: "/" in item[0])
+    return {qualified(name, driver): _typed(attribute, lists=lists) for name, attribute in qualified_last}
 
 
 def _typed(attribute: api.DeviceAttribute, *, lists: bool) -> Attribute:

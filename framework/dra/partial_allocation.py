@@ -104,12 +104,14 @@ class ConstraintError(Exception):
 
 
 class _Chosen(NamedTuple):
+    """A chosen device; `counted` is true if choosing it consumed its counters."""
+
     pick: Pick
     counted: bool
 
 
 class PartialAllocation:
-    """A partial allocation that supports backtracking.
+    """A partial allocation that supports backtracking. `c` is the index of a claim in `specs`.
 
     Attributes
     ----------
@@ -195,12 +197,12 @@ class PartialAllocation:
         if counted and not self._counters_suffice(device):
             return False
         if device.taints and not tolerated(device.taints, alternative.tolerations):
-            self._lose(device, counted=counted)
+            self._leak_counters(device, counted=counted)
             return False
         if not self._constraints[c].add(alternative, device):
             if must:
                 raise ConstraintError
-            self._lose(device, counted=counted)
+            self._leak_counters(device, counted=counted)
             return False
         consumed = alternative.consumption(device) if device.shared else None
         if consumed is None:
@@ -225,9 +227,9 @@ class PartialAllocation:
 
     def kind(self, device: Device) -> Hashable:
         """Return a key that is equal for exclusive devices that are interchangeable in this search."""
-        fixed = self._kinds.get(device.number)
-        if fixed is None:
-            fixed = self._kinds[device.number] = (
+        constant_part = self._kinds.get(device.number)
+        if constant_part is None:
+            constant_part = self._kinds[device.number] = (
                 tuple(selection.match(device) for selection in self._selections),
                 tuple(
                     alternative.consumption(device) is None for alternative in self._with_capacity_requests
@@ -240,9 +242,9 @@ class PartialAllocation:
                 tuple((taint.key, taint.value, taint.effect) for taint in device.taints),
                 self._usage.in_use(device.identity),
             )
-        return fixed, tuple(self._claims.get(device.identity, ()))
+        return constant_part, tuple(self._claims.get(device.identity, ()))
 
-    def _lose(self, device: Device, *, counted: bool) -> None:
+    def _leak_counters(self, device: Device, *, counted: bool) -> None:
         """Keep the counters of a rejected device consumed, in releases that do so."""
         if counted and self._loses:
             self._count(device, 1)

@@ -5,6 +5,9 @@ independent, so `search` would return the first ones with enough capacity, or fa
 other cases, including those that could time out, go to `search`.
 
 Eligible devices are computed once for nodes with equivalent devices.
+
+A device is *plain* if the fast path can handle it (`_is_plain`). A `View` holds the devices that one node can
+access, and `Shares.want` is the request.
 """
 
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -85,7 +88,7 @@ def plain_shares(view: "View", specs: "Sequence[ClaimSpec]", *, repeated: bool) 
         return None
     key = (shape, repeated)
     if key not in spec.cache:
-        spec.cache[key] = _read(view, spec, repeated=repeated)
+        spec.cache[key] = _compute_shares(view, spec, repeated=repeated)
     shares: Shares | None = spec.cache[key]
     return shares
 
@@ -116,7 +119,7 @@ def _is_plain(device: "Device") -> bool:
     return plain and len(device.spec.capacity) == 1
 
 
-def _read(view: "View", spec: ClaimSpec, *, repeated: bool) -> Shares | None:
+def _compute_shares(view: "View", spec: ClaimSpec, *, repeated: bool) -> Shares | None:
     if spec.constraints or spec.constraint_error is not None or len(spec.requests) != 1:
         return None
     [request] = spec.requests

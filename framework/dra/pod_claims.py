@@ -69,7 +69,7 @@ class PodClaims:
         return tuple(dict.fromkeys(claims))
 
     def _group_of(self, pod: Pod, entry: PodResourceClaim) -> PodGroup | None:
-        """Return the pod's group where the entry is one of the group's: same name, same source."""
+        """Return the pod's group if the group has a claim entry with the same name and source; else None."""
         reference = pod.spec.scheduling_group
         if reference is None or not self._groups:
             return None

@@ -10,6 +10,9 @@ release:
   skipped.
 
 Source: k8s.io/dynamic-resource-allocation/structured (pools_stable.go, pools_incubating.go).
+
+A *counter slice* has counters but no devices. A class is `tolerant` if the allocator skips an invalid pool,
+instead of ending with an error.
 """
 
 from __future__ import annotations
@@ -87,12 +90,15 @@ class VisiblePools:
         )
         current = [s for s in slices if s.generation == generation]
         specs = [s.spec for s in current]
-        counting = [spec for spec in counter_slices if spec.pool.generation == generation]
-        if counting:
-            specs = [s for s in self._of_pool[pool] if s.pool.generation == generation] + counting
+        current_counter_slices = [spec for spec in counter_slices if spec.pool.generation == generation]
+        if current_counter_slices:
+            specs = [
+                s for s in self._of_pool[pool] if s.pool.generation == generation
+            ] + current_counter_slices
         invalid = _duplicate(current)
         if self._partitions and not invalid:
-            invalid = next((f for s in current if (f := counter_error(s.scope.sets, s.spec.devices))), "")
+            errors = (counter_error(s.scope.sets, s.spec.devices) for s in current)
+            invalid = next(filter(None, errors), "")
         return Pool(
             number=self._numbers[pool],
             driver=pool[0],
@@ -155,11 +161,11 @@ class WholePools:
     def _pool(
         self, pool: PoolId, slices: list[Slice], counter_slices: list[api.ResourceSliceSpec]
     ) -> Pool | None:
-        """Return a pool; None for one of which a newer generation is coming up elsewhere."""
+        """Return a pool, or None if it is incomplete here and other nodes have a newer generation."""
         generation = max(spec.pool.generation for spec in (*(s.spec for s in slices), *counter_slices))
         current = [s for s in slices if s.generation == generation]
-        counting = [spec for spec in counter_slices if spec.pool.generation == generation]
-        visible = [*(s.spec for s in current), *counting]
+        current_counter_slices = [spec for spec in counter_slices if spec.pool.generation == generation]
+        visible = [*(s.spec for s in current), *current_counter_slices]
         needed = visible[0].pool.resource_slice_count
         elsewhere: list[api.ResourceSliceSpec] = []
         complete = len(visible) == needed
@@ -170,7 +176,7 @@ class WholePools:
             all_slices = [spec for spec in all_slices if spec.pool.generation == generation]
             complete = len(all_slices) == needed
             elsewhere = [spec for spec in all_slices if all(spec is not other for other in visible)]
-        invalid = self._error(current, counting, elsewhere) if complete else ""
+        invalid = self._error(current, current_counter_slices, elsewhere) if complete else ""
         return Pool(
             number=self._numbers[pool],
             driver=pool[0],
@@ -183,17 +189,17 @@ class WholePools:
     def _error(
         self,
         current: list[Slice],
-        counting: list[api.ResourceSliceSpec],
+        current_counter_slices: list[api.ResourceSliceSpec],
         elsewhere: list[api.ResourceSliceSpec],
     ) -> str:
+        """Return why a complete pool is invalid, or an empty string. `elsewhere` are other nodes' slices."""
         duplicate = _duplicate(current)
         if duplicate or not self._partitions:
             return duplicate
-        sets = [item for spec in counting for item in spec.shared_counters]
+        sets = [item for spec in current_counter_slices for item in spec.shared_counters]
         devices = [spec for spec in (*(s.spec for s in current), *elsewhere) if spec.devices]
-        return counter_error(sets, ()) or next(
-            (f for spec in devices if (f := counter_error(spec.shared_counters or sets, spec.devices))), ""
-        )
+        device_errors = (counter_error(spec.shared_counters or sets, spec.devices) for spec in devices)
+        return counter_error(sets, ()) or next(filter(None, device_errors), "")
 
 
 def _duplicate(slices: Iterable[Slice]) -> str:

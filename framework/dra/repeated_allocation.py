@@ -26,7 +26,7 @@ class RepeatedAllocation:
     cache : AllocationCache
         The allocator's results for the claims.
     pools_of_nodes : int64[N, K]
-        As in `Inventory`.
+        The numbers of the pools that each of the N nodes can access, padded with -1.
     """
 
     def __init__(self, cache: AllocationCache, pools_of_nodes: Ints) -> None:
@@ -64,7 +64,10 @@ class RepeatedAllocation:
         total = 0
         for n, version, limit in zip(nodes.tolist(), newest, limits.tolist(), strict=True):
             if self._versions[n] != version:
-                self._versions[n], self._allocations[n], self._is_full[n] = version, [], False
+                # The usage of the node's pools has changed, so count again from zero.
+                self._versions[n] = version
+                self._allocations[n] = []
+                self._is_full[n] = False
             target = min(limit, max_pods - total)
             if len(self._allocations[n]) < target and not self._is_full[n]:
                 scratch = claims.copy() if scratch is None else scratch

@@ -40,17 +40,21 @@ def retrace(
 
 
 class _Retracer:
+    """Repeats the given choices of devices on one node. `c` is the index of a claim in `specs`."""
+
     def __init__(
         self, index: "DeviceIndex", claims: "ClaimState", n: int, specs: Sequence[ClaimSpec]
     ) -> None:
         inventory = index.inventory
         self._view: View = inventory.view(n)
-        self._repeats = index.cluster.release.repeated_shares
-        self._name = index.cluster.node_names[n]
+        self._allows_repeated_shares = index.cluster.release.repeated_shares
+        self._node_name = index.cluster.node_names[n]
         self._specs = specs
         self._partial = PartialAllocation(specs, claims, inventory.counters)
         alternatives = [w for spec in specs for r in spec.requests for w in r.alternatives if w.all_devices]
-        self._all = {id(alternative): self._all_matching(alternative) for alternative in alternatives}
+        self._required_devices = {
+            id(alternative): self._all_matching(alternative) for alternative in alternatives
+        }
 
     def _all_matching(self, alternative: Alternative) -> frozenset[DeviceId]:
         devices = [c.device for c in candidates(self._view, alternative.selection) if c.device is not None]
@@ -81,22 +85,25 @@ class _Retracer:
                 if error:
                     return error
             if (
-                node_selector_for([devices[r.id] for r in allocation.results], self._name)
+                node_selector_for([devices[r.id] for r in allocation.results], self._node_name)
                 != allocation.selector
             ):
-                return f"devices that are not allocated for node {self._name}"
+                return f"devices that are not allocated for node {self._node_name}"
         return ""
 
     def _check_alternative(
         self, c: int, alternative: Alternative, given: Sequence[tuple[DeviceResult, Device]]
     ) -> str:
-        if alternative.all_devices and {result.id for result, _ in given} != self._all[id(alternative)]:
+        if (
+            alternative.all_devices
+            and {result.id for result, _ in given} != self._required_devices[id(alternative)]
+        ):
             return f"not all devices for {alternative.result}"
         if not alternative.all_devices and len(given) != alternative.count:
             return f"{len(given)} devices for {alternative.result}, not {alternative.count}"
         ids = [result.id for result, _ in given]
         repeated = next((id_ for k, id_ in enumerate(ids) if id_ in ids[:k]), None)
-        if repeated is not None and not self._repeats:
+        if repeated is not None and not self._allows_repeated_shares:
             return f"device {repeated} twice for {alternative.result}"
         matching = {
             c.device.id for c in candidates(self._view, alternative.selection) if c.device and not c.error

@@ -57,7 +57,11 @@ DOCUMENTED_RULES: Final = AllocatorOptions()
 
 
 class _Position(NamedTuple):
-    """The next choice: `alternative` is -1 until an alternative is chosen, `start` is the first candidate."""
+    """The place in the search at which the next choice is made.
+
+    `claim`, `request` and `alternative` are indices; `alternative` is -1 until one is chosen. `device` counts
+    the devices chosen for it so far, and `start` is the index of the first candidate to try.
+    """
 
     claim: int
     request: int = 0
@@ -98,12 +102,11 @@ def allocate(
     InvalidPoolsError
         If no allocation was found and invalid pools were skipped.
     """
-    plain = plain_shares(view, specs, repeated=options.repeated_shares)
-    picks = (
-        allocate_by_search(view, specs, usage, counters, options)
-        if plain is None
-        else plain.first(view, usage)
-    )
+    fast_path = plain_shares(view, specs, repeated=options.repeated_shares)
+    if fast_path is None:
+        picks = allocate_by_search(view, specs, usage, counters, options)
+    else:
+        picks = fast_path.first(view, usage)
     if picks is None and view.tolerant and any(pool.invalid for pool in view.pools):
         raise InvalidPoolsError
     return picks
@@ -117,6 +120,8 @@ def allocate_by_search(
 
 
 class _DeviceSearch:
+    """One depth-first search, on a stack of generators that each yield the branches of a choice."""
+
     def __init__(
         self,
         view: View,
@@ -128,10 +133,12 @@ class _DeviceSearch:
         self._view = view
         self._specs = specs
         self._partial = PartialAllocation(specs, usage, counters, loses=options.lost_counters)
-        self._repeats = options.repeated_shares
+        self._allows_repeated_shares = options.repeated_shares
+        # By `id` of the alternative: how many devices it needs, and which ones if it requests all.
         self._counts: dict[int, int] = {}
-        self._all: dict[int, list[Device]] = {}
-        self._needs: list[list[int]] = []
+        self._required_devices: dict[int, list[Device]] = {}
+        # By claim and request: the minimum number of devices that the claim's later requests need.
+        self._needed_later: list[list[int]] = []
         self._steps = 0
 
     def run(self) -> list[list[Pick]] | None:
@@ -163,7 +170,7 @@ class _DeviceSearch:
                 raise SearchError(c, AllocatorError(text, of_claim=True))
             if spec.constraint_error is not None:
                 raise SearchError(c, spec.constraint_error)
-            self._needs.append([sum(needs[r + 1 :]) for r in range(len(needs))])
+            self._needed_later.append([sum(needs[r + 1 :]) for r in range(len(needs))])
 
     def _count(self, c: int, alternative: Alternative) -> int:
         if alternative.error is not None:
@@ -171,8 +178,8 @@ class _DeviceSearch:
         if not alternative.all_devices:
             return alternative.count
         for pool in self._view.pools:
-            state = "being updated" if pool.incomplete else "invalid" if pool.invalid else ""
-            if state:
+            if pool.incomplete or pool.invalid:
+                state = "being updated" if pool.incomplete else "invalid"
                 raise self._error(
                     c, alternative, f"asks for all devices, but resource pool {pool} is currently {state}"
                 )
@@ -182,7 +189,7 @@ class _DeviceSearch:
                 raise SearchError(c, error)
             if device is not None and self._partial.has_capacity(alternative, device):
                 devices.append(device)
-        self._all[id(alternative)] = devices
+        self._required_devices[id(alternative)] = devices
         return len(devices)
 
     @staticmethod
@@ -203,7 +210,7 @@ class _DeviceSearch:
             max_devices = (
                 MAX_RESULTS
                 - self._partial.size(position.claim)
-                - self._needs[position.claim][position.request]
+                - self._needed_later[position.claim][position.request]
             )
             for w, alternative in enumerate(alternatives):
                 # At least one device is needed, also if all are wanted.
@@ -219,7 +226,7 @@ class _DeviceSearch:
             yield from self._next_candidate(position, alternative)
 
     def _next_of_all(self, position: _Position, alternative: Alternative) -> Iterator[_Position]:
-        device = self._all[id(alternative)][position.device]
+        device = self._required_devices[id(alternative)][position.device]
         try:
             chosen = self._partial.choose(position.claim, alternative, device, must=True)
         except ConstraintError:
@@ -247,7 +254,7 @@ class _DeviceSearch:
                 continue
             losses = partial.losses
             if partial.choose(position.claim, alternative, device, must=False):
-                repeatable = device.shared and self._repeats
+                repeatable = device.shared and self._allows_repeated_shares
                 yield position._replace(device=position.device + 1, start=k if repeatable else k + 1)
                 partial.undo(position.claim)
                 # Counters lost in the meantime make the next device no longer equivalent.

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 _NOTHING: Final[Amounts] = {}
-_MAPS: Final = (
+_DICT_ATTRIBUTES: Final = (
     "_added_by_pod",
     "allocations",
     "reserved",
@@ -71,7 +71,8 @@ class ClaimState:
         self.reserved: dict[str, frozenset[Consumer]] = {}
         self.stamps: Ints = np.zeros(index.inventory.n_pools + 1, dtype=np.int64)
         self.left_over = frozenset(key for key, claim in index.claims.items() if is_extended(claim))
-        self._claims_of: dict[int, tuple[str, ...]] = {}
+        self._claims_of: dict[int, tuple[str, ...]] = {}  # pod -> the claims reserved for it
+        # By device identity: the number of exclusive allocations, the number of shares, and their capacity.
         self._exclusive: dict[int, int] = {}
         self._shares: dict[int, int] = {}
         self._consumed: dict[int, Amounts] = {}
@@ -161,7 +162,7 @@ class ClaimState:
     def copy(self) -> "ClaimState":
         """Return an independent copy."""
         other = copy(self)
-        for name in _MAPS:
+        for name in _DICT_ATTRIBUTES:
             setattr(other, name, dict(getattr(self, name)))
         other.stamps = self.stamps.copy()
         return other

@@ -96,7 +96,12 @@ def occurrences(
     resource = RESOURCES.get(item.kind) if item is not None else None
     if resource is None:
         return ()
-    action = Action.ADD if old is None else Action.DELETE if new is None else Action.UPDATE
+    if old is None:
+        action = Action.ADD
+    elif new is None:
+        action = Action.DELETE
+    else:
+        action = Action.UPDATE
     return (Occurrence(ClusterEvent(resource, action), old, new),)
 
 
@@ -167,6 +172,7 @@ def _conditions(node: Node) -> dict[str, str]:
     return {item.type: item.status for item in node.status.conditions}
 
 
+# Pairs of (whether an aspect differs between the old and the new node, the action that this emits).
 _NODE_CHANGES: Final[tuple[tuple[Callable[[Node, Node], bool], Action], ...]] = (
     (lambda old, new: old.spec.unschedulable and not new.spec.unschedulable, Action.UPDATE_NODE_TAINT),
     (lambda old, new: old.status.allocatable != new.status.allocatable, Action.UPDATE_NODE_ALLOCATABLE),
@@ -195,6 +201,7 @@ def pod_events(old: Pod, new: Pod, gates: FeatureGates = _ALL_ON) -> tuple[Clust
     resource = Resource.ASSIGNED_POD if new.spec.node_name else Resource.UNSCHEDULABLE_POD
     actions = [action for changed, action in _POD_CHANGES if changed(old, new)]
     if _scaled_down(old, new, gates):
+        # In upstream's order, a scale-down comes right after a label change, if there is one.
         actions.insert(actions.count(Action.UPDATE_POD_LABEL), Action.UPDATE_POD_SCALE_DOWN)
     return tuple(ClusterEvent(resource, action) for action in actions or [Action.UPDATE])
 

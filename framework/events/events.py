@@ -54,7 +54,7 @@ class Action(IntFlag):
     UPDATE_POD_GENERATED_RESOURCE_CLAIM = 1 << 12
     UPDATE_OTHER = 1 << 13
     ALL = (1 << 14) - 1
-    UPDATE = ALL & ~0b11
+    UPDATE = ALL & ~0b11  # everything except ADD and DELETE
     """A general update, used when no more specific action describes the change."""
 
 
@@ -156,9 +156,11 @@ def matches(registered: ClusterEvent, incoming: ClusterEvent) -> bool:
     """
     if registered.is_wildcard:
         return True
-    same = (
+    same_resource = (
         registered.resource is Resource.ANYTHING
         or registered.resource is incoming.resource
         or (registered.resource is Resource.POD and incoming.resource in _PODS)
     )
-    return same and bool(registered.action & incoming.action) and incoming.action <= registered.action
+    return (
+        same_resource and bool(registered.action & incoming.action) and incoming.action <= registered.action
+    )

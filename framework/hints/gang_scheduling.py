@@ -43,7 +43,7 @@ class GangScheduling(HintPlugin):
         )
 
     def traits(self, pod: Pod) -> Hashable:
-        """Return the group."""
+        """Return the pod's group, which is all that these hints read of the pod."""
         return group_name(pod)
 
     def _after_pod(self, pod: Pod, old: Pod | None, new: Pod | None) -> QueueingHint:
@@ -60,11 +60,9 @@ class GangScheduling(HintPlugin):
     def _after_group_added(self, pod: Pod, old: PodGroup | None, new: PodGroup) -> QueueingHint:
         if _is_member(pod, new):
             return queue("the pod's group was created")
-        return (
-            queue("a group in its hierarchy was created")
-            if self._in_same_tree(pod, new)
-            else skip("another group")
-        )
+        if self._in_same_tree(pod, new):
+            return queue("a group in its hierarchy was created")
+        return skip("another group")
 
     def _after_composite_added(
         self, pod: Pod, old: CompositePodGroup | None, new: CompositePodGroup

@@ -1,4 +1,8 @@
-"""Evaluate a hint case: whether one change to the cluster requeues a pod that one plugin rejected."""
+"""Evaluate a hint case: whether one change to the cluster requeues a pod that one plugin rejected.
+
+A `HintCase` holds a pending pod, the plugin that rejected it, and an object's old and new version. `judge`
+derives the scheduler's events from that change, and runs the plugin's queueing hints on each.
+"""
 
 from dataclasses import dataclass
 from typing import Any
@@ -98,7 +102,8 @@ def judge(
         pod = new
     hints = HintMap(_profile(case, gates, version), store, gates)
     verdicts = []
-    for occurrence in occurrences(old, new, gates) if case.time is None else (time_event(case.time),):
+    emitted = occurrences(old, new, gates) if case.time is None else (time_event(case.time),)
+    for occurrence in emitted:
         waiting = hints.matching(occurrence.event)
         # For other kinds there is no handler unless some plugin waits for the action.
         handled = bool(waiting) or isinstance(occurrence.old or occurrence.new, (Pod, Node))
@@ -108,7 +113,8 @@ def judge(
             for name, item in waiting
             if offered and name == case.plugin and (item.concerns is None or item.concerns(pod))
         ]
-        answer, failed = NOT_OFFERED if not offered else NOT_REGISTERED, False
+        answer = NOT_REGISTERED if offered else NOT_OFFERED
+        failed = False
         for item in matched:
             answer, failed = ask(item.function, pod, occurrence.old, occurrence.new)
             if answer.queue:

@@ -136,6 +136,7 @@ class TermParser:
         self._namespaces = namespaces
         self._index: tuple[list[str], LabelIndex] | None = None
         self._selected: dict[CompiledSelector, frozenset[str]] = {}
+        # Keyed by (id of the `Affinity`, namespace). Storing the object keeps its id from being reused.
         self._parsed: dict[tuple[int, str], tuple[Affinity, PodTerms]] = {}
 
     def parse(self, pod: Pod) -> PodTerms:

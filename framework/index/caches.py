@@ -37,7 +37,8 @@ Owner = TypeVar("Owner", bound=CacheOwner)
 Arguments = TypeVarTuple("Arguments")
 T = TypeVar("T")
 
-# Integers, because operations on flags are slow and a simulation invalidates at most steps.
+# The dependencies of each cached function and attribute. They are stored as integers, because operations on
+# flags are slow and a simulation invalidates caches in most of its steps.
 _FUNCTIONS: Final[dict[Hashable, int]] = {}
 _ATTRIBUTES: Final[dict[str, int]] = {}
 
@@ -74,6 +75,7 @@ def cached(
             owner.caches.setdefault(wrapper, {})[entry] = value
             return value
 
+        # A function of the cluster alone stores one value. Any other stores a dictionary of values by key.
         lookup: Callable[..., Any] = single if compute.__code__.co_argcount == 1 else keyed
         wrapper: Callable[..., Any] = wraps(compute)(lookup)
         _FUNCTIONS[wrapper] = depends_on.value

@@ -3,6 +3,8 @@
 Everything that does not depend on where pods are placed is computed here once, either up front or on demand
 (`caches`). Placement is recorded separately, in a `State`. Create a cluster with
 `framework.build.build_cluster`, which also assigns the pods to classes.
+
+In array shapes, N counts the nodes, P the pods and R the resources.
 """
 
 from collections import Counter
@@ -89,9 +91,9 @@ class Cluster:
     round : tuple of int
         The queue of the whole round. It equals `pending`, unless this is a part made by `with_queue`.
     asked : frozenset of int
-        The pods that `Snapshot.asked` names.
+        The pods that a query asks about (`Snapshot.asked`).
     kept : frozenset of int
-        The pods that `Snapshot.kept` names.
+        The pods that should not lose their place (`Snapshot.kept`).
     gated, untried, bound : tuple of int
         Pods with scheduling gates; pending pods whose schedulerName has no profile; pods on nodes.
     resources : tuple of str
@@ -161,6 +163,7 @@ class Cluster:
         return labels
 
     def _relevant_pods(self) -> Iterator[tuple[Pod, int]]:
+        """Yield each unfinished pod with its node, or -1 if it has none; skip pods on unknown nodes."""
         for pod in self.snapshot.pods:
             if pod.is_terminal:
                 continue
@@ -181,6 +184,7 @@ class Cluster:
         )
 
     def _read_pods(self, watch: ProgressListener) -> tuple[tuple[PodInfo, ...], list[Requests]]:
+        """Parse the pods, reusing a similar cluster's results. `_number_resources` fills in their amounts."""
         parse_cache = self.readings
         gates, now = self.gates, self.snapshot.now
         sidecars = gates.enabled("SidecarContainers")
@@ -203,14 +207,17 @@ class Cluster:
                 watch("indexing: pods", len(infos), len(self.snapshot.pods))
             parsed = parse_cache.lookup(source)
             if parsed is not None and (parsed[0].initial_node >= 0) == (node >= 0):
-                info = parsed[0].again()
-                info.index, info.initial_node = len(infos), node
+                earlier_info, pod_requests = parsed
+                info = earlier_info.again()
+                info.index = len(infos)
+                info.initial_node = node
                 info.start = source.status.start_time or now
                 if fallback and (criteria := fallback_criteria(info.pod)) != info.held:
-                    info.held, info.signature = criteria, -1
+                    info.held = criteria
+                    info.signature = -1  # to be computed again
                 infos.append(info)
-                requests.append(parsed[1])
-                parse_cache.store(source, info, parsed[1])
+                requests.append(pod_requests)
+                parse_cache.store(source, info, pod_requests)
                 continue
             pod = without_gated_fields(source, self.gates)
             spec = pod.spec
@@ -248,6 +255,7 @@ class Cluster:
         return tuple(infos), requests
 
     def _number_resources(self, requests: list[Requests]) -> None:
+        """Number the resources, and convert the amounts of all pods and nodes to vectors and arrays."""
         resources = dict.fromkeys(FIRST_RESOURCES)
         for pod_requests in {id(each): each for each in requests}.values():
             resources.update(dict.fromkeys(pod_requests.request))
@@ -267,6 +275,7 @@ class Cluster:
         if self.readings.begin_signatures(self.resources):
             for info in self.pods:
                 info.signature = -1
+        # Replicas share one `Requests` object, so only the first pod that has it converts its amounts.
         representatives: dict[int, PodInfo] = {}
         copies: Counter[int] = Counter()
         for info, pod_requests in zip(self.pods, requests, strict=True):
@@ -304,6 +313,7 @@ class Cluster:
         self.allowed_pods: Ints = np.array([node.get("pods", 0) for node in allocatable], dtype=np.int64)
 
     def _queue(self) -> None:
+        """Sort the pods into `pending`, `gated`, `untried` and `bound`."""
         pending: list[int] = []
         gated: list[int] = []
         untried: list[int] = []

@@ -57,7 +57,7 @@ class Matcher:
             return np.zeros(len(units), dtype=np.int64)
         positions = self.units.searchsorted(units)
         weights: Ints = self.amounts.take(positions, mode="clip")
-        weights *= self.units.take(positions, mode="clip") == units
+        weights *= self.units.take(positions, mode="clip") == units  # 0 if the search found no exact match
         return weights
 
     @property
@@ -164,8 +164,10 @@ class UnitMembers:
         """Return the pods that count for a matcher, by count class, and their weights; int64[K] both."""
         if self._members is None:
             sizes = np.bincount(self.unit_of)
+            # The pods sorted by count class, and the end and the size of each class's slice of them.
             self._members = self.unit_of.argsort(kind="stable"), sizes.cumsum(), sizes
         pods, ends, sizes = self._members
         sizes = sizes[matcher.units]
+        # Concatenate the slices of the matching classes: shift each output position to its place in `pods`.
         offsets = (ends[matcher.units] - sizes.cumsum()).repeat(sizes)
         return pods[offsets + np.arange(len(offsets))], matcher.amounts.repeat(sizes)

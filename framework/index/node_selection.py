@@ -83,7 +83,7 @@ def required_mask(cluster: "Cluster", wanted: Mapping[str, str], selector: NodeS
     mask = np.ones(cluster.n_nodes, dtype=np.bool_)
     for key, value in wanted.items():
         domains = cluster.domains(key)
-        mask &= domains.ids == domains.numbers.get(value, -2)
+        mask &= domains.ids == domains.numbers.get(value, -2)  # no node has -2; -1 means "no such label"
     if compiled is not None:
         mask &= selector_mask(cluster, compiled)
     return mask

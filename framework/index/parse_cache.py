@@ -44,6 +44,7 @@ class ParseCache:
     """
 
     def __init__(self, gates: FeatureGates, before: ParseCache | None) -> None:
+        # Each entry holds the object itself, so that its id cannot be reused.
         self.pods: dict[int, tuple[Pod, PodInfo, Requests]] = {}
         self.nodes: dict[int, tuple[Node, Mapping[str, int]]] = {}
         self._pods_before = {} if before is None else before.pods
@@ -72,7 +73,7 @@ class ParseCache:
         return entry[1]
 
     def begin_signatures(self, resources: tuple[str, ...]) -> bool:
-        """Drop the inherited signatures if they refer to other resources; return whether they were."""
+        """Drop the inherited signatures if they refer to other resources; return whether it did so."""
         forgotten = resources != self.resources
         if forgotten:
             self.signatures, self.resources = {}, resources

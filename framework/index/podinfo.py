@@ -95,6 +95,7 @@ class PodInfo:
     nominated: str
     held: frozenset[str]
     default_selector: CompiledSelector
+    # These are -1 until `framework.build` has classified the pods.
     cls: int = -1
     but_claims: int = -1
     label_cls: int = -1
@@ -156,6 +157,7 @@ class RequestsIndex:
 
 
 def _requests_of(pod: Pod, *, on_node: bool, gates: FeatureGates) -> Requests:
+    """Compute all four variants. A pod's status counts only on a node, and with in-place resizing enabled."""
     request = pod_requests(pod)
     scored = scoring_requests(pod)
     if on_node and gates.enabled("InPlacePodVerticalScaling"):

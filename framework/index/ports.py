@@ -28,7 +28,7 @@ def host_ports(pod: Pod, *, sidecars: bool = True) -> frozenset[HostPort]:
     Parameters
     ----------
     pod : Pod
-        The pod; plain init containers are ignored, they never run beside anything.
+        Its other init containers are ignored, as in kube-scheduler.
     sidecars : bool
         Whether restartable init containers exist (gate SidecarContainers).
     """

@@ -31,11 +31,15 @@ def is_charged(cluster: Cluster, i: int) -> bool:
 
 def charges_on(cluster: Cluster, i: int, n: int) -> Amounts:
     """Return the amounts that pod i is charged on node n."""
-    queueing, labels = cluster.pods[i].pod.spec.queueing, cluster.nodes[n].metadata.labels.items()
+    queueing = cluster.pods[i].pod.spec.queueing
+    labels = cluster.nodes[n].metadata.labels.items()
     amounts: Amounts = ()
     if queueing:
         for choice in queueing.charges:
-            amounts += next((c.amounts for c in choice if all(pair in labels for pair in c.node_labels)), ())
+            for charge in choice:
+                if all(pair in labels for pair in charge.node_labels):
+                    amounts += charge.amounts
+                    break
     return amounts
 
 
@@ -54,7 +58,8 @@ def charges_by_nodes(cluster: Cluster, i: int) -> list[tuple[Bools, Amounts]]:
 def _nodes_of(cluster: Cluster, choice: tuple[Charge, ...]) -> list[Bools]:
     """Return, for each alternative, the mask of nodes on which it is the first to match."""
     selectors = tuple(charge.node_labels for charge in choice)
-    masks, remaining = [], np.ones(cluster.n_nodes, dtype=np.bool_)
+    masks = []
+    remaining = np.ones(cluster.n_nodes, dtype=np.bool_)
     for selector in selectors:
         matches = [all(pair in node.metadata.labels.items() for pair in selector) for node in cluster.nodes]
         masks.append(remaining & np.array(matches, dtype=np.bool_))

@@ -41,7 +41,8 @@ def claims_as_written(info: PodInfo, consumers: Collection[str]) -> Hashable:
     if not entries:
         return ""
     from_template = any(entry.resource_claim_template_name for entry in entries)
-    return entries, info.key if from_template or info.key in consumers else ""
+    is_unique = from_template or info.key in consumers
+    return entries, (info.key if is_unique else "")
 
 
 def _extended(container: Container) -> tuple[Hashable, ...]:

@@ -42,6 +42,7 @@ def tolerates(toleration: Toleration, taint: Taint, gates: FeatureGates) -> bool
 
 def _compares(toleration: Toleration, taint: Taint) -> bool:
     """Whether the taint's value is below (Lt) or above (Gt) the toleration's."""
+    # `decimal_integer` returns an error message if a value is not an integer.
     if decimal_integer(toleration.value) or decimal_integer(taint.value):
         return False
     value, limit = int(taint.value), int(toleration.value)
@@ -95,6 +96,7 @@ class TaintClasses:
         return other
 
     def _set(self, changed: Mapping[int, tuple[Taint, ...]]) -> None:
+        # Work on copies, because the original in `exchanged` shares these objects.
         numbers, lists, of_node = dict(self._numbers), list(self.lists), self.of_node.copy()
         for n, taints in changed.items():
             number = numbers.setdefault(_key(taints), len(lists))

@@ -104,6 +104,7 @@ class _MovablePods:
         self.cluster = cluster
         self.by_node: dict[int, list[int]] = {}
         self.pinned: Bools = np.zeros(cluster.n_nodes, dtype=bool)
+        # The usage of each node's immovable pods: a row per resource, and a last row for their number.
         self._immovable: Ints = np.zeros((len(cluster.resources) + 1, cluster.n_nodes), dtype=cluster.dtype)
         movability = movable(cluster, MoveOptions())
         blocking = movability.blocking()
@@ -115,9 +116,8 @@ class _MovablePods:
                     self._immovable[:, info.initial_node] += _total_usage(cluster, [i])
             else:
                 self.by_node.setdefault(info.initial_node, []).append(i)
-        self.pinned[
-            [cluster.node_index[name] for name in protected_nodes(cluster.snapshot, MoveOptions())]
-        ] = True
+        for name in protected_nodes(cluster.snapshot, MoveOptions()):
+            self.pinned[cluster.node_index[name]] = True
         occupied = self.pinned.copy()
         occupied[list(self.by_node)] = True
         self.free: Bools = ~occupied
@@ -197,24 +197,26 @@ class _NodeEmptier:
         self._state = State.initial(cluster, nominations=True)
         self._targets: Bools = ~movable.free
         self._receivers: set[int] = set()
-        self._allowed = {}
-        for i in (i for pods in movable.by_node.values() for i in pods):
-            for budget in budgets_of(cluster, i):
-                self._allowed[budget.index] = budget.allowed
+        self._allowed = {}  # the remaining disruptions of each PodDisruptionBudget
+        for pods in movable.by_node.values():
+            for i in pods:
+                for budget in budgets_of(cluster, i):
+                    self._allowed[budget.index] = budget.allowed
         # Prefer target nodes that cannot be emptied, then those that would be emptied last.
         last = {node: -k for k, node in enumerate(movable.candidates())}
         self._rank = np.array([last.get(n, -cluster.n_nodes) for n in range(cluster.n_nodes)])
 
     def run(self, nodes: Sequence[int]) -> tuple[int, tuple[Move, ...]]:
         """Empty as many of the nodes as first fit does; return their number and the moves."""
-        emptied, moves = 0, list[Move]()
+        emptied = 0
+        moves: list[Move] = []
         for node in nodes:
             if node in self._receivers:
                 continue
-            done = self._try_to_empty(node)
-            if done is not None:
+            node_moves = self._try_to_empty(node)
+            if node_moves is not None:
                 emptied += 1
-                moves += done
+                moves += node_moves
         return emptied, tuple(moves)
 
     def _try_to_empty(self, node: int) -> list[Move] | None:

@@ -31,8 +31,9 @@ def first_by_name(state: State, pod: int, nodes: Ints) -> int:
 
 def tightest(state: State, pod: int, nodes: Ints) -> int:
     """Best fit: the node with the smallest free share of CPU and memory."""
-    size = np.maximum(state.cluster.allocatable[:2, nodes], 1).astype(float)
-    return int(nodes[np.argmin((1 - state.requested[:2, nodes].astype(float) / size).sum(axis=0))])
+    size = np.maximum(state.cluster.allocatable[:2, nodes], 1).astype(float)  # rows 0 and 1: CPU and memory
+    free_share = 1 - state.requested[:2, nodes].astype(float) / size
+    return int(nodes[np.argmin(free_share.sum(axis=0))])
 
 
 def choose_node(
@@ -71,7 +72,7 @@ def pack(
     state: State, pods: Iterable[int], choose: NodeChoice, within: Bools, *, groups: bool = True
 ) -> Iterator[tuple[int, int]]:
     """Place pods in the state one by one, yielding each with its node, or with -1 if none takes it."""
-    rejected: set[tuple[int, int]] = set()
+    rejected: set[tuple[int, int]] = set()  # (pod class, version of the state)
     for pod in pods:
         key = state.cluster.pods[pod].cls, state.version
         node = -1 if key in rejected else choose_node(state, pod, choose, within, groups=groups)

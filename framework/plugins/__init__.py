@@ -85,8 +85,9 @@ def check_factories(
             (FilterPlugin, {PRE_FILTER, FILTER}, "filter"),
             (ScorePlugin, {PRE_SCORE, SCORE}, "score"),
         ):
-            if issubclass(factory, kind) != bool(points & kind_points):
-                can, claim = ("cannot", "it does") if points & kind_points else ("can", "it does not")
+            is_declared = bool(points & kind_points)
+            if issubclass(factory, kind) != is_declared:
+                can, claim = ("cannot", "it does") if is_declared else ("can", "it does not")
                 raise RegistryError(f"FACTORIES: {name} {can} {what}, but its entry in PLUGINS says {claim}")
 
 

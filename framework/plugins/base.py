@@ -3,6 +3,9 @@
 A plugin is created once per profile and keeps no cycle state. PreFilter and PreScore return data that the
 framework passes to the other methods. A *fork* is the mutable part of that data for one node, updated as pods
 are added or removed for nominations and preemption dry runs.
+
+`i` is the pod being scheduled, `j` another pod and `n` a node, all as indices into the `Cluster`. In array
+shapes, N counts all nodes, K a subset of them and P the pods. A *class* is a set of equivalent pods.
 """
 
 from collections.abc import Hashable

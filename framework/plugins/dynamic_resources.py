@@ -116,6 +116,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
 
     name: ClassVar[str] = names.DYNAMIC_RESOURCES
     in_turn: ClassVar[bool] = True
+    # By verdict: FITS, NO_FIT, _ELSEWHERE, TIMEOUT, ERROR, FAULTY.
     codes: ClassVar[tuple[Code, ...]] = (
         Code.SUCCESS,
         Code.UNRESOLVABLE,
@@ -152,25 +153,27 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         extended = requested(self.cluster, i)
         if not keys and not extended:
             return None
-        free: list[str] = []
-        bound: list[tuple[str, Bools | None]] = []
+        unallocated_keys: list[str] = []
+        allocated_claims: list[tuple[str, Bools | None]] = []
         for key in keys:
             rejection = self._claim_rejection(state.claims, key, i)
             if rejection is not None:
                 return rejection
             allocation = state.claims.allocations.get(key)
             if allocation is None:
-                free.append(key)
+                unallocated_keys.append(key)
             else:
-                bound.append((key, index.accessible_nodes(allocation)))
+                allocated_claims.append((key, index.accessible_nodes(allocation)))
         stale = self._stale(state.claims, i, extended)
-        caches = self._split_by_offered(index, i, [index.spec(key) for key in free], extended)
-        return _PodClaimsState(i, tuple(free), bound, extended, stale, caches)
+        caches = self._split_by_offered(index, i, [index.spec(key) for key in unallocated_keys], extended)
+        return _PodClaimsState(i, tuple(unallocated_keys), allocated_claims, extended, stale, caches)
 
     def refuses(self, i: int) -> bool:
         """Whether the pod waits for claims that do not exist."""
+        if self._index is None:
+            return False
         try:
-            _ = () if self._index is None else self._index.claims_of(i)
+            self._index.claims_of(i)
         except ClaimProblem:
             return True
         return False
@@ -311,6 +314,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         self, index: DeviceIndex, i: int, specs: Sequence[ClaimSpec], extended: Sequence[str]
     ) -> list[tuple[Bools, AllocationCache | None]]:
         """Find the allocator's results for each group of nodes that offer the same extended resources."""
+        # Each entry is (some nodes, the resources that they do not offer). Each resource splits every entry.
         divided: list[tuple[Bools, tuple[str, ...]]] = [(self._all_nodes, ())]
         for resource in extended:
             is_offered = offered(self.cluster, resource)
@@ -369,14 +373,14 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         if not isinstance(data, _PodClaimsState) or self._index is None or state.claims is None:
             return np.zeros(len(nodes), dtype=np.int64)
         specs = [self._index.spec(key) for key in data.unallocated]
-        fixed = sum(
+        allocated_score = sum(
             _claim_score(
                 self._index.spec(key), [result.request for result in state.claims.allocations[key].results]
             )
             for key, _ in data.allocated
         )
         if not any(request.prioritized for spec in specs for request in spec.requests):
-            return np.full(len(nodes), fixed, dtype=np.int64)
+            return np.full(len(nodes), allocated_score, dtype=np.int64)
         scores = [
             sum(
                 _claim_score(spec, [pick.alternative.result for pick in picks])
@@ -384,7 +388,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             )
             for n in nodes.tolist()
         ]
-        return fixed + np.array(scores, dtype=np.int64)
+        return allocated_score + np.array(scores, dtype=np.int64)
 
     def normalize(self, data: _PodClaimsState | tuple[()], scores: Ints) -> Ints:
         """Scale so that the best node has 100."""

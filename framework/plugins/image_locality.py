@@ -33,7 +33,8 @@ class ImageLocality(ScorePlugin):
         """Return the pod's images that some node has, and the number of containers that they count for."""
         spec = self.cluster.pods[i].pod.spec
         images = tuple(normalized(c.image or "") for c in (*spec.init_containers, *spec.containers))
-        count, rule = len(images), self.cluster.release.image_volumes
+        count = len(images)
+        rule = self.cluster.release.image_volumes
         if rule is not ImageVolumes.IGNORED:
             images += tuple(normalized(volume.image.reference) for volume in spec.volumes if volume.image)
         if rule is ImageVolumes.AS_CONTAINERS:

@@ -39,9 +39,11 @@ REASON_AFFINITY: Final = "node(s) didn't match pod affinity rules"
 REASON_ANTI_AFFINITY: Final = "node(s) didn't match pod anti-affinity rules"
 REASON_EXISTING: Final = "node(s) didn't satisfy existing pods anti-affinity rules"
 
+# The filter's verdicts, other than 0 for success, and their messages.
 _AFFINITY: Final = 1
 _ANTI_AFFINITY: Final = 2
 _EXISTING: Final = 3
+_REASONS: Final = ("", REASON_AFFINITY, REASON_ANTI_AFFINITY, REASON_EXISTING)
 
 
 @dataclass(slots=True, eq=False)
@@ -56,7 +58,8 @@ class _Rule:
 class _Rules:
     """The definitions of counts (a) to (c) for one class of pods, which do not depend on the state.
 
-    `keys` are the domains of the required affinity terms, term by term; the same pods count for all of them.
+    `existing` defines (a), `affinity` (b) and `anti_affinity` (c). `keys` are the domains of each required
+    affinity term; the same pods count for all of them. `self_match` is whether the pod matches these terms.
     """
 
     existing: list[_Rule]
@@ -224,7 +227,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
         """Return the reason for a verdict."""
-        return (("", REASON_AFFINITY, REASON_ANTI_AFFINITY, REASON_EXISTING)[verdict],)
+        return (_REASONS[verdict],)
 
     def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
         """Report every unsatisfied term, both the pod's own and those of existing pods."""

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ..state.state import State
 
 
-_PLAIN: Final = frozenset({names.VOLUME_BINDING, names.DYNAMIC_RESOURCES})
+_UNWRAPPED_ERRORS: Final = frozenset({names.VOLUME_BINDING, names.DYNAMIC_RESOURCES})
 """These plugins report the cycle state's error unchanged."""
 
 _VERBS: Final = {names.TAINT_TOLERATION: "failed to read", names.INTER_POD_AFFINITY: "failed to read"}
@@ -50,7 +50,7 @@ class LostFilter(StaticFilter):
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:
         """Report the missing state."""
-        if self.name in _PLAIN:
+        if self.name in _UNWRAPPED_ERRORS:
             return (NOT_FOUND,)
         return (f'error reading "PreFilter{self.name}" from cycleState: {NOT_FOUND}',)
 
@@ -102,5 +102,5 @@ def without_pre_filter(cluster: "Cluster", plugin: Plugin, *, lost: bool) -> Plu
     """Return the substitute for a filter whose PreFilter is disabled; it fails if `lost`."""
     if lost:
         return LostFilter(cluster, plugin.name)
-    has_one = PRE_FILTER in cluster.release.plugins[plugin.name].points
-    return NodeByNode(plugin) if has_one and isinstance(plugin, StaticFilter) else plugin
+    has_pre_filter = PRE_FILTER in cluster.release.plugins[plugin.name].points
+    return NodeByNode(plugin) if has_pre_filter and isinstance(plugin, StaticFilter) else plugin

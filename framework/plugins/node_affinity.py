@@ -29,6 +29,7 @@ REASON_ADDED: Final = "node(s) didn't match scheduler-enforced node affinity"
 REASON_CONFLICT: Final = "pod affinity terms conflict"
 
 _NAME: Final = "metadata.name"
+# The filter's verdicts: the node fails the pod's own requirements, or the profile's added affinity.
 _POD: Final = 1
 _ADDED: Final = 2
 

@@ -26,12 +26,16 @@ REASON: Final = "node(s) didn't have free ports for the requested pod ports"
 
 @dataclass(slots=True, eq=False)
 class _PortConflicts:
+    """PreFilter's data: the matcher of the pods with a conflicting port, and their number on each node."""
+
     matcher: Matcher
     conflicts: Ints
 
 
 @dataclass(slots=True, eq=False)
 class _Fork:
+    """One node's number of conflicting pods, which changes as a dry run adds and removes pods."""
+
     matcher: Matcher
     node: int
     conflicts: int
@@ -83,7 +87,7 @@ class NodePorts(LocalFilter):
         return self.cluster.matched_pods(data.matcher)
 
     def judge_after(self, data: _PortConflicts, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
-        """Filter some nodes after the change."""
+        """Filter some nodes after each of `pods` is added (`by` is 1) or removed (-1) on `nodes[at]`."""
         conflicts = data.conflicts[nodes]
         np.add.at(conflicts, at, by * data.matcher.weights_of(self.cluster.unit_of[pods]))
         return (conflicts > 0).astype(np.uint8)
@@ -93,7 +97,7 @@ class NodePorts(LocalFilter):
         fork.conflicts += fork.matcher.by_unit.get(self.cluster.pods[j].unit, 0)
 
     def remove(self, fork: _Fork, j: int) -> None:
-        """Count pod j no longer."""
+        """Stop counting pod j."""
         fork.conflicts -= fork.matcher.by_unit.get(self.cluster.pods[j].unit, 0)
 
     def check(self, fork: _Fork) -> int:

@@ -57,11 +57,12 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
 
     def score(self, data: ScoredResources, state: "State", i: int, nodes: Ints) -> Ints:
         """Score how much the shares deviate from their mean, ignoring resources that the node lacks."""
-        has, allocatable, requested = data.on(self.cluster, state, nodes)
+        has_resource, allocatable, requested = data.on(self.cluster, state, nodes)
         if self.cluster.release.balanced_allocation is BalancedAllocation.SHARES:
-            return _evenness(has, allocatable, requested)
+            return _evenness(has_resource, allocatable, requested)
+        # Score the nodes with and without the pod in one call, side by side.
         both = _evenness(
-            np.concatenate((has, has), axis=1),
+            np.concatenate((has_resource, has_resource), axis=1),
             np.concatenate((allocatable, allocatable), axis=1),
             np.concatenate((requested, requested - data.request), axis=1),
         )
@@ -70,15 +71,16 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
         return half + (half + after - before) // 2
 
 
-def _evenness(has: Bools, allocatable: Amounts, requested: Amounts) -> Ints:
+def _evenness(has_resource: Bools, allocatable: Amounts, requested: Amounts) -> Ints:
     """Return S of the module's docstring, int64[K]; arguments as `ScoredResources.on` returns them."""
     shares: Floats = np.minimum(requested.astype(np.float64) / allocatable.astype(np.float64), 1.0)
-    if np.logical_and.reduce(has, axis=None):
+    if np.logical_and.reduce(has_resource, axis=None):
         deviation = _deviation(shares)
     else:
-        deviation = np.zeros(has.shape[1], dtype=np.float64)
-        for pattern in np.unique(has, axis=1).T:
-            same_pattern = (has == pattern[:, None]).all(axis=0)
+        deviation = np.zeros(has_resource.shape[1], dtype=np.float64)
+        # Evaluate the nodes in groups that have the same set of resources.
+        for pattern in np.unique(has_resource, axis=1).T:
+            same_pattern = (has_resource == pattern[:, None]).all(axis=0)
             deviation[same_pattern] = _deviation(shares[np.ix_(pattern, same_pattern)])
     return ((1.0 - deviation) * float(MAX_NODE_SCORE)).astype(np.int64)
 

@@ -33,6 +33,7 @@ if TYPE_CHECKING:
 
 TOO_MANY_PODS: Final = "Too many pods"
 
+# The filter's verdicts: too little is free now, or a request exceeds the node's whole allocatable.
 _SHORT: Final = 1
 _NEVER: Final = 2
 
@@ -137,6 +138,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
             short, never = short & checked, never & checked
         insufficient = np.logical_or.reduce(short, axis=0) | full
         never &= cluster.release.oversized_unresolvable
+        # An oversized request is also insufficient, so the sum is 0, `_SHORT` or `_NEVER`.
         verdicts: Verdicts = insufficient.astype(np.uint8) + np.logical_or.reduce(never, axis=0)
         return verdicts
 
@@ -241,11 +243,11 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
 
     def score(self, data: ScoredResources, state: "State", i: int, nodes: Ints) -> Ints:
         """Average the configured resources' scores by weight."""
-        has, allocatable, used = data.on(self.cluster, state, nodes)
+        has_resource, allocatable, used = data.on(self.cluster, state, nodes)
         points = self._points(used, allocatable)
         if self._strategy.type == "RequestedToCapacityRatio":
-            has = has & (points > 0)
-        weights = data.weights * has
+            has_resource = has_resource & (points > 0)
+        weights = data.weights * has_resource
         total: Ints = np.add.reduce(points * weights, axis=0)
         divisor = np.maximum(np.add.reduce(weights, axis=0), 1)
         if self._strategy.type == "RequestedToCapacityRatio":
@@ -297,7 +299,7 @@ def shape_table(shape: Sequence[UtilizationShapePoint]) -> Ints:
 
     Source: plugins/helper/shape_score.go; divisions truncate toward zero.
     """
-    points = [(point.utilization, point.score * 10) for point in shape]
+    points = [(point.utilization, point.score * 10) for point in shape]  # configured scores are 0..10
     table: list[int] = []
     for used in range(101):
         right = next((k for k, (x, _) in enumerate(points) if used <= x), None)

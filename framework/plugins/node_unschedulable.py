@@ -39,7 +39,7 @@ class NodeUnschedulable(StaticFilter):
         return self.cluster.cordoned.astype(np.uint8)
 
     def follow_taints(self, nodes: Ints) -> None:
-        """Filter some nodes again."""
+        """Update the cached verdicts of the nodes that were cordoned or uncordoned."""
         self._cordon_verdicts[nodes] = self.cluster.cordoned[nodes]
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:

@@ -36,6 +36,7 @@ if TYPE_CHECKING:
 REASON: Final = "node(s) exceed max volume count"
 ABSENT: Final = "{driver} CSI driver is not installed on the node"
 
+# The filter's verdicts: a driver's limit is reached, or a required driver is not installed.
 _FULL: Final = 1
 _ABSENT: Final = 2
 
@@ -145,21 +146,23 @@ class NodeVolumeLimits(FilterPlugin):
     def as_capacity(self, data: _Incoming, state: "State", i: int) -> NodeCapacity:
         """Describe the limit as a resource on nodes that stay below it, or have only exclusive volumes."""
         cluster = self.cluster
+        # `irregular` is positive for a pod whose volumes cannot simply be counted, such as shared ones.
         exclusive, irregular = attachments_of(cluster).exclusive_volumes
         nominated, nodes = state.nominations.among(i, with_volumes(cluster).nonzero()[0])
 
         def arriving(amounts: "Ints") -> "Ints":
+            """Sum an amount per pod over each node's nominated pods."""
             return np.bincount(nodes.repeat(amounts[nominated]), minlength=cluster.n_nodes)
 
         headroom = self._headroom(data)
-        slack = headroom >= arriving(volume_counts(cluster))
+        stays_below_limit = headroom >= arriving(volume_counts(cluster))
         if irregular[i] or len(data.volumes.exclusive) != 1:
-            return NodeCapacity(slack, np.zeros_like(irregular), np.zeros_like(headroom))
+            return NodeCapacity(stays_below_limit, np.zeros_like(irregular), np.zeros_like(headroom))
         regular = ~self._absent(data.volumes) & (arriving(irregular) == 0)
         hosts = state.node_of[irregular.nonzero()[0]]
         regular[hosts[hosts >= 0]] = False
         usage = exclusive[data.volumes.exclusive[0][0]]
-        return NodeCapacity(slack | regular, usage, headroom - arriving(usage))
+        return NodeCapacity(stays_below_limit | regular, usage, headroom - arriving(usage))
 
     def _headroom(self, data: _Incoming) -> "Ints":
         """Return how many more volumes each node can attach after the pod's; negative if they may not fit.

@@ -37,6 +37,7 @@ if TYPE_CHECKING:
 MISMATCH: Final = "node(s) didn't match pod topology spread constraints"
 MISSING_LABEL: Final = f"{MISMATCH} (missing required label)"
 
+# The filter's verdicts: the node lacks a topology label, or the pod would exceed maxSkew.
 _NO_KEY: Final = 1
 _SKEWED: Final = 2
 _INFINITE: Final = 2**31 - 1
@@ -51,7 +52,8 @@ class _Rule:
     """The placement-independent part of a hard constraint, for one class of pods.
 
     `exists` marks the domains that have an eligible node. `matcher` selects the pods that PreFilter counts,
-    and `hooked` those that AddPod and RemovePod count. The two differ for an empty selector, as upstream.
+    and `update_matcher` those that AddPod and RemovePod count. As upstream, the two differ for an empty
+    selector.
     """
 
     domains: Domains
@@ -59,7 +61,7 @@ class _Rule:
     bins: Bins
     exists: Bools
     matcher: Matcher | None
-    hooked: Matcher
+    update_matcher: Matcher
     max_skew: int
     self_match: int
     min_domains: int
@@ -91,9 +93,9 @@ class _SoftRule:
 
 @dataclass(slots=True, eq=False)
 class _SoftRules:
-    """The soft constraints of one class; only nodes in `keyed` get a score."""
+    """The soft constraints of one class; only nodes in `has_keys` get a score."""
 
-    keyed: Bools
+    has_keys: Bools
     rules: list[_SoftRule]
 
 
@@ -151,7 +153,10 @@ class _Fork:
 
 @dataclass(slots=True, eq=False)
 class _Preference:
-    """The soft constraints over the feasible nodes; one row for each constraint."""
+    """PreScore's data on the feasible nodes, of which those in `ignored` lack a required key and score 0.
+
+    Each constraint has a row: (the nodes with its key, each node's matching pods, its weight, its maxSkew).
+    """
 
     ignored: Bools
     rows: list[tuple[Bools, Ints, float, int]]
@@ -211,7 +216,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
 
     def concerned(self, data: list[_Count]) -> Ints:
         """Return which pods some constraint counts."""
-        return np.concatenate([self.cluster.matched_pods(count.rule.hooked) for count in data])
+        return np.concatenate([self.cluster.matched_pods(count.rule.update_matcher) for count in data])
 
     def judge_after(self, data: list[_Count], nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
         """Filter each node by its first constraint that fails after the change."""
@@ -219,7 +224,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         verdicts: Verdicts = np.zeros(len(nodes), dtype=np.uint8)
         for count in data:
             deltas: Ints = np.zeros(len(nodes), dtype=np.int64)
-            np.add.at(deltas, at, by * count.rule.hooked.weights_of(units))
+            np.add.at(deltas, at, by * count.rule.update_matcher.weights_of(units))
             rule_result = count.verdicts_after(nodes, deltas * count.rule.eligible[nodes])
             verdicts = np.where(verdicts == 0, rule_result, verdicts)
         return verdicts
@@ -235,7 +240,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
     def _change(self, fork: _Fork, j: int, by: int) -> None:
         unit = self.cluster.pods[j].unit
         for c, count in enumerate(fork.counts):
-            if unit in count.rule.hooked.by_unit and count.rule.eligible[fork.node]:
+            if unit in count.rule.update_matcher.by_unit and count.rule.eligible[fork.node]:
                 fork.deltas[c] += by
 
     def check(self, fork: _Fork) -> int:
@@ -308,15 +313,15 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         soft = self._soft_rules(i)
         if soft is None:
             return None
-        keyed = soft.keyed[nodes]
-        scored = nodes[keyed]
+        has_keys = soft.has_keys[nodes]
+        scored = nodes[has_keys]
         rows: list[tuple[Bools, Ints, float, int]] = []
         for rule in soft.rules:
             domains = rule.domains
             size = len(scored) if rule.bins is None else domains.count(scored)
             counted = _counted(rule, state, nodes)
             rows.append((domains.present[nodes], counted, math.log(size + 2), rule.max_skew))
-        return _Preference(~keyed, rows)
+        return _Preference(~has_keys, rows)
 
     def score(self, data: _Preference, state: "State", i: int, nodes: Ints) -> Ints:
         """Return the rounded sum over constraints of count * ln(domains + 2) + maxSkew - 1."""
@@ -345,16 +350,16 @@ def _make_rule(cluster: "Cluster", i: int, constraint: spread.SpreadConstraint) 
     matcher = spread.count_matcher(cluster, constraint)
     namespace = frozenset((constraint.namespace,))
     if constraint.selector is None:
-        hooked = cluster.units.sum_of(())
+        update_matcher = cluster.units.sum_of(())
     else:
-        hooked = cluster.units.pods(namespace, constraint.selector)
+        update_matcher = cluster.units.pods(namespace, constraint.selector)
     return _Rule(
         domains=domains,
         eligible=eligible,
         bins=bins,
         exists=exists,
         matcher=matcher,
-        hooked=hooked,
+        update_matcher=update_matcher,
         max_skew=constraint.max_skew,
         self_match=int(constraint.self_match),
         min_domains=constraint.min_domains,
@@ -367,14 +372,14 @@ def _make_soft_rules(cluster: "Cluster", i: int) -> _SoftRules | None:
     constraints = spread.soft_constraints(cluster, i)
     if not constraints:
         return None
-    keyed = spread.nodes_with_keys(cluster, constraints if spread.requires_all_keys(cluster, i) else ())
+    has_keys = spread.nodes_with_keys(cluster, constraints if spread.requires_all_keys(cluster, i) else ())
     rules: list[_SoftRule] = []
     for constraint in constraints:
         domains = cluster.domains(constraint.topology_key)
-        counting = keyed & spread.policy_mask(cluster, i, constraint)
+        counting = has_keys & spread.policy_mask(cluster, i, constraint)
         bins = None if constraint.topology_key == _HOSTNAME else domains.bins_of(counting)
         rules.append(_SoftRule(domains, bins, spread.count_matcher(cluster, constraint), constraint.max_skew))
-    return _SoftRules(keyed, rules)
+    return _SoftRules(has_keys, rules)
 
 
 def _counted(rule: _SoftRule, state: "State", nodes: Ints) -> Ints:

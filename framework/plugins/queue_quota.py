@@ -54,7 +54,8 @@ class QueueQuota(FilterPlugin):
         """Find the exceeded quotas."""
         if state.quotas is None or not is_charged(self.cluster, i):
             return None
-        usage, shortfalls = state.quotas.usage, _Shortfalls([], np.full(self.cluster.n_nodes, -1))
+        usage = state.quotas.usage
+        shortfalls = _Shortfalls([], np.full(self.cluster.n_nodes, -1))
         for nodes, amounts in charges_by_nodes(self.cluster, i):
             if missing := shortfall(usage, amounts):
                 shortfalls.of_node[nodes] = len(shortfalls.missing)

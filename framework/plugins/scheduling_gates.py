@@ -9,5 +9,7 @@ from ...models.kubernetes.pod import Pod
 def gates_message(pod: Pod) -> str:
     """Return why a gated pod waits: PreEnqueue's reason, UnschedulableAndUnresolvable."""
     gates = " ".join(gate.name for gate in pod.spec.scheduling_gates)
-    held = pod.spec.queueing.held if pod.spec.queueing else ""
-    return f"waiting for scheduling gates: [{gates}]" + (held and f": {held}")
+    message = f"waiting for scheduling gates: [{gates}]"
+    if pod.spec.queueing and pod.spec.queueing.held:  # why a queueing system holds the pod back
+        message += f": {pod.spec.queueing.held}"
+    return message

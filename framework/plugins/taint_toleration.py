@@ -43,8 +43,9 @@ class TaintToleration(StaticFilter, ScorePlugin):
         return verdicts
 
     def follow_taints(self, nodes: Ints) -> None:
-        """Filter some nodes again."""
-        cluster, self._taint_sets = self.cluster, None
+        """Update the cached verdicts of the nodes whose taints have changed."""
+        cluster = self.cluster
+        self._taint_sets = None
         for tolerations, verdicts in self._by_tolerations.items():
             for n in nodes.tolist():
                 taint = first_untolerated(cluster.nodes[n].spec.taints, tolerations, cluster.gates)
@@ -73,11 +74,14 @@ class TaintToleration(StaticFilter, ScorePlugin):
         untolerated = [
             t for t in self.cluster.nodes[n].spec.taints if first_untolerated((t,), tolerations, gates)
         ]
-        return tuple(
-            Missing(f"toleration of {taint.key}", f"no toleration of {spelt}", facts={"taint": spelt})
-            for taint in untolerated
-            for spelt in (f"{taint.key}{f'={taint.value}' if taint.value else ''}:{taint.effect}",)
-        )
+        shortfalls = []
+        for taint in untolerated:
+            value = f"={taint.value}" if taint.value else ""
+            text = f"{taint.key}{value}:{taint.effect}"
+            shortfalls.append(
+                Missing(f"toleration of {taint.key}", f"no toleration of {text}", facts={"taint": text})
+            )
+        return tuple(shortfalls)
 
     def score_key(self, i: int) -> Hashable:
         """Return the pod's tolerations."""

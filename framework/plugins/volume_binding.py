@@ -52,6 +52,7 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
 
     name: ClassVar[str] = names.VOLUME_BINDING
     fixed_reasons: ClassVar[bool] = True
+    # Every combination of the flags in `REASONS`, from 1 to `ALL`, is unresolvable.
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, *[Code.UNRESOLVABLE] * ALL)
 
     def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
@@ -80,7 +81,8 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         """Return the rounded mean of the storage classes' scores."""
         scores = np.zeros(len(nodes), dtype=np.int64)
         for k, n in enumerate(nodes.tolist()):
-            if used := utilizations(self.cluster, data, n):
+            used = utilizations(self.cluster, data, n)
+            if used:  # the mean, with halves rounded up
                 scores[k] = (2 * self._shape[used].sum() + len(used)) // (2 * len(used))
         return scores
 
@@ -128,12 +130,13 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         keys = dict.fromkeys(use.key for use in uses_of(self.cluster).of(i).claims)
         about_bound = bool(verdict & (INACCESSIBLE | VOLUME_MISSING))
         about_unbound = bool(verdict & (NO_VOLUME | NO_SPACE))
-        return tuple(
-            Missing(key, f"claim {key} is {binding_state}", facts={"claim": key})
-            for key in keys
-            for binding_state in ("not bound yet" if key in unbound else "bound to a volume",)
-            if (about_unbound if key in unbound else about_bound)
-        )
+        shortfalls = []
+        for key in keys:
+            if key in unbound and about_unbound:
+                shortfalls.append(Missing(key, f"claim {key} is not bound yet", facts={"claim": key}))
+            elif key not in unbound and about_bound:
+                shortfalls.append(Missing(key, f"claim {key} is bound to a volume", facts={"claim": key}))
+        return tuple(shortfalls)
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
         """Return all reasons for which the node fails."""

@@ -28,13 +28,17 @@ REASON_DISK: Final = "node(s) had no available disk"
 _EXCLUSIVE: Final = "PersistentVolumeClaim with ReadWriteOncePod access mode"
 REASON_IN_USE: Final = f"node(s) unavailable due to {_EXCLUSIVE} already in-use by another pod"
 
+# The filter's verdicts: a pod on the node has a conflicting disk, or a ReadWriteOncePod claim is in use.
 _DISK: Final = 1
 _IN_USE: Final = 2
 
 
 @dataclass(slots=True, eq=False)
 class _VolumeConflicts:
-    """The pod's disks and exclusive claims; `disk_conflicts` counts conflicting pods by node."""
+    """PreFilter's data: the pod's disks, and the `names` of its ReadWriteOncePod claims.
+
+    `in_use` counts those claims that another pod uses, and `disk_conflicts` the conflicting pods by node.
+    """
 
     disks: tuple[Disk, ...]
     names: frozenset[str]
@@ -76,15 +80,15 @@ class VolumeRestrictions(FilterPlugin):
                 return Status(Code.UNRESOLVABLE, self.name, (not_found(use.name),))
             if "ReadWriteOncePod" in claim.spec.access_modes:
                 exclusive.add(use.name)
-                in_use += volumes.users.get(use.key, 0) > 0
+                if volumes.users.get(use.key, 0) > 0:
+                    in_use += 1
         if not uses.disks and not in_use:
             return None
         disk_conflicts: dict[int, int] = {}
         if uses.disks:
             for j, n in volumes.disks.items():
-                disk_conflicts[n] = disk_conflicts.get(n, 0) + conflict(
-                    uses.disks, uses_of(self.cluster).of(j).disks
-                )
+                if conflict(uses.disks, uses_of(self.cluster).of(j).disks):
+                    disk_conflicts[n] = disk_conflicts.get(n, 0) + 1
         return _VolumeConflicts(uses.disks, frozenset(exclusive), in_use, disk_conflicts)
 
     def refuses(self, i: int) -> bool:
@@ -111,12 +115,13 @@ class VolumeRestrictions(FilterPlugin):
         self._change(fork, j, 1)
 
     def remove(self, fork: _Fork, j: int) -> None:
-        """Count pod j no longer."""
+        """Stop counting pod j."""
         self._change(fork, j, -1)
 
     def _change(self, fork: _Fork, j: int, by: int) -> None:
         volumes = uses_of(self.cluster).of(j)
-        fork.disk_conflicts += by * conflict(fork.conflicts.disks, volumes.disks)
+        if conflict(fork.conflicts.disks, volumes.disks):
+            fork.disk_conflicts += by
         fork.in_use += by * sum(use.name in fork.conflicts.names for use in volumes.named_claims)
 
     def check(self, fork: _Fork) -> int:
@@ -139,12 +144,13 @@ class VolumeRestrictions(FilterPlugin):
                 ),
             )
         claim_keys = dict.fromkeys(u.key for u in uses.of(i).named_claims if u.name in fork.conflicts.names)
-        return tuple(
-            Missing(key, f"claim {key} is held by {named(cluster, holders)}", facts={"claim": key})
-            for key in claim_keys
-            for holders in ([j for j in uses.users.get(key, ()) if state.node_of[j] >= 0],)
-            if holders
-        )
+        shortfalls = []
+        for key in claim_keys:
+            holders = [j for j in uses.users.get(key, ()) if state.node_of[j] >= 0]
+            if holders:
+                text = f"claim {key} is held by {named(cluster, holders)}"
+                shortfalls.append(Missing(key, text, facts={"claim": key}))
+        return tuple(shortfalls)
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
         """Return the reason for a verdict."""

@@ -26,7 +26,7 @@ REASON: Final = "node(s) had no available volume zone"
 NO_NAME: Final = "PersistentVolume had no name"
 NO_CLASS: Final = "PersistentVolumeClaim had no pv name and storageClass name"
 
-_NEW: Final = {OLD_ZONE: ZONE, OLD_REGION: REGION}
+_CURRENT_LABEL_OF: Final = {OLD_ZONE: ZONE, OLD_REGION: REGION}
 
 
 class VolumeZone(StaticFilter):
@@ -67,13 +67,17 @@ class VolumeZone(StaticFilter):
             zoned |= self.cluster.domains(key).present
         inside = np.ones(self.cluster.n_nodes, dtype=np.bool_)
         for key, values in labels:
-            mask = self._has(key, values)
-            if key in _NEW:
-                mask = np.where(self.cluster.domains(key).present, mask, self._has(_NEW[key], values))
+            mask = self._nodes_with_value(key, values)
+            if key in _CURRENT_LABEL_OF:
+                mask = np.where(
+                    self.cluster.domains(key).present,
+                    mask,
+                    self._nodes_with_value(_CURRENT_LABEL_OF[key], values),
+                )
             inside &= mask
         return self.cluster.arrays.shared((zoned & ~inside).astype(np.uint8))
 
-    def _has(self, key: str, values: frozenset[str]) -> Bools:
+    def _nodes_with_value(self, key: str, values: frozenset[str]) -> Bools:
         domains = self.cluster.domains(key)
         is_listed = np.array([value in values for value in domains.values], dtype=np.bool_)
         return domains.to_nodes(is_listed, missing=False)
@@ -88,7 +92,7 @@ class VolumeZone(StaticFilter):
                 continue  # it waits for its first consumer
             volume = storage.volumes[storage.volume_number[name]]
             for key, places in zones_of(volume):
-                node_key = key if key in labels else _NEW.get(key, key)
+                node_key = key if key in labels else _CURRENT_LABEL_OF.get(key, key)
                 if labels.get(node_key) not in places:
                     zones = " or ".join(sorted(places))
                     text = (

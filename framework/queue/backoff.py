@@ -32,6 +32,7 @@ class BackoffQueue:
         self._initial = initial
         self._longest = longest
         self._windows = windows
+        # Within one window, rejected pods are in the active queue's order (`rank`).
         self.rejected = PodHeap(
             lambda item: (self.expiration(item), *(item.rank if windows else (item.sequence,)))
         )

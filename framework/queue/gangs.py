@@ -57,12 +57,10 @@ class Gangs:
         gang = spec.scheduling_policy.gang if spec is not None else None
         n_members = sum(map(self._counts_as_member, self._objects.members(name)))
         min_count = gang.min_count if gang is not None else None
-        return (
-            missing_of_group(
-                name, exists=spec is not None, workload=has_workload, min_count=min_count, n_members=n_members
-            )
-            or ""
+        reason = missing_of_group(
+            name, exists=spec is not None, workload=has_workload, min_count=min_count, n_members=n_members
         )
+        return reason or ""
 
     def _spec(self, name: GroupName) -> GroupSpec | None:
         if not name.workload:

@@ -63,7 +63,7 @@ class EventHandlers:
             if event is events.POD_ADD or event is events.POD_DELETE:
                 self._add_or_delete(occurrence)
             if audience is not Audience.NOBODY:
-                self._move(occurrence)
+                self._requeue_affected(occurrence)
         return emitted
 
     # Shortcuts of `change` for callers that already know the kind of pod change.
@@ -85,7 +85,7 @@ class EventHandlers:
         if queue.responsible_for(old):
             queue.delete(old)
         if old.status.nominated_node_name:
-            self._move(Occurrence(events.ASSIGNED_POD_DELETE, old, None, Audience.LOWER_OR_EQUAL))
+            self._requeue_affected(Occurrence(events.ASSIGNED_POD_DELETE, old, None, Audience.LOWER_OR_EQUAL))
 
     def ran(self, old: Pod, new: Pod) -> None:
         """Handle an update of an assigned pod that raises no more specific event."""
@@ -98,6 +98,7 @@ class EventHandlers:
         self._notify(events.ASSIGNED_POD_DELETE, pod, None)
 
     def _notify(self, event: ClusterEvent, old: Pod | None, new: Pod | None) -> None:
+        """Pass a pod event to the queue, unless no waiting pod can be affected."""
         queue = self._queue
         if not queue.heeds(event):
             return
@@ -105,7 +106,7 @@ class EventHandlers:
         if queue.hints_enabled:
             queue.move_all(occurrence)
         else:
-            self._move(occurrence)
+            self._requeue_affected(occurrence)
 
     def _update(self, occurrence: Occurrence) -> None:
         old, new = occurrence.old, occurrence.new
@@ -121,7 +122,7 @@ class EventHandlers:
         else:
             self._queue.delete(pod)
 
-    def _move(self, occurrence: Occurrence) -> None:
+    def _requeue_affected(self, occurrence: Occurrence) -> None:
         if not self._queue.is_of_interest(occurrence.event):
             return
         if occurrence.audience is Audience.LOWER_OR_EQUAL and not (
@@ -153,6 +154,7 @@ class EventHandlers:
         return None
 
     def _depends_on(self, item: QueuedPod, other: Pod) -> bool:
+        """Whether another pod may satisfy a waiting pod's spread constraints or required affinity."""
         if names.POD_TOPOLOGY_SPREAD in item.unschedulable_plugins and item.pod.namespace == other.namespace:
             return True
         namespace = self._queue.objects.get(Namespace, other.namespace)

@@ -138,11 +138,11 @@ class _EventEvaluation:
         changed_pod = group.pods.get(self._changed_key)
         if changed_pod is not None and changed_pod in self._settled:
             changed_pod = None
-        others = len(group.pods) - self._n_settled[group] - (changed_pod is not None)
-        if changed_pod is not None and self._evaluator.ask(
-            plugin, registration, changed_pod, self._occurrence
-        ):
-            self._wake(changed_pod, plugin)
+        others = len(group.pods) - self._n_settled[group]
+        if changed_pod is not None:
+            others -= 1
+            if self._evaluator.ask(plugin, registration, changed_pod, self._occurrence):
+                self._wake(changed_pod, plugin)
         if others:
             representative = next(item for item in group.pods.values() if item.key != self._changed_key)
             if self._evaluator.ask(plugin, registration, representative, self._occurrence, others):

@@ -116,7 +116,7 @@ class SchedulingQueue:
         self.cycle = 0
         self._pop_early = gates.enabled("SchedulerPopFromBackoffQ")
         self._sequence = 0
-        self._move_request_cycle = -1
+        self._move_request_cycle = -1  # the value of `cycle` when the latest event arrived
         profiles = profiles_of(configuration, RELEASES[version], gates)
         hints = {name: HintMap(profile, objects, gates) for name, profile in profiles.items()}
         self._evaluator = HintEvaluator(hints, self.counts)
@@ -210,7 +210,9 @@ class SchedulingQueue:
         item.unschedulable_plugins.clear()
         item.pending_plugins.clear()
         self._sequence += 1
-        item.timestamp, item.sequence, item.expiration = self.clock.now, self._sequence, None
+        item.timestamp = self.clock.now
+        item.sequence = self._sequence
+        item.expiration = None
         self._transitions.requeue(item, Strategy.AFTER_BACKOFF, labels.FORCE_ACTIVATE)
 
     # -- attempts ------------------------------------------------------------
@@ -289,7 +291,9 @@ class SchedulingQueue:
         else:
             item.consecutive_errors += 1
         self._sequence += 1
-        item.timestamp, item.sequence, item.expiration = self.clock.now, self._sequence, None
+        item.timestamp = self.clock.now
+        item.sequence = self._sequence
+        item.expiration = None
         self._evaluator.register_rejectors(item)
         self._transitions.requeue(item, self._strategy_after_attempt(item), labels.SCHEDULE_ATTEMPT_FAILURE)
         self.done(item)

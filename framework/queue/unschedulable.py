@@ -2,6 +2,8 @@
 
 An event concerns only pods that certain plugins rejected, and equivalent pods need only one hint call. Pods
 are therefore grouped by profile, rejecting plugin, gating plugin, priority and traits.
+
+A pod's *traits* are the fields that a plugin's hints read (`HintPlugin.traits`).
 """
 
 from collections.abc import Hashable, Iterator, Mapping
@@ -38,6 +40,7 @@ class UnschedulablePods:
         self._hints = hints
         self.by_key: dict[str, QueuedPod] = {}
         self._ungated: dict[str, QueuedPod] = {}
+        # (profile, rejecting plugin) -> group key -> group. `_memberships` lists each pod's pairs of keys.
         self._groups: dict[tuple[str, str], dict[Hashable, Group]] = {}
         self._memberships: dict[str, list[tuple[tuple[str, str], Hashable]]] = {}
 

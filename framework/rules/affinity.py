@@ -1,6 +1,9 @@
 """Required and preferred inter-pod affinity terms of the pods of a cluster, and which pods they match.
 
 Source: kube-scheduler 1.34.1 framework/types.go (AffinityTerm), plugins/interpodaffinity/plugin.go.
+
+`i` and `j` are indices into `Cluster.pods`. The *incoming* pod is the one being scheduled. Its terms resolve
+namespaces differently from those of an existing pod (see `index.affinity`).
 """
 
 from collections.abc import Iterable

@@ -31,6 +31,7 @@ class TermGroup:
 @cached(Dependency.NODES)
 def term_groups(cluster: "Cluster", kind: TermKind) -> tuple[TermGroup, ...]:
     """Return the distinct terms of one kind over all pods of the cluster."""
+    # For each term, how often the pods of each count class (`PodInfo.unit`) carry it.
     weights: dict[AffinityTerm, dict[int, int]] = {}
     for unit, j in enumerate(cluster.unit_pods):
         terms: tuple[AffinityTerm, ...] = getattr(cluster.pods[j].terms, kind)
@@ -49,7 +50,8 @@ def matching_term_groups(cluster: "Cluster", kind: TermKind, i: int) -> tuple[Te
     if not term_groups(cluster, kind):
         return ()
     info = cluster.pods[i]
-    # `namespaces` is the scope as an incoming pod's term, which includes that as an existing pod's.
+    # The index uses `term.namespaces`. If that is None (all namespaces), an existing pod's term may cover
+    # fewer, so `accepts` decides.
     candidates = _term_index(cluster, kind).matching(info.namespace, info.labels)
     return tuple(
         g

@@ -65,7 +65,7 @@ def leaves_of(group: Group) -> Iterator[Group]:
 @cached(Dependency.STRUCTURE)
 def composites(cluster: "Cluster") -> tuple[Composite, ...]:
     """Return the roots of all valid trees that have members."""
-    return _read(cluster)
+    return _build_trees(cluster)
 
 
 def tree_of(cluster: "Cluster", group: Group) -> Composite | None:
@@ -104,7 +104,7 @@ def _above(cluster: "Cluster") -> dict[int, tuple[Composite, ...]]:
     return ancestors
 
 
-def _read(cluster: "Cluster") -> tuple[Composite, ...]:
+def _build_trees(cluster: "Cluster") -> tuple[Composite, ...]:
     trees = hierarchy(cluster)
     if trees is None:
         return ()
@@ -125,14 +125,15 @@ class _TreeBuilder:
         self._cluster = cluster
         self._trees = trees
         self._leaves = {group.key: group for group in groups(cluster) if group.parent}
-        self._next = len(groups(cluster))
-        self._places = {i: place for place, i in enumerate(cluster.pending)}
+        self._next_index = len(groups(cluster))
+        self._queue_position = {i: place for place, i in enumerate(cluster.pending)}
 
     def composite(self, key: str) -> Composite:
         children = tuple(self._children(key))
         below = [leaf for child in children for leaf in leaves_of(child)]
         item = self._trees.composites[key]
-        index, self._next = self._next, self._next + 1
+        index = self._next_index
+        self._next_index += 1
         waits = next((leaf.waits for leaf in below if leaf.waits is not None), None)
         running = tuple(i for leaf in below for i in leaf.running)
         is_atomic = is_evicted_whole(self._cluster, item.spec)
@@ -143,7 +144,9 @@ class _TreeBuilder:
             namespace=item.namespace,
             members=tuple(i for leaf in below for i in leaf.members),
             running=running,
-            pending=tuple(sorted((i for leaf in below for i in leaf.pending), key=self._places.__getitem__)),
+            pending=tuple(
+                sorted((i for leaf in below for i in leaf.pending), key=self._queue_position.__getitem__)
+            ),
             deleted=(),
             gated=tuple(i for leaf in below for i in leaf.gated),
             known=tuple(i for leaf in below for i in leaf.known),

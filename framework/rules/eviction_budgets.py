@@ -69,10 +69,6 @@ class EvictionBudget:
 @cached(Dependency.STRUCTURE)
 def eviction_budgets(cluster: Cluster) -> tuple[EvictionBudget, ...]:
     """Return the budgets of a cluster that select pods, in input order."""
-    return _budgets(cluster)
-
-
-def _budgets(cluster: Cluster) -> tuple[EvictionBudget, ...]:
     selecting = [item for item in cluster.snapshot.pod_disruption_budgets if item.spec.selector is not None]
     return tuple(
         EvictionBudget(index, item.key, max(item.status.disruptions_allowed or 0, 0), item)
@@ -97,11 +93,12 @@ def possible_gains(cluster: Cluster, pods: Iterable[int]) -> Counter[int]:
     """Return how many healthy pods each budget (by index) can gain if these pods are replaced."""
     unhealthy = [(b, i) for i in pods for b in covering(cluster, i) if not b.is_healthy(cluster, i)]
     gains: Counter[int] = Counter()
-    while (
-        more := Counter(b.index for b, i in unhealthy if not b.refuses(cluster, i, gains[b.index]))
-    ) != gains:
-        gains = more
-    return gains
+    # Each replaced unhealthy pod may unblock the eviction of others, so repeat until nothing changes.
+    while True:
+        new_gains = Counter(b.index for b, i in unhealthy if not b.refuses(cluster, i, gains[b.index]))
+        if new_gains == gains:
+            return gains
+        gains = new_gains
 
 
 def never_evictable(cluster: Cluster, pods: Collection[int]) -> dict[int, EvictionBudget]:

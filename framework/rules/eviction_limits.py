@@ -25,11 +25,8 @@ def never_evict_mask(cluster: Cluster) -> Bools | None:
 
     A pod that terminates in the input leaves in any case, so it is not among them.
     """
-    return _never_evict_mask(cluster)
-
-
-def _never_evict_mask(cluster: Cluster) -> Bools | None:
     limits = cluster.snapshot.limits
+    # `kept` are the pods that the caller does not want to lose their place.
     protected = cluster.kept.union(
         i.index for i in cluster.pods if NON_PREEMPTIBLE in i.pod.metadata.annotations
     )

@@ -33,7 +33,9 @@ def evicted_with(cluster: Cluster, group: Group) -> Group | None:
 @cached(Dependency.STRUCTURE)
 def units(cluster: Cluster) -> tuple[Group, ...]:
     """Return the groups and composite groups whose running pods are evicted all together or not at all."""
-    return _units(cluster)
+    topmost = [evicted_with(cluster, group) for group in groups(cluster)]
+    distinct = {group.index: group for group in topmost if group is not None}
+    return tuple(group for group in distinct.values() if group.unit)  # `unit` lists its running pods
 
 
 def unit_group(cluster: Cluster, i: int) -> Group | None:
@@ -54,11 +56,6 @@ def preemptor_nodes(cluster: Cluster, i: int) -> tuple[int, ...]:
 @cached(Dependency.STRUCTURE, key=lambda _cluster, group: group.index)
 def _nodes_of(cluster: Cluster, group: Group) -> tuple[int, ...]:
     return tuple(sorted({cluster.pods[i].initial_node for i in group.unit}))
-
-
-def _units(cluster: Cluster) -> tuple[Group, ...]:
-    by_index = {unit.index: unit for group in groups(cluster) if (unit := evicted_with(cluster, group))}
-    return tuple(unit for unit in by_index.values() if unit.unit)
 
 
 @cached(Dependency.STRUCTURE)

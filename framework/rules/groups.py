@@ -132,7 +132,7 @@ class _Rules(NamedTuple):
 @cached(Dependency.PODS)
 def groups(cluster: "Cluster") -> tuple[Group, ...]:
     """Return the groups of a cluster in the order of their first members; empty with GenericWorkload off."""
-    return _read(cluster)
+    return _build_groups(cluster)
 
 
 def group_of(cluster: "Cluster", i: int) -> Group | None:
@@ -161,7 +161,7 @@ def _by_member(cluster: "Cluster") -> dict[int, int]:
     return {i: group.index for group in groups(cluster) for i in group.members}
 
 
-def _read(cluster: "Cluster") -> tuple[Group, ...]:
+def _build_groups(cluster: "Cluster") -> tuple[Group, ...]:
     if not cluster.gates.enabled("GenericWorkload"):
         return ()
     members: dict[GroupName, list[int]] = {}
@@ -177,7 +177,7 @@ def _read(cluster: "Cluster") -> tuple[Group, ...]:
         for item in cluster.snapshot.workloads
         for template in item.spec.pod_group_templates
     }
-    places = {i: place for place, i in enumerate(cluster.pending)}
+    queue_position = {i: place for place, i in enumerate(cluster.pending)}
     gated = frozenset(cluster.gated)
     trees = _Trees(cluster, members)
     all_groups: list[Group] = []
@@ -186,7 +186,7 @@ def _read(cluster: "Cluster") -> tuple[Group, ...]:
             rules = templates.get((reference.namespace, reference.workload, reference.group))
         else:
             rules = pod_groups.get(f"{reference.namespace}/{reference.group}")
-        queued = sorted((i for i in pods if i in places), key=places.__getitem__)
+        queued = sorted((i for i in pods if i in queue_position), key=queue_position.__getitem__)
         spec = GroupSpec() if rules is None else rules.spec
         min_count, desired_count = _policy(cluster, spec)
         topology = _topology(cluster, spec)

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
 _GATE: Final = "CompositePodGroup"
 _TRANSLATED_LEVELS: Final = 32
+"""The depth limit of a tree that kubestow translated from another scheduler's objects."""
 QUORUM: Final = "tree to meet quorum"
 """The end of upstream's message for a tree that lacks groups, or a group that it refers to."""
 
@@ -122,8 +123,9 @@ class Hierarchy:
     def below(self, key: str) -> list[Child]:
         """Return the root of a valid tree and all nodes below it, parents before children."""
         nodes = [Child(True, key)]
-        for node in nodes:
-            nodes += self.children.get(node.key, ()) if node.composite else ()
+        for node in nodes:  # the list grows while it is traversed
+            if node.composite:
+                nodes += self.children.get(node.key, ())
         return nodes
 
     def spec(self, node: Child) -> PodGroupSpec:
@@ -156,7 +158,7 @@ def hierarchy(cluster: "Cluster") -> Hierarchy | None:
     If the scheduler does not support trees, these are only the trees that kubestow translated from other
     schedulers' objects, or None if there are none.
     """
-    return _read(cluster)
+    return _build_hierarchy(cluster)
 
 
 def overlooked_parents(snapshot: Snapshot) -> list[str]:
@@ -171,8 +173,9 @@ def overlooked_parents(snapshot: Snapshot) -> list[str]:
     ]
 
 
-def _read(cluster: "Cluster") -> Hierarchy | None:
-    native, snapshot = knows_trees(cluster.gates), cluster.snapshot
+def _build_hierarchy(cluster: "Cluster") -> Hierarchy | None:
+    native = knows_trees(cluster.gates)
+    snapshot = cluster.snapshot
     composites = {
         item.key: item for item in snapshot.composite_pod_groups if native or item.spec.translated_from
     }

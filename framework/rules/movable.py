@@ -133,6 +133,7 @@ def movable(
     moving = {i for i, reason in reasons.items() if reason is None and (among is None or i in among)}
 
     def keep(pods: Iterable[int], reason: UnmovableReason) -> None:
+        """Make pods unmovable; those that already have a reason keep it."""
         for i in moving.intersection(pods):
             reasons[i] = reason
             moving.remove(i)
@@ -151,6 +152,7 @@ def movable(
     sharers, atomic = volume_sharers(cluster), atomic_units(cluster)
     in_atomic = {i for pods in atomic for i in pods}
     keep((i for i in in_atomic if not whole_groups or cluster.pods[i].pod.spec.workload_ref), "evicted-whole")
+    # Pods that must move together all stay if one of them does.
     for pods in merged_sets((*sharers, *atomic, *restarting)):
         if not moving.issuperset(pods):
             keep((i for members in restarting if members[0] in pods for i in members), "restarts-group")
@@ -204,18 +206,20 @@ def _restarts(cluster: Cluster) -> Restarts:
 def why_not(cluster: Cluster, i: int, options: MoveOptions) -> UnmovableReason | None:
     """Return why running pod i may not move, regardless of other pods; None if it may."""
     info = cluster.pods[i]
-    pod, annotations = info.pod, info.pod.metadata.annotations
+    pod = info.pod
+    annotations = pod.metadata.annotations
     if is_daemon(pod) or is_mirror(pod):
         return "daemon" if is_daemon(pod) else "mirror"
-    volumes, factory = local_data(pod), _factory(cluster)
-    kinds, workers, waiting = _workload_kinds(cluster), _finished_workers(cluster), _behind_unready(cluster)
-    template, owner = factory.owners.template(pod), factory.owners.of(pod)
+    volumes = local_data(pod)
+    factory = _factory(cluster)
+    template = factory.owners.template(pod)
+    owner = factory.owners.of(pod)
     schedulers = {info.scheduler} | ({(template or pod).spec.scheduler_name} - {"default-scheduler"})
     use_annotations = not options.ignore_annotations
     selected = any(each.matches(info.namespace, info.labels) for each in options.never_move)
     rules: tuple[tuple[UnmovableReason, bool], ...] = (
         ("terminating", info.terminating),
-        ("stops-with-node", stops_with_node(kinds, pod)),
+        ("stops-with-node", stops_with_node(_workload_kinds(cluster), pod)),
         ("no-controller", pod.metadata.controller is None),
         ("other-scheduler", not schedulers <= cluster.profiles.keys()),
         ("never-move", selected),
@@ -226,8 +230,8 @@ def why_not(cluster: Cluster, i: int, options: MoveOptions) -> UnmovableReason |
         ("names-node", bool(template and template.spec.node_name)),
         ("fails-job", isinstance(owner, Job) and retries_left(owner, pod) == 0),
         ("fails-job", info.key in _restarts(cluster).fatal),
-        ("not-replaced", info.key in workers),
-        ("unready-predecessor", info.key in waiting),
+        ("not-replaced", info.key in _finished_workers(cluster)),
+        ("unready-predecessor", info.key in _behind_unready(cluster)),
     )
     for reason, holds in rules:
         if holds:

@@ -70,12 +70,13 @@ def protected_nodes(snapshot: Snapshot, options: MoveOptions) -> dict[str, str]:
 
 
 def _protected_by_pools(snapshot: Snapshot) -> dict[str, str]:
+    """Return the nodes whose Karpenter NodePool forbids their removal, each with the reason."""
     pools = {item.name: item for item in snapshot.custom_resources if isinstance(item, NodePool)}
     active = (pod for pod in snapshot.pods if pools and not (pod.is_terminal or pod.is_terminating))
     used = {pod.spec.node_name for pod in active if not (is_daemon(pod) or is_mirror(pod))}
-    return {
-        node.name: f"its NodePool {pool.name} {reason}"
-        for node in snapshot.nodes
-        if (pool := pools.get(node.metadata.labels.get(NODE_POOL, "")))
-        and (reason := pool.protection(empty=node.name not in used))
-    }
+    reasons = {}
+    for node in snapshot.nodes:
+        pool = pools.get(node.metadata.labels.get(NODE_POOL, ""))
+        if pool is not None and (reason := pool.protection(empty=node.name not in used)):
+            reasons[node.name] = f"its NodePool {pool.name} {reason}"
+    return reasons

@@ -23,7 +23,8 @@ def victim_class(cluster: Cluster, i: int) -> str:
 
 def may_evict(cluster: Cluster, pod: int, victim: int) -> bool:
     """Whether the queues of two pods let one evict the other."""
-    queueing, info = cluster.pods[pod].pod.spec.queueing or UNQUEUED, cluster.pods[victim]
+    queueing = cluster.pods[pod].pod.spec.queueing or UNQUEUED
+    info = cluster.pods[victim]
     if name := victim_class(cluster, victim):
         return name in queueing.preempts
     return info.terminating or info.priority < queueing.evicts_below

@@ -1,4 +1,7 @@
-"""Pods that share a ReadWriteOnce volume. kube-scheduler may separate them, but the attach then fails."""
+"""Find running pods that share a ReadWriteOnce volume, and so must stay on one node when they move.
+
+kube-scheduler may place such pods on different nodes, but the volume can then be attached to only one.
+"""
 
 from __future__ import annotations
 
@@ -19,12 +22,17 @@ def volume_sharers(cluster: Cluster) -> list[tuple[int, ...]]:
         for claim in snapshot.persistent_volume_claims
         if set(modes.get(claim.spec.volume_name or "") or claim.spec.access_modes) == {"ReadWriteOnce"}
     }
-    for info in (cluster.pods[i] for i in cluster.bound if users and not cluster.pods[i].terminating):
+    if not users:
+        return []
+    for i in cluster.bound:
+        info = cluster.pods[i]
+        if info.terminating:
+            continue
         for volume in info.pod.spec.volumes:
-            if (source := volume.persistent_volume_claim) and (
-                key := f"{info.namespace}/{source.claim_name}"
-            ) in users:
-                users[key].add(info.index)
+            if volume.persistent_volume_claim is not None:
+                key = f"{info.namespace}/{volume.persistent_volume_claim.claim_name}"
+                if key in users:
+                    users[key].add(i)
     # A volume that is in use on several nodes evidently has no such limit.
     return merged_sets(
         pods
@@ -35,7 +43,7 @@ def volume_sharers(cluster: Cluster) -> list[tuple[int, ...]]:
 
 def merged_sets(sets: Iterable[Iterable[int]]) -> list[tuple[int, ...]]:
     """Merge the sets that overlap."""
-    set_of: dict[int, frozenset[int]] = {}
+    set_of: dict[int, frozenset[int]] = {}  # each item's merged set so far
     for items in sets:
         union = frozenset[int]().union(*{set_of.get(i) or frozenset((i,)) for i in items})
         set_of.update(dict.fromkeys(union, union))

@@ -16,7 +16,8 @@ if TYPE_CHECKING:
     from ..state.nominations import Nominees
     from ..state.state import State
 
-_GUARD: Final = GUARDED.partition("{guard}")[0]
+# The start of preemption's message about guarded pods; the guard's priority follows it.
+_GUARD_PREFIX: Final = GUARDED.partition("{guard}")[0]
 
 
 def terminating_in_the_way(
@@ -68,8 +69,8 @@ def _guards(rejected: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
     nodes: dict[str, list[str]] = {}
     for row in rejected:
         for reason in (row["preemption"] or {}).get("reasons", ()):
-            if reason.startswith(_GUARD):
-                nodes.setdefault(reason.removeprefix(_GUARD), []).append(row["node"])
+            if reason.startswith(_GUARD_PREFIX):
+                nodes.setdefault(reason.removeprefix(_GUARD_PREFIX), []).append(row["node"])
     for guard, node_names in nodes.items():
         where = node_names[0] if len(node_names) == 1 else f"{len(node_names)} nodes"
         yield {

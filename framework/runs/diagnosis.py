@@ -1,4 +1,8 @@
-"""kube-scheduler's message for an unscheduled pod in a given state."""
+"""kube-scheduler's message for an unscheduled pod in a given state.
+
+Results report this message for each pod that a plan leaves pending. Computing it takes a scheduling cycle, so
+the latest one is cached for each kind of equivalent pods, together with the version of the state.
+"""
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -130,11 +130,12 @@ def explain(
     document["queue"] = len(queue)
     turn = _turn(cluster, i, alone=alone)
     rows = _nodes(cluster, turn)
-    hidden = list(causes(rows)) if turn.cycle.outcome != "bound" else []
+    other_causes: list[dict[str, Any]] = []
     if turn.cycle.outcome != "bound":
-        over = quota_causes(cluster, turn.state, i)
-        hidden = [*({"kind": "quota", **item.document()} for item in over), *hidden]
-    return {**document, **_outcome(cluster, turn), "causes": hidden, "nodes": rows}
+        exceeded = quota_causes(cluster, turn.state, i)
+        other_causes = [{"kind": "quota", **item.document()} for item in exceeded]
+        other_causes += causes(rows)
+    return {**document, **_outcome(cluster, turn), "causes": other_causes, "nodes": rows}
 
 
 def _first_pod_of_job(cluster: Cluster, name: str) -> list["Pod"]:
@@ -164,9 +165,13 @@ def find_pod(cluster: Cluster, name: str) -> int:
     matches = matches or _first_pod_of_job(cluster, name)
     if not matches:
         waiting = [cluster.pods[i] for i in (*cluster.pending, *cluster.gated, *cluster.untried)]
-        spelt = {info.key if "/" in name else info.pod.name for info in waiting}
-        near = sorted(get_close_matches(name, sorted(spelt), n=_MAX_SUGGESTIONS, cutoff=_MIN_SIMILARITY))
-        hint = f"; did you mean {', '.join(near[:-1])}{' or ' if near[1:] else ''}{near[-1]}?" if near else ""
+        choices = {info.key if "/" in name else info.pod.name for info in waiting}
+        similar = sorted(get_close_matches(name, sorted(choices), n=_MAX_SUGGESTIONS, cutoff=_MIN_SIMILARITY))
+        hint = ""
+        if len(similar) == 1:
+            hint = f"; did you mean {similar[0]}?"
+        elif similar:
+            hint = f"; did you mean {', '.join(similar[:-1])} or {similar[-1]}?"
         raise KubestowError(f"{instance}: there is no pod '{name}'{hint}")
     if len(matches) > 1:
         candidates = ", ".join(pod.key for pod in matches)
@@ -264,6 +269,7 @@ def _nodes(cluster: Cluster, turn: _Turn) -> list[dict[str, Any]]:
     if result.error(cycle.within):
         return []
     nominations = state.nominations.all_beside(cycle.pod)
+    # Each row comes with its sort key, which starts with 0 for a feasible node and 1 for a rejected one.
     rows: list[tuple[tuple[float, ...], dict[str, Any]]] = []
     for n, rejections in _rejections(framework, state, cycle, result, nominations):
         document: dict[str, Any] = {"node": cluster.node_names[n], "fits": not rejections}

@@ -34,7 +34,7 @@ from ..workload.units import initial_state, units
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
-_CYCLES_PER_COLLECTION: Final = 256
+_CYCLES_PER_COLLECTION: Final = 256  # the garbage collector is paused during a run, and called this often
 
 
 @dataclass(slots=True)
@@ -75,6 +75,8 @@ def run_to_quiescence(cluster: "Cluster", watch: ProgressListener = ignore_progr
 
 
 class _GreedyRun:
+    """The state of one greedy run across its passes."""
+
     def __init__(self, cluster: "Cluster", watch: ProgressListener) -> None:
         self._cluster = cluster
         self._listener = watch
@@ -83,6 +85,7 @@ class _GreedyRun:
         self._pending = list(cluster.pending)
         # A nomination of the input has no victims of its own.
         self._victims_of: dict[int, tuple[int, ...]] = {}
+        # The attempts that failed: (kind of pod, or group; version of the state; version of its nominations).
         self._failed: set[tuple[Hashable, int, int]] = set()
         # The pods that, in the current pass, wait for a terminating pod on their nominated node.
         self._awaiting_victims: set[int] = set()
@@ -95,9 +98,10 @@ class _GreedyRun:
         """Try each pending pod, remove victims and bind nominated pods; return whether anything changed."""
         self.outcome.passes += 1
         before = len(self.outcome.steps)
-        victims: dict[int, int] = {}
+        victims: dict[int, int] = {}  # victim -> preemptor
         self._awaiting_victims.clear()
-        n_tried, phase = 0, f"greedy, pass {self.outcome.passes}: pods"
+        n_tried = 0
+        phase = f"greedy, pass {self.outcome.passes}: pods"
         for number, unit in enumerate(units(self._cluster, self._pending, first=self.outcome.passes == 1), 1):
             if number % _CYCLES_PER_COLLECTION == 0:
                 collect_young()
@@ -141,7 +145,7 @@ class _GreedyRun:
     def _try_group(self, group: Group, victims: dict[int, int]) -> None:
         """Run a group's cycle, unless it has just failed and nothing has changed since."""
         state = self._state
-        key = (~group.index, state.version, state.nominations_version)  # below the numbers of classes
+        key = (~group.index, state.version, state.nominations_version)  # negative, unlike a pod's kind
         if key in self._failed:
             return
         cycle = schedule_group(self._cluster, state, group, self._pdb_tracker, self._evicted)
@@ -232,7 +236,8 @@ class _GreedyRun:
 
     def _settle(self, pods: Sequence[int], group: Group | None) -> bool:
         """Bind a unit's nominated pods that pass, if enough do; return whether any lost its nomination."""
-        state, waiting = self._state, 0
+        state = self._state
+        waiting = 0  # the pods that keep their nomination until their victims are gone
         bound: list[tuple[int, int]] = []
         nodes = {i: state.nominated[i] for i in pods}
         if group is not None:  # members are in flight together, so they ignore each other's nominations

@@ -35,8 +35,9 @@ def starting_with(cluster: Cluster, i: int) -> list[int]:
 
 @cached(Dependency.STRUCTURE)
 def _gang_minima(cluster: Cluster) -> dict[int, list[int]]:
+    """Return, by gang, the first pending pods of each of its groups that are needed to reach the quorum."""
     minima: dict[int, list[int]] = {}
-    members = {g.index: (g, j) for j in cluster.pending if (g := group_of(cluster, j))}
+    members = {g.index: (g, j) for j in cluster.pending if (g := group_of(cluster, j))}  # one pod per group
     for group, j in members.values():
         if (gang := gang_of(cluster, j)) is not None:
             minima.setdefault(gang, []).extend(group.pending[: max(group.quorum - len(group.running), 0)])
@@ -47,8 +48,10 @@ def over_quota(cluster: Cluster, state: State, pods: Iterable[int]) -> set[int]:
     """Return the pods that stay queued if each gang in turn takes the first flavor with enough quota."""
     if state.quotas is None:
         return set()
-    usage, admitted, rejected = state.quotas.usage.copy(), set[int](), set[int]()
-    totals: dict[tuple[int, ...], list[Counter[str]]] = {}
+    usage = state.quotas.usage.copy()
+    admitted: set[int] = set()
+    rejected: set[int] = set()
+    totals: dict[tuple[int, ...], list[Counter[str]]] = {}  # the results of `demands`, by the pods' classes
     for i in pods:
         if i in admitted or i in rejected or not is_charged(cluster, i):
             continue
@@ -61,24 +64,29 @@ def over_quota(cluster: Cluster, state: State, pods: Iterable[int]) -> set[int]:
         if classes not in totals:
             totals[classes] = demands(cluster, together) or [Counter()]
         fitting = next((total for total in totals[classes] if not usage.exceeded(total.items())), None)
-        (rejected if fitting is None else admitted).update(together)
-        usage.charge((fitting or {}).items())
+        if fitting is None:
+            rejected.update(together)
+        else:
+            admitted.update(together)
+            usage.charge(fitting.items())
     return rejected
 
 
 def demands(cluster: Cluster, pods: Iterable[int]) -> list[Counter[str]]:
     """Return the total charges of some pods in each combination of flavors that a node has."""
     pods = [i for i in pods if is_charged(cluster, i)]
-    kinds = Counter(cluster.pods[i].cls for i in pods)
+    class_sizes = Counter(cluster.pods[i].cls for i in pods)
     samples = {cluster.pods[i].cls: i for i in pods}
     masks = [nodes for i in samples.values() for nodes, _ in charges_by_nodes(cluster, i)]
     if not masks or not cluster.n_nodes:
         return []
     totals = []
-    for n in np.unique(np.array(masks), axis=1, return_index=True)[1].tolist():
+    # Nodes that are in the same masks have the same charges, so one node represents each combination.
+    _, representatives = np.unique(np.array(masks), axis=1, return_index=True)
+    for n in representatives.tolist():
         total: Counter[str] = Counter()
-        for kind, i in samples.items():
-            total.update({name: kinds[kind] * amount for name, amount in charges_on(cluster, i, n)})
+        for cls, i in samples.items():
+            total.update({name: class_sizes[cls] * amount for name, amount in charges_on(cluster, i, n)})
         totals.append(total)
     return list(filter(None, totals))
 

@@ -52,12 +52,13 @@ def trace_cluster(cluster: Cluster, watch: ProgressListener = ignore_progress) -
             group = schedule_group(cluster, state, unit, pdb_tracker)
             if group is not None:
                 entry = group.document(state, pdb_tracker)
-                of_groups += [] if entry is None else [entry]
+                if entry is not None:
+                    of_groups.append(entry)
                 cycles += _members(cluster, state, group, pdb_tracker)
             continue
         cycle = schedule_one(framework_for(cluster, unit), state, unit, pdb_tracker)
         document = _document(cluster, state, cycle)
-        _clear(cluster, document, apply(state, cycle, pdb_tracker))
+        _add_cleared_nominations(cluster, document, apply(state, cycle, pdb_tracker))
         cycles.append(document)
     if not (groups(cluster) or cluster.snapshot.pod_groups):
         return {"version": 1, "cycles": cycles}
@@ -72,7 +73,7 @@ def _kept_out(cluster: Cluster) -> list[int]:
     return sorted(waiting | gated, key=lambda i: (*queue_key(cluster.pods[i]), i))
 
 
-def _clear(cluster: Cluster, document: dict[str, Any], cleared: Sequence[int]) -> None:
+def _add_cleared_nominations(cluster: Cluster, document: dict[str, Any], cleared: Sequence[int]) -> None:
     if cleared:
         document["clearedNominations"] = [cluster.pods[j].key for j in cleared]
 
@@ -83,15 +84,15 @@ def _members(
     """Describe and apply the cycles of a group's members, each with its group and placement."""
     documents: dict[int, dict[str, Any]] = {}
     for member in cycle.members(state, pdb_tracker):
-        own = member.cycle
-        document = {**_document(cluster, state, own), "podGroup": member.group}
-        if own.outcome != "bound":
+        member_cycle = member.cycle
+        document = {**_document(cluster, state, member_cycle), "podGroup": member.group}
+        if member_cycle.outcome != "bound":
             document["message"] = member.message
         if member.placement:
             document["placement"] = member.placement
-        documents[own.pod] = document
+        documents[member_cycle.pod] = document
     for i, cleared in cycle.apply_to(state, pdb_tracker).items():
-        _clear(cluster, documents[i], cleared)
+        _add_cleared_nominations(cluster, documents[i], cleared)
     return list(documents.values())
 
 

@@ -3,6 +3,8 @@
 Each placement change updates only the counters of the pod's count class, so the cost of a query is
 independent of the number of pods. Memory is bounded: a counter that was dropped is rebuilt from the pods that
 its matcher selects.
+
+A *count class* (`unit` in the code) is a set of pods that every matcher treats alike (`index.matchers`).
 """
 
 from typing import TYPE_CHECKING, Final
@@ -19,6 +21,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
 _Key = tuple[int, bool, Bins | None]
+"""Identifies a counter: the matcher's number, whether terminating pods are excluded, and the domains."""
 
 _MAX_CELLS: Final = 2**21
 """The total length of the counters of one state; beyond it, all are dropped."""
@@ -42,6 +45,7 @@ class Counters:
         self._cells = 0
         self._counters: dict[_Key, tuple[Matcher, Ints]] = {}
         self._keys: dict[int, tuple[_Key, ...]] = {}  # by count class, the counters that it matters to
+        # A cache for `change`: (count class, alive) -> (counts, bin of each node, weight) of each counter.
         self._concerned: dict[tuple[int, bool], tuple[tuple[Ints, Sequence[int] | None, int], ...]] = {}
 
     def get(
@@ -72,7 +76,10 @@ class Counters:
         entry = self._counters.get(key)
         if entry is None:
             if self._cells > _MAX_CELLS:
-                self._cells, self._counters, self._keys, self._concerned = 0, {}, {}, {}
+                self._cells = 0
+                self._counters = {}
+                self._keys = {}
+                self._concerned = {}
             entry = self._counters[key] = (matcher, self._count(matcher, bins, node_of, terminating))
             self._cells += len(entry[1])
             for unit in matcher.by_unit:
@@ -104,11 +111,13 @@ class Counters:
         """
         concerned = self._concerned.get((unit, alive))
         if concerned is None:
-            entries = ((key[2], *self._counters[key]) for key in self._keys.get(unit, ()) if key[1] == alive)
-            concerned = self._concerned[unit, alive] = tuple(
-                (counts, None if bins is None else bins.of, matcher.by_unit[unit])
-                for bins, matcher, counts in entries
-            )
+            entries = []
+            for key in self._keys.get(unit, ()):
+                _, excludes_terminating, bins = key
+                if excludes_terminating == alive:
+                    matcher, counts = self._counters[key]
+                    entries.append((counts, None if bins is None else bins.of, matcher.by_unit[unit]))
+            concerned = self._concerned[unit, alive] = tuple(entries)
         for counts, place, weight in concerned:
             counts[n if place is None else place[n]] += by * weight
 

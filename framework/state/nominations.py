@@ -139,9 +139,12 @@ class Nominations:
 
     def _beside(self, i: int, nominees: Sequence[int], in_flight: frozenset[int]) -> Nominees:
         pods, min_priority = self._pods, self._pods[i].priority
-        named = [j for j in nominees if j != i and pods[j].priority >= min_priority and j not in in_flight]
+        respected = [
+            j for j in nominees if j != i and pods[j].priority >= min_priority and j not in in_flight
+        ]
+        # Pods in flight count as priority 0, so only a pod of priority 0 or less has to respect them.
         empty = sum(j != i and j in in_flight for j in nominees) if in_flight and min_priority <= 0 else 0
-        return Nominees(named, empty)
+        return Nominees(respected, empty)
 
     def all_beside(self, i: int) -> dict[int, list[int]]:
         """Return the pods of `beside` for every node that has any, in input order."""
@@ -149,11 +152,11 @@ class Nominations:
 
     def among(self, i: int, pods: Ints) -> tuple[Ints, Ints]:
         """Return those of `pods` whose nominations pod i must respect, and their nodes; int64[K] both."""
-        named = pods[self._node_array[pods] >= 0]
-        named = named[(self._priorities[named] >= self._pods[i].priority) & (named != i)]
+        respected = pods[self._node_array[pods] >= 0]
+        respected = respected[(self._priorities[respected] >= self._pods[i].priority) & (respected != i)]
         if self.in_flight:
-            named = named[~np.isin(named, list(self.in_flight))]
-        return named, self._node_array[named].astype(np.int64)
+            respected = respected[~np.isin(respected, list(self.in_flight))]
+        return respected, self._node_array[respected].astype(np.int64)
 
     def expected(self, i: int) -> NominatedUsage:
         """Return the total usage, by node, of the nominated pods that pod i must respect; read-only."""

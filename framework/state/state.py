@@ -1,6 +1,9 @@
 """Pod placements and their totals: the only mutable part of a round.
 
 Totals are updated incrementally, so a plugin evaluates all nodes in O(N) without scanning pods.
+
+Pods (`i`) and nodes (`n`) are indices into the `Cluster`. In array shapes, N counts the nodes, P the pods and
+R the resources. `nonzero` is CPU and memory with the scorer's defaults for missing requests.
 """
 
 from __future__ import annotations

@@ -102,6 +102,8 @@ class Binder:
         """Return the sum of each node's failure flags; uint8[N], 0 for a node that passes."""
         n_nodes = self._cluster.n_nodes
         unbound: NDArray[np.uint8] = np.zeros(n_nodes, dtype=np.uint8)
+        # Start from the verdicts if every claim had to be provisioned, where the first failure counts. Then
+        # correct them on the nodes where an existing volume can be bound instead.
         for requirements in (
             *(claim.requirements for claim in request.pinned),
             *(claim.requirements for claim, _ in request.unmatched),
@@ -190,6 +192,7 @@ class Binder:
         return 0, Bindings(tuple(bound), tuple(claim.key for claim in to_provision))
 
     def _choose(self, claim: Unbound, free_volumes: FreeVolumes, chosen: set[int], n: int) -> int | None:
+        """Return the volume that a claim takes on node n, other than those `chosen` for earlier claims."""
         if claim.reserved is not None:
             v = claim.reserved
             return v if v not in chosen and self._claims.storage.nodes_of(v)[n] else None

@@ -108,13 +108,14 @@ class Claims:
             plugin = plugin_of(volume.spec) if volume.spec.csi is None else ""
             if plugin and PLUGINS[plugin].counted:
                 attachments = attachments_of(self._cluster)
-                moved = [announces(attachments.node(n), plugin) for n in range(self._cluster.n_nodes)]
-                if any(moved):
-                    mask = np.where(moved, reachable(self._cluster, translated_affinity(volume)), mask)
+                migrated = [announces(attachments.node(n), plugin) for n in range(self._cluster.n_nodes)]
+                if any(migrated):
+                    mask = np.where(migrated, reachable(self._cluster, translated_affinity(volume)), mask)
             self._accessible[v] = mask
         return mask
 
     def _read(self, info: "PodInfo", uses: tuple[ClaimUse, ...]) -> PodClaims:
+        """Look up a pod's claims; the first unusable one rejects the pod with kube-scheduler's message."""
         claims: list[PersistentVolumeClaim] = []
         for use in uses:
             claim = self.storage.claims.get(use.key)
@@ -132,9 +133,9 @@ class Claims:
             if use.ephemeral and not belongs_to(claim, info.pod):
                 return PodClaims(f"PVC {use.key} was not created for pod {info.key} (pod is not owner)")
             claims.append(claim)
-        return self._sort(claims)
+        return self._split_bound_and_unbound(claims)
 
-    def _sort(self, claims: list[PersistentVolumeClaim]) -> PodClaims:
+    def _split_bound_and_unbound(self, claims: list[PersistentVolumeClaim]) -> PodClaims:
         bound: list[int] = []
         unbound: list[Unbound] = []
         for claim in claims:

@@ -118,6 +118,7 @@ def _ebs_id(name: str) -> str:
 
 
 def _gce_place(labels: dict[str, str]) -> str:
+    """Return the `zones/…` or `regions/…` part of a GCE disk's handle; empty if its zones have no region."""
     zones = (labels.get(OLD_ZONE) or labels.get(ZONE, "")).split(ZONE_SEPARATOR)
     if len(zones) == 1:
         return f"zones/{zones[0] or _UNKNOWN}"

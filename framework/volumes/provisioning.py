@@ -43,10 +43,6 @@ def provisioning(cluster: "Cluster", requirements: VolumeRequirements) -> NDArra
     uint8[N], shared
         0 if it can, else `NOWHERE` or `NO_SPACE`.
     """
-    return _provisioning_verdicts(cluster, requirements)
-
-
-def _provisioning_verdicts(cluster: "Cluster", requirements: VolumeRequirements) -> NDArray[np.uint8]:
     storage = storage_of(cluster)
     storage_class = storage.classes.get(requirements.storage_class)
     if storage_class is None or storage_class.provisioner in ("", NO_PROVISIONER):
@@ -85,12 +81,14 @@ def _nodes_with_capacity(
 @cached(Dependency.STRUCTURE)
 def reported_capacity(cluster: "Cluster", requirements: VolumeRequirements) -> dict[int, int]:
     """Return, by node, the bytes of the first CSIStorageCapacity that is large enough for a claim."""
-    storage, size = storage_of(cluster), unit_ceil(requirements.size)
+    storage = storage_of(cluster)
+    size = unit_ceil(requirements.size)
     by_node: dict[int, int] = {}
     if not requirements.sized or not storage.drivers.get(
         storage.classes[requirements.storage_class].provisioner
     ):
         return by_node
+    # In reverse, so that earlier objects overwrite later ones.
     for item in reversed(storage.capacities.get(requirements.storage_class, [])):
         limit = item.capacity if item.maximum_volume_size is None else item.maximum_volume_size
         if limit is not None and unit_ceil(limit) >= size and item.node_topology is not None:

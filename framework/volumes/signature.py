@@ -41,9 +41,10 @@ class VolumeSignatures:
         return tuple(self._claim(i, use) for use in uses.claims), exclusive, uses.disks, uses.inline
 
     def _claim(self, i: int, use: ClaimUse) -> Hashable:
+        """Return the key of one claim: its properties, or `use` with its name if that matters."""
         claim = self._storage.claims.get(use.key)
         claims = self._claims.of(i)
-        if claim is None or claims is None or claims.rejection_reason or not self._is_own(use, claim):
+        if claim is None or claims is None or claims.rejection_reason or not self._is_unshared(use, claim):
             return use
         attached = self._attachments.of_claim(claim)
         if attached is not None and not self._attachments.is_exclusive(attached):
@@ -59,7 +60,7 @@ class VolumeSignatures:
             return "bound", use.ephemeral, node_selector, plugin_of(volume.spec), zones_of(volume), driver
         return "unbound", use.ephemeral, requirements_of(self._storage, claim), driver
 
-    def _is_own(self, use: ClaimUse, claim: PersistentVolumeClaim) -> bool:
+    def _is_unshared(self, use: ClaimUse, claim: PersistentVolumeClaim) -> bool:
         """Whether a claim belongs to one pod alone, and nothing else refers to its name."""
         return (
             len(self._uses.users[use.key]) == 1

@@ -26,7 +26,10 @@ Groups = Mapping[int, tuple[int, ...]]
 
 
 class VolumeRequirements(NamedTuple):
-    """The requirements of an unbound claim that determine matching and provisioning."""
+    """The requirements of an unbound claim that determine matching and provisioning.
+
+    `sized` is whether the claim requests a size at all, and `attributes` names its VolumeAttributesClass.
+    """
 
     storage_class: str
     size: Quantity
@@ -88,7 +91,7 @@ class UnboundVolumes:
         self.n_nodes = cluster.n_nodes
         self.masks: list[Bools] = []
         self.reserved: dict[str, list[int]] = {}
-        self._free: dict[str, list[tuple[int, int]]] = {}
+        self._free: dict[str, list[tuple[int, int]]] = {}  # storage class -> (volume, its group)
         self._groups: dict[VolumeRequirements, Groups] = {}
         self._on: list[list[int]] | None = None
         numbers: dict[Hashable, int] = {}
@@ -142,9 +145,8 @@ class UnboundVolumes:
         for v in self.reserved.get(claim.key, ()):
             reference = volumes[v].spec.claim_ref
             uid = reference.uid if reference else ""
-            if (
-                not uid or uid == claim.metadata.uid or not claim.metadata.uid
-            ) and requirements.accepts_reserved(volumes[v]):
+            same_claim = not uid or not claim.metadata.uid or uid == claim.metadata.uid
+            if same_claim and requirements.accepts_reserved(volumes[v]):
                 return v
         return None
 

@@ -59,7 +59,7 @@ def walk(
     """
     cluster = variant.cluster
     scheduled, remaining = len(info.scheduled), len(info.pods)
-    failures: dict[int, tuple[int, Cycle]] = {}
+    failures: dict[int, tuple[int, Cycle]] = {}  # pod class -> (version of the state, its failed cycle)
     for i in info.pods:
         if scheduled + remaining < variant.needed(info):
             return

@@ -7,6 +7,8 @@ reverted.
 
 Sources: KEP-6012, "CompositePodGroup Scheduling Algorithm" and "Scheduling sequence for PodGroups";
 kube-scheduler schedule_one_podgroup.go (1.37).
+
+A *placement* is a candidate set of nodes for a group, such as one rack.
 """
 
 from collections.abc import Collection, Iterator, Sequence
@@ -131,7 +133,7 @@ class TreeWalk:
             info,
             first.placement,
             first.cycles,
-            rejection_reason=self._counted(info, first.rejection_reason, len(placements)),
+            rejection_reason=self._with_placement_count(info, first.rejection_reason, len(placements)),
             hopeless=len(info.scheduled) + len(info.pods) < needed,
         )
 
@@ -159,7 +161,9 @@ class TreeWalk:
         if not candidates:
             return replace(
                 outcomes[0],
-                rejection_reason=self._counted(info, outcomes[0].rejection_reason, len(placements)),
+                rejection_reason=self._with_placement_count(
+                    info, outcomes[0].rejection_reason, len(placements)
+                ),
             )
         best = self._variant.choose(state, info, candidates)
         return next(outcome for outcome in outcomes if outcome.placement is best.placement)
@@ -170,9 +174,11 @@ class TreeWalk:
         """Try the children of a node in order, each on top of the earlier children's placements."""
         scratch = state.copy()
         children: list[SubtreeOutcome] = []
-        scheduled = hopeless = 0
+        scheduled = 0
+        hopeless = 0
         for child in item.children:
-            if infeasible(item.needed_groups, len(item.children) - len(children) + scheduled, 0):
+            n_untried = len(item.children) - len(children)
+            if scheduled + n_untried < item.needed_groups:
                 break
             outcome = self.attempt(scratch, child, placement)
             children.append(outcome)
@@ -182,7 +188,8 @@ class TreeWalk:
                     info, placement, children=tuple(children), rejection_reason=text, error=True
                 )
             if outcome.rejection_reason:
-                hopeless += outcome.hopeless
+                if outcome.hopeless:
+                    hopeless += 1
                 continue
             scheduled += 1
             for cycle in outcome.accepted_cycles():
@@ -196,7 +203,7 @@ class TreeWalk:
             hopeless=len(item.children) - hopeless < item.needed_groups,
         )
 
-    def _counted(self, info: PodGroupInfo, rejection_reason: str, placements: int) -> str:
+    def _with_placement_count(self, info: PodGroupInfo, rejection_reason: str, placements: int) -> str:
         if not self._variant.counts_placements(info):
             return rejection_reason
         return f"0/{placements} placements are available, first placement status: {rejection_reason}"

@@ -2,6 +2,9 @@
 
 Sources: KEP-6012, "Recursive Scheduling Cycle Execution" and "Preemption triggering rules"; kube-scheduler
 schedule_one_podgroup.go (1.37).
+
+`composite.TreeWalk` finds the assignment. This module adds preemption, and reports the outcome of each pod
+(*member*) of the tree. A `node` here is a group in the tree, not a cluster node.
 """
 
 from collections.abc import Collection, Iterator
@@ -44,7 +47,7 @@ class TreeCycle(PlacedCycle):
     @property
     def constrained(self) -> bool:
         """Whether any group of the tree that was tried has a topology constraint."""
-        return any(node.info.group.topology_keys for node in _nodes(self.trial))
+        return any(node.info.group.topology_keys for node in _tree_nodes(self.trial))
 
     def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
         """Yield the outcome for each pod, in the order in which they were tried."""
@@ -66,7 +69,7 @@ class TreeCycle(PlacedCycle):
         if written is None:
             return None
         del written["podGroup"]
-        entries = [_entry(node) for node in _nodes(self.trial)]
+        entries = [_entry(node) for node in _tree_nodes(self.trial)]
         return {"compositePodGroup": self.info.group.key, **written, "groups": entries}
 
 
@@ -183,9 +186,13 @@ def _member_outcome(
         return Member(
             nominated_member(preemption, member_cycle), tree.rejection_reason, group, placement, of_group=True
         )
-    out = replace(member_cycle, outcome="unschedulable", node=-1)
+    unscheduled = replace(member_cycle, outcome="unschedulable", node=-1)
     return Member(
-        out, message or rejection_reason or tree.rejection_reason, group, placement, of_group=not message
+        unscheduled,
+        message or rejection_reason or tree.rejection_reason,
+        group,
+        placement,
+        of_group=not message,
     )
 
 
@@ -193,7 +200,9 @@ def _entry(node: SubtreeOutcome) -> dict[str, Any]:
     """Describe the outcome of a tree's group, with its placement if one was tried."""
     group = node.info.group
     kind = "compositePodGroup" if isinstance(group, Composite) else "podGroup"
-    status = "Error" if node.error else "Unschedulable" if node.rejection_reason else "Success"
+    status = "Unschedulable" if node.rejection_reason else "Success"
+    if node.error:
+        status = "Error"
     return {
         kind: group.key,
         "placement": node.placement.name if node.placement is not None else None,
@@ -202,8 +211,8 @@ def _entry(node: SubtreeOutcome) -> dict[str, Any]:
     }
 
 
-def _nodes(trial: SubtreeOutcome | None) -> Iterator[SubtreeOutcome]:
+def _tree_nodes(trial: SubtreeOutcome | None) -> Iterator[SubtreeOutcome]:
     if trial is not None:
         yield trial
         for child in trial.children:
-            yield from _nodes(child)
+            yield from _tree_nodes(child)

@@ -82,10 +82,10 @@ def faults_of_domains(cluster: "Cluster", group: Group, node_of: Mapping[int, in
     """Report each required key for which a group's members are not in one domain."""
     for key in group.topology_keys:
         ids = cluster.domains(key).ids
-        off = next((i for i, n in node_of.items() if ids[n] == OFF_KEY), None)
-        if off is not None:
+        unlabelled = next((i for i, n in node_of.items() if ids[n] == OFF_KEY), None)
+        if unlabelled is not None:
             yield (
-                f"{title(group)}: {cluster.pods[off].key} is on {cluster.node_names[node_of[off]]}, "
+                f"{title(group)}: {cluster.pods[unlabelled].key} is on {cluster.node_names[node_of[unlabelled]]}, "
                 f"which lacks the label {key}"
             )
         values = cluster.domains(key).values
@@ -97,9 +97,11 @@ def faults_of_domains(cluster: "Cluster", group: Group, node_of: Mapping[int, in
 def joint_domains(cluster: "Cluster", *groups: Group) -> Ints:
     """Number the domains of all the groups' topology keys together; `OFF_KEY` for a node that lacks one."""
     labels = np.zeros(cluster.n_nodes, dtype=np.int64)
-    for key in (key for group in groups for key in group.topology_keys):
+    keys = [key for group in groups for key in group.topology_keys]
+    for key in keys:
         ids = cluster.domains(key).ids
         keyed = (labels != OFF_KEY) & (ids != OFF_KEY)
+        # Combine each node's number so far with its domain of this key, and renumber the pairs from 0.
         labels[keyed] = np.unique((labels * cluster.n_nodes + ids)[keyed], return_inverse=True)[1]
         labels[~keyed] = OFF_KEY
     return labels

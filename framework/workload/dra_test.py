@@ -61,9 +61,10 @@ class DRATestPlugin(PlacementGenerator, PlacementState):
                 continue  # upstream logs it and goes on with the next node
             if picks is not None:
                 node = self.cluster.node_names[n]
-                distinct[
-                    tuple(write(key, claim_picks, node) for key, claim_picks in zip(keys, picks, strict=True))
-                ] = None
+                allocations = tuple(
+                    write(key, claim_picks, node) for key, claim_picks in zip(keys, picks, strict=True)
+                )
+                distinct[allocations] = None
         placements: list[Placement] = []
         for allocations in distinct:
             nodes = parent.nodes

@@ -1,4 +1,8 @@
-"""The outcome of a group's cycle, for any variant."""
+"""The outcome of a workload cycle, in which all pods (*members*) of a pod group are scheduled together.
+
+Each variant of the cycle has a subclass of `GroupCycle`. Through it, the greedy run applies the outcome, and
+traces and explanations report it. A *placement* is a candidate set of nodes for the group.
+"""
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence

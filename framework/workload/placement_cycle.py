@@ -97,7 +97,9 @@ class PlacedCycle(GroupCycle):
                 for name, inside in zip(cluster.node_names, chosen.placement.nodes, strict=True)
                 if inside
             ]
-            status = "Error" if chosen.error else "Unschedulable" if chosen.rejection_reason else "Success"
+            status = "Unschedulable" if chosen.rejection_reason else "Success"
+            if chosen.error:
+                status = "Error"
             members = [
                 {
                     "pod": cluster.pods[member_cycle.pod].key,
@@ -214,6 +216,7 @@ def feasible_attempts(
         if not capacity.too_small(placement, needed)
     ]
     attempts: list[tuple[int, PlacementAttempt]] = []
+    # (rank, negated position), so that the earlier of two placements with equal rank is better.
     best: tuple[Rank, int] | None = None
     for rank_bound, k, placement in sorted(promising, key=lambda entry: entry[0], reverse=True):
         if best is not None and (rank_bound, -k) < best:

@@ -2,6 +2,8 @@
 
 The score is the pods placed now, plus the further pods of the group's largest pod set that would fit. Source:
 KEP-5732, "Scheduler Plugins" and "Basic Policy Extension".
+
+A *pod set* is a set of equivalent members, and a *placement* a candidate set of nodes for the group.
 """
 
 from typing import TYPE_CHECKING, Any, ClassVar
@@ -75,7 +77,7 @@ def max_fitting(cluster: "Cluster", state: "State", info: PodGroupInfo, placemen
     template = max(info.pod_sets, key=len)[0]
     eligible = framework_for(cluster, template).static_mask(template)
     template_demand = resource_demand(cluster, template)
-    on_top = 0
+    n_additional = 0
     for pod_set in info.pod_sets:
         demand = resource_demand(cluster, pod_set[0])
         elsewhere = framework_for(cluster, pod_set[0]).static_mask(pod_set[0]) & ~eligible & placement.nodes
@@ -83,7 +85,7 @@ def max_fitting(cluster: "Cluster", state: "State", info: PodGroupInfo, placemen
             elsewhere.any()
             or demand is None
             or template_demand is None
-            or any(map(int.__lt__, demand, template_demand))
+            or any(amount < other for amount, other in zip(demand, template_demand, strict=True))
         ):
-            on_top += len(pod_set)
-    return pods_fitting(cluster, state, info, placement, {}) + on_top
+            n_additional += len(pod_set)
+    return pods_fitting(cluster, state, info, placement, {}) + n_additional

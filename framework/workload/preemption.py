@@ -115,22 +115,25 @@ def find_victims(
         trial.remove(j, devices=False)
     assignment = place(trial)
     if not assignment:
-        for j in (j for unit in all_units if unit not in lower for j in unit.pods):
-            trial.remove(j, devices=False)
+        # To choose the message, test whether the group would fit without the protected pods, too.
+        for unit in all_units:
+            if unit not in lower:
+                for j in unit.pods:
+                    trial.remove(j, devices=False)
         helpful = bool(protected_pods) and bool(place(trial))
         why = guarded_by(cluster, protected_pods) if helpful else NOT_HELPFUL
         return f"pod group preemption: {why.message}"
-    breaking = violating(cluster, state, removed, priority, pdb_tracker)
+    violating_pods = violating(cluster, state, removed, priority, pdb_tracker)
     reprieve = _Reprieve(variant, state, trial, assignment, pdb_tracker)
     evicted: set[int] = set()
-    for unit in sorted(lower, key=lambda unit: breaking.isdisjoint(unit.pods)):
+    for unit in sorted(lower, key=lambda unit: violating_pods.isdisjoint(unit.pods)):
         if any(in_other_domain(j, assignment) for j in unit.pods) or not reprieve.try_reprieve(unit.pods):
             evicted.update(unit.pods)
     victims = tuple(j for j in removed if j in evicted)
     if not pdb_tracker.within_limits(victims):
         return f"pod group preemption: {LIMITED}"
     victims_of = _victims_by_member(state, assignment, victims)
-    return GroupPreemption(assignment, victims, breaking & evicted, victims_of)
+    return GroupPreemption(assignment, victims, violating_pods & evicted, victims_of)
 
 
 class _Reprieve:
@@ -161,8 +164,9 @@ class _Reprieve:
     def try_reprieve(self, pods: Sequence[int]) -> bool:
         """Reprieve pods that stay or leave together, if all members still fit."""
         nodes = {int(self._state.node_of[j]) for j in pods}
-        near = self._local and all(self._cluster.pods[j].terms == PodTerms() for j in pods)
-        concerned = [i for i, n in self._members.items() if n in nodes or not near]
+        # If all filters are node-local, only the members on the reprieved pods' nodes need another check.
+        only_same_node = self._local and all(self._cluster.pods[j].terms == PodTerms() for j in pods)
+        concerned = [i for i, n in self._members.items() if n in nodes or not only_same_node]
         for j in pods:
             self._trial.place(j, int(self._state.node_of[j]))
             if self._state.terminating[j]:

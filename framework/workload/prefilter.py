@@ -54,7 +54,11 @@ def _min_devices(spec: ClaimSpec) -> int:
 
 
 def _min_request_devices(request: Request) -> int:
-    return min((0 if w.admin else 1 if w.all_devices else w.count for w in request.alternatives), default=0)
+    """Return the fewest free devices that any alternative of a request needs; `adminAccess` needs none."""
+    if any(alternative.admin for alternative in request.alternatives):
+        return 0
+    counts = (1 if alternative.all_devices else alternative.count for alternative in request.alternatives)
+    return min(counts, default=0)
 
 
 def free_devices(cluster: "Cluster", state: "State") -> Ints | None:
@@ -70,7 +74,7 @@ def free_devices(cluster: "Cluster", state: "State") -> Ints | None:
     if index is None or claims is None or any(device.shared for device in index.inventory.devices):
         return None
     node_of = _node_of_devices(cluster, index)
-    free = np.zeros(cluster.n_nodes + 1, dtype=np.int64)
+    free = np.zeros(cluster.n_nodes + 1, dtype=np.int64)  # the last entry (-1) is for multi-node devices
     for identity, node in node_of.items():
         if not claims.in_use(identity):
             free[node] += 1

@@ -52,14 +52,14 @@ class TopologyPlacement(PlacementGenerator):
         if not occupied:
             return None
         if OFF_KEY in occupied:
-            astray = next(i for i in info.scheduled if domains.ids[state.node_of[i]] == OFF_KEY)
-            return self._undecided(f"no topology domain found for pod {self.cluster.pods[astray].key}")
+            unlabelled = next(i for i in info.scheduled if domains.ids[state.node_of[i]] == OFF_KEY)
+            return self._domain_error(f"no topology domain found for pod {self.cluster.pods[unlabelled].key}")
         values = sorted(domains.values[d] for d in occupied)
         if len(values) > 1:
-            return self._undecided(f"more than 1 domain found for pod group: {', '.join(values)}")
+            return self._domain_error(f"more than 1 domain found for pod group: {', '.join(values)}")
         return values[0]
 
-    def _undecided(self, why: str) -> Status:
+    def _domain_error(self, why: str) -> Status:
         text = f"cannot determine domain for already scheduled pods: {why}"
         return Status(Code.ERROR, self.name, (text,))
 

@@ -26,10 +26,10 @@ from .values import (
     unpack_version,
 )
 
-_LARGEST: Final = 2**63 - 1
+_MAX_INT64: Final = 2**63 - 1
 
-_QUIETLY: Final = re2.Options()
-_QUIETLY.log_errors = False  # an invalid pattern raises an exception
+_REGEX_OPTIONS: Final = re2.Options()
+_REGEX_OPTIONS.log_errors = False  # an invalid pattern raises an exception
 
 
 class Function(NamedTuple):
@@ -51,7 +51,7 @@ def _compare(left: Any, right: Any) -> int:
 
 def _is_integer(value: Packed) -> bool:
     amount = unpack_quantity(value)
-    return amount.denominator == 1 and -_LARGEST - 1 <= amount <= _LARGEST
+    return amount.denominator == 1 and -_MAX_INT64 - 1 <= amount <= _MAX_INT64
 
 
 def _as_integer(value: Packed) -> int:
@@ -65,10 +65,11 @@ def _sign(value: Packed) -> int:
 
 
 def _quantities() -> list[Function]:
+    """Return the quantity library. Arguments arrive encoded as CEL maps (`values`), and `q` decodes them."""
     q = unpack_quantity
 
-    def member(name: str, returns: str, more: tuple[str, ...], run: Callable[..., Any]) -> Function:
-        return Function(name, returns, ("quantity", *more), True, run)
+    def member(name: str, returns: str, arguments: tuple[str, ...], run: Callable[..., Any]) -> Function:
+        return Function(name, returns, ("quantity", *arguments), True, run)
 
     return [
         Function("quantity", "quantity", ("string",), False, read_quantity),
@@ -88,10 +89,11 @@ def _quantities() -> list[Function]:
 
 
 def _versions() -> list[Function]:
+    """Return the semver library. Arguments arrive encoded as CEL lists (`values`), and `v` decodes them."""
     v = unpack_version
 
-    def member(name: str, returns: str, more: tuple[str, ...], run: Callable[..., Any]) -> Function:
-        return Function(name, returns, ("semver", *more), True, run)
+    def member(name: str, returns: str, arguments: tuple[str, ...], run: Callable[..., Any]) -> Function:
+        return Function(name, returns, ("semver", *arguments), True, run)
 
     def part(name: str) -> Function:
         return member(name, "int", (), lambda value: getattr(v(value), name))
@@ -143,7 +145,7 @@ def _lists() -> list[Function]:
 
 def _pattern(text: str) -> Any:
     try:
-        return re2.compile(text, _QUIETLY)
+        return re2.compile(text, _REGEX_OPTIONS)
     except re2.error as error:
         raise ValueError(f"Illegal regex: {error.args[0].decode()}") from None
 
@@ -176,8 +178,8 @@ def _regex() -> list[Function]:
 
 
 def _network() -> list[Function]:
-    def on(kind: str, name: str, returns: str, run: Callable[..., Any], *more: str) -> Function:
-        return Function(name, returns, (kind, *more), True, run)
+    def on(kind: str, name: str, returns: str, run: Callable[..., Any], *arguments: str) -> Function:
+        return Function(name, returns, (kind, *arguments), True, run)
 
     return [
         Function("ip", "ip", ("string",), False, network.read_ip),

@@ -1,6 +1,9 @@
 """The implementation of Kubernetes' CEL functions for IP addresses, CIDR ranges and URLs.
 
 Source: k8s.io/apiserver/pkg/cel/library (ip.go, cidr.go, urls.go).
+
+A value of these types is `Packed` into a CEL map with one entry, such as `{"ip": "10.0.0.1"}`, and `tagged`
+extracts its text. `functions` declares the CEL name of each function.
 """
 
 import ipaddress
@@ -33,7 +36,7 @@ def _network(text: str) -> Network:
     return ipaddress.ip_interface(text)
 
 
-def _is(read: object, text: str) -> bool:
+def _parses(read: object, text: str) -> bool:
     try:
         read(text)  # type: ignore[operator]
     except ValueError:
@@ -48,7 +51,7 @@ def read_ip(text: str) -> Packed:
 
 def is_ip(text: str) -> bool:
     """Whether a string is an IP address."""
-    return _is(_address, text)
+    return _parses(_address, text)
 
 
 def is_canonical_ip(text: str) -> bool:
@@ -97,7 +100,7 @@ def read_cidr(text: str) -> Packed:
 
 def is_cidr(text: str) -> bool:
     """Whether a string is a CIDR."""
-    return _is(_network, text)
+    return _parses(_network, text)
 
 
 def contains_ip(cidr: Packed, ip: Packed | str) -> bool:

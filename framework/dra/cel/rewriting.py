@@ -51,21 +51,22 @@ def _rewrite(tokens: Sequence[str]) -> list[str]:
 
 def _rewrite_at(tokens: Sequence[str], k: int) -> tuple[int, list[str]]:
     """Rewrite the expression at token k; return the number of tokens consumed and their replacement."""
+    # has(device.<field>) or has(device.<map>.<domain>)
     if tokens[k] == "has" and _is_presence_test(tokens[k + 1 : k + 8]):
         return tokens.index(")", k) + 1 - k, ["true"]
     if not (_device_field(tokens, k) in _MAPS and (k == 0 or tokens[k - 1] != ".")):
         return 1, [tokens[k]]
-    base = list(tokens[k : k + 3])
+    base = list(tokens[k : k + 3])  # device.<map>
     rest = tokens[k + 3 : k + 7]
-    if rest[:1] == ["["]:
+    if rest[:1] == ["["]:  # [domain] or [?domain]
         end = _closing(tokens, k + 3)
         inner = tokens[k + 4 : end]
         optional = inner[:1] == ["?"]
         domain = _rewrite(inner[1:] if optional else inner)
         return end + 1 - k, _safe(base, domain, optional=optional)
-    if rest[:2] == [".", "?"] and len(rest) > 2:
+    if rest[:2] == [".", "?"] and len(rest) > 2:  # .?domain
         return 6, _safe(base, [f'"{rest[2]}"'], optional=True)
-    if rest[:1] == ["."] and len(rest) > 1 and rest[2:3] != ["("]:
+    if rest[:1] == ["."] and len(rest) > 1 and rest[2:3] != ["("]:  # .domain, but not a method call
         return 5, _safe(base, [f'"{rest[1]}"'], optional=False)
     return 3, base
 

@@ -22,16 +22,16 @@ def fragmentation(cluster: Cluster, state: State) -> dict[str, float]:
     The workload consists of the pods on nodes and the pods of the round, equally weighted. A resource is
     omitted if none of it is free or there are no pods.
     """
-    alive = [i for i in (*cluster.round, *np.flatnonzero(state.node_of >= 0).tolist())]
-    if not alive:
+    workload = [i for i in (*cluster.round, *np.flatnonzero(state.node_of >= 0).tolist())]
+    if not workload:
         return {}
     free = np.maximum(cluster.allocatable - state.requested, 0).astype(np.float64)
     requests, counts = np.unique(
-        np.array([cluster.usage[i] for i in alive], dtype=np.float64), axis=0, return_counts=True
+        np.array([cluster.usage[i] for i in workload], dtype=np.float64), axis=0, return_counts=True
     )
     unusable = np.zeros(len(cluster.resources))
     for request, count in zip(requests, counts, strict=True):
         lacks = ((request[:, None] > free) & (request[:, None] > 0)).any(axis=0)
         unusable += count * free[:, lacks].sum(axis=1)
-    total = free.sum(axis=1) * len(alive)
+    total = free.sum(axis=1) * len(workload)
     return {name: float(unusable[r] / total[r]) for r, name in enumerate(cluster.resources) if total[r] > 0}

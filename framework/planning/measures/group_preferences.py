@@ -5,6 +5,8 @@ that can also hold the members that are still to come. `preferredTopology` prefe
 domain of each preferred key.
 
 Source: KEP-5732.
+
+`end` is the final state, and `placed` maps each newly scheduled pod to its node. A pod without a node has -1.
 """
 
 from __future__ import annotations

@@ -6,6 +6,8 @@ each required key. Blocked groups gain no member. A group or subtree with disrup
 whole or not at all, and gains no member if evicted. See also `composite_rules`.
 
 Sources: docs/reference/groups.md; KEP-4671, KEP-5732, KEP-5710, KEP-6012.
+
+`Group.unit` lists the running pods that are evicted together, and `Group.waits` is why a group is blocked.
 """
 
 from collections.abc import Collection, Iterator, Mapping
@@ -108,6 +110,7 @@ def nodes_for_member(cluster: "Cluster", state: "State", i: int) -> Bools:
 def _faults(
     cluster: "Cluster", group: Group, new: list[int], placed: Mapping[int, int], evicted: frozenset[int]
 ) -> Iterator[str]:
+    """Yield a message for each rule that one group with the `new` members violates."""
     if isinstance(group, Composite):
         yield from faults_of_composite(cluster, group, placed, evicted)
         return

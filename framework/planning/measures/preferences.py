@@ -1,4 +1,7 @@
-"""The measures of `--prefer` on a final state, matching the model in `encoders.preferences`."""
+"""The measures of `--prefer` on a final state, matching the model in `encoders.preferences`.
+
+Each measure takes the final state `end`, and `placed`, which maps each newly scheduled pod to its node.
+"""
 
 from __future__ import annotations
 
@@ -65,7 +68,8 @@ def soft_points(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
             if (term, domain) not in presence:
                 presence[term, domain] = _matching_in(cluster, end, term, domain)
             others = presence[term, domain] - int(matches_incoming(cluster, term, i))
-            total += weight * sign * term.weight * (others > 0)
+            if others > 0:
+                total += weight * sign * term.weight
     return total - sum(
         100 * weight * excess(cluster, end, pods, schedule_anyway)
         for weight, pods in _by_weight(cluster, placed, names.POD_TOPOLOGY_SPREAD).items()

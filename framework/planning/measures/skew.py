@@ -53,8 +53,8 @@ def domain_counts(cluster: Cluster, state: State, pod: int, constraint: SpreadCo
     if (matcher := count_matcher(cluster, constraint)) is not None:
         totals = np.bincount(domain_of[eligible], state.counts(matcher, alive=True)[eligible])
         counts = {domain: int(totals[domain]) for domain in counts}
-    few = len(counts) < constraint.min_domains
-    minimum = 0 if few or not counts else min(counts.values())
+    below_min_domains = len(counts) < constraint.min_domains
+    minimum = 0 if below_min_domains or not counts else min(counts.values())
     return DomainCounts(counts=counts, minimum=minimum, domain_of=domain_of)
 
 
@@ -133,7 +133,12 @@ def _price_without_key(cluster: Cluster, pod: int, constraint: SpreadConstraint)
     matcher = count_matcher(cluster, constraint)
     pending = _pending_pods(cluster)
     selected = () if matcher is None else (cluster.pods[j] for j in cluster.matched_pods(matcher).tolist())
-    matching = sum(not p.terminating if p.initial_node >= 0 else p.index in pending for p in selected)
+    # No domain can hold more than all matching pods that are running or pending.
+    matching = 0
+    for info in selected:
+        is_running = info.initial_node >= 0 and not info.terminating
+        if is_running or info.index in pending:
+            matching += 1
     return 1 + max(0, matching - constraint.max_skew)
 
 

@@ -1,4 +1,8 @@
-"""Count the soft constraints that the newly placed pods of a plan do not meet."""
+"""Count the soft constraints that the newly placed pods of a plan do not meet.
+
+`end` is the plan's final state, and `placed` maps each newly placed pod to its node. Equivalent pods are
+evaluated together: `pod` represents them, and `nodes` holds the node of each.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +33,7 @@ if TYPE_CHECKING:
 def has_soft_constraints(cluster: Cluster, pod: int) -> bool:
     """Whether a pod states a preference, or does not tolerate a PreferNoSchedule taint."""
     static = (_raw_scores(cluster, pod, name).any() for name in (names.NODE_AFFINITY, names.TAINT_TOLERATION))
-    return bool(_own_spread(cluster, pod)) or any(preferred_terms(cluster, pod)) or any(static)
+    return bool(_declared_spread(cluster, pod)) or any(preferred_terms(cluster, pod)) or any(static)
 
 
 def unmet_soft_constraints(cluster: Cluster, end: State, placed: Mapping[int, int]) -> UnmetSoftConstraints:
@@ -55,7 +59,7 @@ def _raw_scores(cluster: Cluster, pod: int, plugin: str) -> Ints:
     return framework_for(cluster, pod).raw_score(plugin, pod, np.arange(cluster.n_nodes))
 
 
-def _own_spread(cluster: Cluster, pod: int) -> tuple[SpreadConstraint, ...]:
+def _declared_spread(cluster: Cluster, pod: int) -> tuple[SpreadConstraint, ...]:
     """Return the pod's ScheduleAnyway constraints, without the scheduler's defaults."""
     return schedule_anyway(cluster, pod) if cluster.pods[pod].pod.spec.topology_spread_constraints else ()
 
@@ -63,21 +67,28 @@ def _own_spread(cluster: Cluster, pod: int) -> tuple[SpreadConstraint, ...]:
 def _missed_terms(cluster: Cluster, end: State, pod: int, nodes: Ints, sign: int) -> int:
     """Count the pods on `nodes` that miss a preferred affinity (`sign` 1) or anti-affinity (-1) term."""
     missed = np.zeros(len(nodes), dtype=np.bool_)
-    for term, own_sign in preferred_terms(cluster, pod):
-        if own_sign == sign and (matcher := term_matcher(cluster, term)) is not None:
+    for term, term_sign in preferred_terms(cluster, pod):
+        if term_sign == sign and (matcher := term_matcher(cluster, term)) is not None:
             domains = cluster.domains(term.topology_key)
             matches = domains.to_nodes(end.tally(matcher, domains.bins))[nodes]
-            missed |= (matches > matches_incoming(cluster, term, pod)) != (sign > 0)
+            self_match = int(matches_incoming(cluster, term, pod))
+            has_other_match = matches > self_match
+            missed |= ~has_other_match if sign > 0 else has_other_match
     return int(missed.sum())
 
 
 def _beyond_skew(cluster: Cluster, end: State, pod: int, nodes: Ints) -> int:
     """Count the pods above maxSkew or without the topology key, for the constraint that has most."""
     worst = 0
-    for constraint in _own_spread(cluster, pod):
+    for constraint in _declared_spread(cluster, pod):
         now = domain_counts(cluster, end, pod, constraint)
         limit = now.minimum + constraint.max_skew
         received = Counter(now.domain_of[nodes].tolist())
-        above = (new if d < 0 else min(new, now.counts.get(d, 0) - limit) for d, new in received.items())
-        worst = max(worst, sum(max(0, count) for count in above))
+        n_violating = 0
+        for domain, n_new in received.items():
+            if domain < 0:  # the nodes lack the topology key
+                n_violating += n_new
+            else:
+                n_violating += min(n_new, max(0, now.counts.get(domain, 0) - limit))
+        worst = max(worst, n_violating)
     return worst

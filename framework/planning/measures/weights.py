@@ -1,4 +1,8 @@
-"""The weights of placed pods under `Snapshot.weight_by` (docs/objectives.md)."""
+"""Compute the weights of pending pods, for an objective that maximises placed weight instead of pod count.
+
+`Snapshot.weight_by` selects the weight: a resource, a DeviceClass, an annotation, or `gangs`, under which a
+whole gang counts as one. Each priority has its own weight tier in the objective (docs/objectives.md).
+"""
 
 from __future__ import annotations
 
@@ -75,11 +79,15 @@ def _weights(cluster: Cluster) -> Weights:
 
 
 def _by_gang(cluster: Cluster) -> Weights:
-    of_pod, gangs = dict.fromkeys(cluster.pending, 1), []
+    """Give weight 1 to each pod outside a gang, and to each gang that has yet to reach its `minCount`."""
+    of_pod = dict.fromkeys(cluster.pending, 1)
+    gangs = []
     for group in groups(cluster):
-        if group.min_count is not None and (members := tuple(i for i in group.pending if i in of_pod)):
+        members = tuple(i for i in group.pending if i in of_pod)
+        if group.min_count is not None and members:
             of_pod.update(dict.fromkeys(members, 0))
-            if (needed := group.min_count - len(group.running)) > 0:
+            needed = group.min_count - len(group.running)
+            if needed > 0:
                 level = max(cluster.pods[i].priority for i in members)
                 gangs.append(WeightedGang(tiers.weight(level), members, needed))
     return Weights(of_pod, tuple(gangs))
@@ -94,6 +102,7 @@ def _by_resource(cluster: Cluster, name: str) -> dict[int, int]:
             return dict.fromkeys(cluster.pending, 0)
         choices = ", ".join(("pods", "gangs", f"{_ANNOTATION}KEY", *cluster.resources, *classes))
         raise KubestowError(f"weight by {name!r}: no such resource; choose one of {choices}")
+    # Byte amounts are counted in MiB, rounded up, so that their sum stays small.
     unit = 2**20 if name in ("memory", "ephemeral-storage") or name.startswith("hugepages-") else 1
     return {i: -(-cluster.pods[i].request[cluster.resource_index[name]] // unit) for i in cluster.pending}
 
@@ -126,10 +135,13 @@ def _device_count(request: DeviceRequest, name: str) -> int | None:
     """Return how many devices of a class a request takes; None if the allocation decides that."""
     if request.exactly and request.exactly.admin_access:
         return 0
-    counts = {
-        0 if option.device_class_name != name else None if option.allocation_mode == "All" else option.count
-        for option in ((request.exactly,) if request.exactly else request.first_available)
-    }
+    counts: set[int | None] = set()
+    options = (request.exactly,) if request.exactly else request.first_available
+    for option in options:
+        if option.device_class_name != name:
+            counts.add(0)
+        else:
+            counts.add(None if option.allocation_mode == "All" else option.count)
     return counts.pop() if len(counts) == 1 else None
 
 

@@ -1,4 +1,8 @@
-"""How many more evictions PodDisruptionBudgets, Jobs and quotas allow, derived from a state alone."""
+"""How many more evictions PodDisruptionBudgets, Jobs and quotas allow, derived from a state alone.
+
+A pod moves by being evicted and then replaced by a new pod; `replacement` maps each movable pod to that new
+pod. To *mark* a pod is to set it terminating in the state. A *budget* is a PodDisruptionBudget.
+"""
 
 from __future__ import annotations
 
@@ -62,6 +66,7 @@ class Allowances:
         self.job_of: dict[int, RetryLimit] = {}
         self.unhealthy: set[int] = set()
         self._healthy_before: Counter[int] = Counter()
+        # For each budget, the pods and replacements that count as healthy while they are running.
         counted: dict[int, list[int]] = defaultdict(list)
         owners = Owners(cluster.snapshot)
         for old, new in replacement.items():
@@ -74,7 +79,11 @@ class Allowances:
             for budget in covering(cluster, new):
                 counted[budget.index].append(new)
             pod = cluster.pods[old].pod
-            if isinstance(job := owners.of(pod), Job) and (retries := retries_left(job, pod)) is not None:
+            job = owners.of(pod)
+            if not isinstance(job, Job):
+                continue
+            retries = retries_left(job, pod)
+            if retries is not None:
                 limit = self.jobs.setdefault(job.key, RetryLimit(job.key, [], retries))
                 limit.pods.append(old)
                 self.job_of[old] = self.job_of[new] = limit
@@ -120,17 +129,21 @@ class Allowances:
         batch: list[int] = []
         marked: list[int] = []
         for pod in pods:
-            if not (
+            is_limited = (
                 self.quotas
                 or pod in self.job_of
                 or pod in self.restarts
                 or self.replicas.covers(pod)
                 or covering(self._cluster, pod)
-            ):
+            )
+            if not is_limited:
                 batch.append(pod)
-            elif not state.terminating[pod] and self._mark_all(state, unit := self.evicted_with(state, pod)):
-                batch += unit
-                marked += unit
+            elif not state.terminating[pod]:
+                # Marking them for now makes these evictions count against those of the later pods.
+                together = self.evicted_with(state, pod)
+                if self._mark_all(state, together):
+                    batch += together
+                    marked += together
         for pod in marked:
             state.unmark(pod)
         return batch

@@ -34,6 +34,8 @@ if TYPE_CHECKING:
 
 
 class _Constraint(NamedTuple):
+    """A hard constraint, with the nodes that it counts, and whether cordons or fallback affect it."""
+
     parsed: SpreadConstraint
     eligible: Bools
     honours_cordon: bool
@@ -52,7 +54,9 @@ class DrainSpread:
     def __init__(self, cluster: Cluster, pods: Iterable[int] = (), *, rolling: bool = False) -> None:
         self.strict: dict[int, Pod] = {}
         self._constraints: dict[int, list[_Constraint]] = {}
-        for i in (i for i in pods if hard_constraints(cluster, i)):
+        for i in pods:
+            if not hard_constraints(cluster, i):
+                continue
             pod = after_failed_attempt(cluster.pods[i].pod)
             args = cast("PodTopologySpreadArgs", cluster.profile(i).args(names.POD_TOPOLOGY_SPREAD))
             criteria_met = criteria_held(pod, args, cluster.snapshot.now)
@@ -86,22 +90,24 @@ class DrainSpread:
 
     def narrow(self, state: State, pod: int, nodes: Bools, uncordoned: Bools) -> Bools:
         """Return those of the nodes that a pod's constraints allow now."""
-        strict = relaxed = nodes & uncordoned
+        strict = nodes & uncordoned  # under all constraints
+        relaxed = strict  # under those that cannot fall back
         for c in self._constraints.get(pod, ()):
             allowed = _within_skew(
                 state, c.parsed, c.eligible & uncordoned if c.honours_cordon else c.eligible
             )
-            strict, relaxed = strict & allowed, relaxed if c.can_relax else relaxed & allowed
+            strict = strict & allowed
+            if not c.can_relax:
+                relaxed = relaxed & allowed
         if np.array_equal(strict, relaxed):
             return strict
-        return (
-            strict
-            if strict[framework_for(state.cluster, pod).bindable(state, pod, nominated=True)].any()
-            else relaxed
-        )
+        # Constraints fall back only if the pod fits on no node that satisfies all of them.
+        bindable = framework_for(state.cluster, pod).bindable(state, pod, nominated=True)
+        return strict if strict[bindable].any() else relaxed
 
 
 def _within_skew(state: State, constraint: SpreadConstraint, eligible: Bools) -> Bools:
+    """Return the mask of the nodes on which one more pod keeps a constraint within its maxSkew."""
     domains = state.cluster.domains(constraint.topology_key)
     counts = np.zeros(len(domains.values) + 1, dtype=np.int64)  # the last is for nodes without the key
     if (matcher := count_matcher(state.cluster, constraint)) is not None:

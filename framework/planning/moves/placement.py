@@ -1,4 +1,7 @@
-"""Greedy placement of replacements, with gangs and pods that share a volume placed together."""
+"""Greedy placement of replacements, with gangs and pods that share a volume placed together.
+
+A *replacement* is the pending pod that takes the place of a moved pod once that is evicted.
+"""
 
 from __future__ import annotations
 
@@ -32,20 +35,23 @@ def place_replacements(
     `initial_nodes` maps each replacement to the node that it must avoid. Pods that belong together (a
     *cohort*, see `MoveRules.cohort`) are tried in one topology domain after another.
     """
-    numbers = np.arange(rules.cluster.n_nodes)
+    node_indices = np.arange(rules.cluster.n_nodes)
 
     def attempt(pods: Iterable[int], untried: Bools) -> list[Bind]:
+        """Place pods in turn. The first placed pod must use an `untried` node, and so fixes the domain."""
         binds: list[Bind] = []
         for pod in pods:
-            allowed = rules.nodes(state, pod, uncordoned) & (numbers != initial_nodes[pod])
-            if (node := choose(state, pod, allowed if binds else allowed & untried)) >= 0:
+            allowed = rules.nodes(state, pod, uncordoned) & (node_indices != initial_nodes[pod])
+            node = choose(state, pod, allowed if binds else allowed & untried)
+            if node >= 0:
                 state.place(pod, node, framework_for(rules.cluster, pod).reserve(state, pod, node))
                 binds.append(Bind(pod, node))
         return binds
 
     def together(pods: list[int]) -> list[Bind]:
         """Try one domain after another; if none takes all pods, settle for the first with a quorum."""
-        untried, partial = numbers >= 0, None
+        untried = node_indices >= 0  # all nodes
+        partial = None  # the value of `untried` in the first attempt that reached only a quorum
         while binds := attempt(pods, untried):
             if not rules.below_quorum(state, (bind.pod for bind in binds)):
                 if len(binds) == len(pods):

@@ -1,6 +1,9 @@
 """Detect and avoid outages: moments at which moves leave a workload without any ready replica.
 
 This applies whether or not the workload has a PodDisruptionBudget.
+
+A moved pod is evicted, and `replacement` maps it to the new pod that takes its place. A workload is *kept* if
+the eviction of its last ready replica is refused.
 """
 
 from __future__ import annotations
@@ -83,8 +86,11 @@ class ReadyReplicas:
     def __init__(self, cluster: Cluster, replacement: Mapping[int, int]) -> None:
         ready: dict[str, list[int]] = defaultdict(list)
         unready: dict[str, list[int]] = defaultdict(list)
-        for info in (cluster.pods[i] for i in cluster.bound if replacement):
-            if (workload := workload_name(info.pod)) and not info.terminating:
+        running = cluster.bound if replacement else ()
+        for i in running:
+            info = cluster.pods[i]
+            workload = workload_name(info.pod)
+            if workload and not info.terminating:
                 healthy = is_healthy(info.pod, {}, cluster.snapshot.now)
                 (ready if healthy else unready)[workload].append(info.index)
         self.unready = [
@@ -150,6 +156,7 @@ class ReadyReplicas:
             for workload in sorted(down)[:_MAX_RETRIES]:
                 if (better := attempt(replicated - {workload})) is not None:
                     return better
+        # Otherwise keep the workloads that have no outage, and try to add one more at a time.
         if len(down) > 2:
             for workload in sorted(down)[:_MAX_RETRIES]:
                 if workload in down and (better := attempt(replicated - down | {workload})) is not None:

@@ -1,4 +1,7 @@
-"""The rules for a replacement pod beyond the scheduler's filters (docs/model.md, "Moves")."""
+"""The rules for a replacement pod beyond the scheduler's filters (docs/model.md, "Moves").
+
+A running pod moves by being evicted. Its *replacement* is a pending pod that is then bound to another node.
+"""
 
 from __future__ import annotations
 
@@ -53,7 +56,8 @@ class MoveRules:
         restarting: Iterable[tuple[int, ...]] = (),
         migrating: Iterable[int] = (),
     ) -> None:
-        self.cluster, self.replacement = cluster, replacement
+        self.cluster = cluster
+        self.replacement = replacement
         self.migrating = frozenset(i for old in migrating for i in (old, replacement[old]))
         self.allowances = Allowances(cluster, replacement, quotas, restarting, self.migrating)
         self.spread = spread or DrainSpread(cluster)
@@ -62,6 +66,7 @@ class MoveRules:
         shared = [[*pods, *(replacement[i] for i in pods)] for pods in self.sharers]
         self._same_node = {i: pods for pods in shared for i in pods}
         self._must_leave_first = {replacement[i]: list(pods) for pods in self.wholes for i in pods}
+        # The members of each group's topmost ancestor, or of the group itself if it has none.
         trees = ((group, *above(cluster, group))[-1].members for group in groups(cluster))
         self.cohort = {i: pods[0] for pods in merged_sets((*shared, *trees)) for i in pods}
         self.nominees = {
@@ -102,7 +107,9 @@ class MoveRules:
         return mask if uncordoned is None else self.spread.narrow(state, pod, mask, uncordoned)
 
     def _restrictions(self, state: State, pod: int) -> Iterator[tuple[str, Bools]]:
+        """Yield each restriction on a replacement as (the reason for a rejection, the allowed nodes)."""
         for group in self.groups_of(pod):
+            # A group that is evicted as a whole gains no replacement until all its old pods have left.
             ready = (
                 group.waits is None and not (state.node_of[self._must_leave_first.get(pod, [])] >= 0).any()
             )

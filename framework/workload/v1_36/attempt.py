@@ -146,10 +146,13 @@ def walk(
         Whether PostFilter runs.
     """
     cluster = variant.cluster
-    n_scheduled, pdb_tracker = len(info.scheduled), pdb_tracker.trial()
+    n_scheduled = len(info.scheduled)
+    pdb_tracker = pdb_tracker.trial()
+    # By pod class: the versions of the state and of its nominations at the last failure, and that cycle.
     failed: dict[int, tuple[int, int, Cycle]] = {}
     for i in info.pods:
-        cls, version = cluster.pods[i].cls, (trial.version, trial.nominations_version)
+        cls = cluster.pods[i].cls
+        version = (trial.version, trial.nominations_version)
         failure = failed.get(cls)
         if failure is not None and failure[:2] == version and i not in trial.nominated:
             cycle = replace(failure[2], pod=i)
@@ -222,7 +225,8 @@ def attempt(
     for member in reversed(attempts):
         if member.permit is not None:
             trial.take_back(member.cycle.pod)
-    verdict, preempts = Verdict.UNSCHEDULABLE, False
+    verdict = Verdict.UNSCHEDULABLE
+    preempts = False
     for member in attempts:
         preempts |= member.preempts
         if member.cycle.error:

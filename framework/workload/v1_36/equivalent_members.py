@@ -164,10 +164,6 @@ class EquivalentMembers:
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].cls)
 def _kind(cluster: "Cluster", i: int) -> Hashable | None:
     """Return a key that is equal for equivalent members; None if members interact in other ways."""
-    return _kind_of(cluster, i)
-
-
-def _kind_of(cluster: "Cluster", i: int) -> Hashable | None:
     info, index = cluster.pods[i], device_index(cluster)
     if info.ports or info.terms != PodTerms() or info.usage != info.request:
         return None

@@ -87,12 +87,12 @@ class ExhaustiveCycle(GroupCycle):
 
     def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
         """Yield the outcome for each pod, in the order in which they were tried."""
-        done = 0
+        n_tried = 0
         for attempt, message in self._replay(self.chosen, state, pdb_tracker):
-            done += 1
+            n_tried += 1
             final, of_group = self._final(attempt)
             yield self.member_outcome(final, of_group or message, of_group=bool(of_group))
-        for i in self.info.pods[done:]:
+        for i in self.info.pods[n_tried:]:
             final = self._untried(i)
             yield self.member_outcome(final, self.rejection_reason, of_group=True)
 
@@ -139,9 +139,9 @@ class ExhaustiveCycle(GroupCycle):
         waiting = replace(member_cycle, outcome="nominated", allocations=NO_ALLOCATIONS)
         if attempt.preempts:
             return waiting, ""
-        return replace(
-            waiting, preemption=Preemption(NodeVictims(member_cycle.node, (), 0))
-        ), self.rejection_reason
+        # The member fits without victims, and waits on its node for those of the other members.
+        no_victims = Preemption(NodeVictims(member_cycle.node, (), 0))
+        return replace(waiting, preemption=no_victims), self.rejection_reason
 
     def _untried(self, i: int) -> Cycle:
         """Return the cycle of a member that was not tried: without a placement it keeps its nomination."""
@@ -160,10 +160,10 @@ class ExhaustiveCycle(GroupCycle):
                 cleared[attempt.cycle.pod] = lost
                 for j in lost:
                     state.withdraw(j)
-        fresh = dict.fromkeys(j for j, _ in self.evictions() if not state.terminating[j])
-        for j in fresh:
+        newly_evicted = dict.fromkeys(j for j, _ in self.evictions() if not state.terminating[j])
+        for j in newly_evicted:
             state.mark(j)
-        pdb_tracker.charge(j for j in fresh if state.cluster.pods[j].guard is not None)
+        pdb_tracker.charge(j for j in newly_evicted if state.cluster.pods[j].guard is not None)
         for member_cycle in self.outcomes():
             if member_cycle.outcome == "bound":
                 state.withdraw(member_cycle.pod)
@@ -174,8 +174,9 @@ class ExhaustiveCycle(GroupCycle):
                 state.withdraw(member_cycle.pod)
             if member_cycle.deallocated:
                 state.deallocate(member_cycle.deallocated)
-        for j in (j for lost in cleared.values() for j in lost):
-            state.withdraw(j)
+        for displaced in cleared.values():
+            for j in displaced:
+                state.withdraw(j)
         return cleared
 
     # -- the group's entry in a trace --

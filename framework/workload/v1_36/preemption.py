@@ -5,6 +5,8 @@ algorithm for each: first those that would violate a budget, then the others, ea
 The rest are victims. The trial's assignment is discarded.
 
 Source: kube-scheduler 1.36.2 framework/preemption, schedule_one_podgroup.go; KEP-5710.
+
+A *unit* is a running pod, or a group that can only be evicted as a whole. To *reprieve* it is to put it back.
 """
 
 from collections.abc import Iterator, Sequence
@@ -68,8 +70,8 @@ def breaking(units: Sequence[VictimUnit], pdb_tracker: "PdbTracker") -> frozense
     """
     remaining = list(pdb_tracker.allowed)
     return frozenset(
-        place
-        for place, unit in enumerate(units)
+        position
+        for position, unit in enumerate(units)
         if any(_breaks(pdb_tracker, remaining, j) for j in unit.pods)
     )
 
@@ -139,24 +141,28 @@ def find_victims(
     if not first.feasible:
         if first.error:
             return PreemptionResult(Code.ERROR, first.error, 1)
-        for j in (j for unit in all_units if unit not in lower for j in unit.pods):
-            trial.remove(j, devices=False)
+        # To choose the message, test whether the group would fit without the protected pods, too.
+        for unit in all_units:
+            if unit not in lower:
+                for j in unit.pods:
+                    trial.remove(j, devices=False)
         if protected_pods and attempt(variant, trial, info, everywhere, pdb_tracker, post=False).feasible:
             return PreemptionResult(Code.UNSCHEDULABLE, guarded_by(cluster, protected_pods).message, 2)
         return PreemptionResult(Code.UNSCHEDULABLE, unavailable(variant, 1), 1)
     broken = breaking(lower, pdb_tracker)
-    error_free, equivalent = is_error_free(variant, trial, info), EquivalentMembers.of(variant, trial, info)
+    error_free = is_error_free(variant, trial, info)
+    equivalent = EquivalentMembers.of(variant, trial, info)
     evicted: set[int] = set()
-    for place in sorted(range(len(lower)), key=lambda place: (place not in broken, place)):
-        _reprieve(state, trial, lower[place])
+    for position in sorted(range(len(lower)), key=lambda position: (position not in broken, position)):
+        _reprieve(state, trial, lower[position])
         fits = None if equivalent is None else equivalent.fit(trial)
         if fits is None:
             fits = group_fits(variant, trial, info, everywhere, pdb_tracker, error_free=error_free)
         if not fits:
-            for j in lower[place].pods:
+            for j in lower[position].pods:
                 trial.remove(j, devices=False)
-            evicted.add(place)
-    victims = tuple(j for place in sorted(evicted) for j in lower[place].pods)
+            evicted.add(position)
+    victims = tuple(j for position in sorted(evicted) for j in lower[position].pods)
     if not pdb_tracker.within_limits(victims):
         return PreemptionResult(Code.UNSCHEDULABLE, LIMITED, 1 + len(lower))
     return PreemptionResult(Code.SUCCESS, "", 1 + len(lower), victims)

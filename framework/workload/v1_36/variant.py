@@ -37,6 +37,7 @@ class V1_36(WorkloadCycleVariant):
 
     def __init__(self, cluster: "Cluster", scorers: Sequence[PlacementScorer]) -> None:
         super().__init__(cluster, (_Generator(cluster),), (), scorers)
+        # Whether placements are generated from topology keys, and whether the group preempts as a whole.
         self.by_placement = cluster.gates.enabled("TopologyAwareWorkloadScheduling")
         self.preempts_as_one = cluster.gates.enabled("WorkloadAwarePreemption")
 
