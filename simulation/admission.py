@@ -50,6 +50,7 @@ class Admission:
         self._now = now
         self._classes: PriorityClasses | None = None
         self._uid_count = 0
+        # Caches by the `id` of a pod spec, and by the `id` of a template pod.
         self._by_spec: dict[int, _AdmittedPod] = {}
         self._prototypes: dict[int, _AdmittedPod] = {}
 

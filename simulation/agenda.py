@@ -21,6 +21,7 @@ _WINDOW_BITS: Final = 33
 """A window spans 2**33 nanoseconds, about 8.6 s."""
 
 _Entry = tuple[int, int, int, Callable[..., object], tuple[object, ...]]
+"""A scheduled callback: its time, rank, sequence number, function and arguments."""
 
 
 class Agenda:
@@ -60,7 +61,8 @@ class Agenda:
         *arguments
             Given to the callback.
         """
-        self._entry_count = entry = self._entry_count + 1
+        self._entry_count += 1
+        entry = self._entry_count
         time = self.clock.now
         if delay > 0:
             time += delay

@@ -15,22 +15,25 @@ def start_arrivals(world: World, arrivals: Arrivals, rng: random.Random) -> None
 
 
 class _ArrivalProcess:
+    """One stream of arrivals. Its `kinds` are the pod templates, each with a weight and a mean run time."""
+
     def __init__(self, world: World, arrivals: Arrivals, rng: random.Random) -> None:
         self._world = world
         self._arrivals = arrivals
         self._rng = rng
         self._end = world.clock.now + arrivals.duration
-        self._weights = list(accumulate(kind.weight for kind in arrivals.kinds))
+        self._cumulative_weights = list(accumulate(kind.weight for kind in arrivals.kinds))
         self._number = 0
 
     def schedule_next(self) -> None:
         """Draw the arrival time of the next pod."""
-        gap = round(self._rng.expovariate(self._arrivals.rate) * 1e9)
+        gap = round(self._rng.expovariate(self._arrivals.rate) * 1e9)  # in nanoseconds
         if self._world.clock.now + gap <= self._end:
             self._world.agenda.after(gap, self._arrive)
 
     def _arrive(self) -> None:
-        kinds, weights = self._arrivals.kinds, self._weights
+        """Create one pod from a template that is drawn by weight, and schedule the next arrival."""
+        kinds, weights = self._arrivals.kinds, self._cumulative_weights
         kind = kinds[bisect(weights, self._rng.random() * weights[-1], 0, len(kinds) - 1)]
         meta = kind.pod.metadata
         annotations = meta.annotations

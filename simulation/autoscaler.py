@@ -245,6 +245,7 @@ class Autoscaler:
         trial_state = state.fork(trial_cluster)
         if nodes:
             trial_cluster.set_nodes((*cluster.nodes, *nodes))
+            # The old index of each node, or -1 for a new one.
             sources = np.concatenate(
                 [np.arange(cluster.n_nodes, dtype=np.int64), np.full(len(nodes), -1, dtype=np.int64)]
             )
@@ -298,9 +299,8 @@ class Autoscaler:
                     del group.ready[name]
                     continue
                 node_pods = world.objects.pods_on(name).values()
-                if not all(
-                    is_daemon(pod) or is_mirror(pod) for pod in node_pods
-                ) or world.queue.nominator.pods_on(name):
+                is_empty = all(is_daemon(pod) or is_mirror(pod) for pod in node_pods)
+                if not is_empty or world.queue.nominator.pods_on(name):
                     group.empty_since.pop(name, None)
                     continue
                 since = group.empty_since.setdefault(name, world.clock.now)
@@ -327,7 +327,7 @@ def waste(cluster: Cluster, state: State, names: set[str]) -> float:
     """Return the unrequested shares of the named nodes' CPU and memory, added up."""
     new = [n for n, name in enumerate(cluster.node_names) if name in names]
     shares = []
-    for row in (0, 1):
+    for row in (0, 1):  # CPU and memory
         capacity = float(cluster.allocatable[row, new].sum())
         if capacity:
             shares.append(1 - float(state.requested[row, new].sum()) / capacity)

@@ -65,6 +65,7 @@ class ClaimController:
     def _create(
         self, owner: Pod | PodGroup, entries: Iterable[PodResourceClaim]
     ) -> tuple[PodResourceClaimStatus, ...]:
+        """Create the owner's missing claims from templates; return its updated claim statuses."""
         statuses = {status.name: status for status in owner.status.resource_claim_statuses}
         for entry in entries:
             template = self._world.objects.get(

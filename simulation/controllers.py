@@ -48,11 +48,12 @@ class Controllers:
         self._pod_groups = pod_groups
         self._disruptions = disruptions
         self._owned_pods = OwnedPods(world, _KINDS)
-        self._replica_sets: dict[str, dict[str, None]] = {}
+        # Dictionaries with None values are ordered sets.
+        self._replica_sets: dict[str, dict[str, None]] = {}  # by the key of their Deployment
         self._succeeded: Counter[WorkloadKey] = Counter()
         self._done_indexes: dict[WorkloadKey, set[str]] = {}
         self._dirty: dict[WorkloadKey, None] = {}
-        self._scheduled = False
+        self._run_is_scheduled = False
         self._rejected: dict[WorkloadKey, None] = {}
         self._evicted: Counter[WorkloadKey] = Counter()
         self._failed: set[WorkloadKey] = set()
@@ -121,12 +122,12 @@ class Controllers:
 
     def _enqueue(self, key: WorkloadKey) -> None:
         self._dirty[key] = None
-        if not self._scheduled:
-            self._scheduled = True
+        if not self._run_is_scheduled:
+            self._run_is_scheduled = True
             self._world.agenda.after(0, self._run, LATE)
 
     def _run(self) -> None:
-        self._scheduled = False
+        self._run_is_scheduled = False
         dirty, self._dirty = self._dirty, {}
         for kind, key in dirty:
             item = self._world.objects.get(_KINDS[kind], key)
@@ -230,11 +231,14 @@ class Controllers:
             if in_order and (pod is None or pod.is_terminating or pod.status.phase not in (None, "Running")):
                 return
         surplus = [p for p in self._owned_pods.active(item) if ordinal_of(p) >= last]
-        for pod in sorted(surplus, key=ordinal_of, reverse=True)[: 1 if in_order else None]:
+        surplus.sort(key=ordinal_of, reverse=True)
+        for pod in surplus[:1] if in_order else surplus:
             self._disruptions.delete(pod)
 
     def _reconcile_job(self, item: Job) -> None:
-        key, spec = (item.kind, item.key), item.spec
+        """Create or delete pods until as many are active as the Job's parallelism and progress call for."""
+        key = (item.kind, item.key)
+        spec = item.spec
         active = self._owned_pods.active(item)
         parallelism = 1 if spec.parallelism is None else spec.parallelism
         done = self._succeeded[key]
@@ -243,6 +247,7 @@ class Controllers:
         if (spec.suspend and key not in self._admitted) or key in self._failed:
             desired = 0
         elif spec.completions is None and spec.parallelism is not None:
+            # A work-queue Job starts no further pods once one has succeeded.
             desired = len(active) if done else parallelism
         else:
             desired = min(parallelism, (1 if spec.completions is None else spec.completions) - done)

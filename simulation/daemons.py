@@ -62,7 +62,7 @@ class Daemons:
         self._pods_by_node: dict[tuple[WorkloadKey, str], dict[str, None]] = {}
         self._dirty_sets: dict[WorkloadKey, None] = {}
         self._dirty_nodes: dict[str, None] = {}
-        self._scheduled = False
+        self._run_is_scheduled = False
         world.listeners.add(self._changed, "Pod", owned=True)
         world.listeners.add(self._changed, "DaemonSet")
         self._node_subscription = world.listeners.add(
@@ -106,13 +106,13 @@ class Daemons:
             self._schedule_run()
 
     def _schedule_run(self) -> None:
-        if not self._scheduled:
-            self._scheduled = True
+        if not self._run_is_scheduled:
+            self._run_is_scheduled = True
             self._world.agenda.after(0, self._run, LATE)
 
     def _run(self) -> None:
         """Reconcile the changed DaemonSets on all nodes, and all DaemonSets on the changed nodes."""
-        self._scheduled = False
+        self._run_is_scheduled = False
         sets, self._dirty_sets = self._dirty_sets, {}
         nodes, self._dirty_nodes = self._dirty_nodes, {}
         world = self._world

@@ -23,6 +23,7 @@ from .world import World
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+# The kinds whose replica counts a PodDisruptionBudget's expected number of pods comes from.
 _SCALED = ("Deployment", "ReplicaSet", "StatefulSet", "ReplicationController")
 
 
@@ -47,9 +48,9 @@ class Disruptions:
     def __init__(self, world: World) -> None:
         self._world = world
         self.on_eviction: Callable[[Pod], None] = lambda pod: None
-        self._covered: dict[str, dict[str, None]] = {}
-        self._by_namespace: dict[str, list[str]] = {}
-        self._dirty: dict[str, None] = {}
+        self._covered: dict[str, dict[str, None]] = {}  # budget -> the keys of its pods
+        self._by_namespace: dict[str, list[str]] = {}  # namespace -> the keys of its budgets
+        self._dirty: dict[str, None] = {}  # the budgets whose status must be recomputed
         self._scales: Scales | None = None
         self._pod_subscription = world.listeners.add(self._pod_changed, "Pod", asleep=True)
         world.listeners.add(self._changed, "PodDisruptionBudget", *_SCALED)
@@ -245,7 +246,8 @@ class Disruptions:
         if response is not EvictionResponse.OK:
             world.record.metrics.evictions["delete", "200"] += 1
         world.record.evictions += 1
-        world.record.violations += violates
+        if violates:
+            world.record.violations += 1
         world.record.write(
             "PodEvicted",
             pod=current.key,

@@ -21,7 +21,7 @@ from .claims import ClaimController
 from .disruptions import Disruptions
 from .world import World
 
-# With the time marked as set, copies with another time share one set of field names.
+# The time field is marked as set in advance. The copies for all pods then share one set of field names.
 _IS_SCHEDULED: Final = Condition(type="PodScheduled", status="True").model_copy(
     update={"last_transition_time": None}
 )

@@ -39,6 +39,8 @@ from .pod_groups import PodGroups
 from .record import Record
 from .world import World
 
+_EVENTS_PER_REPORT = 256
+
 
 class Scheduler(Protocol):
     """A component that takes pods from the queue."""
@@ -101,6 +103,7 @@ class Simulation:
         wake = self._scheduler.wake
         while True:
             # Advance to the agenda's next callback or the queue's next periodic work, whichever is earlier.
+            # `work` is the time and the name of that work.
             work = next_work(queue) if queue.has_waiting else None
             time = agenda.next_time
             if work is not None and (time is None or work[0] < time):
@@ -115,7 +118,7 @@ class Simulation:
                 work = next_work(queue)
             agenda.run_due()
             wake()
-            if progress is not None and not self.events % 256:
+            if progress is not None and self.events % _EVENTS_PER_REPORT == 0:
                 progress(clock.now / SECOND)
         clock.now = end
         return self.record

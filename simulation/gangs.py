@@ -23,10 +23,13 @@ class TranslatedGangs:
     """Runs the scenario's translator after each arrival, before the scheduler tries the new pods."""
 
     def __init__(self, world: World, controllers: Controllers, disruptions: Disruptions) -> None:
-        self._world, self._controllers, self._disruptions = world, controllers, disruptions
+        self._world = world
+        self._controllers = controllers
+        self._disruptions = disruptions
         start = world.scenario.snapshot
         self._custom = {(type(item), item.key): item for item in start.custom_resources}
         self._groups = _translated_groups(start)
+        # The notes of the initial translation, without their trailing pod counts.
         self._noted = {note.rpartition(" (")[0] for note in start.notes}
         self._arrived: list[KubeObject] = []
 
@@ -56,6 +59,7 @@ class TranslatedGangs:
             self._arrived.append(new)
 
     def _translate(self) -> None:
+        """Translate the objects that have arrived, and store the resulting groups and pods."""
         world, scenario = self._world, self._world.scenario
         if scenario.translate is None:
             return
@@ -70,15 +74,18 @@ class TranslatedGangs:
         )
         after = scenario.translate(snapshot, self._arrived)
         for item in (*after.nodes, *after.persistent_volume_claims, *after.resource_claims):
-            if item is not (old := world.objects.get(type(item), item.key)) and item != old:
+            old = world.objects.get(type(item), item.key)
+            if item is not old and item != old:
                 world.put(item)
-        before, self._groups = self._groups, _translated_groups(after)
+        before = self._groups
+        self._groups = _translated_groups(after)
         for name, group in self._groups.items():
             if name not in before or before[name].spec != group.spec:
                 world.put(group)
         self._update_pods(after)
-        for model, key in (name for name in before if name not in self._groups):
-            world.change(world.objects.get(model, key), None)
+        for model, key in before:
+            if (model, key) not in self._groups:
+                world.change(world.objects.get(model, key), None)
         # Compare notes without their trailing pod counts, which keep changing.
         for text in (note.rpartition(" (")[0] or note for note in after.notes):
             if text not in self._noted:
@@ -90,7 +97,8 @@ class TranslatedGangs:
 
         For other pods only the group is updated, so that the translator's restrictions are not added twice.
         """
-        world, new = self._world, {item.key for item in self._arrived if isinstance(item, Pod)}
+        world = self._world
+        new = {item.key for item in self._arrived if isinstance(item, Pod)}
         changed = []
         for pod in after.pods:
             old = world.pod(pod.key)

@@ -33,6 +33,8 @@ class GreedyScheduler:
         self._effects = effects
         self._groups = GroupScheduler(effects)
         self._busy = False
+        # Failed cycles are cached by pod class, and their (message, rejecting plugins) by the cycle's `id`.
+        # Both are valid as long as `_cache_key` equals `_failure_key`.
         self._failure_key: Hashable = None
         self._failed: dict[int, Cycle] = {}
         self._failure_messages: dict[int, tuple[str, frozenset[str]]] = {}
@@ -62,6 +64,7 @@ class GreedyScheduler:
         self._groups.apply(decision)
 
     def _schedule_pod(self, item: QueuedPod) -> None:
+        """Run a pod's cycle now, and schedule the effect of its outcome for the end of the cycle."""
         world = self._world
         if world.index.shapes.may_fall_back(item.pod):
             world.index.touch(item.key)  # a timeout may have passed

@@ -187,7 +187,8 @@ class GroupScheduler:
                 )
             )
         victims = tuple((cluster.pods[j].pod, cluster.pods[p].pod) for j, p in cycle.evictions())
-        reason = "Scheduled" if cycle.placed else "SchedulerError" if cycle.error else "Unschedulable"
+        failure_reason = "SchedulerError" if cycle.error else "Unschedulable"
+        reason = "Scheduled" if cycle.placed else failure_reason
         condition = Condition(
             type="PodGroupScheduled",
             status="True" if cycle.placed else "False",

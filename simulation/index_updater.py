@@ -137,12 +137,12 @@ class IndexUpdater:
         if isinstance(item, Node):
             self._dirty_nodes[item.name] = None
         elif isinstance(item, PodDisruptionBudget):
-            self._stale |= not (
-                isinstance(old, PodDisruptionBudget) and new is not None and _same_spec(old, new)
-            )
+            if not (isinstance(old, PodDisruptionBudget) and new is not None and _same_spec(old, new)):
+                self._stale = True
         elif item is not None and item.kind in _INDEXED:
             # A group's status does not affect pods that are scheduled individually.
-            self._stale |= not (_is_group(old) and _is_group(new) and old.spec == new.spec)
+            if not (_is_group(old) and _is_group(new) and old.spec == new.spec):
+                self._stale = True
 
     def set_allocations(self, key: str, allocations: Mapping[str, Allocation]) -> None:
         """Record the device allocations of a pod that is about to be bound."""
@@ -316,7 +316,8 @@ class IndexUpdater:
         slot.pod = info.pod = pod
         start = pod.status.start_time or self._base.now
         if info.start is not start and info.start != start:
-            info.start, self._start_times_changed = start, True
+            info.start = start
+            self._start_times_changed = True
 
     def _update_slot(self, cluster: LiveCluster, state: LiveState, slot: Slot, pod: Pod) -> None:
         """Bring one slot up to date with the pod in it."""
@@ -327,7 +328,8 @@ class IndexUpdater:
         info.key = metadata.key
         info.created = metadata.creation_timestamp or EARLIEST
         terminating = metadata.deletion_timestamp is not None
-        info.terminating, info.preempted = terminating, terminating and terminates_by_preemption(pod)
+        info.terminating = terminating
+        info.preempted = terminating and terminates_by_preemption(pod)
         node = cluster.node_index.get(spec.node_name, -1) if spec.node_name else -1
         current_node = int(state.node_of[i])
         if current_node != node:
@@ -348,6 +350,7 @@ class IndexUpdater:
     # -- full rebuild ------------------------------------------------------------
 
     def _rebuild(self) -> None:
+        """Build a new index with a slot for each pod, and as many spare ones for each repeated shape."""
         self.rebuilds += 1
         self.revision += 1
         live = [pod for pod in self._objects.all(Pod) if self._affects_scheduling(pod)]
@@ -383,7 +386,8 @@ class IndexUpdater:
                     state.allocate(claim, allocation)
         for pod in live:
             self._update_slot(cluster, state, self._slots.by_pod[pod.key], pod)
-        self._stale = self._start_times_changed = False
+        self._stale = False
+        self._start_times_changed = False
         self._dirty_nodes = {}
         self._dirty_pods = {}
 

@@ -33,6 +33,7 @@ class Kubelet:
         world.listeners.add(self._changed, "Pod", "Node", only=PodLocation.ON_NODE)
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
+        """Schedule what a change leads to: a pod's start, its completion, or its removal."""
         if new is None and isinstance(old, Node):
             self._unreachable_since.pop(old.name, None)
             for pod in list(self._world.objects.pods_on(old.name).values()):
@@ -54,6 +55,7 @@ class Kubelet:
             time = min(seconds * _SECOND, self._world.delays.stop)
             self._world.agenda.after(time, self._remove_pod, NORMAL, new.key, identity(new))
         elif (before is None or not before.spec.node_name) and new.status.phase != "Running":
+            # A pod that is added on a node without the phase Pending counts as already started.
             if before is not None or new.status.phase == "Pending":
                 self._start_later(new)
             else:

@@ -31,7 +31,7 @@ from ..models.kubernetes.requests import in_units
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-_EXACT_IN_64_BITS = 2**55
+_EXACT_IN_64_BITS = 2**55  # as in `Cluster`: sums and scores of smaller amounts fit in int64
 
 
 class LiveCluster(Cluster):
@@ -145,14 +145,16 @@ class LiveCluster(Cluster):
         return any(c.node_taints_policy == "Honor" for c in (*explicit, *defaults))
 
     def _update_taints(self, changed: Mapping[int, Node]) -> None:
-        caches = vars(self)
+        """Apply changes of taints and cordons to the cached values that exist, instead of dropping them."""
+        caches = vars(self)  # cached properties live in the instance dictionary
         tainted = {
             n: node.spec.taints
             for n, node in changed.items()
             if self.nodes[n].spec.taints != node.spec.taints
         }
         # Update in place: a copy would cost O(nodes) for each change.
-        nodes = self.nodes = self.nodes if isinstance(self.nodes, list) else list(self.nodes)
+        nodes = self.nodes if isinstance(self.nodes, list) else list(self.nodes)
+        self.nodes = nodes
         for n, node in changed.items():
             nodes[n] = node
         if "taints" in caches and tainted:

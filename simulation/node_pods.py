@@ -27,13 +27,14 @@ if TYPE_CHECKING:
 
 
 class NodePods:
-    """Creates the pods of new nodes; `before` is the cluster in which their peers ran."""
+    """Creates the pods of new nodes. Their peers ran in `before`; `after` supplies the DaemonSets."""
 
     def __init__(self, before: Snapshot, after: Snapshot) -> None:
         self._after = after
         self._factory = PodFactory(replace(after, pods=before.pods))
         self._shared: dict[tuple[str, ...], list[Pod]] = {}
-        # Pods without a template in the input, by their origin, then by node.
+        # Pods without a template in the input, by (kind, key) of their owner, and then by node. For a static
+        # pod, the key is its own without the node suffix.
         self._untemplated: dict[tuple[str, str], dict[str, Pod]] = defaultdict(dict)
         daemon_set_keys = {item.key for item in after.daemon_sets}
         for pod in before.pods:
@@ -55,7 +56,8 @@ class NodePods:
 
     def of(self, node: Node, peers: tuple[str, ...]) -> Iterator[Pod]:
         """Yield a node's pods, bound by priority while they fit; the others are pending."""
-        sets = (*self._after.daemon_sets, *map(_daemon_set, filter(is_daemon, self._on_all(peers))))
+        reconstructed = [_daemon_set(pod) for pod in self._on_all(peers) if is_daemon(pod)]
+        sets = (*self._after.daemon_sets, *reconstructed)
         daemons = map(self._factory.admitted, daemons_on(node, sets, self._after.feature_gates))
         free = Counter(in_units(node.status.allocatable))
         for pod in (*self.static(node, peers), *sorted(daemons, key=lambda pod: -pod.priority)):

@@ -119,7 +119,7 @@ class OwnedPods:
                 template,
                 world.factory.mutated(from_template(item, template, name)),
             )
-        pod = cached[1]
+        _, pod = cached  # the entry holds the template so that its `id` stays valid
         meta = owned_by(item, name, {**template.metadata.labels, **(labels or {})})
         meta = meta.model_copy(
             update={"annotations": {**template.metadata.annotations, **(annotations or {})}}
@@ -149,10 +149,8 @@ class OwnedPods:
         if not quotas:
             return world.factory.headroom([pod])
         # A quota's status describes the start, so charge the difference since then.
-        start, now = (
-            world.scenario.snapshot,
-            snapshot_of_store(world.objects, world.scenario.snapshot, world.now),
-        )
+        start = world.scenario.snapshot
+        now = snapshot_of_store(world.objects, start, world.now)
         factory = PodFactory(now)
         factory.quotas = Quotas(replace(start, resource_quotas=quotas))
         factory.quotas.charge(objects_of(start), -1)

@@ -44,8 +44,10 @@ class PodGroups:
         self._world = world
         self._enabled = world.gates.enabled("GenericWorkload")
         release = RELEASES[world.scenario.snapshot.kube_version]
-        self._trees = world.queue.trees.known
-        self._for_jobs = self._enabled and release.gang_jobs and world.gates.enabled("WorkloadWithJob")
+        self._supports_trees = world.queue.trees.known
+        self._creates_job_gangs = (
+            self._enabled and release.gang_jobs and world.gates.enabled("WorkloadWithJob")
+        )
         world.listeners.add(self._changed, "Workload", "Job")
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
@@ -74,10 +76,15 @@ class PodGroups:
             return None
         spec = job.spec
         size = spec.parallelism or 1
-        if not self._for_jobs or spec.completion_mode != "Indexed" or size < 2 or spec.completions != size:
+        if (
+            not self._creates_job_gangs
+            or spec.completion_mode != "Indexed"
+            or size < 2
+            or spec.completions != size
+        ):
             return None
         policy = SchedulingPolicy(gang=GangPolicy(min_count=size))
-        self._put(job, job.name, PodGroup, PodGroupSpec(scheduling_policy=policy))
+        self._create_if_missing(job, job.name, PodGroup, PodGroupSpec(scheduling_policy=policy))
         return job.name
 
     def _create_groups(self, key: str) -> None:
@@ -85,8 +92,8 @@ class PodGroups:
         if workload is None:
             return
         for template in workload.spec.pod_group_templates:
-            self._put_one(workload, template, None)
-        if self._trees:
+            self._create_from_template(workload, template, None)
+        if self._supports_trees:
             for tree in workload.spec.composite_pod_group_templates:
                 self._create_tree(workload, tree, None)
 
@@ -94,13 +101,13 @@ class PodGroups:
         self, workload: Workload, template: CompositePodGroupTemplate, parent: str | None
     ) -> None:
         """Create a composite group, then its descendants."""
-        name = self._put_one(workload, template, parent)
+        name = self._create_from_template(workload, template, parent)
         for child in template.composite_pod_group_templates:
             self._create_tree(workload, child, name)
         for group in template.pod_group_templates:
-            self._put_one(workload, group, name)
+            self._create_from_template(workload, group, name)
 
-    def _put_one(
+    def _create_from_template(
         self, workload: Workload, template: PodGroupTemplate | CompositePodGroupTemplate, parent: str | None
     ) -> str:
         fields = {name: getattr(template, name) for name in GroupSpec.__pydantic_fields__}
@@ -109,12 +116,12 @@ class PodGroups:
         name = f"{workload.name}-{template.name}"
         if isinstance(template, CompositePodGroupTemplate):
             composite_spec = CompositePodGroupSpec().model_copy(update=fields)
-            self._put(workload, name, CompositePodGroup, composite_spec)
+            self._create_if_missing(workload, name, CompositePodGroup, composite_spec)
         else:
-            self._put(workload, name, PodGroup, PodGroupSpec().model_copy(update=fields))
+            self._create_if_missing(workload, name, PodGroup, PodGroupSpec().model_copy(update=fields))
         return name
 
-    def _put(
+    def _create_if_missing(
         self,
         owner: KubeObject,
         name: str,

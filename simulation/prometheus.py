@@ -48,17 +48,14 @@ def prometheus(runs: Mapping[str, Simulation]) -> str:
 def _families(run: Simulation) -> list[_MetricFamily]:
     metrics, queue, record = run.record.metrics, run.world.queue, run.record
     counts = queue.counts
-    hints = [
-        _Sample(suffix, {**labels, **bucket_labels}, value)
-        for (plugin, event, hint), number in sorted(counts.hints.items())
-        for labels in ({"plugin": plugin, "event": event, "hint": hint},)
-        # No time passes in a hint of the simulation.
-        for suffix, bucket_labels, value in (
-            ("_bucket", {"le": "+Inf"}, number),
-            ("_sum", {}, 0),
-            ("_count", {}, number),
-        )
-    ]
+    hints = []
+    for (plugin, event, hint), number in sorted(counts.hints.items()):
+        labels = {"plugin": plugin, "event": event, "hint": hint}
+        hints += [
+            _Sample("_bucket", {**labels, "le": "+Inf"}, number),
+            _Sample("_sum", labels, 0),  # no time passes in a hint of the simulation
+            _Sample("_count", labels, number),
+        ]
     latency = [
         sample
         for attempts, histogram in sorted(metrics.latency.items())

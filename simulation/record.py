@@ -15,6 +15,12 @@ if TYPE_CHECKING:
 Entry = dict[str, Any]
 
 
+def _action(old: KubeObject | None, new: KubeObject | None) -> str:
+    if old is None:
+        return "Added"
+    return "Deleted" if new is None else "Changed"
+
+
 class Record:
     """The log of one run.
 
@@ -75,8 +81,7 @@ class Record:
         if isinstance(item, Node):
             self._node(old, new)
         elif item is not None and self.sink is not None:
-            action = "Added" if old is None else "Deleted" if new is None else "Changed"
-            self.write(f"{item.kind}{action}", object=item.key)
+            self.write(f"{item.kind}{_action(old, new)}", object=item.key)
 
     def pod_changed(self, old: Pod | None, new: Pod | None) -> None:
         """Record a change of a pod, if it is relevant."""
@@ -147,21 +152,20 @@ class Record:
 
     def _node(self, old: KubeObject | None, new: KubeObject | None) -> None:
         if old is None or new is None:
-            self._count_nodes()
+            self._accumulate_node_time()
             self._nodes += 1 if old is None else -1
         item = new if new is not None else old
         assert isinstance(item, Node)
-        action = "Added" if old is None else "Deleted" if new is None else "Changed"
-        self.write(f"Node{action}", node=item.name)
+        self.write(f"Node{_action(old, new)}", node=item.name)
 
-    def _count_nodes(self) -> None:
+    def _accumulate_node_time(self) -> None:
         self._node_time += self._nodes * (self._clock.now - self._node_time_updated)
         self._node_time_updated = self._clock.now
 
     @property
     def node_hours(self) -> float:
         """The node hours accumulated so far."""
-        self._count_nodes()
+        self._accumulate_node_time()
         return self._node_time / (3600 * SECOND)
 
     @property

@@ -1,4 +1,8 @@
-"""The simulated cluster: its objects, its time, and the listeners to its changes."""
+"""The simulated cluster: its objects, its time, and the listeners to its changes.
+
+Every component reads and changes the cluster through `World`. A change updates the object store and the
+scheduling queue, marks the scheduler's index as outdated, is recorded, and is then passed to the listeners.
+"""
 
 from collections.abc import Iterable
 from dataclasses import replace
@@ -125,10 +129,12 @@ class World:
     def _change_pod(self, old: Pod | None, new: Pod | None) -> None:
         self._handlers.change(old, new)
         if new is not None:
-            item, location = new, ON_NODE if new.spec.node_name else WAITING
+            item = new
+            location = ON_NODE if new.spec.node_name else WAITING
         else:
             assert old is not None
-            item, location = old, GONE
+            item = old
+            location = GONE
         self.index.record_pod_change(item.metadata.key, PodChange.OTHER)
         self.record.pod_changed(old, new)
         for listener in self.listeners.of_pod(item, location):
