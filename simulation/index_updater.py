@@ -141,7 +141,8 @@ class IndexUpdater:
                 self._stale = True
         elif item is not None and item.kind in _INDEXED:
             # A group's status does not affect pods that are scheduled individually.
-            if not (_is_group(old) and _is_group(new) and old.spec == new.spec):
+            only_group_status = _is_group(old) and _is_group(new) and old.spec == new.spec
+            if not only_group_status:
                 self._stale = True
 
     def set_allocations(self, key: str, allocations: Mapping[str, Allocation]) -> None:

@@ -82,10 +82,10 @@ def faults_of_domains(cluster: "Cluster", group: Group, node_of: Mapping[int, in
     """Report each required key for which a group's members are not in one domain."""
     for key in group.topology_keys:
         ids = cluster.domains(key).ids
-        unlabelled = next((i for i, n in node_of.items() if ids[n] == OFF_KEY), None)
-        if unlabelled is not None:
+        stray = next((i for i, n in node_of.items() if ids[n] == OFF_KEY), None)
+        if stray is not None:
             yield (
-                f"{title(group)}: {cluster.pods[unlabelled].key} is on {cluster.node_names[node_of[unlabelled]]}, "
+                f"{title(group)}: {cluster.pods[stray].key} is on {cluster.node_names[node_of[stray]]}, "
                 f"which lacks the label {key}"
             )
         values = cluster.domains(key).values
