@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
 _ARGUMENT: Final = re.compile(r"\w+=\S*")
-_REPETITIONS: Final = ("seed", "shuffle")
+_REPETITIONS: Final = ("seed", "shuffle")  # arguments that only repeat an experiment, and so are never axes
 
 
 def with_arguments(name: str, arguments: Mapping[str, object]) -> str:
@@ -39,19 +39,22 @@ def axes_of(families: Mapping[str, str]) -> dict[str, dict[str, str]]:
 def _arguments(instance: str) -> dict[str, str]:
     """Return the arguments in a name, without its seed, and with a generator's defaults."""
     tokens = instance.split(" ")
-    start = len(tokens)
+    start = len(tokens)  # moves left over the trailing `name=value` tokens
     while start > 1 and _ARGUMENT.fullmatch(tokens[start - 1]):
         start -= 1
     arguments = dict(token.split("=", 1) for token in tokens[start:])
-    if start == 1 and "seed" in arguments and tokens[0] in FAMILIES:
-        arguments = {
+    is_generated = start == 1 and "seed" in arguments and tokens[0] in FAMILIES
+    if is_generated:
+        defaults = {
             parameter.name: str(parameter.check(parameter.default))
             for parameter in FAMILIES[tokens[0]].parameters
-        } | arguments
+        }
+        arguments = defaults | arguments
     return {name: value for name, value in arguments.items() if name not in _REPETITIONS}
 
 
 def _varying(arguments: Iterable[Mapping[str, str]]) -> list[str]:
+    """Return the names of the arguments that do not have the same value in all instances."""
     arguments = list(arguments)
     names = dict.fromkeys(name for each in arguments for name in each)
     return [name for name in names if len({each.get(name) for each in arguments}) > 1]

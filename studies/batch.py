@@ -1,4 +1,9 @@
-"""Solve many instances with both schedulers, in parallel locally or on Dask."""
+"""Solve many instances with the optimal and the greedy scheduler, in parallel locally or on Dask.
+
+This is the in-memory form of a study, which returns one row for each instance. `session` runs a study file
+and saves its results in a folder. An *engine* runs tasks in worker processes, and returns `Lost` for a task
+whose process died.
+"""
 
 from __future__ import annotations
 

@@ -79,7 +79,9 @@ def execute(
     """
     done = folder.done(errors=not retry_errors)
     remaining = [run for run in runs if run.id not in done]
-    previously_done, completed, interrupted = len(runs) - len(remaining), 0, False
+    previously_done = len(runs) - len(remaining)
+    completed = 0
+    interrupted = False
     listener.begin(len(runs), previously_done)
 
     submitted: list[Run] = []
@@ -95,6 +97,7 @@ def execute(
             if stopped() or interrupted:
                 return
             try:
+                # A Dask worker may be on another machine, so it gets the contents of the input files.
                 origin = run.instance.origin.packed() if options.engine == "dask" else run.instance.origin
             except KubestowError as error:
                 save(run, failed(run, str(error)))

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ..models.plan import Plan
 
 SchedulerFunction = Callable[[Snapshot], Mapping[str, str | None]]
-PYTHON: Final = "python:"
+PYTHON: Final = "python:"  # the prefix of a scheduler that is a Python function
 _MAX_OUTPUT_BYTES: Final = 1 << 30
 
 
@@ -116,6 +116,7 @@ class ExternalScheduler:
             seconds = time.monotonic() - start
             if failure:
                 with log.open("rb") as file:
+                    # Quote the last line of its stderr, from at most the final 400 bytes.
                     file.seek(max(0, log.stat().st_size - 400))
                     last = file.read().decode(errors="replace").strip().splitlines()[-1:]
                 raise KubestowError(": ".join([source, failure, *last]))
@@ -124,7 +125,8 @@ class ExternalScheduler:
 
     def _run(self, command: Sequence[str], instance: Path, output: Path, log: Path) -> str:
         """Run a command and end its child processes; return the reason if it failed."""
-        deadline, folder = Deadline.after(self.timeout), self.folder if os.path.isdir(self.folder) else None
+        deadline = Deadline.after(self.timeout)
+        folder = self.folder if os.path.isdir(self.folder) else None
         with instance.open("rb") as stdin, output.open("wb") as stdout, log.open("wb") as stderr:
             process = subprocess.Popen(
                 command, stdin=stdin, stdout=stdout, stderr=stderr, cwd=folder, start_new_session=True
@@ -134,7 +136,8 @@ class ExternalScheduler:
                 if output.stat().st_size + log.stat().st_size > _MAX_OUTPUT_BYTES:
                     return "printed more than 1 GiB"
                 with suppress(subprocess.TimeoutExpired):
-                    return f"exited with code {code}" if (code := process.wait(0.005)) else ""
+                    code = process.wait(timeout=0.005)
+                    return f"exited with code {code}" if code else ""
             return f"timed out after {self.timeout:g} s"
         finally:
             if hasattr(os, "killpg"):

@@ -202,20 +202,16 @@ def writing(
             _reject_unrelated_files(directory)
         else:
             _reject_incompatible(directory, stored, form, {} if resume else versions)
+        # A variant's `kubeVersion` is stored only if the study file sets it; otherwise it is detected.
+        unset_fields = {
+            k: {"kube_version"} - variant.model_fields_set for k, variant in enumerate(study.variants)
+        }
         manifest = {
             "layout": _LAYOUT,
             "rows": form,
             "detectsRelease": detects_release(directory),
             "versions": dict(versions),
-            "study": study.model_dump(
-                mode="json",
-                by_alias=True,
-                exclude={
-                    "variants": {
-                        k: {"kube_version"} - v.model_fields_set for k, v in enumerate(study.variants)
-                    }
-                },
-            ),
+            "study": study.model_dump(mode="json", by_alias=True, exclude={"variants": unset_fields}),
             "runs": [run.id for run in runs],
         }
         write_file(directory / MANIFEST, orjson.dumps(manifest, option=orjson.OPT_INDENT_2))

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 
 
 Contents = tuple[tuple[str, bytes], ...]
+"""The name and the bytes of each of some files; empty in an origin that reads them from disk."""
 
 
 class Origin(Protocol):

@@ -36,7 +36,10 @@ class Pace:
 
     def begin(self, total: int, before: int) -> None:
         """See `execute.Listener`."""
-        self.total, self.before, self.now, self._start = total, before, 0, self.clock()
+        self.total = total
+        self.before = before
+        self.now = 0
+        self._start = self.clock()
 
     def started(self, run: Run) -> None:
         """See `execute.Listener`."""

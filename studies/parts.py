@@ -1,4 +1,7 @@
-"""Encode and decode the result rows of a study's part files, as Parquet or CSV."""
+"""Encode and decode the result rows of a study's part files, as Parquet or CSV.
+
+A *part* is a file in a study folder with the rows of one or more finished runs (`folder`).
+"""
 
 from __future__ import annotations
 
@@ -65,7 +68,7 @@ def decode(content: bytes, form: Format) -> list[StudyRow]:
         records = [
             {name: text_of(str(value)) if value else None for name, value in line.items()} for line in lines
         ]
-        for line in records:
+        for line in records:  # an empty cell means None, except in this column
             line["inputHash"] = line.get("inputHash") or ""
     return [StudyRow.model_validate(line) for line in records]
 

@@ -131,7 +131,9 @@ def _load_variant(variant: Variant, file: str, location: str) -> LoadedVariant:
 def _run(
     study: StudyFile, instance: Instance, entry: str | External, conditions: LoadedVariant, seed: int | None
 ) -> Run:
-    scheduler, external = (entry, None) if isinstance(entry, str) else (entry.entry.name, entry)
+    """Build one run, with its id. `entry` is a built-in scheduler's name, or a user's scheduler."""
+    scheduler = entry if isinstance(entry, str) else entry.entry.name
+    external = None if isinstance(entry, str) else entry
     variant = conditions.variant
     limit = variant.time_limit or study.time_limit
     definition: dict[str, Any] = {

@@ -33,7 +33,7 @@ def read_study(path: str | Path) -> tuple[str, StudyFile]:
         If it is not a valid study file.
     """
     file, document = load_document(path, "a study", "one study file")
-    raw = _plain(document)
+    raw = _floats_as_text(document)
     if not isinstance(raw, dict) or "instances" not in raw:
         raise InputError(file, "", "instances", "required in a study file (docs/studies.md)")
     try:
@@ -46,20 +46,20 @@ def read_study(path: str | Path) -> tuple[str, StudyFile]:
         raise InputError(file, "", location, message) from None
 
 
-def _plain(value: Any, key: str = "") -> Any:
+def _floats_as_text(value: Any, key: str = "") -> Any:
     """Convert YAML floats to their text, as versions and quantities need, except in generator parameters."""
     if isinstance(value, list):
-        return [_plain(item) for item in value]
+        return [_floats_as_text(item) for item in value]
     if not isinstance(value, dict):
         return plain(value)
     if key == "with":
-        return {name: _argument(item) for name, item in value.items()}
-    return {name: _plain(item, name) for name, item in value.items()}
+        return {name: _generator_argument(item) for name, item in value.items()}
+    return {name: _floats_as_text(item, name) for name, item in value.items()}
 
 
-def _argument(value: Any) -> Any:
+def _generator_argument(value: Any) -> Any:
     if isinstance(value, list):
-        return [_argument(item) for item in value]
+        return [_generator_argument(item) for item in value]
     return float(value) if isinstance(value, float) else value
 
 
@@ -72,6 +72,7 @@ def is_study(path: str | Path) -> bool:
     return isinstance(raw, dict) and "instances" in raw and raw.get("kind", "Study") == "Study"
 
 
+# The model of each nested section of a study file, by its key.
 _PARTS: Final[Mapping[str, type[StudyPart]]] = {
     "instances": Source,
     "openb": OpenbFiles,

@@ -27,20 +27,23 @@ def report_of(path: str | Path, bootstrap: Bootstrap | None = None) -> StudyRepo
     InputError
         If the folder holds no study, or a part of it cannot be read.
     """
-    folder, settings = StudyFolder(path), bootstrap or Bootstrap()
+    folder = StudyFolder(path)
+    settings = bootstrap or Bootstrap()
     stored = folder.rows()
     planned = folder.planned
     results = results_of(row for run in planned for row in stored.get(run, ()))
     answers = answers_of(results)
+    # A resumed study may have runs of several versions. Without runs, use those that last wrote the folder.
+    versions = {}
+    for name, latest in folder.versions.items():
+        used = {getattr(result.first, name, latest) for result in results}
+        versions[name] = ", ".join(sorted(used)) or latest
     return StudyReport(
         study=folder.name,
-        versions={
-            name: ", ".join(sorted({getattr(r.first, name, last) for r in results})) or last
-            for name, last in folder.versions.items()
-        },
+        versions=versions,
         planned=len(planned),
         done=len(results),
-        beside=len(stored.keys() - set(planned)),
+        beside=len(stored.keys() - set(planned)),  # stored runs that are no longer part of the study
         failed=tuple(_failed(result) for result in results if not result.valid),
         confidence=settings.confidence,
         resamples=settings.resamples,

@@ -86,10 +86,14 @@ def outcome(one: Result, other: Result) -> int | None:
     A failed or invalid run loses to any valid one, and ties with another such run.
     """
     if not (one.valid and other.valid):
-        return one.valid - other.valid
+        if one.valid == other.valid:
+            return 0
+        return 1 if one.valid else -1
     if one.names != other.names:
         return None
-    return (one.vector < other.vector) - (one.vector > other.vector)
+    if one.vector == other.vector:
+        return 0
+    return 1 if one.vector < other.vector else -1
 
 
 def best_runs(results: Iterable[Result]) -> dict[tuple[str, str], dict[str, Result]]:

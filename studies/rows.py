@@ -1,4 +1,7 @@
-"""Build the result rows of a run."""
+"""Build the fields that all result rows of a run share, and the single row of a failed run.
+
+A successful run has one `StudyRow` for each tier of its plan (`solving`).
+"""
 
 from __future__ import annotations
 
@@ -49,5 +52,9 @@ def run_fields(run: Run, digest: str) -> dict[str, Any]:
         "time_limit": run.time_limit,
         "threads": run.threads,
         **versions(),
-        **{"nodes": 0, "pending": 0, "running": 0, "admissible": False, "seconds": 0.0},
+        "nodes": 0,
+        "pending": 0,
+        "running": 0,
+        "admissible": False,
+        "seconds": 0.0,
     }

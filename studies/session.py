@@ -52,6 +52,7 @@ def run_study(
     """
     file, study = read_study(path)
     if not detects_release(into):
+        # Copying the default marks it as explicitly set, so that an old folder's runs keep their ids.
         pinned = tuple(v.model_copy(update={"kube_version": v.kube_version}) for v in study.variants)
         study = study.model_copy(update={"variants": pinned})
     runs = plan_of(study, file)

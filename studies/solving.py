@@ -67,6 +67,7 @@ def _apply_variant_changes(run: Run, snapshot: Snapshot) -> Snapshot:
 
 
 def _solve_snapshot(run: Run, snapshot: Snapshot, digest: str, waited: float) -> Solved:
+    """Run the run's scheduler, and build a row for each tier. `waited` is the seconds spent on loading."""
     prefer = run.conditions.variant.prefer
     if run.external is not None:
         plan = _external(run.external, snapshot, SolveOptions(time_limit=run.time_limit, prefer=prefer))

@@ -94,16 +94,17 @@ def _cluster(source: Source, file: str, location: str) -> tuple[ClusterSource, s
     """Return a trace's cluster, and its label in instance names."""
     if isinstance(source.cluster, str):
         path = resolve_path(file, source.cluster)
-        existing_path = path if Path(path).exists() else catalogue.locate(source.cluster)
-        return ClusterSource((existing_path,)), f" on {source.cluster}"
+        located = path if Path(path).exists() else catalogue.locate(source.cluster)
+        return ClusterSource((located,)), f" on {source.cluster}"
     section = Section(file, f"{location}.cluster", source.cluster)
     folder = Path(file).parent if file != "-" else Path()
     cluster = read_cluster(section, folder, lambda name: _locate(folder, name))
     nodes = sum(item.get("kind") == "Node" for item in cluster.objects)
-    names = [Path(path).name for path in cluster.paths] + (
-        [f"{nodes} node{'s'[: nodes > 1]}"] if nodes else []
-    )
-    return cluster, f" on {', '.join(names)}" if names else ""
+    names = [Path(path).name for path in cluster.paths]
+    if nodes:
+        names.append("1 node" if nodes == 1 else f"{nodes} nodes")
+    label = f" on {', '.join(names)}" if names else ""
+    return cluster, label
 
 
 def _locate(folder: Path, name: str) -> str:

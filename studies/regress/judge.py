@@ -174,7 +174,7 @@ def _bound_violations(
     )
     for values, phrase in vectors:
         for limit in limits:
-            *above, name = limit.values
+            *above, name = limit.values  # the earlier tiers, and the bounded one
             value = values.get(name)
             same_prefix = all(values.get(tier) == limit.values[tier] for tier in above)
             if value is not None and same_prefix and violates_bound(limit.sense, value, limit.bound):

@@ -1,4 +1,8 @@
-"""Solve and judge a suite's rounds, and update their best-known values."""
+"""Solve and judge a suite's rounds, and update their best-known values.
+
+A *suite* is a set of rounds with recorded results (docs/regress.md). A *vector* is the list of a plan's tier
+values. `given` stands for the user's scheduler, next to the built-in `greedy` and `optimal`.
+"""
 
 from __future__ import annotations
 
@@ -151,6 +155,7 @@ def _judge_round(
     if recorded is None:
         return JudgedInstance(instance=round_.name, state="new", reason="no result is recorded")
     if recorded.input != round_.input:
+        # 19 characters are "sha256:" and the first 12 digits.
         reason = f"its files changed: {recorded.input[:19]} was recorded, {round_.input[:19]} was found"
         return JudgedInstance(instance=round_.name, state="changed", reason=reason)
     if recorded.rules != round_.rules:
@@ -159,6 +164,7 @@ def _judge_round(
     current = vectors(row)
     # Bounds do not apply to an inadmissible greedy outcome, which is then the answer.
     limits = limits_of(recorded.tiers["optimal"], current["optimal"], version) if row.admissible else []
+    # Whether each scheduler must respect those bounds. `judge_vector` checks the optimal one's by itself.
     bounded = {"optimal": False, "greedy": True, "given": row.given_admissible}
     judgements = tuple(
         judge_vector(

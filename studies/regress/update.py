@@ -1,4 +1,7 @@
-"""Merge a new result into the best-known values of a regression suite."""
+"""Merge a new result into the best-known values of a regression suite.
+
+A *vector* is the list of a plan's tier values. Each stored value and bound names the version that found it.
+"""
 
 from __future__ import annotations
 
@@ -48,12 +51,14 @@ def best_of(
     keep_recorded = difference is not None and difference.is_worse and not accept_worse
     merged = []
     for tier in recorded if keep_recorded else first_known(current, version):
-        other, previous = shared.get(tier.name), recorded_by_name.get(tier.name)
-        value_source, bound_source = tier, tier
-        if other is not None and previous is not None:
+        new = shared.get(tier.name)  # None below the first difference, where bounds are not comparable
+        previous = recorded_by_name.get(tier.name)
+        value_source = tier
+        bound_source = tier
+        if new is not None and previous is not None:
             value_source = previous if previous.value == tier.value else tier
-            new_bound = is_tighter(tier.sense, other.bound, previous.bound)
-            bound_source = first_known([other], version)[0] if new_bound else previous
+            has_tighter_bound = is_tighter(tier.sense, new.bound, previous.bound)
+            bound_source = first_known([new], version)[0] if has_tighter_bound else previous
         merged.append(
             KnownTier(
                 name=tier.name,

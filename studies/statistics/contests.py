@@ -50,11 +50,11 @@ def sign_test(wins: int, losses: int) -> float | None:
     if not n:
         return None
     tail = sum(comb(n, k) for k in range(min(wins, losses) + 1))
-    return min(1.0, tail / (1 << (n - 1)))
+    return min(1.0, 2 * tail / 2**n)
 
 
 def _contest(scheduler: str, first: str, second: str, variants: Mapping[str, _VariantRuns]) -> Contest:
-    balances = []
+    balances = []  # for each instance, the seeds that `first` wins minus those that it loses
     incomparable = 0
     for instance in variants[first].keys() & variants[second].keys():
         first_runs, second_runs = variants[first][instance], variants[second][instance]
@@ -65,7 +65,8 @@ def _contest(scheduler: str, first: str, second: str, variants: Mapping[str, _Va
             incomparable += 1
         elif outcomes:
             balances.append(outcomes.count(1) - outcomes.count(-1))
-    wins, losses = sum(balance > 0 for balance in balances), sum(balance < 0 for balance in balances)
+    wins = sum(balance > 0 for balance in balances)
+    losses = sum(balance < 0 for balance in balances)
     return Contest(
         scheduler=scheduler,
         first=first,

@@ -26,6 +26,8 @@ _PRIORITY: Final = re.compile(r"\bpriority=(-?\d+)")
 
 
 class _Gap(NamedTuple):
+    """One instance's gap in a tier: the best run's row, the difference, and whether the best is proven."""
+
     row: StudyRow
     size: int
     proven: bool

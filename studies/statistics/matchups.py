@@ -23,7 +23,10 @@ if TYPE_CHECKING:
     from ..results import Result
 
 _Outcomes = dict[tuple[str, str | None, str, str], Counter[int | None]]
-"""Counts of wins, ties and losses, by variant, family and the two schedulers."""
+"""Counts of outcomes by (variant, family, first scheduler, second scheduler); a family of None means all.
+
+An outcome is 1 if the first scheduler wins, 0 for a tie, -1 if it loses, and None if the tiers differ.
+"""
 
 
 def matchups(results: Sequence[Result]) -> tuple[Matchup, ...]:
@@ -48,7 +51,8 @@ def matchups(results: Sequence[Result]) -> tuple[Matchup, ...]:
 
 def holm(p_values: Sequence[float]) -> list[float]:
     """Adjust p-values so that they bound the probability of any false rejection."""
-    adjusted, largest = list(p_values), 0.0
+    adjusted = list(p_values)
+    largest = 0.0
     for rank, index in enumerate(sorted(range(len(p_values)), key=p_values.__getitem__)):
         largest = max(largest, min(1.0, (len(p_values) - rank) * p_values[index]))
         adjusted[index] = largest

@@ -32,8 +32,10 @@ def survival(results: Sequence[Result]) -> tuple[Survival, ...]:
 
 
 def _curve(variant: str, times: Sequence[tuple[float, bool]]) -> Survival:
+    """Return the curve of runs that are given as (seconds until the end, whether it ended with a proof)."""
     steps: list[SurvivalStep] = []
-    unproven_share, at_risk = 1.0, len(times)
+    unproven_share = 1.0
+    at_risk = len(times)
     for seconds, group in groupby(sorted(times), lambda time: time[0]):
         ended = [proven for _, proven in group]
         proofs = sum(ended)
