@@ -26,7 +26,7 @@ SAMPLE_INTERVAL = 20
 """An uncached pass over all filters and scorers is timed for one pod in this many."""
 
 
-def load(objects: Sequence[generated.Manifest]) -> Snapshot:
+def load_from_file(objects: Sequence[generated.Manifest]) -> Snapshot:
     """Write objects to a file, as kubectl prints them, and read it."""
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder) / "cluster.json"
@@ -34,7 +34,7 @@ def load(objects: Sequence[generated.Manifest]) -> Snapshot:
         return load_snapshot([file])
 
 
-def one_pass(cluster: Cluster) -> float:
+def pass_seconds(cluster: Cluster) -> float:
     """Return how many seconds the cycles take, each pod tried once."""
     state, pdb_tracker = State.initial(cluster, nominations=True), PdbTracker(cluster)
     start = process_time()
@@ -43,7 +43,7 @@ def one_pass(cluster: Cluster) -> float:
     return process_time() - start
 
 
-def full_passes(cluster: Cluster) -> float:
+def uncached_seconds_per_pod(cluster: Cluster) -> float:
     """Return the mean seconds per pod if every filter and scorer evaluates every node without caching."""
     state, pdb_tracker = State.initial(cluster, nominations=True), PdbTracker(cluster)
     seconds, timed = 0.0, 0
@@ -57,7 +57,8 @@ def full_passes(cluster: Cluster) -> float:
             totals = sum(scores.values())
             best = nodes[totals == totals.max()]  # type: ignore[union-attr]
             chosen = best[cluster.name_ranks[best].argmin()]
-            seconds, timed = seconds + process_time() - start, timed + 1
+            seconds += process_time() - start
+            timed += 1
             cycle = schedule_one(framework, state, i, pdb_tracker)
             assert chosen == cycle.node
         else:
@@ -66,28 +67,30 @@ def full_passes(cluster: Cluster) -> float:
     return seconds / timed
 
 
-def best_of(times: int, run: Callable[[], float]) -> float:
-    return min(run() for _ in range(times))
+def best_of(repeats: int, timed_run: Callable[[], float]) -> float:
+    """Return the shortest time of several runs."""
+    return min(timed_run() for _ in range(repeats))
 
 
 def measure_rollout(nodes: int) -> dict[str, Any]:
-    before = resident_mb()
+    """Time the reading, indexing and scheduling of a rollout, and measure the memory that each adds."""
+    initial_mb = resident_mb()
     start = process_time()
-    snapshot = load(generated.rollout(nodes, seed=1))
+    snapshot = load_from_file(generated.rollout(nodes, seed=1))
     loaded = process_time()
     cluster = build_cluster(snapshot)
     indexed = process_time()
     pods = len(cluster.pending)
     indexed_mb = resident_mb()
-    seconds = best_of(2, lambda: one_pass(cluster))
+    seconds = best_of(2, lambda: pass_seconds(cluster))
     final_mb = resident_mb()
     return {
         "pods": pods,
         "load": loaded - start,
         "index": indexed - loaded,
         "rate": pods / seconds,
-        "full": 1 / full_passes(cluster),
-        "held_kb": (indexed_mb - before) * 1024 / (pods + nodes),
+        "full": 1 / uncached_seconds_per_pod(cluster),
+        "held_kb": (indexed_mb - initial_mb) * 1024 / (pods + nodes),
         "pass_kb": (final_mb - indexed_mb) * 1024 / (pods + nodes),
     }
 
@@ -96,11 +99,11 @@ ROLLOUT = register(
     BenchSpec(
         name="baseline",
         title="Baseline throughput",
-        about="""
+        description="""
 50 zone-spread Deployments roll out into an empty cluster, four pods per node. Rates are the better of
 two passes, in CPU time. *Full pass* disables caching, sampled on every 20th pod.""",
         cases=tuple({"nodes": nodes} for nodes in (500, 1000, 2000, 5000)),
-        quick=({"nodes": 20},),
+        quick_cases=({"nodes": 20},),
         measure=measure_rollout,
         columns=(
             Column("nodes", "{nodes:,}"),
@@ -118,17 +121,18 @@ two passes, in CPU time. *Full pass* disables caching, sampled on every 20th pod
 
 
 def measure_one_app(nodes: int, pods: int, scored: str, sampled: str) -> dict[str, Any]:
-    cluster = build_cluster(load(generated.one_app(nodes, pods)))
-    rate = pods / best_of(3, lambda: one_pass(cluster))
-    real = float(scored.replace(",", ""))
-    return {"rate": rate, "times": rate / real}
+    """Time one Deployment's pods. `scored` and `sampled` are kube-scheduler's recorded pods per second."""
+    cluster = build_cluster(load_from_file(generated.one_app(nodes, pods)))
+    rate = pods / best_of(3, lambda: pass_seconds(cluster))
+    recorded_rate = float(scored.replace(",", ""))
+    return {"rate": rate, "times": rate / recorded_rate}
 
 
 ONE_APP = register(
     BenchSpec(
         name="one-app",
         title="Throughput compared with kube-scheduler",
-        about="""
+        description="""
 2,000 zone-spread pods enter an empty cluster. kubestow uses one thread, best of three passes. The
 command does not reproduce the kube-scheduler columns: they were recorded by timing the cycle loop of
 v1.34.1 in process, on 2 cores with parallelism 16 and no API calls, and varied by up to 30%.""",
@@ -137,7 +141,7 @@ v1.34.1 in process, on 2 cores with parallelism 16 and no API calls, and varied 
             {"nodes": 1000, "pods": 2000, "scored": "169", "sampled": "232"},
             {"nodes": 5000, "pods": 2000, "scored": "40", "sampled": "125"},
         ),
-        quick=({"nodes": 10, "pods": 50, "scored": "1", "sampled": "1"},),
+        quick_cases=({"nodes": 10, "pods": 50, "scored": "1", "sampled": "1"},),
         measure=measure_one_app,
         columns=(
             Column("nodes", "{nodes:,}"),

@@ -14,8 +14,8 @@ from kubestow.planners.disruption.rebalance.api import rebalance
 from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.solver.options import SolveOptions
 
+from .baseline_solvers import meta_rebalancer
 from .registry import BenchSpec, Column, register
-from .rivals import meta_rebalancer
 
 PRICES = {"medium": 0.384, "large": 0.768, "memory": 1.008, "spot": 0.272}
 
@@ -36,7 +36,7 @@ def catalogue(snapshot: Snapshot) -> Catalogue:
     return read_catalogue("pools", {"kind": "NodeGroups", "nodeGroups": list(groups.values())})
 
 
-def _free(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
+def _free_nodes(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
     answer = rebalance(snapshot, MoveRequest(goal="free-nodes"), SolveOptions(time_limit=seconds))
     nodes, moves = answer.optimal.tiers[:2]
     python = os.environ.get("KUBESTOW_REBALANCER_PYTHON")
@@ -44,15 +44,16 @@ def _free(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
         "value": f"{nodes.value:,} ({nodes.bound:,})",
         "moves": f"{moves.value:,} ({moves.bound:,})",
         "baseline": f"{answer.heuristic.tiers[0].value:,}; {len(answer.heuristic.moves):,} moves",
-        "rival": meta_rebalancer.free(snapshot, seconds, python) if python else "not run",
+        "rival": meta_rebalancer.describe_free_nodes(snapshot, seconds, python) if python else "not run",
         "took": answer.stats.wall_seconds,
     }
 
 
-def _buy(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
+def _buy_nodes(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
     answer = provision(snapshot, catalogue(snapshot), apply_changes, None, SolveOptions(time_limit=seconds))
     price = next(tier for tier in answer.tiers if tier.name == "price")
-    baseline = min((each.purchase for each in answer.heuristics), key=lambda p: (-p.scheduled, p.price))
+    purchases = [heuristic.purchase for heuristic in answer.heuristics]
+    baseline = min(purchases, key=lambda purchase: (-purchase.scheduled, purchase.price))
     return {
         "value": f"{price.value:g} ({price.bound:g}); {answer.purchase.scheduled:,} pods",
         "moves": "",
@@ -63,7 +64,7 @@ def _buy(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
 
 
 def measure(goal: str, nodes: int, seconds: float) -> dict[str, Any]:
-    situation, run = ("sparse", _free) if goal == "free nodes" else ("zone-loss", _buy)
+    situation, run = ("sparse", _free_nodes) if goal == "free nodes" else ("zone-loss", _buy_nodes)
     return run(ks.generate("production", 1, nodes=nodes, situation=situation).snapshot, seconds)
 
 
@@ -71,7 +72,7 @@ CAPACITY = register(
     BenchSpec(
         name="capacity",
         title="Freeing and buying nodes",
-        about="""
+        description="""
 `rebalance --goal free-nodes` runs on the `sparse` production cluster. Its baseline empties nodes one by one.
 `provision` minimises the price on `zone-loss`; the baseline is the better autoscaler expander.
 
@@ -83,7 +84,7 @@ column shows what passes kubestow's replay and, in brackets, its own assignment.
             for goal in ("free nodes", "price")
             for nodes, seconds in ((200, 15.0), (1000, 50.0))
         ),
-        quick=(
+        quick_cases=(
             {"goal": "free nodes", "nodes": 20, "seconds": 0.3},
             {"goal": "price", "nodes": 20, "seconds": 0.3},
         ),

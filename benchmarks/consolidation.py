@@ -16,7 +16,7 @@ from .registry import BenchSpec, Column, register
 
 PRICE = "example.com/price"
 SIZES = {"small": (8, "0.384"), "medium": (16, "0.768"), "large": (32, "1.536")}
-"""Cpus and price; memory is four times as much in GiB."""
+"""The CPUs and price of each node size. A node has 4 GiB of memory per CPU."""
 
 
 def catalogue(zones: list[str]) -> Catalogue:
@@ -50,7 +50,7 @@ def measure(nodes: int, seconds: float) -> dict[str, Any]:
         "priced": answer.priced,
         "pods": len(snapshot.pods),
         "now": answer.price_now,
-        "rule": answer.heuristic.price,
+        "rule": answer.heuristic.price,  # single-node consolidation
         "price": answer.optimal.price,
         "bound": "" if bound is None else f"{bound:.3f}",
         "gap": f"{100 * (price.value / bound - 1):.2f}" if bound else "",
@@ -65,11 +65,11 @@ CONSOLIDATION = register(
     BenchSpec(
         name="consolidation",
         title="Consolidation",
-        about="""
+        description="""
 The rebalancing clusters, with three node sizes at the same price per CPU. *One by one* is single-node
 consolidation. *Gap* refers to the price.""",
         cases=tuple({"nodes": nodes, "seconds": 60.0} for nodes in (20, 50, 100, 200)),
-        quick=({"nodes": 3, "seconds": 2.0},),
+        quick_cases=({"nodes": 3, "seconds": 2.0},),
         measure=measure,
         columns=(
             Column("nodes", "{nodes:,}"),

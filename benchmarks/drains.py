@@ -11,6 +11,7 @@ from .registry import BenchSpec, Column, register
 
 
 def measure(nodes: int, rolling: int, in_use: float) -> dict[str, Any]:
+    """Drain all nodes, `rolling` at a time, from a pool whose CPU utilisation is `in_use`."""
     snapshot = snapshot_of(pool(nodes, seed=1, in_use=in_use))
     start = process_time()
     answer = drain(snapshot, [node.name for node in snapshot.nodes], DrainOptions(rolling=rolling))
@@ -31,7 +32,7 @@ DRAINS = register(
     BenchSpec(
         name="drains",
         title="Rolling drains",
-        about="""
+        description="""
 Every node is drained. Each runs 20 pods with 10% PDBs, half of them spread over zones. CPU time includes
 the baseline and the replay.""",
         cases=(
@@ -40,7 +41,7 @@ the baseline and the replay.""",
             {"nodes": 1000, "rolling": 10, "in_use": 0.95},
             {"nodes": 100, "rolling": 10, "in_use": 0.97},
         ),
-        quick=({"nodes": 30, "rolling": 1, "in_use": 0.7},),
+        quick_cases=({"nodes": 30, "rolling": 1, "in_use": 0.7},),
         measure=measure,
         columns=(
             Column("nodes", "{nodes:,}"),

@@ -1,6 +1,7 @@
 """Dumps of large clusters, as kubectl prints them, written a pod at a time."""
 
 import json
+import math
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -27,7 +28,7 @@ def write_dump(file: Path, pods: int, *, full: bool) -> None:
         Include all stored fields, such as `managedFields`, as `kubectl get -A -o json` does.
         Otherwise pods have only the fields that affect scheduling.
     """
-    nodes = -(-pods // PODS_PER_NODE)
+    nodes = math.ceil(pods / PODS_PER_NODE)
     with output_file(str(file)) as stream:
         stream.write('{\n    "apiVersion": "v1",\n    "items": [')
         for number, item in enumerate(_items(nodes, pods, full)):
@@ -42,8 +43,8 @@ def _items(nodes: int, pods: int, full: bool) -> Iterator[dict[str, Any]]:
     for k in range(nodes):
         yield _node(k)
     for k in range(pods):
-        lean = _pod(k, nodes)
-        yield _as_stored(lean, k) if full else lean
+        pod = _pod(k, nodes)
+        yield _with_server_fields(pod, k) if full else pod
 
 
 def _creation_time(k: int) -> int:
@@ -51,7 +52,7 @@ def _creation_time(k: int) -> int:
     return k * 48271 % MONTH
 
 
-def _time(seconds: int) -> str:
+def _timestamp(seconds: int) -> str:
     return (START + timedelta(seconds=seconds)).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
@@ -63,7 +64,7 @@ def _node(k: int) -> dict[str, Any]:
         "metadata": {
             "name": f"node-{k}",
             "uid": f"00000000-0000-4000-9000-{k:012x}",
-            "creationTimestamp": _time(0),
+            "creationTimestamp": _timestamp(0),
             "labels": {"kubernetes.io/hostname": f"node-{k}", "topology.kubernetes.io/zone": f"zone-{k % 3}"},
         },
         "spec": {"providerID": f"aws:///zone-{k % 3}/i-{k:017x}"},
@@ -73,9 +74,10 @@ def _node(k: int) -> dict[str, Any]:
 
 def _pod(k: int, nodes: int) -> dict[str, Any]:
     app = k // PODS_PER_APP
+    template_hash = f"{app * 7919 % 2**32:08x}"
     labels = {
         "app": f"app-{app}",
-        "pod-template-hash": f"{app * 7919 % 2**32:08x}",
+        "pod-template-hash": template_hash,
         "tier": f"tier-{app % 4}",
     }
     spec: dict[str, Any] = {
@@ -117,10 +119,10 @@ def _pod(k: int, nodes: int) -> dict[str, Any]:
         "apiVersion": "v1",
         "kind": "Pod",
         "metadata": {
-            "name": f"app-{app}-{app * 7919 % 2**32:08x}-{k:05x}",
+            "name": f"app-{app}-{template_hash}-{k:05x}",
             "namespace": f"team-{app % 20}",
             "uid": f"00000000-0000-4000-8000-{k:012x}",
-            "creationTimestamp": _time(_creation_time(k)),
+            "creationTimestamp": _timestamp(_creation_time(k)),
             "labels": labels,
             "ownerReferences": [
                 {
@@ -128,7 +130,7 @@ def _pod(k: int, nodes: int) -> dict[str, Any]:
                     "blockOwnerDeletion": True,
                     "controller": True,
                     "kind": "ReplicaSet",
-                    "name": f"app-{app}-{app * 7919 % 2**32:08x}",
+                    "name": f"app-{app}-{template_hash}",
                     "uid": f"00000000-0000-4000-a000-{app:012x}",
                 }
             ],
@@ -138,7 +140,7 @@ def _pod(k: int, nodes: int) -> dict[str, Any]:
     }
 
 
-def _as_stored(pod: dict[str, Any], k: int) -> dict[str, Any]:
+def _with_server_fields(pod: dict[str, Any], k: int) -> dict[str, Any]:
     """Add the fields that the kubelet, controllers and the API server set on a pod."""
     meta, spec = pod["metadata"], pod["spec"]
     token = f"kube-api-access-{k:05x}"
@@ -149,7 +151,7 @@ def _as_stored(pod: dict[str, Any], k: int) -> dict[str, Any]:
     container = spec["containers"][0]
     container |= {
         "args": ["--listen=:8080", "--log-level=info", f"--shard={k % 16}"],
-        "env": [{"name": f"SETTING_{j}", "value": f"value-{j}"} for j in range(1)],
+        "env": [{"name": "SETTING_0", "value": "value-0"}],
         "imagePullPolicy": "IfNotPresent",
         "volumeMounts": [
             {"mountPath": "/etc/app", "name": "config", "readOnly": True},
@@ -174,16 +176,21 @@ def _as_stored(pod: dict[str, Any], k: int) -> dict[str, Any]:
             {"name": token, "projected": {"defaultMode": 420, "sources": sources}},
         ],
     }
-    meta["managedFields"] = [_managed("kube-controller-manager", _creation_time(k), _owned_spec(pod))]
+    meta["managedFields"] = [
+        _managed_fields_entry("kube-controller-manager", _creation_time(k), _spec_field_set(pod))
+    ]
     if "nodeName" in spec:
-        pod["status"] |= _running(pod, k, address)
+        pod["status"] |= _running_status(pod, k, address)
         meta["managedFields"].append(
-            {**_managed("kubelet", _creation_time(k) + 9, _owned_status(address)), "subresource": "status"}
+            {
+                **_managed_fields_entry("kubelet", _creation_time(k) + 9, _status_field_set(address)),
+                "subresource": "status",
+            }
         )
     else:
         condition = {
             "lastProbeTime": None,
-            "lastTransitionTime": _time(_creation_time(k) + 1),
+            "lastTransitionTime": _timestamp(_creation_time(k) + 1),
             "type": "PodScheduled",
         }
         status = {"status": "False", "reason": "Unschedulable", "message": "0 nodes are available"}
@@ -191,19 +198,19 @@ def _as_stored(pod: dict[str, Any], k: int) -> dict[str, Any]:
     return pod
 
 
-def _running(pod: dict[str, Any], k: int, address: str) -> dict[str, Any]:
+def _running_status(pod: dict[str, Any], k: int, address: str) -> dict[str, Any]:
     container = pod["spec"]["containers"][0]
-    kinds = ("Initialized", "Ready", "ContainersReady", "PodScheduled")
+    condition_types = ("Initialized", "Ready", "ContainersReady", "PodScheduled")
     digest = f"{k * 2654435761 % 2**64:064x}"
     return {
         "conditions": [
             {
                 "lastProbeTime": None,
-                "lastTransitionTime": _time(_creation_time(k) + 5),
+                "lastTransitionTime": _timestamp(_creation_time(k) + 5),
                 "status": "True",
                 "type": kind,
             }
-            for kind in kinds
+            for kind in condition_types
         ],
         "containerStatuses": [
             {
@@ -217,38 +224,38 @@ def _running(pod: dict[str, Any], k: int, address: str) -> dict[str, Any]:
                 "resources": container["resources"],
                 "restartCount": 0,
                 "started": True,
-                "state": {"running": {"startedAt": _time(_creation_time(k) + 4)}},
+                "state": {"running": {"startedAt": _timestamp(_creation_time(k) + 4)}},
             }
         ],
         "hostIP": f"192.168.0.{k % 250}",
         "podIP": address,
         "podIPs": [{"ip": address}],
         "qosClass": "Burstable",
-        "startTime": _time(_creation_time(k) + 2),
+        "startTime": _timestamp(_creation_time(k) + 2),
     }
 
 
-def _managed(manager: str, seconds: int, fields: dict[str, Any]) -> dict[str, Any]:
+def _managed_fields_entry(manager: str, seconds: int, fields: dict[str, Any]) -> dict[str, Any]:
     return {
         "apiVersion": "v1",
         "fieldsType": "FieldsV1",
         "fieldsV1": fields,
         "manager": manager,
         "operation": "Update",
-        "time": _time(seconds),
+        "time": _timestamp(seconds),
     }
 
 
-def _owned(value: Any) -> dict[str, Any]:
-    """Return the fields of a value as a field manager owns them."""
+def _field_set(value: Any) -> dict[str, Any]:
+    """Return the names of a value's fields in the FieldsV1 format of `managedFields`."""
     if isinstance(value, dict):
-        return {".": {}, **{f"f:{name}": _owned(item) for name, item in value.items()}}
+        return {".": {}, **{f"f:{name}": _field_set(item) for name, item in value.items()}}
     if isinstance(value, list) and value and all(isinstance(item, dict) and "name" in item for item in value):
-        return {".": {}, **{f'k:{{"name":"{item["name"]}"}}': _owned(item) for item in value}}
+        return {".": {}, **{f'k:{{"name":"{item["name"]}"}}': _field_set(item) for item in value}}
     return {}
 
 
-def _owned_spec(pod: dict[str, Any]) -> dict[str, Any]:
+def _spec_field_set(pod: dict[str, Any]) -> dict[str, Any]:
     meta = {name: pod["metadata"][name] for name in ("generateName", "labels")}
     owner = pod["metadata"]["ownerReferences"][0]
     meta["ownerReferences"] = {}
@@ -256,18 +263,18 @@ def _owned_spec(pod: dict[str, Any]) -> dict[str, Any]:
     spec = {name: pod["spec"][name] for name in spec_fields}
     container = dict.fromkeys(("args", "env", "image", "imagePullPolicy", "name", "ports", "resources"))
     owned = {
-        "f:metadata": _owned(meta),
-        "f:spec": _owned({**spec, "containers": [container | {"name": "main"}]}),
+        "f:metadata": _field_set(meta),
+        "f:spec": _field_set({**spec, "containers": [container | {"name": "main"}]}),
     }
     owned["f:metadata"]["f:ownerReferences"] = {".": {}, f'k:{{"uid":"{owner["uid"]}"}}': {}}
     return owned
 
 
-def _owned_status(address: str) -> dict[str, Any]:
-    kinds = ("Initialized", "Ready", "ContainersReady")
+def _status_field_set(address: str) -> dict[str, Any]:
+    condition_types = ("Initialized", "Ready", "ContainersReady")
     return {
         "f:status": {
-            "f:conditions": {f'k:{{"type":"{kind}"}}': {"f:status": {}} for kind in kinds},
+            "f:conditions": {f'k:{{"type":"{kind}"}}': {"f:status": {}} for kind in condition_types},
             "f:containerStatuses": {},
             "f:hostIP": {},
             "f:phase": {},

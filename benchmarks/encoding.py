@@ -18,7 +18,7 @@ def measure(nodes: int, classes: int) -> dict[str, Any]:
 
     cluster = build_cluster(snapshot_of(deployments(nodes, seed=0, apps=classes)))
     initial_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
-    started, cpu_start = time.perf_counter(), time.process_time()
+    wall_start, cpu_start = time.perf_counter(), time.process_time()
     problem = build_problem(cluster)
     model = encode(problem).model
     return {
@@ -26,7 +26,7 @@ def measure(nodes: int, classes: int) -> dict[str, Any]:
         "victims": len(problem.victims),
         "variables": len(model.proto.variables),
         "rows": len(model.proto.constraints),
-        "took": time.perf_counter() - started,
+        "took": time.perf_counter() - wall_start,
         "cpu": time.process_time() - cpu_start,
         "added": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024 - initial_mb,
     }
@@ -36,7 +36,7 @@ ENCODING = register(
     BenchSpec(
         name="encoding",
         title="Building the model",
-        about="""
+        description="""
 Time and memory to build the CP-SAT model for spread Deployments of three priorities, in a half-full
 cluster with PDBs.""",
         cases=(
@@ -45,7 +45,7 @@ cluster with PDBs.""",
             {"nodes": 1000, "classes": 200},
             {"nodes": 5000, "classes": 200},
         ),
-        quick=({"nodes": 10, "classes": 5},),
+        quick_cases=({"nodes": 10, "classes": 5},),
         measure=measure,
         columns=(
             Column("nodes", "{nodes:,}"),

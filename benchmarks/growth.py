@@ -21,12 +21,20 @@ from kubestow.solver.plans.greedy_baseline import greedy_outcome
 
 from .registry import BenchSpec, Column, Row, register
 
-STEPS = {"read": "reading", "index": "indexing", "greedy": "greedy baseline", "model": "building the model"}
-STEPS["placing"] = "placing, proven best"
+STEPS = {
+    "read": "reading",
+    "index": "indexing",
+    "greedy": "greedy baseline",
+    "model": "building the model",
+    "placing": "placing, proven best",
+}
+"""The plot's label for each timed step."""
+
 AXES = {"nodes": "nodes", "pods": "pending pods", "apps": "classes"}
 
 
 def measure(axis: str, nodes: int, pods: int, apps: int, seconds: float) -> dict[str, Any]:
+    """Time each step before the search on its own, then solve the round. `axis` only labels the row."""
     import ortools.sat.python.cp_model  # noqa: F401, imported before timing starts
 
     objects = deployments(nodes, seed=1, pods_per_node=max(1, pods // nodes), apps=apps, demand=1.2)
@@ -40,15 +48,18 @@ def measure(axis: str, nodes: int, pods: int, apps: int, seconds: float) -> dict
     encode(build_problem(cluster))
     timestamps.append(time.perf_counter())
     steps = [later - earlier for earlier, later in pairwise(timestamps)]
-    proven: dict[str, float] = {}
+    proof_times: dict[str, float] = {}
 
-    def watch(progress: Progress) -> None:
+    def record_proof(progress: Progress) -> None:
         if progress.gap == 0:
-            proven.setdefault(progress.tier, progress.seconds)
+            proof_times.setdefault(progress.tier, progress.seconds)
 
-    plan = solve(snapshot, SolveOptions(time_limit=seconds, workers=2), watch)
-    placing = [proven.get(tier.name) if tier.proven else None for tier in plan.tiers if tier.sense == "max"]
-    placement_seconds = math.nan if None in placing else max(filter(None, placing), default=math.nan)
+    plan = solve(snapshot, SolveOptions(time_limit=seconds, workers=2), record_proof)
+    placement_tiers = [tier for tier in plan.tiers if tier.sense == "max"]
+    if all(tier.proven and tier.name in proof_times for tier in placement_tiers):
+        placement_seconds = max((proof_times[tier.name] for tier in placement_tiers), default=math.nan)
+    else:
+        placement_seconds = math.nan
     violations = [tier for tier in plan.tiers if tier.name.startswith("violations")]
     return {
         **dict(zip(STEPS, [*steps, placement_seconds], strict=True)),
@@ -64,11 +75,11 @@ def gap(row: Row) -> float:
     """Return the relative gap of the PDB violations in percent; NaN if it was not measured."""
     if "violating" not in row:
         return math.nan
-    above = row["violating"] - row["violating_bound"]
-    return 100 * above / row["violating"] if above else 0.0
+    excess = row["violating"] - row["violating_bound"]
+    return 100 * excess / row["violating"] if excess else 0.0
 
 
-def present(rows: Sequence[Row]) -> list[dict[str, Any]]:
+def with_gaps(rows: Sequence[Row]) -> list[dict[str, Any]]:
     """Add the gap of the violations to rows."""
     return [{**row, "gap": gap(row)} for row in rows]
 
@@ -123,7 +134,7 @@ GROWTH = register(
     BenchSpec(
         name="growth",
         title="Scaling",
-        about="""
+        description="""
 Generated Deployments with one dimension varied and a 15 s limit. *Placing* is the time to prove all
 placement tiers. *Gap* refers to PDB violations.""",
         cases=(
@@ -131,10 +142,10 @@ placement tiers. *Gap* refers to PDB violations.""",
             *(case("pods", pods=pods) for pods in (300, 1000, 10000, 30000)),
             *(case("apps", apps=apps) for apps in (20, 200, 600)),
         ),
-        quick=(case("nodes", nodes=5, pods=20, apps=3, seconds=0.5),),
+        quick_cases=(case("nodes", nodes=5, pods=20, apps=3, seconds=0.5),),
         measure=measure,
         draw=draw,
-        fold=present,
+        table_rows=with_gaps,
         columns=(
             Column("along", "{axis}"),
             Column("nodes", "{nodes:,}"),

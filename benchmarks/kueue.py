@@ -7,12 +7,17 @@ from typing import Any
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.kubernetes.kueue import QUEUE
 
-from .contest import BASELINE_SOLVERS, HEADINGS, columns, contest, present, raw
+from .methods import (
+    WITHOUT_BASELINE_SOLVERS,
+    method_columns,
+    raw_results,
+    run_methods,
+    with_result_cells,
+)
 from .registry import BenchSpec, Column, register
 
 BLOCK, RACK, HOST, GPU = "example.com/block", "example.com/rack", "kubernetes.io/hostname", "nvidia.com/gpu"
 COHORTS = 4
-NOT_RUN = {"none better", *(HEADINGS[rival] for rival in BASELINE_SOLVERS)}
 
 
 def _object(kind: str, name: str, **spec: Any) -> dict[str, Any]:
@@ -29,7 +34,7 @@ def _pod_spec(gpus: int) -> dict[str, Any]:
 
 
 def _cluster_queue(number: int, queues: int, gpus: int) -> dict[str, Any]:
-    """The queues own equal shares of the GPUs; some limit their borrowing or lending."""
+    """Return a ClusterQueue. All have equal shares of the GPUs, and some limit their borrowing or lending."""
     share = gpus // queues
     quota = {"name": GPU, "nominalQuota": share}
     if queues > 1 and number % 3:
@@ -44,8 +49,9 @@ def _cluster_queue(number: int, queues: int, gpus: int) -> dict[str, Any]:
     )
 
 
-def objects(nodes: int, workloads: int, sliced: float, queues: int = 1) -> Iterator[dict[str, Any]]:
-    random, teams = Random(1), Random(2)
+def manifests(nodes: int, workloads: int, sliced: float, queues: int = 1) -> Iterator[dict[str, Any]]:
+    """Yield the queues, nodes, running pods and Workloads. `sliced` is the share of large ones in slices."""
+    random, team_random = Random(1), Random(2)
     names = [f"team-{q}" for q in range(queues)]
     demand = [1 / rank for rank in range(1, queues + 1)]
     yield _object("Topology", "racks", levels=[{"nodeLabel": key} for key in (BLOCK, RACK, HOST)])
@@ -61,7 +67,7 @@ def objects(nodes: int, workloads: int, sliced: float, queues: int = 1) -> Itera
         if used := random.choice((0, 0, 2, 4, 8)):
             pod = _object("Pod", f"running-{n}", nodeName=name, **_pod_spec(used))
             if queues > 1:
-                pod["metadata"]["labels"] = {QUEUE: teams.choice(names)}
+                pod["metadata"]["labels"] = {QUEUE: team_random.choice(names)}
             yield pod
     for w in range(workloads):
         count, gpus = random.choice((4, 8, 8, 12, 16, 32)), random.choice((2, 4, 8, 8))
@@ -69,14 +75,16 @@ def objects(nodes: int, workloads: int, sliced: float, queues: int = 1) -> Itera
         if random.random() < sliced and request["required"] == BLOCK:
             request |= {"podSetSliceRequiredTopology": RACK, "podSetSliceSize": 4}
         pod_set = {"count": count, "template": {"spec": _pod_spec(gpus)}, "topologyRequest": request}
-        yield _object("Workload", f"job-{w}", queueName=teams.choices(names, demand)[0], podSets=[pod_set])
+        yield _object(
+            "Workload", f"job-{w}", queueName=team_random.choices(names, demand)[0], podSets=[pod_set]
+        )
 
 
 def measure(nodes: int, workloads: int, sliced: float, seconds: float, queues: int = 1) -> dict[str, Any]:
-    snapshot = snapshot_of(objects(nodes, workloads, sliced, queues))
+    snapshot = snapshot_of(manifests(nodes, workloads, sliced, queues))
     return {
         "pending": sum(not pod.spec.node_name for pod in snapshot.pods),
-        **raw(contest(snapshot, seconds, ("ours", "greedy"))),
+        **raw_results(run_methods(snapshot, seconds, WITHOUT_BASELINE_SOLVERS)),
     }
 
 
@@ -84,7 +92,7 @@ KUEUE = register(
     BenchSpec(
         name="kueue",
         title="Kueue Workloads",
-        about="""
+        description="""
 Generated nodes with 8 GPUs, in racks of 20 and blocks of 100. About a third of the GPUs are in use, and the
 queue asks for more than the rest. Small Workloads require a rack. Large ones require a block, and a share of
 those also a rack for each slice of four pods. The 20 queues, in 4 cohorts, own equal shares of the GPUs, and
@@ -94,9 +102,9 @@ or use up their cohort while others leave quota idle.""",
             {"nodes": 1000, "workloads": 100, "sliced": share, "queues": queues, "seconds": 60.0}
             for share, queues in ((0.0, 1), (0.5, 1), (0.0, 20))
         ),
-        quick=({"nodes": 8, "workloads": 2, "sliced": 0.5, "queues": 2, "seconds": 0.5},),
+        quick_cases=({"nodes": 8, "workloads": 2, "sliced": 0.5, "queues": 2, "seconds": 0.5},),
         measure=measure,
-        fold=present,
+        table_rows=with_result_cells,
         columns=(
             Column("nodes", "{nodes:,}"),
             Column("Workloads", "{workloads}"),
@@ -104,7 +112,7 @@ or use up their cohort while others leave quota idle.""",
             Column("queues", "{queues}"),
             Column("pending pods", "{pending:,}"),
             Column("time, s", "{seconds:g}"),
-            *(column for column in columns() if column.heading not in NOT_RUN),
+            *method_columns(WITHOUT_BASELINE_SOLVERS),
         ),
     )
 )

@@ -18,7 +18,7 @@ from kubestow.solver.options import SolveOptions
 from .openb import TRACE
 from .registry import BenchSpec, Column, register
 
-SEARCH = "finding classes: pods"
+FIRST_SEARCH_PHASE = "finding classes: pods"
 """The first phase after greedy's run."""
 
 INSTANCES = {
@@ -37,22 +37,21 @@ def _openb() -> Snapshot:
 def measure(instance: str, release: str, seconds: float) -> dict[str, Any]:
     snapshot = replace(INSTANCES[instance](), kube_version=KubeVersion.parse(release))
     load_solver()
-    times: dict[str, float] = {}  # the start of each phase
+    phase_starts: dict[str, float] = {}
 
-    def watch(phase: str, done: int = 0, total: int = 0) -> None:
-        times.setdefault(phase, time.monotonic())
+    def record_phase(phase: str, done: int = 0, total: int = 0) -> None:
+        phase_starts.setdefault(phase, time.monotonic())
 
     start, cpu_start = time.monotonic(), _cpu_seconds()
-    plan = solve(snapshot, SolveOptions(time_limit=seconds, workers=2), watch=watch)
+    plan = solve(snapshot, SolveOptions(time_limit=seconds, workers=2), watch=record_phase)
     end = time.monotonic()
-    search_start = next(
-        times[phase] for phase in (*times, BUILDING_PHASE) if phase in (SEARCH, BUILDING_PHASE)
-    )
+    # If greedy uses up the limit, there is no search, and the plan document is built next.
+    search_start = phase_starts.get(FIRST_SEARCH_PHASE, phase_starts[BUILDING_PHASE])
     return {
         "nodes": len(snapshot.nodes),
         "pods": len(snapshot.pods),
         "greedy": search_start - start,
-        "words": end - times[BUILDING_PHASE],
+        "words": end - phase_starts[BUILDING_PHASE],  # building and replaying the plan document
         "over": end - start - seconds,
         "processor": _cpu_seconds() - cpu_start,
         "status": plan.status,
@@ -61,12 +60,12 @@ def measure(instance: str, release: str, seconds: float) -> dict[str, Any]:
 
 def _cpu_seconds() -> float:
     """Return the CPU time of this process and its finished children."""
-    used = (resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
-    return sum(each.ru_utime + each.ru_stime for each in used)
+    usages = [resource.getrusage(resource.RUSAGE_SELF), resource.getrusage(resource.RUSAGE_CHILDREN)]
+    return sum(usage.ru_utime + usage.ru_stime for usage in usages)
 
 
 def cases() -> list[dict[str, Any]]:
-    """Every instance with a limit that is too short for anything, and with a longer one."""
+    """Return two cases per instance: a limit that leaves no time to search, and a longer one."""
     limits = {
         ("racks(3, gangs=120)", "1.34"): (0.5, 20.0),
         ("contested(1000)", "1.36"): (0.5, 5.0),
@@ -74,8 +73,8 @@ def cases() -> list[dict[str, Any]]:
     }
     return [
         {"instance": instance, "release": release, "seconds": seconds}
-        for (instance, release), each in limits.items()
-        for seconds in each
+        for (instance, release), time_limits in limits.items()
+        for seconds in time_limits
     ]
 
 
@@ -83,10 +82,10 @@ LIMITS = register(
     BenchSpec(
         name="limits",
         title="Time limit accuracy",
-        about="""
+        description="""
 Wall time beyond the limit, with 2 threads. A negative value means an early finish.""",
         cases=tuple(cases()),
-        quick=({"instance": "tight", "release": "1.36", "seconds": 0.2},),
+        quick_cases=({"instance": "tight", "release": "1.36", "seconds": 0.2},),
         measure=measure,
         columns=(
             Column("instance", "{instance}"),

@@ -1,5 +1,6 @@
 """Whether the stages outside the search grow linearly with each dimension of a cluster."""
 
+import math
 import time
 import tracemalloc
 from collections.abc import Callable, Iterator, Sequence
@@ -27,7 +28,9 @@ DIMENSIONS: Final = ("workloads", "requests", "terms", "pdbs", "namespaces", "la
 
 _WORKLOADS_PER_NODE: Final = 4
 _REPLICAS: Final = 2
-_SHARED_NAMES: Final = ("namespaces", "requests", "labels")
+_TWO_APP_DIMENSIONS: Final = ("namespaces", "requests", "labels")
+"""The dimensions in which all workloads share two `app` labels, instead of having one each."""
+
 _HOSTNAME: Final = "kubernetes.io/hostname"
 _ZONE: Final = "topology.kubernetes.io/zone"
 
@@ -40,7 +43,7 @@ def manifests(dimension: str, size: int) -> Iterator[Manifest]:
     Half of the workloads run at a low priority and nearly fill the nodes. The others are pending, and request
     more than all nodes have, so that the round has bindings, preemptions and unscheduled pods.
     """
-    nodes = -(-size // _WORKLOADS_PER_NODE)
+    nodes = math.ceil(size / _WORKLOADS_PER_NODE)
     running_per_node = _WORKLOADS_PER_NODE * _REPLICAS // 2
     for n in range(nodes):
         labels = {_HOSTNAME: f"n{n}", _ZONE: f"z{n % 3}"}
@@ -48,7 +51,7 @@ def manifests(dimension: str, size: int) -> Iterator[Manifest]:
         yield _object("v1", "Node", {"name": f"n{n}", "labels": labels}, status={"allocatable": allocatable})
     for w in range(size):
         namespace = f"ns{w}" if dimension == "namespaces" else "default"
-        app = f"app{w % 2 if dimension in _SHARED_NAMES else w}"
+        app = f"app{w % 2 if dimension in _TWO_APP_DIMENSIONS else w}"
         spec = _pod_spec(dimension, w, app)
         if dimension in ("pdbs", "namespaces"):
             budget = {"selector": {"matchLabels": {"app": app}}, "maxUnavailable": 1}
@@ -57,9 +60,10 @@ def manifests(dimension: str, size: int) -> Iterator[Manifest]:
         for replica in range(_REPLICAS):
             name = f"w{w}-{replica}"
             labels = {"app": app, **({"pod-name": name} if dimension == "labels" else {})}
-            node = {} if w % 2 else {"nodeName": f"n{(w // 2 * _REPLICAS + replica) % nodes}"}
+            is_pending = w % 2
+            binding = {} if is_pending else {"nodeName": f"n{(w // 2 * _REPLICAS + replica) % nodes}"}
             yield _object(
-                "v1", "Pod", {"name": name, "namespace": namespace, "labels": labels}, spec=spec | node
+                "v1", "Pod", {"name": name, "namespace": namespace, "labels": labels}, spec=spec | binding
             )
 
 
@@ -126,7 +130,7 @@ def _cost(content: bytes) -> dict[str, float]:
 
 
 def measure(dimension: str, size: int) -> dict[str, Any]:
-    run_stages(cluster_text(dimension, 2), lambda _: None)  # imports and first calls are no part of the cost
+    run_stages(cluster_text(dimension, 2), lambda _: None)  # warm up imports and caches
     small, large = (_cost(cluster_text(dimension, count)) for count in (size, FACTOR * size))
     return {
         **large,
@@ -147,16 +151,16 @@ LINEARITY = register(
     BenchSpec(
         name="linearity",
         title="Growth outside the search",
-        about=f"""
+        description=f"""
 A cluster of 100 nodes and 400 workloads of two pods, and one that is ten times as large. In each row,
 every workload has its own spread constraint (*workloads*), request, anti-affinity term, PDB, namespace with
 all three rules, or pod labels that no selector reads. Half of the pods run; the others are bound, preempt or
 stay pending. The stages show CPU seconds for the larger cluster, and *MiB* is the peak of allocated memory.
 Time and memory may grow at most {MAX_GROWTH}-fold.""",
         cases=tuple({"dimension": dimension, "size": 400} for dimension in DIMENSIONS),
-        quick=({"dimension": "namespaces", "size": 2},),
+        quick_cases=({"dimension": "namespaces", "size": 2},),
         measure=measure,
-        fold=with_verdicts,
+        table_rows=with_verdicts,
         columns=(
             Column("ten times the", "{dimension}"),
             *(Column(stage, f"{{{stage}:.2f}}") for stage in STAGES),

@@ -14,6 +14,7 @@ from .registry import BenchSpec, Column, register
 
 
 def measure(pods: int, full: bool) -> dict[str, Any]:
+    """Time the reading and indexing of a dump. With `full`, its pods have all fields that kubectl prints."""
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder, "cluster.json")
         # Write in a separate process, so that the peak memory measures only reading.
@@ -23,26 +24,26 @@ def measure(pods: int, full: bool) -> dict[str, Any]:
         writer.start()
         writer.join()
         size = file.stat().st_size
-        begin = time.process_time()
+        start = time.process_time()
         snapshot = load_snapshot(file)
-        read = time.process_time()
+        loaded = time.process_time()
         build_cluster(snapshot)
-        end = time.process_time()
-    return {"mb": size / 10**6, "read": read - begin, "index": end - read}
+        indexed = time.process_time()
+    return {"mb": size / 10**6, "read": loaded - start, "index": indexed - loaded}
 
 
 LOADING = register(
     BenchSpec(
         name="loading",
         title="Loading a large dump",
-        about="""
+        description="""
 CPU time for one JSON List with 30 pods per node. *Whole* pods include `managedFields` and status.""",
         cases=(
             {"pods": 3_000, "full": True},
             {"pods": 30_000, "full": True},
             {"pods": 50_000, "full": False},
         ),
-        quick=({"pods": 60, "full": True}, {"pods": 60, "full": False}),
+        quick_cases=({"pods": 60, "full": True}, {"pods": 60, "full": False}),
         measure=measure,
         columns=(
             Column("pods", "{pods:,}"),

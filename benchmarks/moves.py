@@ -29,23 +29,27 @@ def measure(shape: str, nodes: int, seconds: float) -> dict[str, Any]:
     assert local is not None
     local.construct(None, Deadline.after(seconds / 4))
     assert local.best is not None
+    # The first tier that has a cost; tiers are numbered from 1.
     tier = next((k for k, cost in enumerate(local.best.costs, start=1) if cost), 1)
-    local.floor = lambda given: -1  # the search goes on even at a tier's optimum
-    before, started, deadline = local.moves, time.process_time(), Deadline.after(seconds)
+    local.floor = lambda costs_above: -1  # an unreachable lower bound, so the search never stops early
+    initial_moves = local.moves
+    start = time.process_time()
+    deadline = Deadline.after(seconds)
     while not deadline.expired:
         local.improve(tier, deadline)
-    return {"pods": len(local.model.pods), "rate": (local.moves - before) / (time.process_time() - started)}
+    rate = (local.moves - initial_moves) / (time.process_time() - start)
+    return {"pods": len(local.model.pods), "rate": rate}
 
 
 MOVES = register(
     BenchSpec(
         name="moves",
         title="Moves of local search",
-        about="""
+        description="""
 One thread searches the first tier that has a cost. A move places, relocates or removes one pod; undoing it
 counts too. The pods are the pending ones and the possible victims.""",
         cases=tuple({"shape": shape, "nodes": 200, "seconds": 2.0} for shape in ROUNDS),
-        quick=({"shape": "packing", "nodes": 8, "seconds": 0.1},),
+        quick_cases=({"shape": "packing", "nodes": 8, "seconds": 0.1},),
         measure=measure,
         columns=(
             Column("round", "{shape}"),

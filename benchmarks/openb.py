@@ -1,6 +1,5 @@
 """The openb trace: a production GPU cluster, in part and as a whole."""
 
-import os
 from pathlib import Path
 from typing import Any
 
@@ -8,38 +7,43 @@ from kubestow.instances.traces.openb import load_openb
 from kubestow.instances.traces.openb_options import OpenbOptions
 from kubestow.models.snapshot import Snapshot
 
-from .contest import WITHOUT_BASELINE_SOLVERS, columns, contest, present, raw
+from .datasets.files import data_folder
+from .methods import WITHOUT_BASELINE_SOLVERS, method_columns, raw_results, run_methods, with_result_cells
 from .registry import BenchSpec, Column, register
 
 ROOT = Path(__file__).resolve().parent.parent
-TRACE = Path(os.environ.get("KUBESTOW_DATA") or ROOT / ".cache" / "data") / "openb"
+TRACE = data_folder() / "openb"
 SAMPLE = ROOT / "tests" / "data" / "openb"
 ALL_NODES, ALL_PODS = 1523, 8152
-OVERFULL = 1.3
+OVERLOAD = 1.3
 
 
-def overfull(nodes: int) -> int:
+def overload_pod_count(nodes: int) -> int:
     """Return a pod count that exceeds the capacity: 1.3 times these nodes' share of the trace."""
-    return int(OVERFULL * ALL_PODS * nodes / ALL_NODES)
+    return int(OVERLOAD * ALL_PODS * nodes / ALL_NODES)
 
 
-def trace(nodes: int, shuffle: int | None, gpus: str, pods: int = 0) -> Snapshot:
-    """Read a part of the trace, or of the sample that is bundled for up to 3 nodes."""
+def load_trace(nodes: int, shuffle: int | None, gpus: str, pods: int = 0) -> Snapshot:
+    """Read a part of the trace; for up to 3 nodes, read the bundled sample instead.
+
+    `shuffle` is the seed of the order, or None for the original one. `pods=0` overloads the nodes.
+    """
     folder, names = (TRACE, ("openb_node_list_all_node.csv", "openb_pod_list_default.csv"))
     if nodes <= 3:
         folder, names = SAMPLE, ("nodes.csv", "pods.csv")
     elif not TRACE.is_dir():
         raise FileNotFoundError(f"the openb trace is not in {TRACE}; docs/openb.md says where to get it")
-    options = OpenbOptions(nodes=nodes, pods=pods or overfull(nodes), shuffle=shuffle, gpus=gpus)  # type: ignore[arg-type]
+    options = OpenbOptions(nodes=nodes, pods=pods or overload_pod_count(nodes), shuffle=shuffle, gpus=gpus)  # type: ignore[arg-type]
     return load_openb(folder / names[0], folder / names[1], options)
 
 
 def measure(
     nodes: int, pods: int, shuffle: int | None, gpus: str, seconds: float, rivals: bool
 ) -> dict[str, Any]:
-    snapshot = trace(nodes, shuffle, gpus, pods)
-    results = contest(snapshot, seconds, None if rivals else WITHOUT_BASELINE_SOLVERS)
-    return {"order": "none" if shuffle is None else str(shuffle), **raw(results)}
+    """Solve a part of the trace with kubestow and greedy, and with the baseline solvers if `rivals`."""
+    snapshot = load_trace(nodes, shuffle, gpus, pods)
+    results = run_methods(snapshot, seconds, None if rivals else WITHOUT_BASELINE_SOLVERS)
+    return {"order": "none" if shuffle is None else str(shuffle), **raw_results(results)}
 
 
 def case(
@@ -53,7 +57,7 @@ def case(
 ) -> dict[str, Any]:
     return {
         "nodes": nodes,
-        "pods": pods or overfull(nodes),
+        "pods": pods or overload_pod_count(nodes),
         "shuffle": shuffle,
         "gpus": gpus,
         "seconds": seconds,
@@ -65,7 +69,7 @@ OPENB = register(
     BenchSpec(
         name="openb",
         title="The openb trace",
-        about="""
+        description="""
 The first n nodes of a seeded shuffle, with 1.3 times their share of the pods, so that not all fit. The
 last row is the unmodified trace.""",
         cases=(
@@ -77,16 +81,16 @@ last row is the unmodified trace.""",
             case(ALL_NODES, 1, 90.0, "devices"),
             case(ALL_NODES, None, 120.0, pods=ALL_PODS),
         ),
-        quick=(case(3, None, 0.5, pods=12),),
+        quick_cases=(case(3, None, 0.5, pods=12),),
         measure=measure,
-        fold=present,
+        table_rows=with_result_cells,
         columns=(
             Column("nodes", "{nodes:,}"),
             Column("pods", "{pods:,}"),
             Column("shuffle", "{order}"),
             Column("GPUs", "{gpus}"),
             Column("time, s", "{seconds:g}"),
-            *columns(),
+            *method_columns(),
         ),
     )
 )

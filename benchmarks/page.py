@@ -20,40 +20,42 @@ IMAGES: Final = PAGE.parent / "img"
 
 def section(spec: BenchSpec, rows: Sequence[Mapping[str, Any]]) -> str:
     """Return a benchmark's section in Markdown, without its markers."""
-    part = "" if len(rows) >= len(spec.cases) else f", {len(rows)} of {len(spec.cases)} cases"
+    partial_note = "" if len(rows) >= len(spec.cases) else f", {len(rows)} of {len(spec.cases)} cases"
     lines = [
         f"## {spec.title}",
         "",
-        spec.about.strip(),
+        spec.description.strip(),
         "",
-        f"`python -m benchmarks {spec.name} --write`, {machine()}{part}:",
+        f"`python -m benchmarks {spec.name} --write`, {environment_summary()}{partial_note}:",
         "",
         *table(spec, rows),
     ]
     if spec.draw is not None:
-        lines += ["", f"![{spec.title}](img/{picture(spec).name})"]
+        lines += ["", f"![{spec.title}](img/{image_path(spec).name})"]
     return "\n".join(lines)
 
 
-def picture(spec: BenchSpec) -> Path:
-    """Return the file of a benchmark's picture."""
+def image_path(spec: BenchSpec) -> Path:
+    """Return the file of a benchmark's plot."""
     return IMAGES / f"benchmark-{spec.name}.svg"
 
 
 def table(spec: BenchSpec, rows: Sequence[Mapping[str, Any]]) -> list[str]:
     """Return the table as aligned lines of Markdown, numbers on the right."""
     cells = [[column.heading for column in spec.columns]]
-    table_rows = rows if spec.fold is None else spec.fold(rows)
+    table_rows = rows if spec.table_rows is None else spec.table_rows(rows)
     cells += [[column.cell.format(**row) for column in spec.columns] for row in table_rows]
     widths = [max(len(line[k]) for line in cells) for k in range(len(spec.columns))]
-    head, *body = (
-        "| " + " | ".join(cell.rjust(width) for cell, width in zip(line, widths, strict=True)) + " |"
-        for line in cells
-    )
-    return [head, "|" + "|".join("-" * (width + 1) + ":" for width in widths) + "|", *body]
+    header, *body = (_table_line(line, widths) for line in cells)
+    separator = "|" + "|".join("-" * (width + 1) + ":" for width in widths) + "|"
+    return [header, separator, *body]
 
 
-def machine() -> str:
+def _table_line(cells: Sequence[str], widths: Sequence[int]) -> str:
+    return "| " + " | ".join(cell.rjust(width) for cell, width in zip(cells, widths, strict=True)) + " |"
+
+
+def environment_summary() -> str:
     """Describe the version and hardware of this run."""
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
     software = f"Python {platform.python_version()}, numpy {version('numpy')}"
@@ -67,7 +69,7 @@ def cpu_model(cpuinfo: Path = Path("/proc/cpuinfo")) -> str:
     return next(names, platform.machine())
 
 
-def replace(page: str, name: str, text: str) -> str:
+def replace_section(page: str, name: str, text: str) -> str:
     """Return the page with a section put between its markers; a new section comes last."""
     begin, end = f"<!-- benchmark: {name} -->\n", f"<!-- end: {name} -->\n"
     block = f"{begin}{text}\n{end}"
@@ -80,6 +82,6 @@ def replace(page: str, name: str, text: str) -> str:
     return before + block + after
 
 
-def write(name: str, text: str, page: Path = PAGE) -> None:
+def write_section(name: str, text: str, page: Path = PAGE) -> None:
     """Write a section into the page."""
-    write_file(page, replace(page.read_text(encoding="utf-8"), name, text))
+    write_file(page, replace_section(page.read_text(encoding="utf-8"), name, text))

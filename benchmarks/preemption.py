@@ -15,7 +15,7 @@ from kubestow.framework.definitions.status import Code
 from kubestow.framework.state.state import State
 from kubestow.instances.generators import generated
 
-from .baseline import load
+from .baseline import load_from_file
 from .registry import BenchSpec, Column, register
 
 
@@ -32,26 +32,28 @@ def configuration(percentage: int) -> generated.Manifest:
 def sequential_dry_runs(
     framework: Framework, state: State, i: int, pdb_tracker: PdbTracker, min_candidates: int
 ) -> Candidate | None:
-    """Choose among the dry runs of one node after another, until there are enough candidates."""
+    """Dry-run the nodes in order until there are enough candidates, and return the cheapest."""
     result = framework.filter_all(state, i, nominated=True)
     candidates: list[Candidate] = []
     for n in np.flatnonzero(result.codes == Code.UNSCHEDULABLE).tolist():
         outcome = dry_run(framework, state, i, n, result, pdb_tracker)
         if isinstance(outcome, Candidate):
             candidates.append(outcome)
-            if len(candidates) >= min_candidates and any(not one.violations for one in candidates):
+            if len(candidates) >= min_candidates and any(
+                not candidate.violations for candidate in candidates
+            ):
                 break
-    return min(candidates, key=lambda one: cost_of(framework.cluster, one), default=None)
+    return min(candidates, key=lambda candidate: cost_of(framework.cluster, candidate), default=None)
 
 
 def measure(nodes: int, preemptors: int, percentage: int, every: int) -> dict[str, Any]:
-    """Time one pass, and for each `every`-th pod the plain algorithm on the same state."""
+    """Time one pass. For one pod in `every`, also time the sequential dry runs on the same state."""
     objects = generated.contested(nodes, seed=1, preemptors=preemptors)
-    cluster = build_cluster(load([configuration(percentage), *objects]))
+    cluster = build_cluster(load_from_file([configuration(percentage), *objects]))
     min_candidates = max(nodes * percentage // 100, 100)
     state, pdb_tracker = State.initial(cluster, nominations=True), PdbTracker(cluster)
     vectorised_seconds = sequential_seconds = 0.0
-    compared = equal = victims = nominated = 0
+    compared = identical = victims = nominated = 0
     for position, i in enumerate(cluster.pending):
         framework = framework_for(cluster, i)
         start = process_time()
@@ -62,7 +64,7 @@ def measure(nodes: int, preemptors: int, percentage: int, every: int) -> dict[st
             candidate = sequential_dry_runs(framework, state, i, pdb_tracker, min_candidates)
             sequential_seconds += process_time() - start
             compared += 1
-            equal += candidate == (cycle.preemption.best if cycle.preemption else None)
+            identical += candidate == (cycle.preemption.best if cycle.preemption else None)
         nominated += cycle.outcome == "nominated"
         victims += len(cycle.victims)
         apply(state, cycle, pdb_tracker)
@@ -75,7 +77,7 @@ def measure(nodes: int, preemptors: int, percentage: int, every: int) -> dict[st
         "attempt": attempt * 1000,
         "alone": sequential_attempt * 1000,
         "times": sequential_attempt / attempt,
-        "equal": f"{equal} of {compared}",
+        "equal": f"{identical} of {compared}",
     }
 
 
@@ -83,7 +85,7 @@ PREEMPTION = register(
     BenchSpec(
         name="preemption",
         title="Preemption at scale",
-        about="""
+        description="""
 A full cluster has 30 pods per node under 10% PDBs. *Wanted* is `minCandidateNodesPercentage`. *One by
 one* runs the unvectorised dry run on every tenth attempt, and *equal* counts identical decisions.""",
         cases=(
@@ -91,7 +93,7 @@ one* runs the unvectorised dry run on every tenth attempt, and *equal* counts id
             {"nodes": 1000, "preemptors": 100, "percentage": 10, "every": 10},
             {"nodes": 1000, "preemptors": 100, "percentage": 100, "every": 10},
         ),
-        quick=({"nodes": 10, "preemptors": 10, "percentage": 100, "every": 2},),
+        quick_cases=({"nodes": 10, "preemptors": 10, "percentage": 100, "every": 2},),
         measure=measure,
         columns=(
             Column("nodes", "{nodes:,}"),

@@ -4,7 +4,7 @@ from typing import Any
 
 import kubestow as ks
 
-from .contest import Result, contest, format_result
+from .methods import Result, format_result, run_methods
 from .registry import BenchSpec, Column, register
 
 SITUATIONS = ("steady", "surge", "zone-loss", "gpu-burst")
@@ -12,16 +12,18 @@ SITUATIONS = ("steady", "surge", "zone-loss", "gpu-burst")
 
 def first_open_tier(result: Result) -> str:
     """Name the most important tier that is not proven, with its value and bound."""
-    values = (result.values or {}).items()
-    return next((f"`{n}` {v:,} ({result.bounds[n]:,})" for n, v in values if v != result.bounds[n]), "none")
+    for name, value in (result.values or {}).items():
+        if value != result.bounds[name]:
+            return f"`{name}` {value:,} ({result.bounds[name]:,})"
+    return "none"
 
 
 def measure(situation: str, nodes: int, seconds: float) -> dict[str, Any]:
     snapshot = ks.generate("production", 1, nodes=nodes, situation=situation).snapshot
-    rivals = ("counts", "mip") if nodes <= 200 or situation == "surge" else ()
-    results = contest(snapshot, seconds, ("ours", "greedy", *rivals))
+    baseline_solvers = ("counts", "mip") if nodes <= 200 or situation == "surge" else ()
+    results = run_methods(snapshot, seconds, ("ours", "greedy", *baseline_solvers))
     ours = results["ours"]
-    cells = {"counts": "", "mip": ""} | {way: format_result(result) for way, result in results.items()}
+    cells = {"counts": "", "mip": ""} | {method: format_result(result) for method, result in results.items()}
     return {**cells, "open": first_open_tier(ours), "took": ours.seconds, "memory": ours.peak_mb}
 
 
@@ -29,7 +31,7 @@ PRODUCTION = register(
     BenchSpec(
         name="production",
         title="Production-shaped clusters",
-        about="""
+        description="""
 Clusters from `kubestow generate production --seed 1`, with node pools, DaemonSets, volumes, PDBs, topology
 spread, affinity and GPU gangs. A plan lists the placed pods by priority; ✓ marks a proven optimum.""",
         cases=tuple(
@@ -37,7 +39,7 @@ spread, affinity and GPU gangs. A plan lists the placed pods by priority; ✓ ma
             for nodes, seconds in ((200, 30.0), (1000, 60.0))
             for situation in SITUATIONS
         ),
-        quick=({"situation": "steady", "nodes": 20, "seconds": 0.3},),
+        quick_cases=({"situation": "steady", "nodes": 20, "seconds": 0.3},),
         measure=measure,
         columns=(
             Column("situation", "{situation}"),

@@ -11,11 +11,11 @@ import orjson
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.output_file import output_file
 
-from .contest import WITHOUT_BASELINE_SOLVERS, contest, present, raw
 from .datasets import tianchi
 from .datasets.files import data_folder, find_file
 from .datasets.instance import PackingInstance
 from .datasets.roadef import read_roadef
+from .methods import WITHOUT_BASELINE_SOLVERS, raw_results, run_methods, with_result_cells
 from .registry import BenchSpec, Column, Row, register
 
 SAMPLES: Final = Path(__file__).resolve().parent.parent / "tests" / "data" / "published"
@@ -54,15 +54,20 @@ def measure(name: str, seconds: float) -> dict[str, Any]:
         start = time.monotonic()
         snapshot = load_snapshot(file)
         reading = time.monotonic() - start
-    results = contest(snapshot, seconds, WITHOUT_BASELINE_SOLVERS)
-    return {"nodes": len(snapshot.nodes), "pods": len(snapshot.pods), "reading": reading, **raw(results)}
+    results = run_methods(snapshot, seconds, WITHOUT_BASELINE_SOLVERS)
+    return {
+        "nodes": len(snapshot.nodes),
+        "pods": len(snapshot.pods),
+        "reading": reading,
+        **raw_results(results),
+    }
 
 
 def with_totals(rows: Sequence[Row]) -> list[dict[str, Any]]:
     """Add the time and the peak memory of reading and solving together."""
     return [
-        {**row, "total": row["reading"] + row["took"], "memory": max(row["peak_mb"], row["ours_mb"])}
-        for row in present(rows)
+        {**row, "total": row["reading"] + row["ours_seconds"], "memory": max(row["peak_mb"], row["ours_mb"])}
+        for row in with_result_cells(rows)
     ]
 
 
@@ -70,7 +75,7 @@ PUBLISHED = register(
     BenchSpec(
         name="published",
         title="Published clusters",
-        about="""
+        description="""
 [Data](#published-data) of Alibaba and Google. The nodes are empty and all pods are pending. The best known
 value is a placement of all pods. *Total* and *MiB* include reading the manifests.""",
         cases=(
@@ -78,9 +83,9 @@ value is a placement of all pods. *Total* and *MiB* include reading the manifest
             {"name": "Tianchi", "seconds": 120.0},
             {"name": "ROADEF b_04", "seconds": 60.0},
         ),
-        quick=({"name": "Tianchi sample", "seconds": 0.5}, {"name": "ROADEF sample", "seconds": 0.5}),
+        quick_cases=({"name": "Tianchi sample", "seconds": 0.5}, {"name": "ROADEF sample", "seconds": 0.5}),
         measure=measure,
-        fold=with_totals,
+        table_rows=with_totals,
         skip_reason=missing_data,
         columns=(
             Column("round", "{name}"),

@@ -5,7 +5,7 @@ from typing import Any
 
 from kubestow.instances.generators.generated import half_used
 from kubestow.instances.manifests import snapshot_of
-from kubestow.models.results.rebalance import MoveGoal, Rebalancing
+from kubestow.models.results.rebalance import MoveGoal
 from kubestow.planners.disruption.rebalance.api import rebalance
 from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.solver.options import SolveOptions
@@ -14,38 +14,34 @@ from .registry import BenchSpec, Column, register
 
 
 def measure(nodes: int, goal: MoveGoal, waiting: int, seconds: float) -> dict[str, Any]:
-    """Search the moves of one generated cluster."""
+    """Rebalance one generated cluster that has `waiting` pending pods."""
     snapshot = snapshot_of(half_used(nodes, seed=1, waiting=waiting))
     request = MoveRequest(goal=goal, price="example.com/price" if goal == "cheapest" else "")
     start = process_time()
     answer = rebalance(snapshot, request, SolveOptions(time_limit=seconds, workers=2))
     cpu_seconds = process_time() - start
-    gain, moves = answer.optimal.tiers[0], _moves(answer.optimal)
-    bound = gain.bound if gain.bound is not None else gain.value
+    goal_tier = answer.optimal.tiers[0]
+    bound = goal_tier.bound if goal_tier.bound is not None else goal_tier.value
     moves_bound = next(tier.bound for tier in answer.optimal.tiers if tier.name == "moves")
     return {
         "movable": answer.movable,
-        "value": gain.value,
+        "value": goal_tier.value,
         "bound": bound,
-        "gap": 100 * abs(bound - gain.value) / max(1, abs(gain.value)),
-        "rule": answer.heuristic.tiers[0].value,
-        "moves": moves,
+        "gap": 100 * abs(bound - goal_tier.value) / max(1, abs(goal_tier.value)),
+        "rule": answer.heuristic.tiers[0].value,  # the baseline
+        "moves": len(answer.optimal.moves),
         "least": "" if moves_bound is None else f"{moves_bound:,}",
-        "rule_moves": _moves(answer.heuristic),
+        "rule_moves": len(answer.heuristic.moves),
         "batches": answer.optimal.batches,
         "spent": cpu_seconds,
     }
-
-
-def _moves(plan: Rebalancing) -> int:
-    return len(plan.moves)
 
 
 REBALANCE = register(
     BenchSpec(
         name="rebalance",
         title="Rebalancing",
-        about="""
+        description="""
 Nodes of two sizes are 30 to 70% full, with host spread and PDBs. Prices are in thousandths. The baseline
 empties one node at a time or, for `admit`, moves nothing.""",
         cases=(
@@ -54,7 +50,7 @@ empties one node at a time or, for `admit`, moves nothing.""",
             {"nodes": 1000, "goal": "admit", "waiting": 500, "seconds": 60.0},
             {"nodes": 1000, "goal": "admit", "waiting": 700, "seconds": 60.0},
         ),
-        quick=({"nodes": 6, "goal": "free-nodes", "waiting": 0, "seconds": 1.0},),
+        quick_cases=({"nodes": 6, "goal": "free-nodes", "waiting": 0, "seconds": 1.0},),
         measure=measure,
         columns=(
             Column("goal", "{goal}"),

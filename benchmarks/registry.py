@@ -34,17 +34,18 @@ class BenchSpec:
     name : str
         Used in the section's markers and on the command line.
     title : str
-    about : str
-        A description of the instances and columns, in Markdown.
+    description : str
+        The instances and columns, in Markdown.
     cases : tuple of mapping
         The arguments of `measure`, row by row.
-    quick : tuple of mapping
+    quick_cases : tuple of mapping
         Cases for smoke tests, which take about a second in total.
     measure : callable
         Runs one case in a separate process and returns its measurements. It must be defined in
-        `benchmarks`, so that the child process can import it.
+        `benchmarks`, so that the child process can import it. A row is the case plus its measurements;
+        rows are stored under these keys in `results/`.
     columns : tuple of Column
-    fold : callable, optional
+    table_rows : callable, optional
         Converts measured rows to table rows, for example to aggregate many cases.
     draw : callable, optional
         Draws a picture of the measured rows into a file, which the section then shows.
@@ -54,12 +55,12 @@ class BenchSpec:
 
     name: str
     title: str
-    about: str
+    description: str
     cases: tuple[Case, ...]
-    quick: tuple[Case, ...]
+    quick_cases: tuple[Case, ...]
     measure: Callable[..., Row]
     columns: tuple[Column, ...]
-    fold: Callable[[Sequence[Row]], Sequence[Row]] | None = None
+    table_rows: Callable[[Sequence[Row]], Sequence[Row]] | None = None
     draw: Callable[[Sequence[Row], Path], None] | None = None
     skip_reason: Callable[[], str] | None = None
 

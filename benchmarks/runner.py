@@ -21,13 +21,13 @@ RESULTS: Final = Path(__file__).resolve().parent / "results"
 
 
 def run(spec: BenchSpec, *, quick: bool = False, resume: bool = False) -> Iterator[dict[str, Any]]:
-    """Measure the cases of a benchmark and return their rows, each when it is done.
+    """Measure the cases of a benchmark and yield each row when it is done.
 
-    Each case runs in a fresh process, with cold caches and a separate peak memory. `resume` reuses the
-    rows of an earlier run.
+    Each case runs in a fresh process, with cold caches and a separate peak memory. `quick` runs the small
+    cases instead and stores nothing. `resume` reuses the rows of an earlier run.
     """
     if quick:
-        for case in spec.quick:
+        for case in spec.quick_cases:
             yield _run_in_process(spec, case)
         return
     RESULTS.mkdir(exist_ok=True)
@@ -53,7 +53,7 @@ def stored_rows(spec: BenchSpec) -> dict[str, dict[str, Any]]:
     return {line["case"]: line["row"] for line in lines}
 
 
-def rows_so_far(spec: BenchSpec) -> list[dict[str, Any]]:
+def stored_rows_in_order(spec: BenchSpec) -> list[dict[str, Any]]:
     """Return the stored rows in the order of the benchmark's cases."""
     stored = stored_rows(spec)
     return [stored[_key(case)] for case in spec.cases if _key(case) in stored]
@@ -67,7 +67,7 @@ def _run_in_process(spec: BenchSpec, case: Case) -> dict[str, Any]:
     context = multiprocessing.get_context("spawn")
     receiver, sender = context.Pipe(duplex=False)
     # A pool's workers cannot start the child processes that solve independent components.
-    process = context.Process(target=_serve, args=(sender, spec.name, dict(case)))
+    process = context.Process(target=_measure_in_child, args=(sender, spec.name, dict(case)))
     process.start()
     sender.close()
     try:
@@ -87,7 +87,8 @@ def _run_in_process(spec: BenchSpec, case: Case) -> dict[str, Any]:
     return row
 
 
-def _serve(connection: Connection, name: str, case: Case) -> None:
+def _measure_in_child(connection: Connection, name: str, case: Case) -> None:
+    """Send the case's row to the parent process, or the traceback as a string."""
     try:
         row = load_all()[name].measure(**case)
     except Exception:

@@ -14,11 +14,11 @@ from kubestow.solver.api import load_solver
 from .registry import BenchSpec, Column, register
 
 HOUR = 3600 * SECOND
-SIZES = ("500m", "1", "2", "4", "250m", "3")
+CPU_REQUESTS = ("500m", "1", "2", "4", "250m", "3")
 
 
 def node(k: int) -> dict[str, Any]:
-    """Write the k-th node."""
+    """Return the manifest of node k."""
     labels = {"kubernetes.io/hostname": f"n{k}", "topology.kubernetes.io/zone": f"z{k % 3}"}
     allocatable = {"cpu": "16", "memory": "64Gi", "pods": "110"}
     meta = {"name": f"n{k}", "labels": labels}
@@ -26,7 +26,7 @@ def node(k: int) -> dict[str, Any]:
 
 
 def pod(k: int, cpu: str) -> Pod:
-    """Make the k-th template."""
+    """Return pod template k. Every second template spreads over zones."""
     app = {"app": f"app-{k}"}
     spec: dict[str, Any] = {
         "containers": [{"name": "main", "resources": {"requests": {"cpu": cpu, "memory": "1Gi"}}}]
@@ -40,14 +40,14 @@ def pod(k: int, cpu: str) -> Pod:
                 "labelSelector": {"matchLabels": app},
             }
         ]
-    raw = {"metadata": {"name": f"p{k}", "labels": app}, "spec": spec, "status": {"phase": "Pending"}}
-    return Pod.model_validate(raw)
+    manifest = {"metadata": {"name": f"p{k}", "labels": app}, "spec": spec, "status": {"phase": "Pending"}}
+    return Pod.model_validate(manifest)
 
 
 def scenario(nodes: int, pods: int, changes: int) -> Scenario:
-    """Make an hour of arrivals and node changes."""
-    kinds = tuple(ArrivalType(pod(k, cpu), 1.0, 1200 * SECOND) for k, cpu in enumerate(SIZES))
-    events = [TimedEvent(0, Arrivals(pods / 3600, HOUR, kinds))]
+    """Return an hour in which about `pods` pods arrive, and nodes are alternately cordoned and uncordoned."""
+    arrival_types = tuple(ArrivalType(pod(k, cpu), 1.0, 1200 * SECOND) for k, cpu in enumerate(CPU_REQUESTS))
+    events = [TimedEvent(0, Arrivals(pods / 3600, HOUR, arrival_types))]
     events += [
         TimedEvent(k * HOUR // changes, Cordon(f"n{k // 2 * 37 % nodes}", on=k % 2 == 0))
         for k in range(changes)
@@ -57,15 +57,15 @@ def scenario(nodes: int, pods: int, changes: int) -> Scenario:
 
 
 def measure(nodes: int, pods: int, changes: int) -> dict[str, Any]:
-    run = Simulation(scenario(nodes, pods, changes))
-    started = time.process_time()
-    record = run.run()
-    cpu_seconds = time.process_time() - started
+    simulation = Simulation(scenario(nodes, pods, changes))
+    start = time.process_time()
+    record = simulation.run()
+    cpu_seconds = time.process_time() - start
     return {
         "cpu": cpu_seconds,
         "rate": HOUR / SECOND / cpu_seconds,
         "bound": len(record.waits),
-        "rebuilds": run.world.index.rebuilds,
+        "rebuilds": simulation.world.index.rebuilds,
     }
 
 
@@ -73,7 +73,7 @@ SIMULATION = register(
     BenchSpec(
         name="simulation",
         title="A simulated hour",
-        about="""
+        description="""
 Pods of six templates arrive at random and run for 20 minutes on average, while nodes are cordoned and
 uncordoned. The rate is simulated seconds per CPU second.""",
         cases=(
@@ -81,7 +81,7 @@ uncordoned. The rate is simulated seconds per CPU second.""",
             {"nodes": 1000, "pods": 4000, "changes": 1000},
             {"nodes": 1000, "pods": 20000, "changes": 5000},
         ),
-        quick=({"nodes": 10, "pods": 50, "changes": 20},),
+        quick_cases=({"nodes": 10, "pods": 50, "changes": 20},),
         measure=measure,
         columns=(
             Column("nodes", "{nodes:,}"),
@@ -98,14 +98,14 @@ uncordoned. The rate is simulated seconds per CPU second.""",
 
 
 def measure_rounds(nodes: int, pods: int) -> dict[str, Any]:
-    """Simulate the hour with optimal rounds, without and with warm starts."""
+    """Simulate the hour with optimal rounds, without warm starts (`alone`) and with them (`after`)."""
     load_solver()
     row: dict[str, Any] = {}
     for name, warm in (("alone", False), ("after", True)):
-        run = Simulation(scenario(nodes, pods, 0), partial(OptimalScheduler, warm=warm))
-        started = time.process_time()
-        record = run.run()
-        row[name] = 1000 * (time.process_time() - started) / record.rounds
+        simulation = Simulation(scenario(nodes, pods, 0), partial(OptimalScheduler, warm=warm))
+        start = time.process_time()
+        record = simulation.run()
+        row[name] = 1000 * (time.process_time() - start) / record.rounds
         row |= {f"rounds_{name}": record.rounds, f"bound_{name}": len(record.waits)}
     return row
 
@@ -114,10 +114,10 @@ ROUNDS = register(
     BenchSpec(
         name="rounds",
         title="Warm starts",
-        about="""
+        description="""
 CPU time per round in a simulated hour with an optimal round every 5 s, on a loaded machine.""",
         cases=({"nodes": 200, "pods": 4000},),
-        quick=({"nodes": 5, "pods": 60},),
+        quick_cases=({"nodes": 5, "pods": 60},),
         measure=measure_rounds,
         columns=(
             Column("nodes", "{nodes:,}"),

@@ -9,12 +9,12 @@ from kubestow.planners.diagnosis.suggest.question import suggest
 from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
 from kubestow.solver.options import SolveOptions
 
-from .baseline import load
+from .baseline import load_from_file
 from .registry import BenchSpec, Column, register
 from .why import subject_manifests
 
 MEMBERS = 16
-"""Pods of the gang."""
+"""The size of the gang."""
 
 CLASSES, PODS_PER_CLASS = 10, 5
 """Unplaceable classes, and the pods of each, if the subject is all pending pods."""
@@ -26,7 +26,7 @@ def pending_manifests(objects: list[generated.Manifest], subject: str) -> list[g
     if subject == "pod":
         return [pod]
     if subject == "all pending":
-        return [_sized(pod, k, j) for k in range(CLASSES) for j in range(PODS_PER_CLASS)]
+        return [_pod_of_class(pod, k, j) for k in range(CLASSES) for j in range(PODS_PER_CLASS)]
     group = {
         "apiVersion": "scheduling.k8s.io/v1beta1",
         "kind": "PodGroup",
@@ -38,33 +38,33 @@ def pending_manifests(objects: list[generated.Manifest], subject: str) -> list[g
     return [group, *members]
 
 
-def _sized(pod: generated.Manifest, k: int, j: int) -> generated.Manifest:
-    """Return a pod of class k: each asks for one cpu more than the one before."""
+def _pod_of_class(pod: generated.Manifest, k: int, replica: int) -> generated.Manifest:
+    """Return a pod of class k. Each class requests one CPU more than the previous one."""
     [container] = pod["spec"]["containers"]
     requests = {**container["resources"]["requests"], "cpu": str(24 + k)}
     spec = {**pod["spec"], "containers": [{**container, "resources": {"requests": requests}}]}
-    return {**pod, "metadata": {**pod["metadata"], "name": f"asked-{k}-{j}"}, "spec": spec}
+    return {**pod, "metadata": {**pod["metadata"], "name": f"asked-{k}-{replica}"}, "spec": spec}
 
 
 def measure(nodes: int, pods: int, subject: str) -> dict[str, Any]:
     """Suggest a fix for a pod, a gang or all unscheduled pods, in a round of 60 Deployments."""
     objects = generated.deployments(nodes, seed=1, pods_per_node=pods // nodes)
-    snapshot = load([*objects, *pending_manifests(objects, subject)])
+    snapshot = load_from_file([*objects, *pending_manifests(objects, subject)])
     request = SuggestOptions(alternatives=1)
     start = process_time()
     names = None if subject == "all pending" else ["asked"]
     document = suggest(snapshot, names, request, SolveOptions(workers=1, time_limit=600), apply_changes)
     seconds = process_time() - start
     answers = document.answers
-    firsts = [answer.suggestions[0] for answer in answers]
-    kinds = dict.fromkeys(", ".join(step.kind for step in first.steps) for first in firsts)
+    best_suggestions = [answer.suggestions[0] for answer in answers]
+    kinds = dict.fromkeys(", ".join(step.kind for step in best.steps) for best in best_suggestions)
     return {
         "seconds": seconds,
         "running": sum(bool(pod.spec.node_name) for pod in snapshot.pods),
         "answers": len(answers),
         "menu": max(answer.menu for answer in answers),
         "first": " or ".join(kinds),
-        "proven": "yes" if all(first.cheapest and first.proven for first in firsts) else "no",
+        "proven": "yes" if all(best.cheapest and best.proven for best in best_suggestions) else "no",
         "rounds": sum(answer.rounds for answer in answers),
     }
 
@@ -73,7 +73,7 @@ SUGGEST = register(
     BenchSpec(
         name="suggest",
         title="Suggesting a fix",
-        about="""
+        description="""
 CPU time for one suggestion with one worker, for a pod, a gang of 16, or 50 pods of 10 sizes. Only
 tainted nodes are large enough.""",
         cases=(
@@ -81,7 +81,7 @@ tainted nodes are large enough.""",
             {"nodes": 1000, "pods": 3000, "subject": "gang"},
             {"nodes": 1000, "pods": 3000, "subject": "all pending"},
         ),
-        quick=(
+        quick_cases=(
             {"nodes": 20, "pods": 60, "subject": "gang"},
             {"nodes": 20, "pods": 60, "subject": "all pending"},
         ),

@@ -13,13 +13,13 @@ TESTS = Path(__file__).parents[1] / "tests"
 
 
 def sweep_files() -> list[str]:
-    """Return the files of tests that have a sweep, in order."""
+    """Return the test files that contain a sweep, sorted."""
     files = sorted(TESTS.rglob("test_*.py"))
     return [str(file.relative_to(TESTS)) for file in files if "support.sweeps import" in file.read_text()]
 
 
 def measure(file: str) -> dict[str, Any]:
-    """Run the tests of one file, all rounds of each.
+    """Run one test file with its full sweeps.
 
     Raises
     ------
@@ -36,20 +36,19 @@ def measure(file: str) -> dict[str, Any]:
 
 
 def _cpu_seconds() -> float:
-    used = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return used.ru_utime + used.ru_stime
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
 
 
 SWEEPS = register(
     BenchSpec(
         name="sweeps",
         title="Sweeps of the test suite",
-        about="""
-The files of tests that solve many seeded rounds, with all of them: a run of the suite takes a fixed sample
-of each sweep. A file in which a test fails ends the run with pytest's own words. Processor time is that of
-pytest and of what it starts.""",
+        description="""
+The test files that solve many seeded rounds, with all their seeds; a normal test run takes a fixed sample.
+A failing test ends the benchmark with pytest's output. CPU time includes pytest's child processes.""",
         cases=tuple({"file": file} for file in sweep_files()),
-        quick=({"file": "properties/test_affinity.py"},),
+        quick_cases=({"file": "properties/test_affinity.py"},),
         measure=measure,
         columns=(
             Column("file", "{file}"),

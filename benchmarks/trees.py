@@ -1,4 +1,4 @@
-"""Trees of pod groups in which greedy gets stuck, and whether the optimum decides them in its time."""
+"""Trees of pod groups in which greedy strands pods, and how quickly the solver proves the optimum."""
 
 import time
 from collections.abc import Sequence
@@ -19,19 +19,24 @@ WALL_TIME_FACTOR: Final = 4
 SIZES: Final = (20, 40, 60, 80)
 """The upper group count of each table row. Two more rows cover larger trees and all trees."""
 
+FIELDS: Final = ("seed", "processor", "clock", "proven", "placed", "better", "groups")
+"""The lists in a row, with one entry per tree.
+
+`processor` is CPU time and `clock` wall time. `proven` refers to the first tier, `placed` means that all pods
+are placed, and `better` that more are placed than by greedy.
+"""
+
 
 def measure(first: int, seeds: int, seconds: float) -> dict[str, Any]:
-    """Solve the trees of some seeds, and keep those in which greedy leaves a pod out."""
+    """Solve `seeds` trees from seed `first` on, and record those in which greedy leaves a pod pending."""
     load_solver()
     options = SolveOptions(time_limit=WALL_TIME_FACTOR * seconds, workers=1)
-    columns: dict[str, list[Any]] = {
-        name: [] for name in ("seed", "processor", "clock", "proven", "placed", "better", "groups")
-    }
+    columns: dict[str, list[Any]] = {name: [] for name in FIELDS}
     for seed in range(first, first + seeds):
         snapshot = replace(snapshot_of(tree(seed)), kube_version=KubeVersion.V1_37)
-        wall_time, cpu_time = time.monotonic(), time.process_time()
+        wall_start, cpu_start = time.monotonic(), time.process_time()
         optimal, greedy = solve_both(snapshot, options)
-        wall_time, cpu_time = time.monotonic() - wall_time, time.process_time() - cpu_time
+        wall_time, cpu_time = time.monotonic() - wall_start, time.process_time() - cpu_start
         pending = sum(not pod.spec.node_name for pod in snapshot.pods)
         if len(greedy.placed()) == pending:
             continue
@@ -45,38 +50,37 @@ def measure(first: int, seeds: int, seconds: float) -> dict[str, Any]:
     return columns
 
 
-def fold(rows: Sequence[Row]) -> list[dict[str, Any]]:
-    """Put the trees of all seeds into a line for each range of sizes, and one for all of them."""
-    names = ("seed", "processor", "clock", "proven", "placed", "better", "groups")
+def by_group_count(rows: Sequence[Row]) -> list[dict[str, Any]]:
+    """Aggregate the trees into one table row per size range, and one row for all of them."""
     trees = [
-        {**dict(zip(names, values, strict=True)), "seconds": row["seconds"]}
+        {**dict(zip(FIELDS, values, strict=True)), "seconds": row["seconds"]}
         for row in rows
-        for values in zip(*(row[name] for name in names), strict=True)
+        for values in zip(*(row[name] for name in FIELDS), strict=True)
     ]
     lines = []
     low = 1
     for high in SIZES:
-        lines.append(_line(f"{low} to {high}", [each for each in trees if low <= each["groups"] <= high]))
+        lines.append(_summary(f"{low} to {high}", [run for run in trees if low <= run["groups"] <= high]))
         low = high + 1
-    lines.append(_line(f"{low} and more", [each for each in trees if each["groups"] >= low]))
-    lines.append(_line("all", trees))
+    lines.append(_summary(f"{low} and more", [run for run in trees if run["groups"] >= low]))
+    lines.append(_summary("all", trees))
     return [line for line in lines if line["trees"]]
 
 
-def _line(name: str, trees: Sequence[Row]) -> dict[str, Any]:
-    decided = [each for each in trees if each["proven"] and each["processor"] <= each["seconds"]]
-    times = sorted(each["processor"] for each in trees)
-    middle, high = _median_and_p90(times)
+def _summary(name: str, trees: Sequence[Row]) -> dict[str, Any]:
+    decided = [run for run in trees if run["proven"] and run["processor"] <= run["seconds"]]
+    times = sorted(run["processor"] for run in trees)
+    median, p90 = _median_and_p90(times)
     return {
         "size": name,
         "trees": len(trees),
         "decided": len(decided),
-        "by_clock": sum(each["proven"] and each["clock"] <= each["seconds"] for each in trees),
-        "placed": sum(each["placed"] for each in decided),
-        "refuted": sum(not each["placed"] for each in decided),
-        "better": sum(each["better"] for each in trees),
-        "median": middle,
-        "p90": high,
+        "by_clock": sum(run["proven"] and run["clock"] <= run["seconds"] for run in trees),
+        "placed": sum(run["placed"] for run in decided),
+        "refuted": sum(not run["placed"] for run in decided),
+        "better": sum(run["better"] for run in trees),
+        "median": median,
+        "p90": p90,
         "longest": times[-1] if times else 0.0,
     }
 
@@ -93,13 +97,13 @@ TREES = register(
     BenchSpec(
         name="trees",
         title="Composite pod groups",
-        about="""
+        description="""
 Seeded trees on up to 200 nodes in which the 1.37 baseline strands pods, with one worker and a 40 s
 limit. *Decided* counts placement proofs within 10 CPU seconds. Times are CPU time of both schedulers.""",
         cases=tuple({"first": first, "seeds": 50, "seconds": 10.0} for first in range(0, 150, 50)),
-        quick=({"first": 36, "seeds": 1, "seconds": 1.0},),
+        quick_cases=({"first": 36, "seeds": 1, "seconds": 1.0},),
         measure=measure,
-        fold=fold,
+        table_rows=by_group_count,
         columns=(
             Column("groups", "{size}"),
             Column("trees", "{trees:,}"),

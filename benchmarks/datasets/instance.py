@@ -72,14 +72,14 @@ class PackingInstance:
         if limits := {name: amount for name, amount in resources["requests"].items() if "/" in name}:
             resources["limits"] = limits  # required for extended resources
         spec: Manifest = {"containers": [{"name": "main", "image": "main", "resources": resources}]}
-        own_selector = {"matchLabels": {"app": app.label}}
+        self_selector = {"matchLabels": {"app": app.label}}
         selectors: list[Manifest] = []
         if app.conflicts:
             selectors.append(
                 {"matchExpressions": [{"key": "app", "operator": "In", "values": app.conflicts}]}
             )
         if app.max_per_node == 1:
-            selectors.append(own_selector)
+            selectors.append(self_selector)
         elif app.max_per_node is not None:
             spec["topologySpreadConstraints"] = [
                 {
@@ -87,7 +87,7 @@ class PackingInstance:
                     "minDomains": MIN_DOMAINS,
                     "whenUnsatisfiable": "DoNotSchedule",
                     "topologyKey": HOSTNAME,
-                    "labelSelector": own_selector,
+                    "labelSelector": self_selector,
                 }
             ]
         if selectors:

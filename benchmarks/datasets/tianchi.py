@@ -1,5 +1,6 @@
 """Data set B of Alibaba's Tianchi contest of 2018, as in DSSGroup-Leeds/LRA-binpacking-expe on GitHub."""
 
+import math
 from collections import Counter
 from collections.abc import Collection
 from pathlib import Path
@@ -16,7 +17,7 @@ def read_tianchi(folder: Path, modulus: int = 1, remainders: Collection[int] = (
     """Read the containers of the machines whose number modulo `modulus` is among `remainders`.
 
     The instance has the fewest nodes whose total capacity covers the requests. Containers that exceed a node
-    are dropped, and so are the rules "at most k > 0 of B beside A", which Kubernetes cannot state.
+    are dropped. So are the rules "at most k > 0 of B on a node with A", which Kubernetes cannot state.
     """
     apps_file, deployment_file, interference_file = (folder / name for name in FILES)
     rows = (line.split("\t") for line in read_lines(apps_file)[1:])
@@ -37,9 +38,9 @@ def read_tianchi(folder: Path, modulus: int = 1, remainders: Collection[int] = (
         if first != second and int(allowed) == 0:
             apps[first].conflicts.append(apps[second].label)
         elif first == second and apps[first].replicas > int(allowed) + 1:
-            apps[first].max_per_node = int(allowed) + 1  # the rule counts the pods beside the first
-    nodes = max(
-        -(-sum(app.requests[index] * app.replicas for app in apps.values()) // capacity)
-        for index, capacity in enumerate(NODE_CAPACITY)
-    )
+            apps[first].max_per_node = int(allowed) + 1  # the rule does not count the pod itself
+    nodes = 0
+    for resource, capacity in enumerate(NODE_CAPACITY):
+        demand = sum(app.requests[resource] * app.replicas for app in apps.values())
+        nodes = max(nodes, math.ceil(demand / capacity))
     return PackingInstance(list(apps.values()), [NODE_CAPACITY] * nodes, ("", "Gi"))

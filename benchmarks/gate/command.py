@@ -85,6 +85,8 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     options.seeds = options.seeds or (SEEDS[:1] if options.quick else SEEDS)
     if options.patterns:
         options.rounds = [r for r in ROUNDS if any(fnmatch(r.name, p) for p in options.patterns)]
+    elif options.quick:
+        options.rounds = [r for r in ROUNDS if r.quick]
     else:
-        options.rounds = [r for r in ROUNDS if r.quick or not options.quick]
+        options.rounds = ROUNDS
     return options

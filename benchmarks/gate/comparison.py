@@ -52,13 +52,15 @@ def relative_loss(result: Tiers, reference: Tiers) -> float:
     """Return the share of the reference's value that is lost in the first differing tier; 0 if none is."""
     if not is_better(reference, result):
         return 0.0
-    ours, theirs = comparable_tiers(result, reference)[-1]
-    return abs((ours.value - theirs.value) / theirs.value) if theirs.value else math.inf
+    tier, reference_tier = comparable_tiers(result, reference)[-1]
+    return (
+        abs((tier.value - reference_tier.value) / reference_tier.value) if reference_tier.value else math.inf
+    )
 
 
-def excluding_tier(bounds: Tiers, plan: Tiers) -> tuple[TierResult, TierResult] | None:
+def excluding_tier(result: Tiers, other_result: Tiers) -> tuple[TierResult, TierResult] | None:
     """Return the tier whose bound excludes another result's plan, with that plan's tier; or None."""
-    pairs = comparable_tiers(bounds, plan)
+    pairs = comparable_tiers(result, other_result)
     return next(((one, other) for one, other in pairs if one.bound_excludes(other.value)), None)
 
 
@@ -76,16 +78,22 @@ def describe_difference(result: Tiers, reference: Tiers) -> tuple[str, str]:
     """Return a verdict and the first difference: in a value, or else in a bound."""
     pairs = comparable_tiers(result, reference)
     if is_better(result, reference) or is_better(reference, result):
-        ours, theirs = pairs[-1]
+        tier, reference_tier = pairs[-1]
         loss = relative_loss(result, reference)
-        verdict = "WORSE" if loss > MAX_LOSS else "tolerated" if loss else "better"
-        bounds = f"bound {_number(theirs.bound)} -> {_number(ours.bound)}"
-        return verdict, f"{ours.name} {_number(theirs.value)} -> {_number(ours.value)} ({bounds})"
-    for ours, theirs in pairs:
-        if ours.bound_excludes(theirs.bound) or theirs.bound_excludes(ours.bound):
-            verdict = "tighter" if ours.bound_excludes(theirs.bound) else "looser"
-            bounds = f"bound {_number(theirs.bound)} -> {_number(ours.bound)}"
-            return verdict, f"{ours.name} {_number(ours.value)} ({bounds})"
+        if loss > MAX_LOSS:
+            verdict = "WORSE"
+        elif loss > 0:
+            verdict = "tolerated"
+        else:
+            verdict = "better"
+        bounds = f"bound {_number(reference_tier.bound)} -> {_number(tier.bound)}"
+        values = f"{_number(reference_tier.value)} -> {_number(tier.value)}"
+        return verdict, f"{tier.name} {values} ({bounds})"
+    for tier, reference_tier in pairs:
+        if tier.bound_excludes(reference_tier.bound) or reference_tier.bound_excludes(tier.bound):
+            verdict = "tighter" if tier.bound_excludes(reference_tier.bound) else "looser"
+            bounds = f"bound {_number(reference_tier.bound)} -> {_number(tier.bound)}"
+            return verdict, f"{tier.name} {_number(tier.value)} ({bounds})"
     return "same", describe_gap(result)
 
 

@@ -26,7 +26,7 @@ class Record(NamedTuple):
     Attributes
     ----------
     digest : str
-        Of the input.
+        The digest of the round's input.
     baseline : Tiers
         The accepted result at the round's limit. Losses are measured against it.
     best : Tiers
@@ -56,17 +56,17 @@ class Verdict(NamedTuple):
 
 def judge(digest: str, result: Tiers, record: Record | None, reference: Tiers | None = None) -> Verdict:
     """Compare a result with another checkout's `reference`, or else with the stored baseline."""
-    known = {}
+    earlier_results = {}
     if record is not None and record.describes(digest, result):
-        known["best-known"] = record.best
+        earlier_results["best-known"] = record.best
     if reference is not None:
         if _names(reference) != _names(result):
             return Verdict("CHANGED", "the two checkouts report different tiers")
-        known["other checkout's"] = reference
-    for owner, other in known.items():
+        earlier_results["other checkout's"] = reference
+    for source, other in earlier_results.items():
         for bounds, plan, message in (
-            (result, other, f"this bound excludes the {owner} plan"),
-            (other, result, f"the {owner} bound excludes this plan"),
+            (result, other, f"this bound excludes the {source} plan"),
+            (other, result, f"the {source} bound excludes this plan"),
         ):
             if (pair := excluding_tier(bounds, plan)) is not None:
                 tier, excluded = pair
@@ -75,7 +75,7 @@ def judge(digest: str, result: Tiers, record: Record | None, reference: Tiers | 
         return Verdict(*describe_difference(result, reference))
     if record is None:
         return Verdict("new", describe_gap(result))
-    if not known:
+    if not earlier_results:
         return Verdict("CHANGED", "the input or the tiers differ from the stored ones")
     return Verdict(*describe_difference(result, record.baseline))
 
@@ -83,7 +83,11 @@ def judge(digest: str, result: Tiers, record: Record | None, reference: Tiers | 
 def updated_record(
     digest: str, result: Tiers, record: Record | None, *, scaled: bool, accept_worse: bool
 ) -> Record | None:
-    """Return the record after a result that does not contradict it. A scaled run sets no baseline."""
+    """Return the record after a result that does not contradict it.
+
+    A `scaled` run had another limit than the round's, so it sets no baseline. `accept_worse` replaces the
+    baseline even if the result is worse or the input has changed.
+    """
     if record is None or not record.describes(digest, result):
         replaces = not scaled and (record is None or accept_worse)
         return Record(digest, result, result) if replaces else record

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any, Final, Literal
 
 SEEDS: Final = (1, 2, 3)
-"""Each seeds both the generator and the search. The quick subset uses the first."""
+"""Each seed applies to both the generator and the search. The quick subset uses the first."""
 
 
 @dataclass(frozen=True)
@@ -75,8 +75,35 @@ ROUNDS: Final = (
     GateRound("fleet-stateful", "fleet nodes=100 shape=stateful", 10),
     GateRound("many-workloads", "planted nodes=100 pods_per_node=13 apps=100", quick=True),
     GateRound("many-requests", "planted nodes=50 pods_per_node=20 apps=700 requests=distinct", 10),
-    GateRound("rebalance-free", "production nodes=40 situation=sparse", 10, True, "rebalance", _FREE_NODES),
-    GateRound("rebalance-price", "production nodes=100 situation=sparse", 20, False, "rebalance", _CHEAPEST),
-    GateRound("provision", "production nodes=30 situation=zone-loss", 10, True, "provision", _CATALOGUE),
-    GateRound("consolidate", "production nodes=15 situation=sparse", 10, True, "consolidate", _CATALOGUE),
+    GateRound(
+        "rebalance-free",
+        "production nodes=40 situation=sparse",
+        10,
+        quick=True,
+        operation="rebalance",
+        options=_FREE_NODES,
+    ),
+    GateRound(
+        "rebalance-price",
+        "production nodes=100 situation=sparse",
+        20,
+        operation="rebalance",
+        options=_CHEAPEST,
+    ),
+    GateRound(
+        "provision",
+        "production nodes=30 situation=zone-loss",
+        10,
+        quick=True,
+        operation="provision",
+        options=_CATALOGUE,
+    ),
+    GateRound(
+        "consolidate",
+        "production nodes=15 situation=sparse",
+        10,
+        quick=True,
+        operation="consolidate",
+        options=_CATALOGUE,
+    ),
 )

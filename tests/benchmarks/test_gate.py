@@ -45,9 +45,11 @@ def tiers(gate):
     ],
 )
 def test_first_differing_tier_decides_verdict(gate, tiers, placed, evicted, label):
-    known, result = tiers((1000, 1010), (20, 10)), tiers(placed, evicted)
-    against_record = gate.records.judge("input", result, gate.records.Record("input", known, known))
-    against_checkout = gate.records.judge("input", result, None, known)
+    stored_tiers, result = tiers((1000, 1010), (20, 10)), tiers(placed, evicted)
+    against_record = gate.records.judge(
+        "input", result, gate.records.Record("input", stored_tiers, stored_tiers)
+    )
+    against_checkout = gate.records.judge("input", result, None, stored_tiers)
     assert against_record.label == against_checkout.label == label
     assert against_record.fails == (label in ("WORSE", "UNSOUND"))
 
@@ -82,8 +84,8 @@ def test_best_result_keeps_bounds_only_down_to_first_difference(gate, tiers):
     [(6, False, False, 6, 6), (6, True, False, 5, 6), (4, False, False, 5, 5), (4, False, True, 4, 5)],
 )
 def test_update_lowers_baseline_only_if_accepted(gate, tiers, placed, scaled, accept, baseline, best):
-    known = tiers((5, 9), (0, 0))
-    record = gate.records.Record("input", known, known)
+    stored_tiers = tiers((5, 9), (0, 0))
+    record = gate.records.Record("input", stored_tiers, stored_tiers)
     result = tiers((placed, 9), (0, 0))
     updated = gate.records.updated_record("input", result, record, scaled=scaled, accept_worse=accept)
     assert (updated.baseline[0].value, updated.best[0].value) == (baseline, best)
@@ -114,7 +116,8 @@ def test_gate_stores_new_row_and_fails_once_better_plan_is_known(gate, tmp_path,
     assert gate.command.main([*arguments, "--update"]) == 0
     stored = json.loads(file.read_text())
     first_tier = stored["spread-fallback/1"]["best"][0]
-    first_tier[2:] = [first_tier[2] + 1] * 2
+    name, sense, value, _bound = first_tier
+    first_tier[:] = [name, sense, value + 1, value + 1]
     file.write_text(json.dumps(stored))
     assert gate.command.main(arguments) == 1
     assert "this bound excludes the best-known plan" in capsys.readouterr().out

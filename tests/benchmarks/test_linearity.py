@@ -35,7 +35,6 @@ def count_calls(linearity, dimension, size):
 
 @pytest.mark.parametrize("dimension", ["workloads", "requests", "terms", "pdbs", "namespaces", "labels"])
 def test_ten_times_the_input_takes_at_most_eleven_times_the_calls(linearity, dimension):
-    linearity.run_stages(
-        linearity.cluster_text(dimension, 4), lambda stage: None
-    )  # fills the caches of imports and schemas
+    # Warm up imports and schema caches.
+    linearity.run_stages(linearity.cluster_text(dimension, 4), lambda stage: None)
     assert count_calls(linearity, dimension, 200) <= 11 * count_calls(linearity, dimension, 20)

@@ -1,4 +1,4 @@
-"""The benchmarks still run, and each writes nothing but its own section of the page."""
+"""The benchmarks still run, and each writes only its own section of the page."""
 
 import importlib
 import re
@@ -26,8 +26,8 @@ def test_small_case_of_every_benchmark_runs(benchmarks):
     page = importlib.import_module("benchmarks.page")
     assert specs
     for spec in specs.values():
-        assert spec.quick
-        for case in spec.quick:
+        assert spec.quick_cases
+        for case in spec.quick_cases:
             row = {**case, **spec.measure(**case), "peak_mb": 1.0}
             heading, rule, *lines = page.table(spec, [row])
             assert lines
@@ -36,10 +36,10 @@ def test_small_case_of_every_benchmark_runs(benchmarks):
 
 def test_full_and_quick_cases_have_same_arguments(benchmarks):
     for spec in benchmarks.load_all().values():
-        assert {frozenset(case) for case in spec.cases} == {frozenset(case) for case in spec.quick}
+        assert {frozenset(case) for case in spec.cases} == {frozenset(case) for case in spec.quick_cases}
 
 
-def test_two_benchmarks_of_one_name_are_refused(benchmarks):
+def test_duplicate_benchmark_name_is_rejected(benchmarks):
     spec = next(iter(benchmarks.load_all().values()))
     with pytest.raises(ValueError, match=f"two benchmarks are called '{spec.name}'"):
         benchmarks.register(spec)
@@ -83,13 +83,13 @@ other
 )
 def test_section_is_replaced_or_appended(benchmarks, name, expected):
     page = importlib.import_module("benchmarks.page")
-    assert page.replace(PAGE, name, "new") == expected
+    assert page.replace_section(PAGE, name, "new") == expected
 
 
 def test_section_without_end_marker_raises(benchmarks):
     page = importlib.import_module("benchmarks.page")
     with pytest.raises(ValueError, match="the section of a has no end marker"):
-        page.replace("<!-- benchmark: a -->\nold\n", "a", "new")
+        page.replace_section("<!-- benchmark: a -->\nold\n", "a", "new")
 
 
 @pytest.mark.slow
@@ -111,5 +111,5 @@ def test_tables_name_version_and_cpu(benchmarks, tmp_path):
     page = importlib.import_module("benchmarks.page")
     (tmp_path / "cpuinfo").write_text("model : 1\nmodel name : Example 9000\n")
     assert page.cpu_model(tmp_path / "cpuinfo") == "Example 9000"
-    assert f"kubestow {kubestow.__version__}," in page.machine()
-    assert page.cpu_model() in page.machine()
+    assert f"kubestow {kubestow.__version__}," in page.environment_summary()
+    assert page.cpu_model() in page.environment_summary()

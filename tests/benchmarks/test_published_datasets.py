@@ -25,7 +25,7 @@ def rows(instance):
     return [(app.requests, app.replicas, app.conflicts, app.max_per_node) for app in instance.apps]
 
 
-def placed(instance):
+def placed_count(instance):
     return len(ks.solve(ks.Cluster(snapshot_of(instance.manifests())), workers=1).placed)
 
 
@@ -43,9 +43,9 @@ def test_tianchi_subset_selects_by_machine_or_else_by_container_number(published
 
 def test_tianchi_limit_per_node_and_conflict_hold_in_the_manifests(published):
     instance = published.tianchi.read_tianchi(TIANCHI)
-    assert placed(instance) == 6
+    assert placed_count(instance) == 6
     instance.capacities = [(1000, 1000)]
-    assert placed(instance) == 4  # two of the first app, and the second app without the third
+    assert placed_count(instance) == 4  # two of the first app, and the second app without the third
 
 
 def test_roadef_keeps_capacities_requests_and_services(published):
@@ -58,10 +58,10 @@ def test_roadef_keeps_capacities_requests_and_services(published):
 def test_roadef_services_and_extended_resources_hold_in_the_manifests(published, machines, expected):
     instance = published.read_roadef(ROADEF)
     instance.capacities = [instance.capacities[machine] for machine in machines]
-    assert placed(instance) == expected
+    assert placed_count(instance) == expected
 
 
-def test_gzipped_file_reads_like_the_plain_one(published, tmp_path):
+def test_gzipped_file_reads_like_uncompressed_file(published, tmp_path):
     (tmp_path / "model.txt.gz").write_bytes(gzip.compress(ROADEF.read_bytes()))
     assert published.read_roadef(tmp_path / "model.txt") == published.read_roadef(ROADEF)
 

@@ -16,7 +16,7 @@ from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.ordering.decoding import assign_pods
 
-from . import RivalResult
+from . import BaselineResult
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -26,21 +26,22 @@ if TYPE_CHECKING:
 
 UNBOUNDED = 2**62
 Row = tuple[float, float, list[int], list[float]]
+"""A linear row: its lower limit, upper limit, columns and coefficients."""
 
 
-def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
-    """Plan a round."""
+def plan(problem: Problem, seconds: float, workers: int) -> BaselineResult:
+    """Solve the tiers in order, each with half of the remaining time."""
     try:
         highspy = import_module("highspy")
     except ImportError:
-        return RivalResult(note="HiGHS is not installed")
+        return BaselineResult(note="HiGHS is not installed")
     deadline = time.monotonic() + seconds
     model = RoundModel(problem, SolveOptions(time_limit=seconds))
     context = model.context
     try:
         solver = _build(highspy, context.model.proto)
     except NotImplementedError as error:
-        return RivalResult(note=str(error))
+        return BaselineResult(note=str(error))
     solver.setOptionValue("threads", workers)
     bounds: dict[str, int] = {}
     values: np.ndarray[Any, Any] | None = None
@@ -52,8 +53,8 @@ def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
             proven = False
             break
         _set_objective(highspy, solver, goal, len(context.model.proto.variables))
-        share = remaining if number == len(goals) - 1 else remaining / 2
-        solver.setOptionValue("time_limit", solver.getRunTime() + share)  # HiGHS accumulates run time
+        tier_seconds = remaining if number == len(goals) - 1 else remaining / 2
+        solver.setOptionValue("time_limit", solver.getRunTime() + tier_seconds)  # HiGHS accumulates run time
         if values is not None:
             start = highspy.HighsSolution()
             start.col_value = values.tolist()
@@ -70,9 +71,9 @@ def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
         values = np.rint(solver.getSolution().col_value).astype(np.int64)
         _fix_objective(solver, goal, values)
     if values is None:
-        return RivalResult(None, bounds, False, "no solution in time")
+        return BaselineResult(None, bounds, False, "no solution in time")
     solution = model.variable_index.solution(values)
-    return RivalResult(assign_pods(problem, solution), bounds, proven)
+    return BaselineResult(assign_pods(problem, solution), bounds, proven)
 
 
 def _round_bound(bound: float, goal: Goal) -> int:
@@ -80,7 +81,7 @@ def _round_bound(bound: float, goal: Goal) -> int:
 
 
 def _build(highspy: Any, proto: Any) -> Any:
-    """Hand a CP-SAT model to HiGHS, row by row."""
+    """Return a HiGHS solver that holds the linearised CP-SAT model."""
     lower, upper = [], []
     for variable in proto.variables:
         low, *_, high = list(variable.domain)
@@ -116,7 +117,7 @@ def _build(highspy: Any, proto: Any) -> Any:
 
 
 def rows_of(constraint: Any, lower: Sequence[int], upper: Sequence[int]) -> Iterator[Row]:
-    """Yield linear rows that admit exactly what a constraint of CP-SAT admits.
+    """Yield linear rows with the same integer solutions as a CP-SAT constraint.
 
     Raises
     ------
@@ -129,22 +130,25 @@ def rows_of(constraint: Any, lower: Sequence[int], upper: Sequence[int]) -> Iter
         low, *middle, high = list(linear.domain)
         if middle:
             raise NotImplementedError("no rows with gaps")
-        yield from _enforced(list(linear.vars), list(linear.coeffs), low, high, enforcement, lower, upper)
+        yield from _linear_rows(list(linear.vars), list(linear.coeffs), low, high, enforcement, lower, upper)
     elif constraint.has_bool_or():
-        yield _literals(list(constraint.bool_or.literals), 1, UNBOUNDED, enforcement)
+        yield _literal_row(list(constraint.bool_or.literals), 1, UNBOUNDED, enforcement)
     elif constraint.has_bool_and():
         for literal in list(constraint.bool_and.literals):
-            yield _literals([literal], 1, UNBOUNDED, enforcement)
+            yield _literal_row([literal], 1, UNBOUNDED, enforcement)
     elif constraint.has_at_most_one() and not enforcement:
-        yield _literals(list(constraint.at_most_one.literals), -UNBOUNDED, 1, enforcement)
+        yield _literal_row(list(constraint.at_most_one.literals), -UNBOUNDED, 1, enforcement)
     elif constraint.has_exactly_one() and not enforcement:
-        yield _literals(list(constraint.exactly_one.literals), 1, 1, enforcement)
+        yield _literal_row(list(constraint.exactly_one.literals), 1, 1, enforcement)
     else:
         raise NotImplementedError("no such rows")
 
 
-def _literals(literals: list[int], low: int, high: int, enforcement: list[int]) -> Row:
-    """Return a row over literals; an enforced row must have a lower limit of 1."""
+def _literal_row(literals: list[int], low: int, high: int, enforcement: list[int]) -> Row:
+    """Return a row over literals; an enforced row must have a lower limit of 1.
+
+    In CP-SAT, a literal k < 0 is the negation of variable -k - 1.
+    """
     signs = [(k, 1.0) if k >= 0 else (-k - 1, -1.0) for k in literals]
     negated = sum(sign < 0 for _, sign in signs)
     signs += [(k, -1.0) if k >= 0 else (-k - 1, 1.0) for k in enforcement]
@@ -156,7 +160,7 @@ def _literals(literals: list[int], low: int, high: int, enforcement: list[int]) 
     )
 
 
-def _enforced(
+def _linear_rows(
     variables: list[int],
     weights: list[int],
     low: int,
@@ -165,6 +169,7 @@ def _enforced(
     lower: Sequence[int],
     upper: Sequence[int],
 ) -> Iterator[Row]:
+    """Yield a linear constraint; if it has enforcement literals, yield a big-M row for each side."""
     min_activity = sum(c * (lower[v] if c > 0 else upper[v]) for v, c in zip(variables, weights, strict=True))
     max_activity = sum(c * (upper[v] if c > 0 else lower[v]) for v, c in zip(variables, weights, strict=True))
     coefficients = [float(c) for c in weights]
@@ -180,12 +185,22 @@ def _enforced(
     index = [*variables, *(k for k, _ in literals)]
     if high < max_activity:
         big_m = max_activity - high
-        extra = [float(big_m) if true else -float(big_m) for _, true in literals]
-        yield (-np.inf, high + big_m * sum(true for _, true in literals), index, [*coefficients, *extra])
+        extra = [float(big_m) if positive else -float(big_m) for _, positive in literals]
+        yield (
+            -np.inf,
+            high + big_m * sum(positive for _, positive in literals),
+            index,
+            [*coefficients, *extra],
+        )
     if low > min_activity:
         big_m = low - min_activity
-        extra = [-float(big_m) if true else float(big_m) for _, true in literals]
-        yield (low - big_m * sum(true for _, true in literals), np.inf, index, [*coefficients, *extra])
+        extra = [-float(big_m) if positive else float(big_m) for _, positive in literals]
+        yield (
+            low - big_m * sum(positive for _, positive in literals),
+            np.inf,
+            index,
+            [*coefficients, *extra],
+        )
 
 
 def _set_objective(highspy: Any, solver: Any, goal: Goal, variables: int) -> None:

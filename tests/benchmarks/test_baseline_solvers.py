@@ -42,7 +42,7 @@ ROUNDS = {
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ROUNDS)
 def test_all_solvers_prove_same_optimum(name):
-    results = module("contest").contest(ROUNDS[name](), seconds=AMPLE_SECONDS, workers=1)
+    results = module("methods").run_methods(ROUNDS[name](), seconds=AMPLE_SECONDS, workers=1)
     ours = results["ours"]
     assert ours.proven
     for solver_name in ("booleans", "counts", "mip"):
@@ -56,22 +56,22 @@ def test_all_solvers_prove_same_optimum(name):
 @pytest.mark.slow
 def test_unsupported_constraint_is_noted():
     with_affinity = cluster(node("a"), pod("p").req(cpu="1").label(app="p").anti("hostname"))
-    result = module("contest").contest(with_affinity, 5, ["booleans"])["booleans"]
+    result = module("methods").run_methods(with_affinity, 5, ["booleans"])["booleans"]
     assert (result.values, result.note) == (None, "no affinity")
 
 
 @pytest.mark.slow
 def test_model_not_built_in_time_gives_no_plan():
-    result = module("contest").contest(ROUNDS["packing with priorities"](), 0.0, ["booleans"])["booleans"]
+    result = module("methods").run_methods(ROUNDS["packing with priorities"](), 0.0, ["booleans"])["booleans"]
     assert (result.values, result.note) == (None, "not built in time")
 
 
 @pytest.mark.slow
 def test_baseline_crash_raises(monkeypatch):
-    contest = module("contest")
-    monkeypatch.setitem(contest.BASELINE_SOLVERS, "counts", "benchmarks.rivals.nobody")
+    methods = module("methods")
+    monkeypatch.setitem(methods.BASELINE_SOLVERS, "counts", "benchmarks.baseline_solvers.nobody")
     with pytest.raises(RuntimeError, match="counts failed"):
-        contest.contest(ROUNDS["packing with priorities"](), 1, ["counts"])
+        methods.run_methods(ROUNDS["packing with priorities"](), 1, ["counts"])
 
 
 @pytest.mark.parametrize(
@@ -100,7 +100,7 @@ def test_baseline_crash_raises(monkeypatch):
     ],
 )
 def test_highs_rows_are_equivalent_to_cp_sat_constraint(add_constraint):
-    mip = module("rivals.mip")
+    mip = module("baseline_solvers.mip")
     model = cp_model.CpModel()
     variables = [model.new_bool_var(f"x{k}") for k in range(4)]
     add_constraint(model, variables)
@@ -121,16 +121,16 @@ def test_benchmark_resumes_after_last_case(tmp_path, monkeypatch):
     monkeypatch.setattr(runner, "RESULTS", tmp_path)
     measured = []
 
-    def apart(spec, case):
+    def fake_measure(spec, case):
         measured.append(case["n"])
         return {**case, "square": case["n"] ** 2}
 
-    monkeypatch.setattr(runner, "_run_in_process", apart)
+    monkeypatch.setattr(runner, "_run_in_process", fake_measure)
     cases = tuple({"n": n} for n in (1, 2, 3))
     spec = registry.BenchSpec("squares", "Squares", "", cases, cases[:1], lambda n: {}, ())
     first = runner.run(spec)
     assert [next(first)["square"], next(first)["square"]] == [1, 4]
-    assert [row["square"] for row in runner.rows_so_far(spec)] == [1, 4]
+    assert [row["square"] for row in runner.stored_rows_in_order(spec)] == [1, 4]
     assert [row["square"] for row in runner.run(spec, resume=True)] == [1, 4, 9]
     assert measured == [1, 2, 3]
     assert len([json.loads(line) for line in (tmp_path / "squares.jsonl").read_text().splitlines()]) == 3
@@ -140,16 +140,18 @@ def test_benchmark_resumes_after_last_case(tmp_path, monkeypatch):
 def test_packing_rows_aggregate_by_nodes_and_time():
     packing_ = module("packing")
 
-    def row(ways, share, every=1):
-        shares = {f"{solver_name}_{metric}": share for solver_name in ways for metric in packing_.SHARES}
-        return {"nodes": 4, "seconds": 1.0, "ways": ways, "every": every, "count": 10, **shares}
+    def row(methods, successes, every=1):
+        shares = {
+            f"{solver_name}_{metric}": successes for solver_name in methods for metric in packing_.OUTCOMES
+        }
+        return {"nodes": 4, "seconds": 1.0, "methods": methods, "every": every, "count": 10, **shares}
 
-    contested, kubestow_only = row(packing_.ALL_SOLVERS, 5), row(("ours",), 10)
-    [line] = packing_.fold([contested, kubestow_only])
+    with_baselines, kubestow_only = row(packing_.ALL_SOLVERS, 5), row(("ours",), 10)
+    [line] = packing_.by_nodes_and_limit([with_baselines, kubestow_only])
     assert (line["count"], line["ours"]) == (20, "75% · 75% · 75%")
-    assert (line["rivals"], line["mip"], line["best"]) == (10, "50% · 50% · 50%", "50%")
-    [line] = packing_.fold([row(packing_.ALL_SOLVERS, 5, every=3), kubestow_only])
-    assert (line["count"], line["ours"]) == (10, "100% · 100% · 100%"), "cells left out weigh nothing"
-    assert (line["rivals"], line["mip"]) == (10, "50% · 50% · 50%")
-    [line] = packing_.fold([kubestow_only])
-    assert (line["rivals"], line["mip"], line["best"]) == (0, "– · – · –", "–")
+    assert (line["baseline_count"], line["mip"], line["best"]) == (10, "50% · 50% · 50%", "50%")
+    [line] = packing_.by_nodes_and_limit([row(packing_.ALL_SOLVERS, 5, every=3), kubestow_only])
+    assert (line["count"], line["ours"]) == (10, "100% · 100% · 100%"), "sampled rows do not count"
+    assert (line["baseline_count"], line["mip"]) == (10, "50% · 50% · 50%")
+    [line] = packing_.by_nodes_and_limit([kubestow_only])
+    assert (line["baseline_count"], line["mip"], line["best"]) == (0, "– · – · –", "–")

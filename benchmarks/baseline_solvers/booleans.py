@@ -1,4 +1,4 @@
-"""One Boolean for each pod and node, straight in CP-SAT: the published constraint-programming fallback.
+"""One Boolean for each pod and node, solved by CP-SAT: the published constraint-programming fallback.
 
     x[p,n] in {0,1}, Σ_n x[p,n] <= 1, Σ_p request(p)·x[p,n] <= free(n) + requests of the victims on n
 
@@ -22,7 +22,7 @@ from kubestow.framework.rules.spread import eligible_nodes, group_key, hard_cons
 from kubestow.models import tiers
 from kubestow.solver.ordering.assignment import Assignment
 
-from . import RivalResult
+from . import BaselineResult
 
 if TYPE_CHECKING:
     from ortools.sat.python import cp_model
@@ -35,16 +35,16 @@ class _BuildTimeout(Exception):
     """The time was up before the model was built."""
 
 
-def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
-    """Plan a round."""
+def plan(problem: Problem, seconds: float, workers: int) -> BaselineResult:
+    """Build and solve the model; building counts against the time limit."""
     unsupported = _unsupported_feature(problem)
     if unsupported:
-        return RivalResult(note=f"no {unsupported}")
+        return BaselineResult(note=f"no {unsupported}")
     deadline = time.monotonic() + seconds
     try:
-        return _Model(problem, deadline).search(workers)
+        return _BooleanModel(problem, deadline).search(workers)
     except _BuildTimeout:
-        return RivalResult(note="not built in time")
+        return BaselineResult(note="not built in time")
 
 
 def _unsupported_feature(problem: Problem) -> str:
@@ -63,7 +63,9 @@ def _unsupported_feature(problem: Problem) -> str:
     return ""
 
 
-class _Model:
+class _BooleanModel:
+    """The CP-SAT model. `on_node[n][i]` is true if pod i is placed on node n."""
+
     def __init__(self, problem: Problem, deadline: float) -> None:
         from ortools.sat.python import cp_model
 
@@ -89,12 +91,12 @@ class _Model:
             v: victim_class for victim_class in problem.victims for v in victim_class.pods
         }
         for n in range(problem.cluster.n_nodes):
-            self._capacity(n)
-        self._preemptors()
-        self._budgets()
-        self._spread()
+            self._add_capacity(n)
+        self._add_preemptor_rule()
+        self._add_pdbs()
+        self._add_spread()
 
-    def _capacity(self, n: int) -> None:
+    def _add_capacity(self, n: int) -> None:
         if time.monotonic() > self.deadline:
             raise _BuildTimeout
         problem = self.problem
@@ -112,7 +114,7 @@ class _Model:
         slots = [1] * len(on_node) + [-1] * len(victims)
         add_at_most(self.model, slots, columns, [1] * len(columns), int(problem.slots_now[n]))
 
-    def _preemptors(self) -> None:
+    def _add_preemptor_rule(self) -> None:
         """Allow an eviction only if a higher-priority pod is placed on the victim's node."""
         for v, evicted in self.evicted.items():
             victim_class = self.victim_class_of[v]
@@ -124,7 +126,7 @@ class _Model:
             ]
             self.model.add_bool_or([*incoming, evicted.negated()])
 
-    def _budgets(self) -> None:
+    def _add_pdbs(self) -> None:
         """Count each eviction beyond a PDB's allowance as a violation."""
         for b, budget in enumerate(self.problem.budgets):
             charged = [v for v in self.evicted if b in self.victim_class_of[v].charges]
@@ -137,67 +139,71 @@ class _Model:
             within_budget = sum(self.evicted[v] - self.violating[v] for v in charged)
             self.model.add(within_budget <= budget.allowed)
 
-    def _spread(self) -> None:
+    def _add_spread(self) -> None:
         cluster = self.problem.cluster
-        carriers: dict[object, tuple[SpreadConstraint, list[int]]] = {}
+        pods_by_constraint: dict[object, tuple[SpreadConstraint, list[int]]] = {}
         for cls in self.problem.classes:
             for constraint in hard_constraints(cluster, cls.pod):
                 key = group_key(cluster, cls.pod, constraint)
-                carriers.setdefault(key, (constraint, []))[1].extend(cls.pods)
-        for constraint, pods in carriers.values():
+                pods_by_constraint.setdefault(key, (constraint, []))[1].extend(cls.pods)
+        for constraint, pods in pods_by_constraint.values():
             if time.monotonic() > self.deadline:
                 raise _BuildTimeout
-            self._skew(constraint, pods)
+            self._add_max_skew(constraint, pods)
 
-    def _skew(self, constraint: SpreadConstraint, pods: list[int]) -> None:
+    def _add_max_skew(self, constraint: SpreadConstraint, pods: list[int]) -> None:
         """Limit the final skew of every domain that receives a pod with this constraint."""
         cluster, state = self.problem.cluster, self.problem.state
         representative = pods[0]
-        ids = cluster.domains(constraint.topology_key).ids
-        counting = np.flatnonzero(eligible_nodes(cluster, representative, constraint) & (ids >= 0)).tolist()
-        matching = self.problem.by_labels(lambda i: spread_matches(cluster, constraint, representative, i))
-        domains = sorted({int(ids[n]) for n in counting})
+        domain_ids = cluster.domains(constraint.topology_key).ids
+        counted_nodes = np.flatnonzero(
+            eligible_nodes(cluster, representative, constraint) & (domain_ids >= 0)
+        ).tolist()
+        matches_selector = self.problem.by_labels(
+            lambda i: spread_matches(cluster, constraint, representative, i)
+        )
+        domains = sorted({int(domain_ids[n]) for n in counted_nodes})
         terms: dict[int, list[cp_model.LinearExprT]] = {d: [] for d in domains}
         incoming: dict[int, list[cp_model.IntVar]] = {d: [] for d in domains}
-        fixed = dict.fromkeys(domains, 0)
-        carried = set(pods)
-        on_counting = set(counting)
-        for i in (*cluster.bound,):
+        running_counts = dict.fromkeys(domains, 0)
+        constrained_pods = set(pods)
+        counted_node_set = set(counted_nodes)
+        for i in cluster.bound:
             n = int(state.node_of[i])
-            if n in on_counting and not cluster.pods[i].terminating and matching(i):
-                fixed[int(ids[n])] += 1
+            if n in counted_node_set and not cluster.pods[i].terminating and matches_selector(i):
+                running_counts[int(domain_ids[n])] += 1
                 if i in self.evicted:
-                    terms[int(ids[n])].append(-self.evicted[i])
+                    terms[int(domain_ids[n])].append(-self.evicted[i])
         for n in range(cluster.n_nodes):
             for i, x in self.on_node[n].items():
-                if i in carried and ids[n] < 0:
+                if i in constrained_pods and domain_ids[n] < 0:
                     self.model.add(x == 0)
-                elif n in on_counting and matching(i):
-                    terms[int(ids[n])].append(x)
-                if i in carried and ids[n] >= 0:
-                    incoming[int(ids[n])].append(x)
-        lowest = self.model.new_int_var(0, len(cluster.pods), "")
+                elif n in counted_node_set and matches_selector(i):
+                    terms[int(domain_ids[n])].append(x)
+                if i in constrained_pods and domain_ids[n] >= 0:
+                    incoming[int(domain_ids[n])].append(x)
+        min_count = self.model.new_int_var(0, len(cluster.pods), "")
         below_min_domains = len(domains) < constraint.min_domains
         for d in domains:
-            self.model.add(lowest <= fixed[d] + sum(terms[d]))
+            self.model.add(min_count <= running_counts[d] + sum(terms[d]))
         if below_min_domains:
-            self.model.add(lowest == 0)
+            self.model.add(min_count == 0)
         for d in domains:
             if incoming[d]:
                 receives_pod = self.model.new_bool_var("")
                 self.model.add_max_equality(receives_pod, incoming[d])
-                slack = int(constraint.max_skew - fixed[d])
-                row = self.model.add(sum(terms[d]) <= lowest + slack)
+                slack = int(constraint.max_skew - running_counts[d])
+                row = self.model.add(sum(terms[d]) <= min_count + slack)
                 row.only_enforce_if(receives_pod)
 
-    def search(self, workers: int) -> RivalResult:
+    def search(self, workers: int) -> BaselineResult:
         """Search the tiers from the highest priority down, each with half of the remaining time."""
         from ortools.sat.python import cp_model
 
         bounds: dict[str, int] = {}
         best: Assignment | None = None
         proven = True
-        goals = list(self._goals())
+        goals = self._goals()
         for number, (name, terms, maximise) in enumerate(goals):
             remaining = self.deadline - time.monotonic()
             if remaining <= 0:
@@ -219,10 +225,11 @@ class _Model:
             bounds[name] = round(solver.best_objective_bound)
             proven &= status == cp_model.OPTIMAL
             self.model.add(total >= value if maximise else total <= value)
-            best = self._read(solver)
-        return RivalResult(best, bounds, proven, "" if best else "no solution in time")
+            best = self._assignment(solver)
+        return BaselineResult(best, bounds, proven, "" if best else "no solution in time")
 
     def _goals(self) -> list[tuple[str, list[cp_model.IntVar], bool]]:
+        """Return each tier's name, the variables that it sums, and whether it is maximised."""
         goals: list[tuple[str, list[cp_model.IntVar], bool]] = []
         for level in self.problem.levels:
             placed = [
@@ -234,20 +241,24 @@ class _Model:
             if placed:
                 goals.append((tiers.scheduled(level), placed, True))
             level_victims = {
-                v: k for v, k in self.victim_class_of.items() if self.problem.belongs_to(k.priority) == level
+                v: cls
+                for v, cls in self.victim_class_of.items()
+                if self.problem.belongs_to(cls.priority) == level
             }
             violations = [self.violating[v] for v in level_victims if v in self.violating]
             if violations:
                 goals.append((tiers.violations(level), violations, False))
-            for priority in sorted({k.priority for k in level_victims.values()}, reverse=True):
+            for priority in sorted({cls.priority for cls in level_victims.values()}, reverse=True):
                 victims = [
-                    self.evicted[v] for v, k in level_victims.items() if k.priority == priority and not k.free
+                    self.evicted[v]
+                    for v, cls in level_victims.items()
+                    if cls.priority == priority and not cls.free
                 ]
                 if victims:
                     goals.append((tiers.evicted(level, priority), victims, False))
         return goals
 
-    def _read(self, solver: cp_model.CpSolver) -> Assignment:
+    def _assignment(self, solver: cp_model.CpSolver) -> Assignment:
         placed = {
             i: n
             for n, on_node in enumerate(self.on_node)

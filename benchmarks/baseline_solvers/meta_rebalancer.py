@@ -13,6 +13,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from kubestow.encoders.build import build_problem
 from kubestow.encoders.mobility import Mobility
@@ -33,7 +34,7 @@ from kubestow.planners.packing.priced_model import base_model
 from kubestow.solver.kernel.search import run_task
 
 
-def free(snapshot: Snapshot, seconds: float, python: str) -> str:
+def describe_free_nodes(snapshot: Snapshot, seconds: float, python: str) -> str:
     """Describe the free nodes and moves of its assignment, and of the part that passes the replay."""
     round_ = move_round(snapshot, MoveRequest(goal="free-nodes"))
     move_spec = round_.mobility
@@ -50,24 +51,26 @@ def free(snapshot: Snapshot, seconds: float, python: str) -> str:
         for p, node in json.loads(result.read_text()).items():
             nodes[int(p)] = int(node)
     placement.assign(nodes)
-    moves = _ordered(placement, move_spec)
+    moves = _ordered_moves(placement, move_spec)
     if error := replay_error(placement.problem, moves):
         raise RuntimeError(error)
     outcome, end = outcome_of(placement.problem, moves)
-    claimed = np.setdiff1d(np.flatnonzero(~move_spec.kept), placement.node)
-    replayed = free_nodes(round_.cluster, move_spec, end).sum()
-    return f"{replayed:,} ({len(claimed):,}); {len(outcome.victims):,} moves ({placement.moved.sum():,})"
+    free_in_assignment = np.setdiff1d(np.flatnonzero(~move_spec.kept), placement.node)
+    free_after_replay = free_nodes(round_.cluster, move_spec, end).sum()
+    node_counts = f"{free_after_replay:,} ({len(free_in_assignment):,})"
+    return f"{node_counts}; {len(outcome.victims):,} moves ({placement.moved.sum():,})"
 
 
 def _encode(placement: Placement, move_spec: Mobility) -> dict[str, Any]:
+    """Return the worker's input: the current assignment, capacity dimensions and anti-affinity groups."""
     cluster, nodes = placement.problem.cluster, range(len(placement.open))
     model = base_model(placement.problem)
     demands = model.demand[placement.pod_class].T.astype(float)
-    dimensions = [
-        ({p: x / unit for p, x in enumerate(demand) if x}, dict(enumerate(capacity / unit)))
-        for demand, capacity, unit in zip(demands, model.capacity.T, demands.max(axis=1), strict=True)
-        if unit
-    ]
+    dimensions = []  # pairs of demand by pod and capacity by node
+    for demand, capacity in zip(demands, model.capacity.T, strict=True):
+        if largest := demand.max():
+            scaled_demand = {p: amount / largest for p, amount in enumerate(demand) if amount}
+            dimensions.append((scaled_demand, dict(enumerate(capacity / largest))))
     by_mask, anti_affinity = defaultdict(list), {}
     for k, (key, _, one, other) in enumerate(conflicts(placement.problem)):
         if key == HOSTNAME and (members := (one & other)[cluster.unit_of[placement.pods]]).any():
@@ -88,7 +91,7 @@ def _encode(placement: Placement, move_spec: Mobility) -> dict[str, Any]:
     }
 
 
-def _ordered(placement: Placement, move_spec: Mobility) -> list[Move]:
+def _ordered_moves(placement: Placement, move_spec: Mobility) -> list[Move]:
     """Order the moves. Without a complete order, pods that cannot reach their target take another."""
     original = {new: old for old, new in move_spec.successors.items()}
     leaving = tuple(sorted(original[pod] for pod in placement.pods[placement.moved]))
@@ -101,20 +104,34 @@ def _ordered(placement: Placement, move_spec: Mobility) -> list[Move]:
     )
     if (order := greedy_order(placement.problem, Relocations(leaving, targets))).is_complete:
         return order.moves
-    state, moves, nodes = placement.problem.state.copy(), list[Move](), np.arange(len(placement.open))
-    in_use, queue, exact = (
-        move_spec.kept | np.isin(nodes, placement.node),
-        np.flatnonzero(placement.moved).tolist(),
-        True,
-    )
-    while queue:
-        for p in queue:
-            if exact or not in_use[placement.origin[p]]:
-                within = nodes == placement.node[p] if exact else in_use
-                state, steps = try_moving(
-                    placement.problem, state, [original[placement.pods[p]]], within, first
-                )
-                moves += steps or ()
-        deferred = [p for p in queue if exact and state.node_of[placement.pods[p]] < 0]
-        queue, exact = deferred, len(deferred) < len(queue)
+    return _best_effort_moves(placement, move_spec, original)
+
+
+def _best_effort_moves(placement: Placement, move_spec: Mobility, original: dict[int, int]) -> list[Move]:
+    """Move pods to their targets in repeated passes, until a pass moves none.
+
+    A last pass sends the pods that remain on nodes to be freed to any node that stays in use.
+    """
+    state = placement.problem.state.copy()
+    nodes = np.arange(len(placement.open))
+    in_use = move_spec.kept | np.isin(nodes, placement.node)
+    moves: list[Move] = []
+
+    def try_move(p: int, allowed_nodes: NDArray[np.bool_]) -> None:
+        nonlocal state
+        pod = original[placement.pods[p]]
+        state, steps = try_moving(placement.problem, state, [pod], allowed_nodes, first)
+        moves.extend(steps or ())
+
+    remaining = np.flatnonzero(placement.moved).tolist()
+    while remaining:
+        for p in remaining:
+            try_move(p, nodes == placement.node[p])
+        blocked = [p for p in remaining if state.node_of[placement.pods[p]] < 0]
+        if len(blocked) == len(remaining):
+            break
+        remaining = blocked
+    for p in remaining:
+        if not in_use[placement.origin[p]]:
+            try_move(p, in_use)
     return moves

@@ -1,6 +1,6 @@
 """Baseline solvers for a round, each modelled as its users would write it.
 
-A baseline solver is a function `plan(problem, seconds, workers) -> RivalResult`. It receives the indexed
+A baseline solver is a function `plan(problem, seconds, workers) -> BaselineResult`. It receives the indexed
 round, including the nodes that pass each pod's static filters, and returns placements and victims. kubestow
 then replays and evaluates them. No baseline solver receives greedy's outcome.
 """
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class RivalResult:
+class BaselineResult:
     """The result of a baseline solver.
 
     Attributes

@@ -9,14 +9,14 @@ from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.ordering.decoding import assign_pods
 
-from . import RivalResult
+from . import BaselineResult
 
 if TYPE_CHECKING:
     from kubestow.encoders.problem import Problem
 
 
-def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
-    """Plan a round."""
+def plan(problem: Problem, seconds: float, workers: int) -> BaselineResult:
+    """Solve the tiers in order, each with half of the remaining time."""
     deadline = time.monotonic() + seconds
     model = RoundModel(problem, SolveOptions(time_limit=seconds, workers=workers))
     bounds: dict[str, int] = {}
@@ -28,7 +28,8 @@ def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
         if remaining <= 0:
             proven = False
             break
-        result = model.search([goal.name], remaining if number == len(goals) - 1 else remaining / 2, _ignore)
+        tier_seconds = remaining if number == len(goals) - 1 else remaining / 2
+        result = model.search([goal.name], tier_seconds, _ignore)
         if result.bound is not None:
             bounds[goal.name] = result.bound
         proven &= result.optimal
@@ -37,7 +38,7 @@ def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
             break
         model.fix(goal.name, result.solution.goals[goal.name])
         best = assign_pods(problem, result.solution)
-    return RivalResult(best, bounds, proven, "" if best else "no solution in time")
+    return BaselineResult(best, bounds, proven, "" if best else "no solution in time")
 
 
 def _ignore(value: int | None, bound: int | None) -> None:

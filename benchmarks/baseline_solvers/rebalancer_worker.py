@@ -14,6 +14,7 @@ ABSOLUTE = 1  # the bindings take enums by number
 
 
 def solve(data: dict[str, Any]) -> Any:
+    """Minimise the nodes in use, then the moves, and return each pod's node."""
     solver = import_module("rebalancer").ProblemSolver(service_name="benchmark", service_scope="nodes")
     solver.set_object_name("pod").set_container_name("node").set_assignment(data["assignment"])
     for k, (demand, capacity) in enumerate(data["dimensions"]):
@@ -27,11 +28,17 @@ def solve(data: dict[str, Any]) -> Any:
     solver.add_constraint(
         {"groupCountSpec": {"name": "apart", "scope": "node", "partitionName": "apart", "limit": limit}}
     )
-    counted = {"scope": "node", "dimension": "pod_count"}
+    pod_count_per_node = {"scope": "node", "dimension": "pod_count"}
     solver.add_goal(
-        {"minimizeContainersSpec": {"name": "nodes", **counted, "filter": {"itemsBlacklist": data["kept"]}}}
+        {
+            "minimizeContainersSpec": {
+                "name": "nodes",
+                **pod_count_per_node,
+                "filter": {"itemsBlacklist": data["kept"]},
+            }
+        }
     )
-    solver.add_goal_boundary().add_goal({"minimizeMovementSpec": {"name": "moves", **counted}})
+    solver.add_goal_boundary().add_goal({"minimizeMovementSpec": {"name": "moves", **pod_count_per_node}})
     moves: list[Any] = [{f"{name}MoveTypeSpec": {}} for name in MOVE_TYPES]
     solver.add_solver(
         {

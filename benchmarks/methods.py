@@ -27,9 +27,16 @@ if TYPE_CHECKING:
     from kubestow.models.plan import Plan
     from kubestow.models.snapshot import Snapshot
 
-BASELINE_SOLVERS = {"booleans": "benchmarks.rivals.booleans", "counts": "benchmarks.rivals.counts"}
-BASELINE_SOLVERS["mip"] = "benchmarks.rivals.mip"
+BASELINE_SOLVERS = {
+    "booleans": "benchmarks.baseline_solvers.booleans",
+    "counts": "benchmarks.baseline_solvers.counts",
+    "mip": "benchmarks.baseline_solvers.mip",
+}
+"""The module of each baseline solver."""
+
 METHODS = ("ours", *BASELINE_SOLVERS, "greedy")
+"""The keys of all methods. `ours` is kubestow's solver, and `greedy` its rebuilt kube-scheduler."""
+
 WITHOUT_BASELINE_SOLVERS = ("ours", "greedy")
 HEADINGS = {
     "ours": "kubestow",
@@ -89,15 +96,15 @@ class Result:
         return tuple(-v if self.senses[name] == "max" else v for name, v in self.values.items())
 
 
-def contest(
-    snapshot: Snapshot, seconds: float, ways: Sequence[str] | None = None, workers: int = 2
+def run_methods(
+    snapshot: Snapshot, seconds: float, methods: Sequence[str] | None = None, workers: int = 2
 ) -> dict[str, Result]:
-    """Solve the round with each method; by default, with all whose model can be built."""
+    """Solve the round with each method; by default, with all that can handle its size."""
     for package in ("ortools.sat.python.cp_model", "highspy"):  # keep imports out of the measured time
         with suppress(ImportError):
             import_module(package)
-    ways = methods_for(snapshot) if ways is None else ways
-    return {method: _run_in_process(method, snapshot, seconds, workers) for method in ways}
+    methods = methods_for(snapshot) if methods is None else methods
+    return {method: _run_in_process(method, snapshot, seconds, workers) for method in methods}
 
 
 def methods_for(snapshot: Snapshot) -> list[str]:
@@ -105,15 +112,15 @@ def methods_for(snapshot: Snapshot) -> list[str]:
     if len(snapshot.nodes) > MAX_NODES:
         return list(WITHOUT_BASELINE_SOLVERS)
     pending = sum(1 for pod in snapshot.pods if not pod.spec.node_name)
-    return [
-        method for method in METHODS if method != "booleans" or pending * len(snapshot.nodes) <= MAX_PAIRS
-    ]
+    if pending * len(snapshot.nodes) > MAX_PAIRS:
+        return [method for method in METHODS if method != "booleans"]
+    return list(METHODS)
 
 
 def _run_in_process(method: str, snapshot: Snapshot, seconds: float, workers: int) -> Result:
     context = multiprocessing.get_context("fork")
     receiver, sender = context.Pipe(duplex=False)
-    process = context.Process(target=_serve, args=(sender, method, snapshot, seconds, workers))
+    process = context.Process(target=_solve_in_child, args=(sender, method, snapshot, seconds, workers))
     start = time.monotonic()
     process.start()
     sender.close()
@@ -132,23 +139,26 @@ def _run_in_process(method: str, snapshot: Snapshot, seconds: float, workers: in
         receiver.close()
 
 
-def _serve(connection: Connection, method: str, snapshot: Snapshot, seconds: float, workers: int) -> None:
+def _solve_in_child(
+    connection: Connection, method: str, snapshot: Snapshot, seconds: float, workers: int
+) -> None:
+    """Send the fields of a `Result` to the parent process, or the traceback as a string."""
     resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY, MAX_MEMORY))
-    begin = time.monotonic()
+    start = time.monotonic()
     try:
-        result = _plan(method, snapshot, seconds, workers)
+        result = _solve_with(method, snapshot, seconds, workers)
     except MemoryError:
         result = {"note": "out of memory"}
     except Exception:
         connection.send(traceback.format_exc())
         return
-    result.setdefault("seconds", time.monotonic() - begin)
+    result.setdefault("seconds", time.monotonic() - start)
     peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024  # Linux counts in KiB
     connection.send({**result, "peak_mb": peak})
     connection.close()
 
 
-def _plan(method: str, snapshot: Snapshot, seconds: float, workers: int) -> dict[str, Any]:
+def _solve_with(method: str, snapshot: Snapshot, seconds: float, workers: int) -> dict[str, Any]:
     from kubestow.solver.api import solve, solve_greedy
     from kubestow.solver.options import SolveOptions
 
@@ -201,7 +211,7 @@ def _run_baseline_solver(method: str, snapshot: Snapshot, seconds: float, worker
     }
 
 
-def better(one: Result, other: Result) -> bool:
+def is_better(one: Result, other: Result) -> bool:
     """Whether the first result is better than the second. Any plan is better than none."""
     if one.costs is None or other.costs is None:
         return one.costs is not None and other.costs is None
@@ -223,13 +233,13 @@ def format_result(result: Result) -> str:
     return text + (" ✓" if result.proven else "")
 
 
-def bound_of(result: Result) -> str:
+def format_placement_bounds(result: Result) -> str:
     """Format the bounds of the placement tiers, as `format_result` formats their values."""
     placed = [bound for name, bound in result.bounds.items() if name.startswith("scheduled")]
     return " + ".join(f"{bound:,}" for bound in placed) or "–"
 
 
-def gap_of(result: Result) -> float:
+def placement_gap(result: Result) -> float:
     """Return the relative gap of the first unproven placement tier."""
     for name, bound in result.bounds.items():
         if name.startswith("scheduled") and result.values is not None and result.values[name] != bound:
@@ -237,12 +247,12 @@ def gap_of(result: Result) -> float:
     return 0.0
 
 
-def raw(results: Mapping[str, Result]) -> dict[str, Any]:
-    """Return results as JSON values."""
+def raw_results(results: Mapping[str, Result]) -> dict[str, Any]:
+    """Return the results as a row's `raw` field, from which `with_result_cells` formats the table."""
     return {"raw": {method: asdict(result) for method, result in results.items()}}
 
 
-def present(rows: Sequence[Row]) -> list[dict[str, Any]]:
+def with_result_cells(rows: Sequence[Row]) -> list[dict[str, Any]]:
     """Add formatted table cells to rows of raw results."""
     return [
         {**row, **_cells({method: Result(**fields) for method, fields in row["raw"].items()})} for row in rows
@@ -255,21 +265,21 @@ def _cells(results: Mapping[str, Result]) -> dict[str, Any]:
     return {
         **dict.fromkeys(METHODS, ""),
         **{method: format_result(result) for method, result in results.items()},
-        "bound": bound_of(ours),
-        "gap": gap_of(ours),
-        "closed": f"{proven_tiers} of {len(ours.bounds)}",
-        "took": ours.seconds,
+        "bound": format_placement_bounds(ours),
+        "gap": placement_gap(ours),
+        "proven_tiers": f"{proven_tiers} of {len(ours.bounds)}",
+        "ours_seconds": ours.seconds,
         "ours_mb": ours.peak_mb,
     }
 
 
-def columns(ways: Sequence[str] = METHODS) -> tuple[Column, ...]:
-    """Return the columns of a table of contests."""
+def method_columns(methods: Sequence[str] = METHODS) -> tuple[Column, ...]:
+    """Return the columns that compare these methods."""
     return (
-        *(Column(HEADINGS[method], f"{{{method}}}") for method in ways),
+        *(Column(HEADINGS[method], f"{{{method}}}") for method in methods),
         Column("bound", "{bound}"),
         Column("gap", "{gap:.2%}"),
-        Column("tiers proven", "{closed}"),
-        Column("kubestow, s", "{took:.1f}"),
+        Column("tiers proven", "{proven_tiers}"),
+        Column("kubestow, s", "{ours_seconds:.1f}"),
         Column("MiB", "{ours_mb:,.0f}"),
     )
