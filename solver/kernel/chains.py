@@ -46,6 +46,7 @@ from .search_state import (
     STEPS,
     SearchArrays,
 )
+from .supporters import choose_supporter, node_for_supporter, unmet_affinity
 from .victims import (
     enforce_all_preemptors,
     gang_items,
@@ -63,6 +64,8 @@ _MAX_DOMAINS: Final = 4
 # Conflicting pods that one placement may eject, and placements of a chain that may eject at all.
 _MAX_CONFLICTS: Final = 4
 _MAX_DEPTH: Final = 4
+# Pending pods that one placement may bring along for its affinity.
+_MAX_SUPPORTERS: Final = 4
 # Absent items that are tried on each vacated node.
 _REFILLS: Final = 6
 # The price or score of a placement that failed; higher than any other.
@@ -139,10 +142,9 @@ def _conflicting_item(s: SearchArrays, counter: int, node: int) -> int:
     return NONE
 
 
-def _displace(s: SearchArrays, item: int, node: int) -> bool:
-    """Put an absent item on a node and eject others until all rules hold; the caller undoes a failure."""
+def _force(s: SearchArrays, item: int, node: int) -> bool:
+    """Put an absent item on a node, and eject the items that conflict with it or overload the node."""
     s.scalars[STEPS] += 1
-    checkpoint, breaches = s.scalars[JOURNALLED], s.cost[HARD]
     for _ in range(_MAX_CONFLICTS):
         counter = blocking_counter(s, s.item_class[item], NONE, node, NONE, 0)
         if counter == NONE:
@@ -159,6 +161,39 @@ def _displace(s: SearchArrays, item: int, node: int) -> bool:
         if other == NONE:
             return False
         remove(s, other)
+    return True
+
+
+def _bring_supporters(s: SearchArrays, item: int, node: int) -> bool:
+    """Move pending pods into a node's domains until they satisfy an item's affinity there.
+
+    A supporter may need a supporter itself. Each round follows that dependency to its end, and places the
+    last pod.
+    """
+    for _ in range(_MAX_SUPPORTERS):
+        pod, target = item, node
+        for _ in range(_MAX_SUPPORTERS):
+            counter = unmet_affinity(s, pod, target)
+            if counter == NONE:
+                break
+            pod = choose_supporter(s, counter)
+            target = NONE if pod == NONE else node_for_supporter(s, pod, counter, target)
+            if target == NONE:
+                return False
+        if pod == item:
+            break
+        if s.node[pod] != NONE:
+            remove(s, pod)
+        if not _force(s, pod, target):
+            return False
+    return True
+
+
+def _displace(s: SearchArrays, item: int, node: int) -> bool:
+    """Put an absent item on a node and change others until all rules hold; the caller undoes a failure."""
+    checkpoint, breaches = s.scalars[JOURNALLED], s.cost[HARD]
+    if not (_bring_supporters(s, item, node) and _force(s, item, node)):
+        return False
     # Put back the victims that fit after all. Each of the others needs a preemptor.
     for k in range(s.scalars[JOURNALLED] - 1, checkpoint - 1, -1):
         other = s.journal[k, ITEM]

@@ -18,7 +18,19 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from ..work import metered
-from . import assignment, chains, counters, knapsack, master, node_rules, relaxation, repair, search, victims
+from . import (
+    assignment,
+    chains,
+    counters,
+    knapsack,
+    master,
+    node_rules,
+    relaxation,
+    repair,
+    search,
+    supporters,
+    victims,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -31,7 +43,7 @@ Kernel: TypeAlias = Callable[..., int]
 
 # The entry module of each kernel, and all modules that are compiled into it.
 _MODULES: Final = {
-    search: (counters, assignment, victims, repair, chains, search),
+    search: (counters, assignment, victims, supporters, repair, chains, search),
     relaxation: (master, node_rules, knapsack, relaxation),
 }
 # Numba's options: no reference counting, no checks for division by zero, and no rewrite passes.

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ....solver.arrays.counters import Rule
 from ....solver.arrays.model import OUT
 from ....solver.deadline import Deadline
 from ....solver.local.search import LocalSearch
@@ -60,7 +62,7 @@ class PurchaseSearch(NodeExchange):
         """Pack a purchase, and add nodes while that places more pods; return whether that is the best.
 
         If the new nodes of a zone leave most absent pods of a class absent, that class tries other zones. If
-        no offer is left for the absent pods, nodes are added once for the pods that block them.
+        no offer is left for the absent pods, nodes are added once for the pods that block or support them.
         """
         supply, covering, levels = self._supply, self._covering, self._n_levels
         current = self._pack(hint, self._all_placed, deadline.remaining / 2)
@@ -76,6 +78,7 @@ class PurchaseSearch(NodeExchange):
                 continue
             if not added and not has_unblocked:
                 added = covering.additional_nodes(counts, self._blocking_pods(current, absent))
+                added += self._nodes_for_supporters(supply.changed(current, (), added), absent)
                 has_unblocked = True
             if not added:
                 break
@@ -93,6 +96,32 @@ class PurchaseSearch(NodeExchange):
         pods = np.flatnonzero(blocking & self._covering.pod_limits[supply.pod_class].any(axis=1))
         chosen = self.random.permutation(pods)[: _BLOCKING_PER_POD * absent.sum()]
         return np.bincount(supply.pod_class[chosen], minlength=len(absent))
+
+    def _nodes_for_supporters(self, packing: Packing, absent: Ints) -> list[int]:
+        """Return offers that hold, in each zone, an absent pod of each class with its supporters.
+
+        A supporter is a pending pod that satisfies the required affinity of that pod, or of a supporter.
+        """
+        supply, covering = self._supply, self._covering
+        supporters_of: dict[int, list[int]] = defaultdict(list)
+        for counter in self.model.counters:
+            if counter.rule == Rule.AFFINITY:
+                purchasable = [
+                    k for k in counter.matching if k < len(absent) and covering.pod_limits[k].any()
+                ]
+                for carrier in counter.carriers:
+                    supporters_of[carrier] += purchasable[:1]
+        pods = np.zeros_like(absent)
+        waiting = [k for k in np.flatnonzero(absent).tolist() if supporters_of[k]]
+        while waiting:
+            if not pods[cls := waiting.pop()]:
+                pods[cls] = 1
+                waiting += supporters_of[cls]
+        zones, added = self.zones[supply.sample.nodes], list[int]()
+        for zone in np.unique(zones):
+            counts = supply.counts(supply.changed(packing, (), added).offers)
+            added += covering.additional_nodes(counts, pods, (zones == zone)[None, :])
+        return added
 
     def _is_too_expensive(self, packing: Packing) -> bool:
         """Whether the best packing places all pods, and costs no more than the used nodes of this one."""

@@ -352,6 +352,20 @@ def test_a_pod_makes_way_for_one_that_no_offer_takes(monkeypatch):
     assert nodes["default/tied"] == "n" != nodes["default/any"]
 
 
+@pytest.mark.parametrize("links", [1, 2])
+def test_nodes_are_bought_for_the_pods_that_an_affinity_needs(links, monkeypatch):
+    restrict_methods(monkeypatch, "local search", seconds=60)
+    chain = [ONE.named("p0").label(app="p0").select(role="apps").priority(9)]
+    for k in range(1, links):
+        chain.append(chain[0].named(f"p{k}").label(app=f"p{k}").affinity("zone", {"app": f"p{k - 1}"}))
+    database = ONE.named("db").select(role="data").affinity("zone", {"app": f"p{links - 1}"})
+    existing = [node("apps", zone="a").label(role="apps"), node("data", zone="c").label(role="data")]
+    offers = {**ZONES, "template": {"labels": {"role": "apps"}, "allocatable": {"cpu": "2"}}}
+    answer = run_provision(cluster(*existing, *chain, database), groups(offers))
+    assert not answer.waiting
+    assert purchased_counts(answer) == {"small/c": 1}
+
+
 SPLIT_BY_GREEDY = [ONE.named("a").times(2), ONE.named("b").req(cpu="2")]
 
 

@@ -60,6 +60,25 @@ def test_a_method_alone_gains_its_plan_or_bound(methods, expected, small_model, 
     assert value_and_bound() == expected
 
 
+@pytest.mark.parametrize("key", ["hostname", "zone"])
+@pytest.mark.parametrize("supporter_priority", [0, 1, 2])
+def test_local_search_moves_a_chain_of_supporters_to_a_pod(key, supporter_priority, monkeypatch):
+    only_methods(monkeypatch, LocalSearchMethod)
+    nodes = [node(f"n{k}", zone=f"z{k}", cpu="3" if k == 5 else "2") for k in range(6)]
+    supporter = pod("first").req(cpu="1").priority(supporter_priority)
+    pods = [
+        supporter.label(app="first"),
+        supporter.named("second").label(app="second").affinity(key, {"app": "first"}),
+        pod("last").req(cpu="1").priority(1).select(zone="z5").affinity(key, {"app": "second"}),
+    ]
+    problem = build_problem(build_cluster(cluster(*nodes, *pods)))
+    with metering():
+        search = RoundSearch(problem, replace(OPTIONS, time_limit=1))
+        search.run([complete(problem, (), order=[]).outcome])
+    assert set(search.best.placed.values()) == {5}
+    assert len(search.best.placed) == 3
+
+
 def test_construction_places_the_smallest_pods_first(monkeypatch):
     only_methods(monkeypatch, Construction)
     assert value_and_bound() == (5, 6)
