@@ -56,6 +56,8 @@ class Capacities:
 
 
 class _Dimension(NamedTuple):
+    """One dimension: its free capacity by node, demand by pod class and release by victim class."""
+
     free: Ints
     demand: Sequence[int]
     release: Sequence[int]
@@ -73,7 +75,8 @@ def _build(problem: Problem) -> Capacities:
         dimensions += _devices(problem, problem.devices, uncounted)
     sizes = [cls.size for cls in problem.classes]
     totals = [int(np.dot(sizes, dimension.demand)) for dimension in dimensions]
-    tight = [  # the other dimensions can never be exceeded
+    # Keep only the dimensions that can be exceeded, each with the total demand of all pending pods.
+    tight = [
         (d, total) for d, total in zip(dimensions, totals, strict=True) if total and (d.free < total).any()
     ]
 
@@ -89,8 +92,10 @@ def _build(problem: Problem) -> Capacities:
 
 
 def _resources(problem: Problem) -> Iterator[_Dimension]:
+    """Yield a dimension for each resource, and one for the number of pods that a node may run."""
     usage = problem.cluster.usage[[v.pod for v in problem.victims]]
     for r, free in enumerate(problem.free_now):
+        # An extended resource that devices can serve need not come from the node's allocatable amount.
         demand = [0 if r in c.served and c.served[r].any() else int(c.request[r]) for c in problem.classes]
         yield _Dimension(free, demand, usage[:, r].tolist())
     yield _Dimension(problem.slots_now, [int(c.bounded) for c in problem.classes], [1] * len(problem.victims))
@@ -131,6 +136,7 @@ def _static_volumes(problem: Problem) -> Iterator[_Dimension]:
         free = np.zeros(cluster.n_nodes, dtype=np.int64)
         for group, count in Counter(group for _, group in volumes).items():
             free += count * unbound_volumes_of(cluster).masks[group]
+        # Claims that match a subset of these volumes compete for them too.
         demand = sum((counts for subset, counts in demands.items() if subset <= volumes), Counter[int]())
         yield _Dimension(free, [demand[c.index] for c in problem.classes], [0] * len(problem.victims))
 
@@ -166,22 +172,24 @@ def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> I
         if not complete:
             uncounted.add(cls.index)
         for alternatives in requests:
-            if (key := tuple(id(alternative.selection) for alternative in alternatives)) not in selected:
+            key = tuple(id(alternative.selection) for alternative in alternatives)
+            if key not in selected:
                 selected[key] = frozenset(
                     (node, devices.kind(device).index)
                     for alternative in alternatives
                     for node in range(problem.cluster.n_nodes)
                     for device in devices.matching(alternative, node)
                 )
-            demand_by_devices.setdefault(selected[key], Counter())[cls.index] += min(
-                w.count for w in alternatives
-            )
+            min_devices = min(alternative.count for alternative in alternatives)
+            demand_by_devices.setdefault(selected[key], Counter())[cls.index] += min_devices
     victim_of = {pod: v for v in problem.victims for pod in v.pods}
     for device_set, counts in demand_by_devices.items():
         if any(k in uncountable for _, k in device_set):
             uncounted.update(counts)
             continue
-        free, release = np.zeros(problem.cluster.n_nodes, dtype=np.int64), [0] * len(problem.victims)
+        free = np.zeros(problem.cluster.n_nodes, dtype=np.int64)
+        release = [0] * len(problem.victims)
+        # A device is free if no pod on its node holds it, and is released if only victims hold it.
         for node, k in checked(device_set):
             kind = devices.kinds[k]
             holders = [

@@ -3,6 +3,10 @@
 Costs come from unscheduled pods, evictions and exceeded PodDisruptionBudgets (PDBs), so all are zero if every
 pending pod is placed and no pod is evicted. Tiers are numbered by *position*, from 1 down to the `fallback`
 tier. Position 0, `FORBIDDEN`, counts breaches of hard limits.
+
+Classes are numbered as in the array model: pod classes first, then victim classes. An eviction is charged to
+a *level*, the priority of the pods that it serves (`framework.rules.victim_levels`). A victim's *guard* is
+the lowest priority that may violate its PDB (KEP-4664).
 """
 
 from __future__ import annotations
@@ -58,6 +62,7 @@ class Costs:
     limits : sequence of Allowance
         The limit on the total number of evictions, if there is one.
     max_violations : int or None
+        The limit on the number of evictions that violate a PDB.
     gang_tiers : sequence of (int, list of int, int)
         For each gang that a tier counts as a whole: the tier's position, the gang's classes, and the number
         of its pods that must be placed.
@@ -65,6 +70,7 @@ class Costs:
         Further constraints for the relaxation: a coefficient for the placed or evicted pods of some classes,
         and the limit on the sum. Local search ignores them.
     quotas : sequence of QuotaRow
+        The limits of queues on the resources of their pods.
     """
 
     names: Sequence[str]
@@ -91,7 +97,8 @@ def _is_maximised(name: str) -> bool:
 
 def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
     """Return the costs of a round whose tiers are `names`."""
-    cluster, offset = problem.cluster, len(problem.classes)
+    cluster = problem.cluster
+    offset = len(problem.classes)  # the number of the first victim class
     names = names[: list(names).index(tiers.FALLBACK) + 1]
     position = {name: t for t, name in enumerate(names, start=1)}
     weights, limits = weights_of(cluster), cluster.snapshot.limits
@@ -106,7 +113,10 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
     levels = {key: problem.belongs_to(*key) for v in problem.victims for key in _level_keys(v)}
     for v in problem.victims:
         level = levels[v.priority, None]
-        absence.append(() if v.free or level is None else ((position[tiers.evicted(level, v.priority)], 1),))
+        if v.free or level is None:
+            absence.append(())
+        else:
+            absence.append(((position[tiers.evicted(level, v.priority)], 1),))
     violation: dict[int, Cost] = {}
     budgets = []
     for budget, victims in checked(violable_budgets(problem)):
@@ -115,12 +125,11 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
                 violation[offset + v.index] = ((position[tiers.violations(level)], 1),)
                 if level != levels[v.priority, None]:
                     # A violation moves the eviction of a guarded victim to the level of its guard.
-                    level_change = (
-                        (position[tiers.evicted(level, v.priority)], 1),
-                        (absence[offset + v.index][0][0], -1),
-                    )
+                    old_tier, _ = absence[offset + v.index][0]
+                    level_change = ((position[tiers.evicted(level, v.priority)], 1), (old_tier, -1))
                     violation[offset + v.index] += level_change
         classes = [offset + v.index for v in victims]
+        # Local search must not exceed this PDB if violations are limited, or if some victim may not violate.
         hard = limits.violations is not None or not all(k in violation for k in classes)
         excess_cost = ((FORBIDDEN, 1),) if hard else min(violation[k] for k in classes)
         budgets.append(Allowance(max(budget.allowed, 0), classes, excess_cost))
@@ -148,6 +157,7 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
 
 
 def _level_keys(victim: VictimClass) -> tuple[tuple[int, int | None], ...]:
+    """Return the (priority, guard) that decides a victim's level without and with a PDB violation."""
     return (victim.priority, None), (victim.priority, victim.guard)
 
 

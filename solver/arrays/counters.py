@@ -109,7 +109,8 @@ class TopologyKeys:
     def number(self, ids: NDArray[np.integer]) -> int:
         """Return the key of a partition, adding it if it is new."""
         ids = np.asarray(ids, dtype=np.int32)
-        if (raw := ids.tobytes()) not in self._numbers:
+        raw = ids.tobytes()
+        if raw not in self._numbers:
             domains = np.full(len(ids), -1, dtype=np.int32)
             domains[ids >= 0] = np.unique(ids[ids >= 0], return_inverse=True)[1]
             self._numbers[raw] = len(self.domains)
@@ -133,6 +134,8 @@ def build_counters(problem: Problem, keys: TopologyKeys) -> list[DomainCounter]:
 
 
 class _CounterBuilder:
+    """Builds the counters of a round; each public method yields those of one kind of constraint."""
+
     def __init__(self, problem: Problem, keys: TopologyKeys) -> None:
         self._problem, self._cluster, self._keys = problem, problem.cluster, keys
         self._label_keys: dict[str, int] = {}
@@ -142,13 +145,15 @@ class _CounterBuilder:
             self._label_keys[label] = self._keys.number(self._cluster.domains(label).ids)
         return self._label_keys[label]
 
-    def _ids(self, classes: Iterable[PodClass], victims: Iterable[VictimClass] = ()) -> list[int]:
+    def _class_numbers(self, classes: Iterable[PodClass], victims: Iterable[VictimClass] = ()) -> list[int]:
+        """Return the numbers of some pod classes and victim classes in the array model."""
         return [*(c.index for c in classes), *(len(self._problem.classes) + v.index for v in victims)]
 
     def _select(self, matches: Callable[[int], bool], term: AffinityTerm) -> Matching:
         return self._problem.select(matches, among=term.selector, namespaces=term.namespaces)
 
     def _filtered(self, plugin: str) -> set[int]:
+        """Return the pod classes whose scheduler profile runs a filter plugin."""
         return {c.index for c in self._problem.asking(plugin, self._problem.classes)}
 
     def anti_affinity(self) -> Iterator[DomainCounter]:
@@ -157,6 +162,7 @@ class _CounterBuilder:
         A pending carrier avoids all matching pods, and a matching pending pod avoids the running carriers.
         """
         problem, cluster, filtered = self._problem, self._cluster, self._filtered(names.INTER_POD_AFFINITY)
+        # The carriers of each term: pending classes, victim classes, and the nodes of pods that stay.
         pending: dict[AffinityTerm, list[int]] = defaultdict(list)
         victims: dict[AffinityTerm, list[VictimClass]] = defaultdict(list)
         fixed: dict[AffinityTerm, list[int]] = defaultdict(list)
@@ -172,6 +178,7 @@ class _CounterBuilder:
         for term in (term for term in {**pending, **victims, **fixed} if term.selector is not None):
             key = self._key(term.topology_key)
             matched = self._select(partial(matches_incoming, cluster, term), term)
+            # Pending pods that must avoid the term's running carriers. The two swap roles in this counter.
             repelled = [
                 c.index
                 for c in matched.classes
@@ -180,14 +187,17 @@ class _CounterBuilder:
             ]
             if repelled and (term in victims or term in fixed):
                 nodes = np.array(fixed.get(term, ()), dtype=np.int64)
-                yield DomainCounter(Rule.CEILING, key, 0, repelled, self._ids((), victims[term]), nodes)
-            matching, carriers = self._ids(matched.classes, matched.victims), pending.get(term, ())
+                yield DomainCounter(
+                    Rule.CEILING, key, 0, repelled, self._class_numbers((), victims[term]), nodes
+                )
+            matching, carriers = self._class_numbers(matched.classes, matched.victims), pending.get(term, ())
             necessary = len(repelled) == len(matched.classes) and filtered.issuperset(carriers)
             matching_set = set(matching)
             # A carrier that matches its own term counts itself, so its limit is 1 instead of 0.
             if matching or len(matched.fixed_nodes):
                 for limit in (0, 1):
-                    if limited_carriers := [c for c in carriers if (c in matching_set) == limit]:
+                    limited_carriers = [c for c in carriers if (c in matching_set) == (limit == 1)]
+                    if limited_carriers:
                         nodes = matched.fixed_nodes
                         yield DomainCounter(
                             Rule.CEILING,
@@ -238,8 +248,8 @@ class _CounterBuilder:
                     Rule.CEILING if from_zero else Rule.SPREAD,
                     key,
                     group.constraint.max_skew,
-                    self._ids(group.carriers),
-                    self._ids(matched.classes, matched.victims),
+                    self._class_numbers(group.carriers),
+                    self._class_numbers(matched.classes, matched.victims),
                     matched.fixed_nodes,
                     spread=True,
                     soft=soft,
@@ -260,7 +270,10 @@ class _CounterBuilder:
                 by_terms[terms].append(cls)
         for terms, classes in by_terms.items():
             matched = self._select(partial(matches_all, cluster, terms), terms[0])
-            carriers, matching = self._ids(classes), self._ids(matched.classes, matched.victims)
+            carriers, matching = (
+                self._class_numbers(classes),
+                self._class_numbers(matched.classes, matched.victims),
+            )
             others = sorted(set(matching).difference(carriers))
             for key in dict.fromkeys(self._key(term.topology_key) for term in terms):
                 if matching and not others and not len(matched.fixed_nodes):

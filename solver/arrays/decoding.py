@@ -1,6 +1,7 @@
-"""Convert between assignments of the array model and plans.
+"""Convert between plans and assignments of the array model, which give each pod a node (see `model`).
 
-Decoding passes every binding through the framework's filters.
+Decoding passes every binding through the framework's filters, since the model omits some rules. A class is
+*pinned* if the search left its pods as they are in an earlier plan.
 """
 
 from __future__ import annotations
@@ -52,10 +53,11 @@ def decode(model: ArrayModel, assignment: Assignment, pinned: Bools, base: Outco
     """
     problem, cluster = model.problem, model.problem.cluster
     absent = np.bincount(model.item_class[assignment.nodes == OUT], minlength=len(model.size))
-    evicted = absent[model.n_pending :]
+    evicted = absent[model.n_pending :]  # the number of evictions in each victim class
     moves: list[Move] = []
     for victims in sorted((problem.victims[v] for v in np.flatnonzero(evicted)), key=lambda v: v.priority):
         for pod in victims.pods[: evicted[victims.index]]:
+            # A victim that costs nothing is already terminating, so it needs no mark.
             moves += [Leave(pod)] if victims.free else [Mark(pod), Leave(pod)]
     pinned_pods = {pod for c in np.flatnonzero(pinned[: model.n_pending]) for pod in problem.classes[c].pods}
     moves += [move for move in base.moves if isinstance(move, Deallocate) or move.pod in pinned_pods]
@@ -86,6 +88,7 @@ def _bindings(
     priority = np.array([cls.priority for cls in problem.classes], dtype=np.int64)
     classes, nodes = classes[items], assignment.nodes[items]
     ranks = _round_robin_ranks(model, assignment.nodes)[items]
+    # The last key is the most significant.
     order = np.lexsort((nodes, classes, ranks, -priority[classes], has_alternatives[classes]))
     queues = [iter(cls.pods) for cls in problem.classes]
     for cls, node, cards in np.column_stack((classes, nodes, assignment.cards[items]))[order].tolist():
@@ -97,7 +100,8 @@ def _round_robin_ranks(model: ArrayModel, nodes: Ints) -> Ints:
     ranks = np.zeros(len(nodes), dtype=np.int64)
     for counter in model.counters:
         if counter.rule is Rule.SPREAD and not counter.soft:
-            domains, items = model.keys.domains[counter.key], np.array(model.items_of(counter.matching), int)
+            domains = model.keys.domains[counter.key]
+            items = np.array(model.items_of(counter.matching), int)
             items = items[nodes[items] != OUT]
             running = items >= model.first_item[model.n_pending]
             counts = Counter(domains[np.concatenate((counter.fixed_nodes, nodes[items[running]]))].tolist())

@@ -62,9 +62,12 @@ class Gangs:
 
 def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
     """Return the gangs of a round. Classes are numbered as in the array model."""
-    cluster, offset, result = problem.cluster, len(problem.classes), Gangs()
-    for victims in problem.units.values():
+    cluster = problem.cluster
+    offset = len(problem.classes)  # the number of the first victim class
+    result = Gangs()
+    for victims in problem.units.values():  # the running groups that are evicted whole
         result.gangs.append(Gang(sum(v.size for v in victims), [Leaf([offset + v.index for v in victims])]))
+    # The topmost group above each group that has a rule to enforce.
     trees = (
         tree_of(cluster, g) or g for g in groups(cluster) if g.constrained or g.parent or g.waits or g.unit
     )
@@ -76,7 +79,9 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
     joint_keys: dict[tuple[str, ...], int] = {(): CLUSTER_KEY}
 
     def key_of(*levels: Group) -> int:
-        if (labels := tuple(key for level in levels for key in level.topology_keys)) not in joint_keys:
+        """Return the topology key whose domains intersect those of all these groups."""
+        labels = tuple(key for level in levels for key in level.topology_keys)
+        if labels not in joint_keys:
             joint_keys[labels] = keys.number(joint_domains(cluster, *levels))
         return joint_keys[labels]
 

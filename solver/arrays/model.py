@@ -133,10 +133,12 @@ def build_model(problem: Problem, costs: Costs, *, groups_and_shares: bool = Tru
     if shares.cards:
         total = np.concatenate((shares.size * shares.count, shares.release.sum(axis=1)))
         demand, free = np.column_stack((demand, total)), np.column_stack((free, shares.free.sum(axis=1)))
-    capacity, running = np.maximum(free, 0), home != OUT
+    capacity = np.maximum(free, 0)
+    running = home != OUT
     np.add.at(capacity, home[running], demand[running] * size[running, None])
     keys, regions = TopologyKeys(problem.cluster.n_nodes), Regions()
-    deadlocked, nowhere = deadlocked_classes(problem), np.zeros(problem.cluster.n_nodes, dtype=np.bool_)
+    deadlocked = deadlocked_classes(problem)
+    nowhere = np.zeros(problem.cluster.n_nodes, dtype=np.bool_)
     region = [
         regions.number(nowhere if c.index in deadlocked else _with_topology_keys(problem, c.pod, c.mask))
         for c in checked(problem.classes)

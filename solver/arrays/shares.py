@@ -115,6 +115,7 @@ def _is_card(kind: DeviceKind) -> bool:
 
 
 def _cards(devices: DeviceProblem) -> dict[int, list[Device]]:
+    """Return the cards of each node that has some, but no more than `_MAX_CARDS`."""
     cards: dict[int, list[Device]] = {}
     for kind in filter(_is_card, devices.kinds):
         if kind.accessible_nodes is not None and kind.accessible_nodes.any():
@@ -130,7 +131,8 @@ def _requests(
     uncounted = capacities_of(problem).uncounted
     for cls in problem.asking(names.DYNAMIC_RESOURCES, (problem.classes[c] for c in sorted(uncounted))):
         alternatives, complete = device_requests(devices, cls)
-        if not complete or len(devices.private[cls.pod]) != 1 or list(map(len, alternatives)) != [1]:
+        has_single_request = len(alternatives) == 1 and len(alternatives[0]) == 1
+        if not complete or len(devices.private[cls.pod]) != 1 or not has_single_request:
             continue
         spec, request = devices.spec(devices.private[cls.pod][0]), alternatives[0][0]
         nodes = np.flatnonzero(cls.mask).tolist()
@@ -176,7 +178,9 @@ def _occupancy(
         consumers = [i for i in devices.claims.reserved.get(key, ()) if isinstance(i, int)]
         for result in allocation.results:
             node, bit = position.get(devices.index.inventory.identify(result.id), (-1, -1))
-            holders = [i for i in consumers if pods[i].initial_node == node >= 0]
+            if node < 0:  # the device is not a card
+                continue
+            holders = [i for i in consumers if pods[i].initial_node == node]
             if holders and not result.admin:
                 amount = sum((amount for _, amount in result.consumed), Fraction(0))
                 free[node, bit] -= amount

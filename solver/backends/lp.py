@@ -80,11 +80,11 @@ class LinearProgram:
         """Return the optimum, or None if there is none or it was not found in time."""
         from ortools.math_opt.python import mathopt
 
-        limit = _limited(seconds, len(self.rows))
-        for _ in range(2):
+        limit = _solve_limits(seconds, len(self.rows))
+        for _ in range(2):  # after a failure, try once more with a new solver
             try:
                 self._solver = self._solver or mathopt.IncrementalSolver(self._model, mathopt.SolverType.GLOP)
-                result = self._solver.solve(params=limit, model_params=_sparse())
+                result = self._solver.solve(params=limit, model_params=_nonzeros_only())
             except Exception:  # MathOpt 9.15 raises arbitrary types when GLOP fails on a degenerate basis
                 self._solver = None
                 continue
@@ -121,7 +121,7 @@ def solve_rows(
             _model(rows, cost),
             kind.value,
             mathopt.StreamableSolverInitArguments().to_proto(),
-            _limited(seconds, len(rows.floor)).to_proto(),
+            _solve_limits(seconds, len(rows.floor)).to_proto(),
             mathopt.ModelSolveParameters().to_proto(),
             None,
             mathopt.CallbackRegistration().to_proto(),
@@ -134,12 +134,12 @@ def solve_rows(
     if not result.solutions:
         return LinearSolution()
     solution = result.solutions[0]
-    return LinearSolution(
-        np.array(solution.dual_solution.dual_values.values) if solution.HasField("dual_solution") else None,
-        np.array(solution.primal_solution.variable_values.values)
-        if solution.HasField("primal_solution")
-        else None,
-    )
+    duals = values = None
+    if solution.HasField("dual_solution"):
+        duals = np.array(solution.dual_solution.dual_values.values)
+    if solution.HasField("primal_solution"):
+        values = np.array(solution.primal_solution.variable_values.values)
+    return LinearSolution(duals, values)
 
 
 def new_interrupter() -> SolveInterrupter:
@@ -149,7 +149,7 @@ def new_interrupter() -> SolveInterrupter:
     return SolveInterrupter()
 
 
-def _limited(seconds: float, rows: int) -> mathopt.SolveParameters:
+def _solve_limits(seconds: float, rows: int) -> mathopt.SolveParameters:
     """Return a time limit, or under a work limit the iterations that the same number of units allow."""
     from ortools.math_opt.python import mathopt
 
@@ -160,7 +160,7 @@ def _limited(seconds: float, rows: int) -> mathopt.SolveParameters:
     return mathopt.SolveParameters(time_limit=timedelta(seconds=seconds), threads=1)
 
 
-def _sparse() -> mathopt.ModelSolveParameters:
+def _nonzeros_only() -> mathopt.ModelSolveParameters:
     """Ask for non-zero values only; converting a full result takes longer than solving."""
     from ortools.math_opt.python import mathopt
 
@@ -172,6 +172,7 @@ def _sparse() -> mathopt.ModelSolveParameters:
 
 
 def _charge(result: Any, rows: int, variables: int) -> None:
+    """Count a solve's deterministic effort towards the work limit."""
     iterations = result.solve_stats.simplex_iterations + result.solve_stats.first_order_iterations
     work.charge(work.CALL + work.ENTRY * (rows + variables) + work.PIVOT * rows * iterations)
 

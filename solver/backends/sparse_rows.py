@@ -43,7 +43,7 @@ class Sparse:
         return np.repeat(np.arange(len(self.start) - 1), np.diff(self.start))
 
     def of(self, r: int) -> tuple[Ints, Ints]:
-        """Columns and values of a row."""
+        """Return the columns and values of row r."""
         where = slice(self.start[r], self.start[r + 1])
         return self.column[where], self.value[where]
 
@@ -54,7 +54,7 @@ class Sparse:
         return cumulative[self.start[1:]] - cumulative[self.start[:-1]]
 
     def take(self, rows: Ints) -> Sparse:
-        """Some of the rows, in the order asked for."""
+        """Return some of the rows, in the given order."""
         where, _ = entries(self.start, rows)
         start = np.concatenate(([0], np.cumsum(self.start[rows + 1] - self.start[rows])))
         return Sparse(start, self.column[where], self.value[where])
@@ -88,15 +88,15 @@ class Sparse:
     def stacked(self, *others: Sparse) -> Sparse:
         """Stack matrices vertically."""
         parts = (self, *others)
-        ends = np.concatenate([np.diff(p.start) for p in parts])
+        lengths = np.concatenate([np.diff(p.start) for p in parts])
         return Sparse(
-            np.concatenate(([0], np.cumsum(ends))),
+            np.concatenate(([0], np.cumsum(lengths))),
             np.concatenate([p.column for p in parts]),
             np.concatenate([p.value for p in parts]),
         )
 
     def transposed(self, columns: int) -> Sparse:
-        """The same pairs, column by column."""
+        """Return the transpose of this matrix, which has `columns` columns."""
         order = np.argsort(self.column, kind="stable")
         start = np.concatenate(([0], np.cumsum(np.bincount(self.column, minlength=columns))))
         return Sparse(start.astype(np.int64), self.row[order], self.value[order])
@@ -119,7 +119,7 @@ class Rows:
     literals: Sparse
 
     def joined(self, newer: Rows) -> Rows:
-        """These rows and variables and newer ones of the same model."""
+        """Append the rows and variables that were added to the same model later."""
         return Rows(
             np.concatenate((self.low, newer.low)),
             np.concatenate((self.high, newer.high)),
@@ -131,7 +131,10 @@ class Rows:
 
 
 def entries(start: Ints, picked: Ints) -> tuple[Ints, Ints]:
-    """Positions of the pairs of some rows of a `Sparse`, and for each the place of its row in `picked`."""
+    """Locate the entries of the rows `picked` of a `Sparse` matrix with the given `start` array.
+
+    Returns the position of each entry, and the index in `picked` of its row.
+    """
     lengths = start[picked + 1] - start[picked]
     owner = np.repeat(np.arange(len(picked)), lengths)
     return np.arange(len(owner)) + (start[picked] - np.cumsum(lengths) + lengths)[owner], owner
@@ -157,33 +160,35 @@ def rows_of(
 ) -> Rows:
     """Read constraints (linear, clauses, at-most-one) and variable domains from the given indices on."""
     proto = model.proto
-    newer = range(variable, len(proto.variables))
-    domains = np.array([tuple(proto.variables[k].domain) for k in newer], dtype=np.int64).reshape(-1, 2)
+    new_variables = range(variable, len(proto.variables))
+    domains = np.array([tuple(proto.variables[k].domain) for k in new_variables], dtype=np.int64).reshape(
+        -1, 2
+    )
     terms: list[tuple[Sequence[int], Sequence[int]]] = []
     limits: list[tuple[int, int]] = []
     literals: list[Sequence[int]] = []
     for number in range(constraint, len(proto.constraints)):
         if number % _PROGRESS_INTERVAL == 0:
             listener("reading the model: constraints", number, len(proto.constraints))
-        stated = proto.constraints[number]
-        enforced = list(stated.enforcement_literal)
-        if stated.has_linear():
-            terms.append((list(stated.linear.vars), list(stated.linear.coeffs)))
-            low, high = stated.linear.domain
+        message = proto.constraints[number]
+        enforced = list(message.enforcement_literal)
+        if message.has_linear():
+            terms.append((list(message.linear.vars), list(message.linear.coeffs)))
+            low, high = message.linear.domain
             limits.append((low, high))
             literals.append(enforced)
-        elif stated.has_bool_and():
-            for literal in stated.bool_and.literals:
+        elif message.has_bool_and():
+            for literal in message.bool_and.literals:
                 _clause(terms, limits, [literal], 1, HIGHEST)
                 literals.append(enforced)
-        elif stated.has_bool_or():
-            _clause(terms, limits, list(stated.bool_or.literals), 1, HIGHEST)
+        elif message.has_bool_or():
+            _clause(terms, limits, list(message.bool_or.literals), 1, HIGHEST)
             literals.append(enforced)
-        elif stated.has_at_most_one():
-            _clause(terms, limits, list(stated.at_most_one.literals), LOWEST, 1)
+        elif message.has_at_most_one():
+            _clause(terms, limits, list(message.at_most_one.literals), LOWEST, 1)
             literals.append(enforced)
         else:
-            raise InternalError(f"cannot linearise {stated}")
+            raise InternalError(f"cannot linearise {message}")
     bounds = np.array(limits, dtype=np.int64).reshape(-1, 2)
     return Rows(
         low=domains[:, 0],
@@ -191,8 +196,13 @@ def rows_of(
         terms=_sparse(terms),
         floor=bounds[:, 0],
         ceiling=bounds[:, 1],
-        literals=_sparse([([max(x, -x - 1) for x in xs], [int(x >= 0) for x in xs]) for xs in literals]),
+        literals=_sparse([([_variable_of(x) for x in row], [int(x >= 0) for x in row]) for row in literals]),
     )
+
+
+def _variable_of(literal: int) -> int:
+    """Return a literal's variable. CP-SAT writes the negation of variable x as -x - 1."""
+    return literal if literal >= 0 else -literal - 1
 
 
 def _clause(
@@ -202,11 +212,12 @@ def _clause(
     low: int,
     high: int,
 ) -> None:
-    """Add a row on how many of some literals hold; a negated one, -x - 1, is 1 less its variable."""
+    """Add a row that limits how many of some literals are true. A negated variable x counts as 1 - x."""
     negated = sum(x < 0 for x in literals)
     columns: dict[int, int] = {}
     for x in literals:
-        columns[max(x, -x - 1)] = columns.get(max(x, -x - 1), 0) + (1 if x >= 0 else -1)
+        variable = _variable_of(x)
+        columns[variable] = columns.get(variable, 0) + (1 if x >= 0 else -1)
     terms.append((list(columns), list(columns.values())))
     limits.append((low if low == LOWEST else low - negated, high if high == HIGHEST else high - negated))
 

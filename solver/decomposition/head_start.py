@@ -1,4 +1,7 @@
-"""Start local search on the idle cores before greedy runs."""
+"""Start local search on the idle cores while the greedy baseline still runs.
+
+On a large round the baseline takes a good part of the time limit, and uses only one core.
+"""
 
 from __future__ import annotations
 
@@ -22,17 +25,19 @@ if TYPE_CHECKING:
 def start_local_search(
     cluster: Cluster, options: SolveOptions, start: float, listener: ProgressListener
 ) -> BackgroundSearch | None:
-    """Return a running local search if the round is too large for CP-SAT; such a round is searched whole.
+    """Start local search in the background if the round is too large for CP-SAT; otherwise return None.
 
-    There is none without a second core of this machine, or under a work limit.
+    Such a round is not split into parts. Nothing is started without a second local core, or under a work
+    limit. `start` is the round's start on the monotonic clock.
     """
     if options.workers < 2 or options.work_limit is not None or options.engine != "local":
         return None
     deadline = Deadline(start + options.time_limit)
     with suppress(OutOfTime), deadline.enforced():
         problem = build_problem(cluster, deadline.enforcing(listener))
-        if decisions(problem) > default_params().huge_model and (
-            local := new_local_search(problem, options, deadline)
-        ):
-            return BackgroundSearch(local, min(options.workers, MAX_THREADS) - 1, options.tiers)
+        if decisions(problem) <= default_params().huge_model:
+            return None
+        if local := new_local_search(problem, options, deadline):
+            idle_cores = min(options.workers, MAX_THREADS) - 1
+            return BackgroundSearch(local, idle_cores, options.tiers)
     return None

@@ -1,4 +1,7 @@
-"""Split and merge outcomes by part."""
+"""Split a round's outcome among its independent parts (see `components`), and merge their outcomes again.
+
+Claim deallocations and device allocations name no pod. They belong to the part that has `own_moves` set.
+"""
 
 from __future__ import annotations
 

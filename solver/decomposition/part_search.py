@@ -1,4 +1,4 @@
-"""The search of one part of a round, wherever it runs."""
+"""Search one independent part of a round (see `components`), in this process or in a worker."""
 
 from __future__ import annotations
 
@@ -30,26 +30,29 @@ MIN_SECONDS: Final = 0.01
 
 @dataclass(frozen=True)
 class SharedRound:
-    """Data shared by all parts. Other processes rebuild the cluster instead of unpickling it."""
+    """The data that all parts share.
+
+    `cached_cluster` is empty or holds the indexed cluster. It is not pickled: other processes rebuild it.
+    """
 
     snapshot: Snapshot
     options: SolveOptions
-    made: list[Cluster] = field(default_factory=list, compare=False)
+    cached_cluster: list[Cluster] = field(default_factory=list, compare=False)
 
     def __getstate__(self) -> dict[str, Any]:
-        return {"snapshot": self.snapshot, "options": self.options, "made": []}
+        return {"snapshot": self.snapshot, "options": self.options, "cached_cluster": []}
 
     @property
     def cluster(self) -> Cluster:
         """The whole cluster."""
-        if not self.made:
-            self.made.append(build_cluster(self.snapshot))
-        return self.made[0]
+        if not self.cached_cluster:
+            self.cached_cluster.append(build_cluster(self.snapshot))
+        return self.cached_cluster[0]
 
 
 @dataclass(frozen=True)
 class PartTask:
-    """A part to be searched: its pods, greedy's outcome in it, its seconds and its workers."""
+    """A part to be searched. `candidate` is greedy's outcome in that part, and `seconds` its time limit."""
 
     pods: tuple[int, ...]
     candidate: Outcome
@@ -60,9 +63,10 @@ class PartTask:
 
 @dataclass(frozen=True)
 class PartResult:
-    """The result of a part: `bounds` hold given the tiers above, `trivial_bounds` for every plan.
+    """The result of one part's search.
 
-    The seconds of `points` are the part's own.
+    Each of `bounds` assumes the plan's values in the higher tiers, whereas `trivial_bounds` hold for every
+    plan. The times in `points`, the search history, count from the start of this part's search.
     """
 
     best: Outcome

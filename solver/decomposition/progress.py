@@ -12,7 +12,11 @@ if TYPE_CHECKING:
 
 
 class CombinedProgress:
-    """Values and bounds of every tier while parts are searched: the sums of those that the parts report."""
+    """Adds up the values and bounds that the parts report, to give those of the whole round.
+
+    `base` has each tier's value for the empty plan. Every part's values include it, but the sum counts it
+    once.
+    """
 
     def __init__(self, names: Sequence[str], base: Mapping[str, int], parts: int) -> None:
         self._base = base
@@ -39,5 +43,6 @@ class CombinedProgress:
             self._bounds[name][part] = bounds[name]
 
     def _sum(self, tier: str, values: Mapping[str, Mapping[int, int]]) -> int | None:
+        """Return a tier's total over the parts, or None until every part has reported it."""
         base, reported = self._base[tier], values[tier]
         return base + sum(v - base for v in reported.values()) if len(reported) == self._parts else None

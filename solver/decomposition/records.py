@@ -1,7 +1,8 @@
-"""Sum the parts' search histories into the round's.
+"""Add up the search histories of a round's independent parts into the history of the round.
 
-The history adds a tier's bounds only while every part has proven the higher tiers, and otherwise uses the
-unconditional ones. The final bounds (`search.bounds_of_parts`) can be tighter.
+A history is a list of *points*, each a tier's value and bound at some time. The parts' bounds for a tier are
+added only while every part has proven the higher tiers; otherwise their trivial bounds are. The final bounds
+(`search.bounds_of_parts`) can be tighter.
 """
 
 from __future__ import annotations
@@ -28,8 +29,8 @@ class PartRecord:
 
 def added_up(base: Sequence[TierValue], parts: Sequence[PartRecord]) -> list[SearchPoint]:
     """Return the round's points; `base` has the empty plan's values, which every part's values include."""
-    totals = {tier.name: _Sum(tier, parts) for tier in base}
-    moments = sorted(
+    totals = {tier.name: _TierTotal(tier, parts) for tier in base}
+    events = sorted(
         (
             (point.seconds, k, number)
             for k, part in enumerate(parts)
@@ -37,10 +38,11 @@ def added_up(base: Sequence[TierValue], parts: Sequence[PartRecord]) -> list[Sea
         ),
     )
     points: list[SearchPoint] = []
-    for place, (seconds, k, number) in enumerate(moments):
+    for position, (seconds, k, number) in enumerate(events):
         point = parts[k].points[number]
-        totals[point.tier].move(k, point)
-        if place + 1 < len(moments) and moments[place + 1][0] == seconds:
+        totals[point.tier].update(k, point)
+        # Report only after the last of several simultaneous points.
+        if position + 1 < len(events) and events[position + 1][0] == seconds:
             continue
         proven_above = True
         for tier in totals.values():
@@ -52,7 +54,7 @@ def added_up(base: Sequence[TierValue], parts: Sequence[PartRecord]) -> list[Sea
     return points
 
 
-class _Sum:
+class _TierTotal:
     """One tier summed over the parts; `reported` is its last value and bound."""
 
     def __init__(self, base: TierValue, parts: Sequence[PartRecord]) -> None:
@@ -60,29 +62,30 @@ class _Sum:
         self._trivial_bounds = [part.trivial_bounds[self.name] for part in parts]
         self._values = [part.initial_values[self.name] for part in parts]
         self._bounds = list(self._trivial_bounds)
-        self._value, self._bound, self._trivial_bound = (
-            sum(self._values),
-            sum(self._bounds),
-            sum(self._trivial_bounds),
-        )
-        self._open = sum(v != b for v, b in zip(self._values, self._bounds, strict=True))
+        self._value = sum(self._values)
+        self._bound = sum(self._bounds)
+        self._trivial_bound = sum(self._trivial_bounds)
+        self._unproven_parts = sum(v != b for v, b in zip(self._values, self._bounds, strict=True))
         self.reported: tuple[int, int] | None = None
 
-    def move(self, k: int, point: SearchPoint) -> None:
+    def update(self, k: int, point: SearchPoint) -> None:
         """Update a part's value and bound."""
         bound = self._trivial_bounds[k] if point.bound is None else point.bound
         self._value += point.value - self._values[k]
         self._bound += bound - self._bounds[k]
-        self._open += (point.value != bound) - (self._values[k] != self._bounds[k])
+        if self._values[k] != self._bounds[k]:
+            self._unproven_parts -= 1
+        if point.value != bound:
+            self._unproven_parts += 1
         self._values[k], self._bounds[k] = point.value, bound
 
     @property
     def proven(self) -> bool:
         """Whether every part attains its bound."""
-        return not self._open
+        return not self._unproven_parts
 
     def value_and_bound(self, proven_above: bool) -> tuple[int, int]:
-        """Return the round's value, and its bound."""
-        surplus = self._base * (len(self._values) - 1)
-        bound = (self._bound if proven_above else self._trivial_bound) - surplus
-        return self._value - surplus, bound if self._sense == "max" else max(0, bound)
+        """Return the round's value and bound; `proven_above` says whether all higher tiers are proven."""
+        repeated_base = self._base * (len(self._values) - 1)
+        bound = (self._bound if proven_above else self._trivial_bound) - repeated_base
+        return self._value - repeated_base, bound if self._sense == "max" else max(0, bound)

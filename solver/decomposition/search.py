@@ -150,8 +150,9 @@ def bounds_of_parts(names: Iterable[str], results: Sequence[PartResult]) -> Iter
         pairs = zip(results, applies, strict=True)
         bounds = [(result.bounds if is_valid else result.trivial_bounds)[name] for result, is_valid in pairs]
         yield bounds
-        gaps = [bound != result.values[name] for bound, result in zip(bounds, results, strict=True)]
-        applies = [is_valid and sum(gaps) == gap for is_valid, gap in zip(applies, gaps, strict=True)]
+        # A part's bounds go on applying only if no other part is short of its bound in this tier.
+        unproven = {k for k, result in enumerate(results) if bounds[k] != result.values[name]}
+        applies = [is_valid and unproven <= {k} for k, is_valid in enumerate(applies)]
 
 
 def _total_statistics(results: Sequence[PartResult]) -> tuple[MethodStats, ...]:
@@ -269,8 +270,9 @@ class _PartSearches:
         incumbent = Incumbent(self._cluster, best, valuation)
         base = self._base.by_name()
         for k, (tier, bounds) in enumerate(zip(valuation.tiers, bounds_of_parts(base, results), strict=True)):
-            constant = base[tier.name] * (len(results) - 1)
-            if (total := sum(result.values[tier.name] for result in results) - constant) != tier.value:
+            constant = base[tier.name] * (len(results) - 1)  # every part includes the empty plan's value
+            total = sum(result.values[tier.name] for result in results) - constant
+            if total != tier.value:
                 message = f"{tier.name}: the components add up to {total}, the round has {tier.value}"
                 raise InternalError(message, {"parts": [dict(result.values) for result in results]})
             bound = sum(bounds) - constant
@@ -279,6 +281,7 @@ class _PartSearches:
                 tier.name, bound if tier.sense == "max" else max(0, bound), valuation.costs[:k]
             )
         if incumbent.bounds() != valuation.by_name() and not interrupted:
+            # Use the time that was reserved for bounding the round as a whole.
             deadline = max(self._deadline, Deadline.after(0)).reserving(-self._bounding_seconds)
             with contained(), suppress(OutOfTime), deadline.enforced():
                 bound_open_tiers(self._problem, incumbent, self._options.seed, deadline)
@@ -295,12 +298,13 @@ class _PartSearches:
 
     def _record(self, number: int, part: PartResult) -> PartRecord:
         """Return a part's history in the round's time, starting from greedy's plan or the empty one."""
-        begun = self._start_times.get(number, 0.0)
+        start_time = self._start_times.get(number, 0.0)
         points = [
-            point.model_copy(update={"seconds": round(begun + point.seconds, 3)}) for point in part.points
+            point.model_copy(update={"seconds": round(start_time + point.seconds, 3)})
+            for point in part.points
         ]
-        before = dict(part.values)
+        initial_values = dict(part.values)
         if points:
             first = {point.tier: point.value for point in reversed(points)}
-            before |= first if self._greedy.admissible else self._base.by_name()
-        return PartRecord(points, before, part.trivial_bounds)
+            initial_values |= first if self._greedy.admissible else self._base.by_name()
+        return PartRecord(points, initial_values, part.trivial_bounds)

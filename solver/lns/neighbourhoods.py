@@ -74,6 +74,7 @@ class Neighbourhoods:
         self._request = self._request.reshape(len(problem.classes), -1)
         self._sizes = np.array([c.size for c in problem.classes], dtype=np.int64)
         usage = [-v.usage for v in problem.victims]
+        # What one unit of a variable takes from its node, by class; an eviction gives capacity back.
         self._usage = np.array([*self._request, *usage], dtype=float)
         self._steps_since_improvement = 0
         self._domains = self._domain_keys()

@@ -14,9 +14,7 @@ class LnsParams:
     min_size: int = 2
     max_size: int = 400
     growth: float = 1.02  # factor on an operator's size after a step is solved optimally within its target
-    shrinkage: float = (
-        0.9  # factor after a step is not solved optimally, or takes `slow_factor` times as long
-    )
+    shrinkage: float = 0.9  # factor after a step is not solved optimally, or takes `slow_factor` targets
     slow_factor: float = 3
     step_seconds: float = 0.02  # target time of a step; grows at a stall, shrinks after an improvement
     max_step_seconds: float = 0.5

@@ -186,6 +186,7 @@ class LargeNeighbourhoodSearch:
         lower_tiers = np.sum(
             [rank * cost[variables] for rank, cost in enumerate(reversed(self._lower_tier_costs), 1)], axis=0
         )
+        # The scale puts the searched tiers above any tie-break. The sum must stay exact as a float.
         scale = int(np.abs(lower_tiers) @ span) + 1
         if scale * max(1, int(np.abs(self._cost[variables]) @ submodel.high)) >= 2**53:
             return self._cost
@@ -196,7 +197,8 @@ class LargeNeighbourhoodSearch:
     def _worsens(self, variables: Ints, change: Ints) -> bool:
         """Whether a change makes the objective vector lexicographically worse."""
         deltas = (int(cost[variables] @ change) for cost in self._tiers)
-        return next(filter(None, deltas), 0) > 0
+        first_change = next((delta for delta in deltas if delta), 0)
+        return first_change > 0
 
     def variables_to_free(self, nodes: Ints) -> Ints:
         """Return the variables to free: those on `nodes`, then linked auxiliary ones, nearest first.
@@ -205,11 +207,11 @@ class LargeNeighbourhoodSearch:
         evictions there. If a group is evicted whole, the evictions of its members on other nodes are freed
         too.
         """
-        unit_evictions, elsewhere = self.variable_index.unit_evictions(nodes)
+        group_evictions, member_nodes = self.variable_index.unit_evictions(nodes)
         free = self.variable_index.variables_on(nodes)
-        free = frontier = np.concatenate((free, np.setdiff1d(unit_evictions, free)))
+        free = frontier = np.concatenate((free, np.setdiff1d(group_evictions, free)))
         is_freed = np.zeros(self.variable_index.problem.cluster.n_nodes + 1, dtype=bool)
-        is_freed[nodes] = is_freed[elsewhere] = True
+        is_freed[nodes] = is_freed[member_nodes] = True
         is_freed[-1] = True  # variables that belong to no single node
         for _ in range(self._params.max_distance):
             positions, _ = entries(self._auxiliary.start, self._submodels.rows_with(frontier))

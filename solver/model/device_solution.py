@@ -115,16 +115,16 @@ def allocate_devices(
     private = {key: pool.take(choices) for key, choices in solution.private.items() if key in pods_on}
     common = {key: pool.take([choice]) for key, choice in solution.common.items()}
     # Admin access does not take a device away from other claims, so these devices are chosen last.
-    for stocks in (*private.values(), *common.values()):
-        pool.take_for_admin(stocks)
+    for claims in (*private.values(), *common.values()):
+        pool.take_for_admin(claims)
     allocations: dict[str, Allocation] = {}
-    for (cls, node), stocks in private.items():
-        picks_by_claim = [stock.distribute() for stock in stocks]
+    for (cls, node), claims in private.items():
+        picks_by_claim = [claim.distribute() for claim in claims]
         for pod in pods_on[cls, node]:
             for key, picks in zip(devices.private_keys(pod, node), picks_by_claim, strict=True):
                 allocations[key] = write(key, next(picks), names[node])
-    for key, [stock] in common.items():
-        allocations[key] = write(key, next(stock.distribute()), names[stock.node])
+    for key, [claim] in common.items():
+        allocations[key] = write(key, next(claim.distribute()), names[claim.node])
     return allocations, _deallocated(problem, devices, solution, victims)
 
 
@@ -190,6 +190,7 @@ class _ClaimDevices:
         requests = range(len(self.solution.assignment.spec.requests))
         remaining = dict(self.solution.pods)
         for value in list(dict.fromkeys(value for value, _, _ in remaining)):
+            # Every pod takes one alternative of each request, so any one request gives the number of pods.
             first = next(r for v, r, _ in remaining if v == value)
             pods = sum(n for (v, r, _), n in remaining.items() if v == value and r == first)
             for _ in range(pods):
@@ -222,39 +223,39 @@ class _DevicePool:
 
     def take(self, solutions: Sequence[ClaimSolution]) -> list[_ClaimDevices]:
         """Set aside the devices for all claims of some equivalent pods, except those for admin access."""
-        stocks = [_ClaimDevices(solution) for solution in solutions]
-        for stock in stocks:
-            for count, number in stock.solution.device_counts:
+        claims = [_ClaimDevices(solution) for solution in solutions]
+        for claim in claims:
+            for count, number in claim.solution.device_counts:
                 if not count.alternative.admin:
-                    self._take(stock, count, number)
-        return stocks
+                    self._take(claim, count, number)
+        return claims
 
-    def _take(self, stock: _ClaimDevices, count: DeviceCount, number: int) -> None:
+    def _take(self, claim: _ClaimDevices, count: DeviceCount, number: int) -> None:
         free = [
-            d for d in self._matching(count, stock.node) if count.kind.shared or d.number not in self._used
+            d for d in self._matching(count, claim.node) if count.kind.shared or d.number not in self._used
         ]
         for k in range(number):
             device = free[0] if count.kind.shared else free[k]
             self._used.add(device.number)
-            stock.add(count, device)
+            claim.add(count, device)
 
-    def take_for_admin(self, stocks: Sequence[_ClaimDevices]) -> None:
+    def take_for_admin(self, claims: Sequence[_ClaimDevices]) -> None:
         """Choose the devices for admin access, preferring unallocated ones.
 
         An exclusive device is skipped if the same claim already has it, or a later claim of the pod uses it.
         """
-        for k, stock in enumerate(stocks):
-            for count, number in stock.solution.device_counts:
+        for k, claim in enumerate(claims):
+            for count, number in claim.solution.device_counts:
                 if not count.alternative.admin:
                     continue
                 for _ in range(number):
                     available = [
                         d
-                        for d in self._matching(count, stock.node)
+                        for d in self._matching(count, claim.node)
                         if count.kind.shared
-                        or not (stock.has(d) or any(later.consumes(d) for later in stocks[k + 1 :]))
+                        or not (claim.has(d) or any(later.consumes(d) for later in claims[k + 1 :]))
                     ]
-                    stock.add(count, min(available, key=lambda d: (d.number in self._used, d.number)))
+                    claim.add(count, min(available, key=lambda d: (d.number in self._used, d.number)))
 
     def _matching(self, count: DeviceCount, node: int) -> list[Device]:
         """Return a kind's devices on the node that match the request."""

@@ -148,8 +148,11 @@ class RoundModel:
             if name not in self._range_rows:
                 self._range_rows[name] = self.constraints
                 add_row(self.context.model, terms.coefficients, terms.variables, low, high)
-            elif list(domain := proto.constraints[self._range_rows[name]].linear.domain) != [low, high]:
+                continue
+            domain = proto.constraints[self._range_rows[name]].linear.domain
+            if list(domain) != [low, high]:
                 domain[0], domain[1] = low, high
+                # If the old range is already in the sparse rows, they must be read again.
                 if self._rows is not None and self._range_rows[name] < self._read_constraints:
                     self._rows, self._read_constraints = None, 0
 
@@ -302,7 +305,7 @@ class WeightedSum:
 
     def first_bound(self, lower: int) -> int:
         """Bound of the first tier, given a lower bound of the sum, rounded towards the weaker bound."""
-        bound = -((self._rest_high - lower) // self.weights[0])
+        bound = -((self._rest_high - lower) // self.weights[0])  # ceil((lower - rest_high) / weight)
         low, high = _cost_range(self.first)
         return self._signed(min(max(bound, low), high))
 

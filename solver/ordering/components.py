@@ -102,11 +102,9 @@ def _classes_bound_last(problem: Problem) -> frozenset[int]:
         for profile, classes in by_profile.items():
             others = [c for name, members in by_profile.items() if name != profile for c in members]
             # For built-in encoders, one class per profile and set of requested resources is enough.
-            samples = list(
-                {
-                    (problem.cluster.pods[c.pod].scheduler, (c.request > 0).tobytes()): c for c in others
-                }.values()
-            )
+            pods = problem.cluster.pods
+            by_signature = {(pods[c.pod].scheduler, (c.request > 0).tobytes()): c for c in others}
+            samples = list(by_signature.values())
             bound_last.update(
                 cls.index
                 for cls in classes

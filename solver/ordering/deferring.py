@@ -55,6 +55,7 @@ def attempt(
             else:
                 apply_moves(cluster, state, [move], chosen)
                 applied.append(move)
-        if len(rejected) in (0, len(waiting)):
+        no_progress = len(rejected) == len(waiting)
+        if not rejected or no_progress:
             return Attempt(applied, state, rejected)
         waiting = list(rejected)

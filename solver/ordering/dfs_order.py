@@ -72,7 +72,8 @@ class DfsOrder:
 
     def run(self) -> DfsResult[Move]:
         """Find an order of the component's moves, or prove that none exists, or stop at the limit."""
-        if sum(len(g) for g in self._groups.values()) + 2 * len(self._victims) > MAX_DEPTH:
+        n_bindings = sum(len(group) for group in self._groups.values())
+        if n_bindings + 2 * len(self._victims) > MAX_DEPTH:  # a victim is marked, and then leaves
             return DfsResult(Verdict.LIMIT_REACHED)
         return depth_first(self, self._state, self._limit, self._deadline)
 

@@ -100,9 +100,13 @@ class GreedyOrder:
         """Bind one pod of each group that fits, or just one pod if `once`; return whether any was bound."""
         bound = False
         to_try, next_round = self._to_try[phase], []
-        numbers = [] if once else [heappop(to_try) for _ in range(len(to_try))][::-1]
-        while (to_try and not bound) if once else numbers:
-            group = self._groups[heappop(to_try) if once else numbers.pop()]
+        if once:
+            candidates = to_try
+        else:  # take a snapshot, so that groups that are queued meanwhile wait for the next call
+            candidates = sorted(to_try)
+            to_try.clear()
+        while candidates and not (once and bound):
+            group = self._groups[heappop(candidates)]
             if events := self._awaited_events(group):
                 group.queued = False
                 for event in events:
@@ -110,7 +114,8 @@ class GreedyOrder:
                 continue
             move = Bind(group.pods.popleft(), group.node)
             self._n_unbound -= 1
-            self._n_unbound_last -= phase == _LAST
+            if phase == _LAST:
+                self._n_unbound_last -= 1
             if group.pods:
                 next_round.append(group.number)
             self._gangs.record_binding(move.pod)
@@ -156,7 +161,7 @@ class GreedyOrder:
     def _has_preemptor(self, victim: int, excluded: int | None = None) -> bool:
         """Whether an unbound pod, other than `excluded` and its gang, could be the victim's preemptor."""
         return any(
-            len(g.pods) > (g.pods[0] == excluded)
+            (g.pods[0] != excluded or len(g.pods) > 1)
             and self._context.may_preempt(g.pods[0], victim)
             and not self._gangs.has_started(g.pods[0])
             and not self._gangs.same_gang(g.pods[0], excluded)
@@ -167,19 +172,19 @@ class GreedyOrder:
 
     def _evict_one(self) -> bool:
         """Evict the least important victim on the first queued pod's node; return whether there was one."""
-        passed_over = []
-        released = False
-        while self._victim_nodes and not released:
+        popped = []
+        evicted = False
+        while self._victim_nodes and not evicted:
             rank, node = heappop(self._victim_nodes)
             victims = self._victims[node]
-            first = self._first_rank(node)
-            if first is None or not victims:
+            current_rank = self._first_rank(node)
+            if current_rank is None or not victims:
                 continue
-            if first != rank:
-                heappush(self._victim_nodes, (first, node))
+            if current_rank != rank:  # the heap entry is stale
+                heappush(self._victim_nodes, (current_rank, node))
                 continue
             victim = next((v for v in victims if self._has_preemptor(v)), None)
-            passed_over.append((rank, node))
+            popped.append((rank, node))
             if victim is not None:
                 home = int(self._state.node_of[victim])
                 for n in self._context.nodes_of_preemptors[victim]:
@@ -190,10 +195,10 @@ class GreedyOrder:
                     (home, *self._context.nodes_of_preemptors[victim]),
                     relations.component_of_victim.get(index),
                 )
-                released = True
-        for entry in passed_over:
+                evicted = True
+        for entry in popped:
             heappush(self._victim_nodes, entry)
-        return released
+        return evicted
 
     def _first_rank(self, node: int) -> int | None:
         """Return the queue position of the first unbound pod that is assigned to a node, or None."""

@@ -96,7 +96,10 @@ def _choose(
     """Choose the violating victims for each set of exceeded budgets; None if infeasible."""
     chosen: list[int] = []
     for excess in components:
-        covered = sorted((k for k in kinds if k[0][0] in excess), key=lambda k: (k[1], -len(k[0]), k[0]))
+        # All budgets of a kind are in one component, so testing the first is enough.
+        covered = sorted(
+            ((budgets, cost) for budgets, cost in kinds if budgets[0] in excess), key=_search_order
+        )
         search = _ViolationSearch(covered, [len(kinds[k]) for k in covered], max_violations)
         search.descend(excess)
         if search.best is None:
@@ -104,6 +107,12 @@ def _choose(
         for kind, count in zip(covered, search.best, strict=False):
             chosen += kinds[kind][len(kinds[kind]) - count :]
     return chosen
+
+
+def _search_order(kind: VictimKind) -> tuple[Cost, int, tuple[int, ...]]:
+    """Sort the cheapest kinds first, and among them those that relieve the most budgets."""
+    budgets, cost = kind
+    return cost, -len(budgets), budgets
 
 
 def simulate_evictions(
@@ -144,6 +153,7 @@ class _ViolationSearch:
         self._kinds = kinds
         self._max_violations = max_violations
         self._sizes = sizes
+        # `_available[k][b]` is the number of victims under budget b in kind k and all later kinds.
         self._available = [Counter[int]() for _ in range(len(kinds) + 1)]
         for k in range(len(kinds) - 1, -1, -1):
             self._available[k] = self._available[k + 1] + Counter(dict.fromkeys(kinds[k][0], sizes[k]))
@@ -166,7 +176,8 @@ class _ViolationSearch:
         # At least `largest_excess` more victims must violate, and no later kind is cheaper.
         if self.best is not None and _add_costs(cost, unit_cost, largest_excess) >= self._best_cost:
             return
-        for count in range(max(0, min(self._sizes[k], max(excess[b] for b in budgets))), -1, -1):
+        max_useful = max(0, min(self._sizes[k], max(excess[b] for b in budgets)))
+        for count in range(max_useful, -1, -1):
             remaining = {b: n - count if b in budgets else n for b, n in excess.items()}
             self.descend(remaining, (*counts, count), _add_costs(cost, unit_cost, count))
 

@@ -110,7 +110,7 @@ def evaluate_outcome(
         costs.update(_cost(cluster, v, violates=v in violating))
     values: list[TierValue] = []
     weights = placed_weight(cluster, outcome.placed)
-    if cluster.kept:
+    if cluster.kept:  # planners add these two tiers: pods that must keep a place, and the pods in question
         values.append(TierValue(tiers.KEPT, "max", sum(i in outcome.placed for i in cluster.kept)))
     if cluster.asked:
         values.append(TierValue(tiers.ASKED, "max", int(any(i in outcome.placed for i in cluster.asked))))
@@ -134,12 +134,12 @@ def evaluate_outcome(
         sense, value_of = PREFERENCE_VALUES[prefer]
         values.append(TierValue(prefer, sense, value_of(cluster, end, outcome.placed)))
 
+    refused = {c.pod for c, refusing in simulate_evictions(charges, allowed) if refusing}
     return ObjectiveVector(
         tiers=tuple(values),
         violates=_violates(cluster, charges, allowed, violating),
         within_limits=within_limits,
-        api_order_matches={c.pod for c, refusing in simulate_evictions(charges, allowed) if refusing}
-        == violating,
+        api_order_matches=refused == violating,
     )
 
 

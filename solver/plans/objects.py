@@ -1,4 +1,7 @@
-"""The objects that a plan affects, with the details that API requests need (docs/apply.md)."""
+"""List the Kubernetes objects that a plan changes, with the UIDs and other details that applying it needs.
+
+The list is stored in the plan document, so that a plan can be applied without its input (docs/apply.md).
+"""
 
 from __future__ import annotations
 

@@ -85,7 +85,8 @@ def moves_of(cluster: Cluster, plan: Plan) -> list[Move]:
     moves: list[Move] = []
     for number, step in enumerate(plan.steps):
         fields = (step.bind, step.node, step.mark, step.leave, step.deallocate)
-        if len(fields) - fields.count(None) != 1 + (step.bind is not None):
+        expected_fields = 1 if step.bind is None else 2  # a binding also names its node
+        if len(fields) - fields.count(None) != expected_fields:
             raise ReplayFailure(f"the plan fails its replay: step {number} must specify exactly one action")
         if step.deallocate is not None:
             if step.deallocate not in claims:

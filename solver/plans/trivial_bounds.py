@@ -20,9 +20,10 @@ def trivial_bound(cluster: Cluster, name: str) -> int:
     """Return a tier's trivial bound: all pending pods, the maximum score, or zero cost."""
     if name == tiers.SCORES:
         return max_points(cluster)
-    if name == tiers.KEPT:
+    if name == tiers.KEPT:  # counts the pods that a planner wants to stay scheduled
         return len(cluster.kept.intersection(cluster.pending))
-    if name == tiers.ASKED:
+    if name == tiers.ASKED:  # 1 if one of the pods that a planner asks about is scheduled
         return int(not cluster.asked.isdisjoint(cluster.pending))
+    # Both counters give 0 for any other tier, which is a cost.
     waiting = Counter(tiers.scheduled(cluster.pods[i].priority) for i in cluster.pending)
     return waiting[name] + placed_weight(cluster, cluster.pending)[name]

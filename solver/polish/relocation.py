@@ -40,12 +40,14 @@ if TYPE_CHECKING:
 Edit = dict[int, int]
 """The new node of each pod in one relocation, swap or permutation."""
 
+# The score plugins that express a pod's soft constraints.
 SOFT_PLUGINS: Final = (
     names.TAINT_TOLERATION,
     names.NODE_AFFINITY,
     names.POD_TOPOLOGY_SPREAD,
     names.INTER_POD_AFFINITY,
 )
+# The most pods with which one pod tries to swap.
 _SWAP_PARTNERS: Final = 4
 # Larger plans without soft constraints are skipped: the pass would move few pods but cost a whole replay.
 _MAX_PODS_WITHOUT_SOFT: Final = 20_000
@@ -135,8 +137,10 @@ class _Relocation:
         self._permute_equivalent()
         # A step is repeated for a pod only if there has been an edit since it was last tried.
         edits_when_tried: dict[object, int] = {}
-        soft, plain = (self._pods[self._soft[self._pods] == flag].tolist() for flag in (True, False))
-        for pods in (soft, soft, plain, soft):
+        is_soft = self._soft[self._pods]
+        with_soft, without_soft = self._pods[is_soft].tolist(), self._pods[~is_soft].tolist()
+        # The scores of soft constraints depend on other pods' nodes, so those pods get several passes.
+        for pods in (with_soft, with_soft, without_soft, with_soft):
             for step in (self._move_to_baseline, self._move_by_score):
                 for pod in pods:
                     if deadline.expired:
@@ -159,7 +163,8 @@ class _Relocation:
             slots = Counter(map(self._node, pods))
             edit: Edit = {}
             for pod in pods:
-                if slots[node := self._baseline.get(pod, -1)] > 0:
+                node = self._baseline.get(pod, -1)
+                if slots[node] > 0:
                     slots[node] -= 1
                     edit[pod] = node
             if edit:
@@ -269,14 +274,14 @@ class _Relocation:
                 break
             apply_moves(cluster, state, [Bind(pod, node)])
             applied.append(pod)
-        ranks = sum(
+        rank_change = sum(
             first_available_ranks(cluster, self._devices(pod)) - first_available_ranks(cluster, devices)
             for pod, (_, devices) in before.items()
             if devices
         )
         if (
             len(applied) == len(edit)
-            and ranks <= 0
+            and rank_change <= 0
             and all(self._has_preemptors(node) for node, _ in before.values())
         ):
             self.edits.append(edit)

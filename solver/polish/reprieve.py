@@ -56,7 +56,7 @@ def _reprieve(plan: Candidate, *, terminating: bool) -> None:
         check = _NodeCheck(plan.cluster, plan.outcome)
         if len(plan.outcome.moves) > _FEW_STEPS:
             units = list(filter(check.put_back, units))
-        else:
+        else:  # the order may change too, so only a lack of resources rules a unit out
             units = [unit for unit in units if all(map(check.has_capacity, unit))]
         if not units:
             return
@@ -103,6 +103,7 @@ class _Reprieves:
 
 
 def _device_choices(outcome: Outcome) -> Iterable[Mapping[str, Allocation]]:
+    """Return the allocations to try: the plan's own, and then none, which lets the allocator choose."""
     return (outcome.allocations, NO_ALLOCATIONS) if outcome.allocations else (NO_ALLOCATIONS,)
 
 
@@ -146,7 +147,7 @@ class _NodeCheck:
         cluster, node = self._cluster, self._cluster.pods[victim].initial_node
         free = cluster.allocatable[:, node] - self._state.requested[:, node] - cluster.usage[victim]
         demands = (resource_demand(cluster, i) for i in self._new.get(node, ()) if not requested(cluster, i))
-        totals = map(sum, zip(*filter(None, demands), strict=True))
+        totals = map(sum, zip(*filter(None, demands), strict=True))  # by resource
         return all(
             total <= max(available, 0) for total, available in zip(totals, free.tolist(), strict=False)
         )
