@@ -43,12 +43,20 @@ def _fallback_criteria(pod: Pod) -> set[str]:
 
 
 def of_new_pods(snapshot: Snapshot, pods: Sequence[Pod], *, fall_back: bool = True) -> Iterator[str]:
-    """Yield the assumptions about pods that are created or replaced."""
+    """Yield the assumptions about pods that are created or replaced.
+
+    `fall_back` says whether the planner lets spread constraints with `fallbackCriteria` become soft.
+    """
     owners = Owners(snapshot)
     running_owners = {owner_key(pod) for pod in snapshot.pods if pod.spec.node_name} - {("", "")}
     runtimes = {None, "", *(item.name for item in snapshot.runtime_classes)}
     with_running_peer = [pod for pod in pods if owner_key(pod) in running_owners]
     without_running_peer = [pod for pod in pods if owner_key(pod) not in running_owners]
+    fallback = (
+        "a pod that fits nowhere falls back (NodeProvisioningFailed needs nodeProvisioningTimeout)"
+        if fall_back
+        else "no move relies on fallbackCriteria"
+    )
     pods_by_assumption = {
         "new pods equal the old ones, as the input lacks their controller": (
             pod
@@ -65,9 +73,7 @@ def of_new_pods(snapshot: Snapshot, pods: Sequence[Pod], *, fall_back: bool = Tr
         "the runtime has no overhead or node selector, as the input lacks its class": (
             pod for pod in without_running_peer if pod.spec.runtime_class_name not in runtimes
         ),
-        "a pod that fits nowhere falls back (NodeProvisioningFailed needs nodeProvisioningTimeout)"
-        if fall_back
-        else "no move relies on fallbackCriteria": filter(_fallback_criteria, pods),
+        fallback: filter(_fallback_criteria, pods),
     }
     for text, subjects in pods_by_assumption.items():
         yield from about(text, workloads_of(subjects))

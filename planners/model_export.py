@@ -35,7 +35,8 @@ def exported(solved: SolvedRound, options: SolveOptions, tier: str | None, path:
     names = list(values)
     if not names:
         raise KubestowError(f"{path}: the round has no pending pod, and so no model")
-    if (tier := tier or names[0]) not in names:
+    tier = tier or names[0]
+    if tier not in names:
         raise KubestowError(f"the model has no tier {tier!r}; choose one of {', '.join(names)}")
     cp, goal = model.context.model, model.goals[tier]
     for name in names[: names.index(tier)]:
@@ -60,6 +61,7 @@ def _mps(model: RoundModel, tier: str) -> Iterator[str]:
     Conditional constraints become big-M rows, which are exact for integers.
     """
     proto, goal, rows = model.context.model.proto, model.goals[tier], linearise(model.rows)
+    # A conjunction becomes one row for each literal; any other constraint becomes one row.
     row_names = [
         c.name for c in proto.constraints for _ in (c.bool_and.literals if c.has_bool_and() else [0])
     ]
@@ -89,6 +91,7 @@ def _unique(names: Iterable[str]) -> list[str]:
     """Return the names as distinct, valid MPS identifiers."""
     unique: dict[str, None] = {}
     for name in names:
-        plain = re.sub(r"[^!-}]", "_", name)[:240]
-        unique[f"{plain}~{len(unique)}" if plain in unique else plain] = None
+        # Keep printable ASCII except spaces and `~`, and leave room for a suffix within 255 characters.
+        safe = re.sub(r"[^!-}]", "_", name)[:240]
+        unique[f"{safe}~{len(unique)}" if safe in unique else safe] = None
     return list(unique)

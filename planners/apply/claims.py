@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ...models.plan_objects import PlanObjects, Reservation, TouchedClaim, TouchedPod
 
 _FINALIZER = "resource.kubernetes.io/delete-protection"
-_EXTENDED = "resource.kubernetes.io/extended-resource-claim"
+_EXTENDED_CLAIM_ANNOTATION = "resource.kubernetes.io/extended-resource-claim"
 
 
 class Claims:
@@ -41,12 +41,12 @@ class Claims:
                 self._allocated.discard(key)
                 description = f"wait until resource claim {key} is deallocated"
                 yield wait_request(
-                    step_number, description, self._place(key), "deallocated", self._claims[key].uid
+                    step_number, description, self._address(key), "deallocated", self._claims[key].uid
                 )
 
     def deallocate(self, step_number: int, key: str) -> Iterator[Request]:
         """Yield the request that deallocates an idle claim, if its reservations are still as planned."""
-        place, consumers = self._place(key), self._consumers[key]
+        place, consumers = self._address(key), self._consumers[key]
         removed = ["allocation", *(["reservedFor"] if consumers else [])]
         body: list[dict[str, Any]] = [
             {"op": "test", "path": "/metadata/uid", "value": self._claims[key].uid},
@@ -62,23 +62,23 @@ class Claims:
         """Yield the requests that allocate and reserve the claims of a pod that is about to be bound."""
         for reservation in pod.reservations:
             claim = self._claims[reservation.claim]
-            if claim.spec is not None:
+            if claim.spec is not None:  # only a claim that the plan itself creates has a spec
                 yield from self._create_extended_claim(step_number, claim, reservation, pod)
                 continue
             allocates = claim.allocation is not None and claim.claim not in self._allocated
             reserves = reservation.consumer not in self._consumers[claim.claim]
             if not (allocates or reserves):
                 continue
-            place = self._place(claim.claim)
+            place = self._address(claim.claim)
             if allocates:
                 self._allocated.add(claim.claim)
                 description = f"add a finalizer to resource claim {claim.claim}"
                 body = {"metadata": {"uid": claim.uid, "finalizers": [_FINALIZER]}}
                 yield patch_request(step_number, "protect", description, place, body)
-            yield self._status(step_number, place, claim, reservation, allocates)
+            yield self._reserve(step_number, place, claim, reservation, allocates)
             self._consumers[claim.claim].append(reservation.consumer)
 
-    def _status(
+    def _reserve(
         self,
         step_number: int,
         place: Place,
@@ -86,6 +86,7 @@ class Claims:
         reservation: Reservation,
         allocates: bool,
     ) -> Request:
+        """Return the status patch that reserves a claim for a consumer, and allocates it if `allocates`."""
         status: dict[str, Any] = {"allocation": claim.allocation} if allocates else {}
         status["reservedFor"] = [reservation.consumer]
         action, description = ("allocate", "allocate devices to") if allocates else ("reserve", "reserve")
@@ -110,7 +111,7 @@ class Claims:
         metadata = {
             "name": name,
             "namespace": owner.namespace,
-            "annotations": {_EXTENDED: "true"},
+            "annotations": {_EXTENDED_CLAIM_ANNOTATION: "true"},
             "finalizers": [_FINALIZER],
             "ownerReferences": [reference],
         }
@@ -125,12 +126,12 @@ class Claims:
             body={**document, "spec": claim.spec},
             place=place,
         )
-        yield self._status(step_number, place, claim, reservation, allocates=True)
+        yield self._reserve(step_number, place, claim, reservation, allocates=True)
         claim_status = {"resourceClaimName": name, "requestMappings": list(claim.request_mappings)}
         status = {"extendedResourceClaimStatus": claim_status}
         yield status_patch(
             step_number, "tell", f"record that claim in the status of pod {pod.pod}", owner, pod.uid, status
         )
 
-    def _place(self, key: str) -> Place:
+    def _address(self, key: str) -> Place:
         return Place.of("resourceclaims", key, self._claims[key].api_version)

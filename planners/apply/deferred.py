@@ -33,7 +33,8 @@ def with_dependants_deferred(plan: Plan, snapshot: Snapshot) -> Plan:
 
     A direct binding skips the filters, so nothing else would stop those pods from being bound too early.
     """
-    if plan.objects is None or not (deferred := deferred_pods(plan)):
+    deferred = deferred_pods(plan)
+    if plan.objects is None or not deferred:
         return plan
     by_key = {pod.key: pod for pod in snapshot.pods}
     placed = [by_key[key] for key in plan.placed()]

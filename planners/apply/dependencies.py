@@ -1,7 +1,7 @@
-"""Find what each recreated pod must wait for before kube-scheduler can bind it to its target node.
+"""Find the pods that must be gone before each recreated pod can be bound to its target node.
 
-In a move answer, all pods of a batch terminate before the first replacement is bound. Most bindings depend on
-only a few of those pods, so the script can run them earlier.
+A drain, rebalance or consolidation moves pods in *batches*: all pods of a batch terminate before the first
+replacement is bound. Most bindings depend on only a few of those pods, so the script can run them earlier.
 """
 
 from __future__ import annotations
@@ -41,13 +41,10 @@ def counts_for(cluster: Cluster, i: int, j: int) -> bool:
 
 def repelling_keys(cluster: Cluster, i: int, j: int) -> set[str]:
     """Return the topology keys of the anti-affinity terms between the incoming pod i and pod j."""
-    own_terms, others = (
-        cluster.pods[i].terms.required_anti_affinity,
-        cluster.pods[j].terms.required_anti_affinity,
-    )
-    return {term.topology_key for term in own_terms if matches_incoming(cluster, term, j)} | {
-        term.topology_key for term in others if matches_existing(cluster, term, i)
-    }
+    incoming_terms = cluster.pods[i].terms.required_anti_affinity
+    existing_terms = cluster.pods[j].terms.required_anti_affinity
+    keys = {term.topology_key for term in incoming_terms if matches_incoming(cluster, term, j)}
+    return keys | {term.topology_key for term in existing_terms if matches_existing(cluster, term, i)}
 
 
 def has_ordering_rules(cluster: Cluster, i: int) -> bool:
@@ -58,12 +55,16 @@ def has_ordering_rules(cluster: Cluster, i: int) -> bool:
 
 def related_workloads(cluster: Cluster, workloads: Mapping[int, str]) -> dict[str, tuple[str, ...]]:
     """Return, for each workload, those whose pods have to be bound in the planned order with its own."""
+    # One pod stands for all pods of its workload that differ only in their claims.
     samples = {(workload, cluster.pods[i].but_claims): i for i, workload in workloads.items()}.values()
     related: dict[str, set[str]] = defaultdict(set)
-    for i in (i for i in samples if has_ordering_rules(cluster, i)):
-        for j in (j for j in samples if counts_for(cluster, i, j)):
-            related[workloads[i]].add(workloads[j])
-            related[workloads[j]].add(workloads[i])
+    for i in samples:
+        if not has_ordering_rules(cluster, i):
+            continue
+        for j in samples:
+            if counts_for(cluster, i, j):
+                related[workloads[i]].add(workloads[j])
+                related[workloads[j]].add(workloads[i])
     return {workload: tuple(sorted(others)) for workload, others in sorted(related.items())}
 
 
@@ -105,23 +106,24 @@ class _Conflicts:
         claims, slices = cluster.snapshot.persistent_volume_claims, cluster.snapshot.resource_slices
         self._shareable = {claim.key for claim in claims if _SHARED_MODES & set(claim.spec.access_modes)}
         self._remote_devices = any(not item.spec.node_name for item in slices)
+        # The leaving pods by node, by shared resource, and (with their nodes) by class of equivalent pods.
         self._on_node: dict[int, list[int]] = {}
         self._holders: dict[object, list[int]] = {}
-        self._by_unit: dict[int, list[tuple[int, int]]] = {}
+        self._by_class: dict[int, list[tuple[int, int]]] = {}
         self._linked: dict[int, list[_Link]] = {}
 
     def begin_batch(self, leaving: Iterable[tuple[int, int]]) -> None:
         """Index the pods that leave, each given with its node."""
-        self._on_node, self._holders, self._by_unit = defaultdict(list), defaultdict(list), defaultdict(list)
+        self._on_node, self._holders, self._by_class = defaultdict(list), defaultdict(list), defaultdict(list)
         for pod, node in leaving:
             self._on_node[node].append(pod)
-            self._by_unit[self._cluster.pods[pod].unit].append((pod, node))
+            self._by_class[self._cluster.pods[pod].unit].append((pod, node))
             for item in self._shared_resources(pod):
                 self._holders[item].append(pod)
         self._linked.clear()
 
     def blockers(self, pod: int, node: int, *, full: bool) -> list[int]:
-        """Return the leaving pods that block a binding."""
+        """Return the leaving pods that block a binding; `full` means that they make the node too full."""
         local, domains = self._uses_node(pod), self._cluster.domains
         blockers = {other for other in self._on_node[node] if full or (local and self._uses_node(other))}
         blockers.update(other for item in self._shared_resources(pod) for other in self._holders[item])
@@ -148,15 +150,18 @@ class _Conflicts:
         resources = set[object]({f"{info.namespace}/{item.claim_name}" for item in sources} - self._shareable)
         names = filter(None, (item.resource_claim_name for item in spec.resource_claims))
         resources.update((info.namespace, name) for name in names)
-        resources.update(["devices"] if spec.resource_claims and self._remote_devices else [])
-        resources.update([self._cohort[i]] if i in self._cohort else [])
+        if spec.resource_claims and self._remote_devices:
+            resources.add("devices")
+        if i in self._cohort:
+            resources.add(self._cohort[i])
         return resources
 
     def _linked_by_affinity(self, pod: int) -> list[_Link]:
+        """Return the leaving pods that a pod's affinity or anti-affinity involves, cached by class."""
         cluster, info = self._cluster, self._cluster.pods[pod]
         if info.unit not in self._linked:
             links = self._linked[info.unit] = []
-            for others in self._by_unit.values():
+            for others in self._by_class.values():
                 other = others[0][0]
                 if any(matches_incoming(cluster, term, other) for term in info.terms.required_affinity):
                     links.append((others, None))

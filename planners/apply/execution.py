@@ -43,7 +43,7 @@ def with_execution(answer: A, snapshot: Snapshot) -> A:
     execution = _execution(answer, snapshot)
     answer = answer.model_copy(update={"execution": execution})
     try:
-        moves_of("", answer, "gates", {})
+        moves_of("", answer, "gates", {})  # record now why `apply-plan` would refuse the answer
     except InputError as error:
         update = {"command": "", "refusal": f"{error.object}: {error.field}: {error.message}".strip(": ")}
         return answer.model_copy(update={"execution": execution and execution.model_copy(update=update)})
@@ -61,7 +61,7 @@ def _execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) ->
         snapshot = with_purchases(snapshot, answer)
     moving = moving_of(snapshot, steps, drain=isinstance(answer, Drain))
     cluster = moving.cluster
-    maintained = {step.uncordon for step in steps if step.uncordon}
+    maintained = {step.uncordon for step in steps if step.uncordon}  # the nodes of a rolling drain
     cordoned = {node.name for node in snapshot.nodes if node.name in maintained and node.spec.unschedulable}
     step_pods = dict.fromkeys(cluster.pod_index[key] for s in steps if (key := s.mark or s.leave or s.bind))
     pods = list(_involved(moving, (i for i in step_pods if i not in moving.original)))
@@ -71,7 +71,8 @@ def _execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) ->
     pods = list(dict.fromkeys((*pods, *(pod for pod in pending if workload_of(pod) in gated))))
     by_name = by_step_name(pods)
     # Predict what kube-scheduler would do if the pods were only evicted, without steering.
-    exact = bool(maintained) or (isinstance(answer, Rebalance) and answer.goal in ("spread", "pack", "skew"))
+    placement_is_goal = isinstance(answer, Rebalance) and answer.goal in ("spread", "pack", "skew")
+    exact = bool(maintained) or placement_is_goal  # whether each pod must reach its planned node
     mismatch = deviation(moving, steps, {*emptied, *cordoned}, exact=exact)
     nodes = preconditions(cluster.snapshot, steps, {*emptied, *maintained}, {*cluster.node_names} - existing)
     changes = changes_of(moving, steps)
@@ -133,6 +134,7 @@ def _involved(moving: Moving, indices: Iterable[int]) -> Iterator[InvolvedPod]:
 
 
 def _requests(cluster: Cluster, i: int) -> dict[str, float]:
+    """Return a pod's requests in the units of the API: CPU in cores, and one pod slot."""
     amounts = zip(cluster.resources, cluster.pods[i].request, strict=True)
     return {name: amount / (1000 if name == "cpu" else 1) for name, amount in amounts if amount} | {"pods": 1}
 
@@ -149,12 +151,13 @@ def _cordons_suffice(
     steps = [step for step in steps if step.bind not in deferred]
     for key in filter(None, (step.bind for step in steps)):
         spec = cluster.pods[cluster.pod_index[key]].pod.spec
-        escapes = tolerates_cordons(cluster, cluster.pod_index[key])
+        ignores_cordons = tolerates_cordons(cluster, cluster.pod_index[key])
+        # Cordons are taints, so they would hide domains from such a spread constraint.
         loses_domains = any(
             item.min_domains and item.node_taints_policy == "Honor"
             for item in spec.topology_spread_constraints
         )
-        if pod_lookup[key].grouped or escapes or loses_domains:
+        if pod_lookup[key].grouped or ignores_cordons or loses_domains:
             return False
     changes = changes_of(moving, list(one_at_a_time(steps, pods)))
     return not follow(moving, changes, [cluster.node_index[name] for name in cordoned], admit=True).fault

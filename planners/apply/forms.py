@@ -1,4 +1,8 @@
-"""Constructors for common requests: patching an object or its status, and waiting for a condition."""
+"""Build the common kinds of `Request`: patching an object or its status, and waiting for a condition.
+
+The parameters are the fields of `Request`: `about` is a one-line description, and `place` the object's
+address in the API.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
-"""Find the workloads whose recreated pods need no steering to particular nodes.
+"""Find the workloads whose recreated pods need no *steering*, so that kube-scheduler may choose their nodes.
 
-For these, the rest of the plan remains feasible whichever nodes kube-scheduler chooses.
+Steering forces a recreated pod onto its planned node, which takes time and permissions. It can be skipped for
+a workload if the rest of the plan remains feasible whichever nodes kube-scheduler chooses.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ def tolerates_cordons(cluster: Cluster, i: int) -> bool:
 def unsteered_workloads(
     moving: Moving, changes: Iterable[object], emptied: Collection[str], workloads: Mapping[int, str]
 ) -> dict[str, tuple[str, ...]]:
-    """Map each such workload to some target nodes, one of which always has capacity for its pods.
+    """Map each workload that needs no steering to some nodes, one of which always has room for its pods.
 
     The test is sufficient, not necessary, and applies only if all moves leave nodes that stay cordoned. A
     workload qualifies if it interacts with other moved pods only through capacity, those pods cannot fill all
@@ -42,26 +43,27 @@ def unsteered_workloads(
     """
     cluster = moving.cluster
     target = {change.pod: change.node for change in changes if isinstance(change, Bind)}
-    closed = {cluster.node_index[name] for name in emptied}
-    drained = (
-        i in moving.original and cluster.pods[moving.original[i]].initial_node in closed for i in target
+    cordoned = {cluster.node_index[name] for name in emptied}
+    all_leave_cordoned_nodes = all(
+        i in moving.original and cluster.pods[moving.original[i]].initial_node in cordoned for i in target
     )
-    if not target or moving.rules.nominees or not all(drained):
+    if not target or moving.rules.nominees or not all_leave_cordoned_nodes:
         return {}
     state, nodes = State.initial(cluster), sorted(set(target.values()))
-    free = np.vstack((cluster.allocatable - state.requested, cluster.allowed_pods - state.pod_count))[
-        :, nodes
-    ]
+    # `free` has a row for each resource, then one for pod slots, and a column for each target node.
+    free = np.vstack((cluster.allocatable - state.requested, cluster.allowed_pods - state.pod_count))
+    free = free[:, nodes]
     size = {i: np.append(cluster.usage[i], 1) for i in target}
     largest = np.max(list(size.values()), axis=0)
     pods: dict[str, list[int]] = defaultdict(list)
     for i in target:
         pods[workloads[i]].append(i)
+    # One pod stands for all pods that differ only in their claims.
     samples = list({cluster.pods[i].but_claims: i for i in target}.values())
     constraining = [
         i for i in samples if has_ordering_rules(cluster, i) or cluster.pods[i].terms.required_anti_affinity
     ]
-    usable: dict[str, tuple[str, ...]] = {}
+    unsteered: dict[str, tuple[str, ...]] = {}
     reachable: dict[str, Bools] = {}
     for workload, members in pods.items():
         i = members[0]
@@ -72,26 +74,28 @@ def unsteered_workloads(
         to_fill = ((free[needed] - size[i][needed, None]) // largest[needed, None] + 1).min(axis=0)
         to_fill = np.where(np.isin(nodes, framework.bindable(state, i)), np.maximum(to_fill, 0), 0)
         if to_fill.sum() >= len(target):
+            # The moved pods cannot fill all nodes. List the roomiest ones, with a safety factor of two.
             best = np.argsort(-to_fill, kind="stable")[: np.count_nonzero(to_fill)]
             n_needed = np.searchsorted(np.cumsum(to_fill[best]), 2 * len(target)) + 1
-            usable[workload] = tuple(sorted(cluster.node_names[nodes[k]] for k in best[:n_needed]))
+            unsteered[workload] = tuple(sorted(cluster.node_names[nodes[k]] for k in best[:n_needed]))
             reachable[workload] = framework.static_mask(i)[nodes]
     column = {node: k for k, node in enumerate(nodes)}
-    while usable:
+    # Steer after all any workload that could take capacity from a steered pod, until none is left.
+    while unsteered:
         steered_usage, worst_case_usage = np.zeros_like(free), np.zeros_like(free)
         for workload, members in pods.items():
-            if workload in usable:
+            if workload in unsteered:
                 worst_case_usage += np.outer(size[members[0]] * len(members), reachable[workload])
             else:
                 for i in members:
                     steered_usage[:, column[target[i]]] += size[i]
         contested = ((steered_usage > 0) & (steered_usage + worst_case_usage > free)).any(axis=0)
-        intruders = [workload for workload in usable if (reachable[workload] & contested).any()]
-        if not intruders:
+        conflicting = [workload for workload in unsteered if (reachable[workload] & contested).any()]
+        if not conflicting:
             break
-        for workload in intruders:
-            del usable[workload]
-    return dict(sorted(usable.items()))
+        for workload in conflicting:
+            del unsteered[workload]
+    return dict(sorted(unsteered.items()))
 
 
 def _is_independent(moving: Moving, i: int, constraining: Iterable[int]) -> bool:

@@ -1,4 +1,8 @@
-"""Read the result of a drain, rebalance or consolidation, and reject one that cannot be applied."""
+"""Read the result of a drain, rebalance or consolidation for `apply-plan`; reject it if it cannot be applied.
+
+Such a result is a *move answer*. Its `execution` describes the pods and nodes that its steps refer to. The
+document may have been edited, so everything that goes into a script is validated here.
+"""
 
 from __future__ import annotations
 
@@ -82,6 +86,7 @@ def moves_of(
     if steering == "cordons" and not execution.cordons_suffice:
         message = "is false: pods have to move together, or tolerate cordons; use --steering gates"
         raise InputError(file, "", "execution.cordonsSuffice", message)
+    # If no node is emptied, the placement itself is the goal.
     exact = not emptied_nodes(answer) and not isinstance(answer, Drain)
     moves = Moves(answer.instance, steps, execution, steering, frozenset(deferred & placed), exact)
     moves = _renamed(file, moves, names)
@@ -150,7 +155,8 @@ def _refuse_steps(file: str, moves: Moves) -> None:
             evicted.discard(pod.pod)
         else:
             valid = True
-        if not valid or len(step.model_dump()) != 1 + bool(step.bind):
+        expected_fields = 2 if step.bind else 1  # a binding also names its node
+        if not valid or len(step.model_dump()) != expected_fields:
             raise InputError(
                 file, "", f"steps[{number}]", "does not match `execution`; compute the answer again"
             )

@@ -1,6 +1,8 @@
 """Write the moves of a drain, rebalance or consolidation as a shell script for kubectl.
 
 The script is a dry run unless APPLY=1. It calls the functions in this package's `.sh` files.
+
+To *steer* a recreated pod is to make kube-scheduler bind it to its planned node; `operations` describes how.
 """
 
 from __future__ import annotations
@@ -16,6 +18,7 @@ from .shell import assignment, guarded_library, header, node_facts, slot_record
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ...models.results.execution import InvolvedPod
     from .operations import Moves
 
 
@@ -26,24 +29,26 @@ def move_script(moves: Moves) -> str:
 
 def _lines(moves: Moves) -> Iterator[str]:
     execution, workloads, translation = moves.execution, gated_workloads(moves), Translation(moves)
-    rolled = [step.uncordon for step in moves.steps if step.uncordon]
+    maintained = [step.uncordon for step in moves.steps if step.uncordon]
+    # What the script expects of the cluster; it refuses to run if the cluster differs.
     facts = [
         *node_facts(execution.nodes),
-        *(("drained", node) for node in (*execution.emptied, *rolled)),
+        *(("drained", node) for node in (*execution.emptied, *maintained)),
         *(("moved", key) for key in sorted({workload_of(pod) for pod in execution.pods if pod.replacement})),
         *(("stopped", workload_of(pod)) for pod in execution.stopped),
         *(("unsteered", workload, " ".join(nodes)) for workload, nodes in execution.unsteered.items()),
         *translation.steps,
     ]
-    yield header(moves.instance, _summary(moves, rolled, workloads, translation))
+    yield header(moves.instance, _summary(moves, maintained, workloads, translation))
     yield guarded_library("moves", "advance")
     yield assignment("EXPECTED", *map("|".join, facts))
     yield assignment("SLOTS", *_slots(moves))
     yield f"EXACT={int(moves.exact)} USES_GATES={int(bool(workloads))}"
     yield join(["begin", f"plan of {moves.instance}"])
-    if rolled:
+    if maintained:
         yield "warn_without_maintain"
     yield join(["check_cluster", *(node.node for node in execution.nodes)])
+    # One dry-run eviction per workload is enough.
     evictable = {workload_of(pod): pod for pod in execution.pods if pod.replacement and not pod.blocked}
     yield from (join(["in_background", "check_eviction", pod.pod, pod.uid]) for pod in evictable.values())
     yield "join_jobs"
@@ -88,20 +93,31 @@ def _slots(moves: Moves) -> Iterator[str]:
             slot,
             pod=pod.pod,
             uid=pod.uid,
-            role="moving" if pod.replacement else "leaving" if pod.node else "pending",
+            role=_role(pod),
             node=pod.node or targets.get(pod, ""),
             workload=workload_of(pod),
             requests=" ".join(f"{name}={amount:.3f}" for name, amount in pod.requests.items()),
             related=" ".join(execution.related.get(workload_of(pod), ())),
-            ordered="1" * (pod.ordinal is not None),
-            grouped="1" * pod.grouped,
-            restarts="1" * pod.restarts,
-            devices="1" * pod.devices,
+            ordered=_flag(pod.ordinal is not None),
+            grouped=_flag(pod.grouped),
+            restarts=_flag(pod.restarts),
+            devices=_flag(pod.devices),
         )
 
 
+def _role(pod: InvolvedPod) -> str:
+    if pod.replacement:
+        return "moving"
+    return "leaving" if pod.node else "pending"
+
+
+def _flag(value: bool) -> str:
+    """Return a Boolean field of a slot record, which omits empty fields."""
+    return "1" if value else ""
+
+
 def _summary(
-    moves: Moves, rolled: list[str], gated: list[str], translation: Translation
+    moves: Moves, maintained: list[str], gated: list[str], translation: Translation
 ) -> dict[str, list[str]]:
     """Return the sections of the script's header comment, by title."""
     execution = moves.execution
@@ -109,16 +125,16 @@ def _summary(
     routes = {pod: [pod.node or "pending"] for pod in execution.pods}
     for step in moves.steps:
         if step.bind and step.node:
-            free = workload_of(by_name[step.bind]) in execution.unsteered
-            routes[by_name[step.bind]].append("any node" if free else step.node)
+            is_unsteered = workload_of(by_name[step.bind]) in execution.unsteered
+            routes[by_name[step.bind]].append("any node" if is_unsteered else step.node)
     closes_all = any(item.action == "hold" and not item.arguments for item in translation.operations)
     unknown = ["unknown; compute the answer again with this release"]
     return {
         "Pods": [f"{pod.pod}: {' -> '.join(route)}" for pod, route in routes.items() if len(route) > 1],
         "Pods that are evicted without a replacement": [pod.pod for pod in execution.stopped],
         "Nodes that end empty and cordoned": list(execution.emptied),
-        "Nodes that are emptied, passed to MAINTAIN and uncordoned": rolled,
-        "Nodes that are closed to other pods while a pod moves": ["all"] * closes_all,
+        "Nodes that are emptied, passed to MAINTAIN and uncordoned": maintained,
+        "Nodes that are closed to other pods while a pod moves": ["all"] if closes_all else [],
         "Workloads whose new pods are gated while they move": gated,
         "Expected outages (no ready replica at some step)": (
             unknown if execution.outages is None else list(execution.outages) or ["none"]

@@ -91,7 +91,7 @@ class Translation:
         self._execution = execution = moves.execution
         pods = execution.pods
         self._gated = frozenset(gated_workloads(moves))
-        self._holds_all = moves.steering == "cordons"
+        self._holds_all = moves.steering == "cordons"  # every node is held while pods move
         self._by_name = by_step_name(pods)
         self._slots = {pod: str(slot) for slot, pod in enumerate(pods)}
         self._location = {pod: pod.node for pod in pods}
@@ -100,7 +100,7 @@ class Translation:
             self._blockers[item.pod, item.node].update(item.by)
         self._draining = set(execution.emptied)
         self._held: set[str] = set()  # Nodes that are closed to keep pending pods off their freed capacity.
-        self._in_transit: set[InvolvedPod] = set()
+        self._in_transit: set[InvolvedPod] = set()  # Pods that are evicted and not yet placed.
         self._namespaces: set[str] = set()  # The namespaces of the pods in the current batch.
         self._batch = 0
         self.operations: list[Operation] = []
@@ -109,14 +109,17 @@ class Translation:
         self._on_nodes("cordon", "cordon {}", execution.emptied)
         self._prepare()
         steps = one_at_a_time(moves.steps, pods) if self._holds_all else moves.steps
+        # `_prepare` has already waited for the pods that leave without a replacement.
         steps = (
             s for s in in_creation_order(steps, pods) if not s.leave or self._by_name[s.leave].replacement
         )
         vacating: list[MoveStep] = []
-        for run in (list(run) for _, run in groupby(steps, lambda step: bool(step.bind))):
-            if run[0].bind:
-                self._move(vacating, run)
-            vacating = [] if run[0].bind else run
+        for is_binding, run in groupby(steps, lambda step: bool(step.bind)):
+            if is_binding:
+                self._move(vacating, list(run))
+                vacating = []
+            else:
+                vacating = list(run)
         self._move(vacating, [])
         self._stop_pods_on(execution.emptied)
         self._on_nodes("retire", "verify that {} ended empty, and keep the cordon", execution.emptied)
@@ -127,18 +130,24 @@ class Translation:
         self.operations.append(Operation(action, about, arguments))
 
     def _on_nodes(self, action: str, about: str, nodes: Iterable[str | None], *first: str) -> None:
+        """Add an operation with the arguments `first` and then the names, unless there are no names."""
         if names := sorted(set(filter(None, nodes))):
             self._add(action, about.format(", ".join(names)), *first, *names)
 
     def _on_pod(self, action: str, about: str, pod: InvolvedPod, *more: str) -> None:
+        """Add an operation on a pod's slot to the current batch."""
         self._namespaces.add(pod.pod.partition("/")[0])
         self._add(action, about, self._slots[pod], *more)
 
     def _record(self, *fields: str) -> None:
+        """Add a record to `steps`."""
         self.steps.append(("step", str(self._batch), *fields))
 
     def _steering(self, pod: InvolvedPod) -> str:
-        return "hold" if self._holds_all else "gate" if workload_of(pod) in self._gated else "none"
+        """Return how the script steers a pod's replacement."""
+        if self._holds_all:
+            return "hold"
+        return "gate" if workload_of(pod) in self._gated else "none"
 
     def _prepare(self) -> None:
         """Wait for terminating pods, and recreate pending pods with a gate."""
@@ -155,12 +164,14 @@ class Translation:
         self._settle()
 
     def _gate(self, pods: Iterable[InvolvedPod]) -> None:
+        """Add the operation that gives the new pods of these pods' workloads a scheduling gate."""
         if workloads := self._gated.intersection(map(workload_of, pods)):
             # A StatefulSet may not have created the replacement of an earlier batch yet.
             workloads |= {workload_of(pod) for pod in self._in_transit if pod.ordinal is not None}
             self._on_nodes("gate", "gate the new pods of {}", workloads & self._gated)
 
     def _settle(self) -> None:
+        """End the current batch, unless it is empty."""
         if self._namespaces:
             self._add(
                 "settle",
@@ -198,6 +209,7 @@ class Translation:
             )
 
     def _maintain(self, node: str) -> None:
+        """Add the operations that service an emptied node of a rolling drain, and return it to use."""
         self._draining.discard(node)
         self._record("clear", node)
         if self._holds_all and not self._in_transit:
@@ -246,8 +258,12 @@ class Translation:
             )
         for pod, node in targets.items():
             self._record("bind", self._slots[pod], node)
-            free = pod.replacement and self._steering(pod) == "none"
-            about = f"let kube-scheduler place the new {pod.pod}" if free else f"steer {pod.pod} to {node}"
+            is_unsteered = pod.replacement and self._steering(pod) == "none"
+            about = (
+                f"let kube-scheduler place the new {pod.pod}"
+                if is_unsteered
+                else f"steer {pod.pod} to {node}"
+            )
             held = str(int(self._holds_all or node in self._held))
             slots = sorted((self._slots[other] for other in blockers[pod]), key=int)
             self._on_pod("place" if pod in self._in_transit else "admit", about, pod, node, held, *slots)
@@ -257,6 +273,7 @@ class Translation:
         self._settle()
 
     def _blocking(self, binding: MoveStep, evicted: set[InvolvedPod]) -> set[InvolvedPod]:
+        """Return the evicted pods that must be gone before a binding; all, if the answer does not say."""
         if self._execution.blocked is None:
             return evicted
         keys = self._blockers[binding.bind or "", binding.node or ""]

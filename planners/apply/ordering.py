@@ -1,4 +1,8 @@
-"""Reorder the steps of a move answer to suit StatefulSets and steering by cordons."""
+"""Reorder the steps of a drain, rebalance or consolidation so that a script can apply them.
+
+A StatefulSet recreates its pods in the order of their ordinals. If cordons instead of scheduling gates direct
+the recreated pods to their nodes, only one pod can move at a time.
+"""
 
 from __future__ import annotations
 
@@ -28,20 +32,21 @@ def in_creation_order(steps: Iterable[MoveStep], pods: Iterable[InvolvedPod]) ->
     The controller does not recreate the pod before that.
     """
     by_name = by_step_name(pods)
-    missing: set[InvolvedPod] = set()
+    awaiting_recreation: set[InvolvedPod] = set()
     delayed: dict[InvolvedPod, MoveStep] = {}
     for step in steps:
         if step.mark and by_name[step.mark].ordinal is not None:
-            missing.add(by_name[step.mark])
-        if not step.bind or (pod := by_name[step.bind]) not in missing:
+            awaiting_recreation.add(by_name[step.mark])
+        if not step.bind or by_name[step.bind] not in awaiting_recreation:
             yield step
             continue
+        pod = by_name[step.bind]
         delayed[pod] = step
-        siblings = (other for other in missing if workload_of(other) == workload_of(pod))
+        siblings = (other for other in awaiting_recreation if workload_of(other) == workload_of(pod))
         for sibling in sorted(siblings, key=lambda other: other.ordinal or 0):
             if sibling not in delayed:
                 break
-            missing.remove(sibling)
+            awaiting_recreation.remove(sibling)
             yield delayed.pop(sibling)
 
 
@@ -59,8 +64,13 @@ def one_at_a_time(steps: Sequence[MoveStep], pods: Iterable[InvolvedPod]) -> Ite
             delayed[by_name[step.mark]] = step.mark
         elif not (step.leave and by_name[step.leave] in delayed):
             bound = by_name.get(step.bind or "")
-            returning = [pod for pod in delayed if location[pod] == step.uncordon] if step.uncordon else []
-            for pod in [bound] if bound and bound in delayed else returning:
+            if bound and bound in delayed:
+                due = [bound]
+            elif step.uncordon:
+                due = [pod for pod in delayed if location[pod] == step.uncordon]
+            else:
+                due = []
+            for pod in due:
                 key = delayed.pop(pod)
                 yield from (MoveStep(mark=key), MoveStep(leave=key))
             if bound and step.node:

@@ -62,7 +62,8 @@ def plan_in(file: str, document: dict[str, Any], scheduler: str | None) -> Plan:
         plan = Plan.model_validate(document)
     except ValidationError as error:
         first_error = error.errors()[0]
-        where = ".".join(map(str, (*filter(None, [field]), *first_error["loc"])))
+        location = (field, *first_error["loc"]) if field else first_error["loc"]
+        where = ".".join(map(str, location))
         raise InputError(file, "", where, f"is not {_EXPECTED}: {first_error['msg']}") from None
     if scheduler not in (None, plan.scheduler):
         raise InputError(file, "", "scheduler", f"is {plan.scheduler}, not {scheduler}")
@@ -130,8 +131,12 @@ def _applied(plan: Plan, objects: PlanObjects) -> PlanObjects:
 
 def refuse_name(file: str, kind: str, key: str, uid: str | None = None) -> None:
     """Raise InputError for a name that no API server accepts, or an empty uid."""
-    namespace, _, name = ("", "", key) if kind in _CLUSTER_SCOPED else key.partition("/")
-    if problem := ("" if kind in _CLUSTER_SCOPED else label_name(namespace)) or subdomain(name):
+    if kind in _CLUSTER_SCOPED:
+        problem = subdomain(key)
+    else:
+        namespace, _, name = key.partition("/")
+        problem = label_name(namespace) or subdomain(name)
+    if problem:
         raise InputError(file, kind, "metadata.name", f"{key!r}: a name {problem}")
     if uid == "":
         raise InputError(file, f"{kind} {key}", "metadata.uid", f"is missing: {_UID_REMEDY}")

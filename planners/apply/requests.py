@@ -70,7 +70,7 @@ class _RequestBuilder:
                 precondition=node,
                 place=place,
             )
-        for step in self._plan.asked():
+        for step in self._plan.asked():  # the steps in the order in which they are requested
             yield from self._step(self._numbers[id(step)], step)
 
     def _step(self, number: int, step: Step) -> Iterator[Request]:
@@ -105,15 +105,12 @@ class _RequestBuilder:
         )
 
     def _nominate(self, number: int, key: str | None) -> Iterator[Request]:
-        """Nominate a pod before the first of its victims is evicted, or before it is bound; once."""
+        """Yield a pod's nomination, the first time that one of its victims is evicted or it is bound."""
         node = self._node_of.pop(key, None) if key is not None else None
         if key is None or node is None or key in self._deferred:
             return
-        place, uid, description = (
-            Place.of(_PODS, key),
-            self._pods[key].uid,
-            f"nominate pod {key} to node {node}",
-        )
+        place, uid = Place.of(_PODS, key), self._pods[key].uid
+        description = f"nominate pod {key} to node {node}"
         yield status_patch(number, "nominate", description, place, uid, {"nominatedNodeName": node})
 
     def _evict(self, number: int, pod: TouchedPod) -> Iterator[Request]:

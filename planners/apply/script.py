@@ -16,12 +16,13 @@ if TYPE_CHECKING:
 
     from .request import Request, Until
 
-_TYPES: Final = {
+_PATCH_TYPES: Final = {
     "application/strategic-merge-patch+json": "strategic",
     "application/json-patch+json": "json",
 }
 
-_UNTIL: Final[dict[Until, tuple[str, str]]] = {
+# For each kind of wait: the JSONPath to poll, and whether its value is or is not the text to compare with.
+_WAIT_CONDITIONS: Final[dict[Until, tuple[str, str]]] = {
     "gone": ("{.metadata.uid}", "not"),
     "deallocated": ("{.status.allocation}", "is"),
     "bound": (r"{.metadata.annotations.pv\.kubernetes\.io/bind-completed}", "is"),
@@ -38,7 +39,7 @@ def script_of(name: str, requests: Sequence[Request]) -> str:
     requests : sequence of Request
     """
     if any(request.precondition for request in requests):
-        return "\n".join(_guarded(name, requests)) + "\n"
+        return "\n".join(_guarded_script(name, requests)) + "\n"
     nothing_to_clean = '[ "${CLEANUP:-0}" != 1 ] || exit 0'
     lines = [header(name, _summary(requests)), library("common", "requests"), nothing_to_clean]
     lines.append(f"printf '%s\\n' {quote(f'plan of {name}')}")
@@ -49,7 +50,7 @@ def script_of(name: str, requests: Sequence[Request]) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _guarded(name: str, requests: Sequence[Request]) -> Iterator[str]:
+def _guarded_script(name: str, requests: Sequence[Request]) -> Iterator[str]:
     """Yield the lines of a script that checks the nodes first, and holds kube-scheduler back meanwhile."""
     nodes = {node.node: node for request in requests if (node := request.precondition)}
     slots, steps = _slots_and_steps(requests)
@@ -71,14 +72,14 @@ def _guarded(name: str, requests: Sequence[Request]) -> Iterator[str]:
 
 def _step_lines(requests: Sequence[Request]) -> Iterator[str]:
     for request in requests:
-        if result := _result(request):
+        if result := _success_condition(request):
             place = request.place
             yield f"{join(['unless_done', place.namespace, place.argument, *result])} {_line(request)}"
         elif request.step is not None:
             yield _line(request)
 
 
-def _result(request: Request) -> tuple[str, str] | None:
+def _success_condition(request: Request) -> tuple[str, str] | None:
     """For a request that fails if it is repeated, return a JSONPath and its value after a success."""
     body = request.body
     match request.action, request.place.resource:
@@ -102,7 +103,11 @@ def _summary(requests: Sequence[Request]) -> dict[str, list[str]]:
 
 
 def _slots_and_steps(requests: Sequence[Request]) -> tuple[list[str], list[tuple[str, ...]]]:
-    """Return the records from which the script checks that the bindings still fit."""
+    """Return the records from which the script checks that the bindings still fit.
+
+    Each pod that is bound or awaited gets a numbered *slot*. A step is ("step", batch, action, slot, ...),
+    and a plan is a single batch.
+    """
     slots: list[str] = []
     steps: list[tuple[str, ...]] = []
     for request in requests:
@@ -134,6 +139,7 @@ def _line(request: Request) -> str:
 
 
 def _function(request: Request) -> str:
+    """Return the name of the shell function (requests.sh) that makes a request."""
     if request.wait is not None:
         return "await"
     if request.verb == "get":
@@ -146,7 +152,7 @@ def _arguments(request: Request) -> list[str]:
     place = request.place
     target = [place.namespace, place.argument]
     if request.wait is not None:
-        path, comparison = _UNTIL[request.wait.until]
+        path, comparison = _WAIT_CONDITIONS[request.wait.until]
         text = {"gone": request.wait.uid, "deallocated": "", "bound": "yes"}[request.wait.until]
         return [*target, path, comparison, text]
     if request.verb == "get":
@@ -159,6 +165,6 @@ def _arguments(request: Request) -> list[str]:
         return [*target, " ".join(path for path, _ in fields), " ".join(value for _, value in fields)]
     body = json.dumps(request.body, ensure_ascii=False, separators=(",", ":"))
     if request.verb == "patch":
-        return [*target, request.subresource, _TYPES[str(request.content_type)], body]
+        return [*target, request.subresource, _PATCH_TYPES[str(request.content_type)], body]
     refusal_flag = [str(int(request.may_refuse))] if request.action == "evict" else []
     return [request.path, body, *refusal_flag]

@@ -1,4 +1,8 @@
-"""Predict what kube-scheduler does with recreated pods if nothing steers them to their planned nodes."""
+"""Predict what kube-scheduler does with recreated pods if nothing forces them onto their planned nodes.
+
+`deviation` decides whether a drain or rebalance can be applied by evictions alone. `cascade_notes` warns if
+the victims of a plan would preempt other pods in turn.
+"""
 
 from __future__ import annotations
 
@@ -44,6 +48,7 @@ def deviation(moving: Moving, steps: Sequence[MoveStep], cordoned: Collection[st
     cluster = moving.cluster
     changes, state = changes_of(moving, steps), State.initial(cluster)
     schedulable = np.array([name not in cordoned for name in cluster.node_names], dtype=np.bool_)
+    # The pods to schedule, as an ordered set: at first those that are pending already.
     queue = {c.pod: None for c in changes if isinstance(c, Bind) and c.pod not in moving.original}
 
     def schedule(pods: Iterable[int]) -> None:
@@ -72,10 +77,8 @@ def deviation(moving: Moving, steps: Sequence[MoveStep], cordoned: Collection[st
                     state.remove(pod)
                 case Bind(pod, node):
                     schedule(queue.keys() & {pod})
-                    key, actual_node = (
-                        cluster.pods[moving.original.get(pod, pod)].key,
-                        int(state.node_of[pod]),
-                    )
+                    key = cluster.pods[moving.original.get(pod, pod)].key
+                    actual_node = int(state.node_of[pod])
                     if actual_node < 0:
                         return f"finds no free node for {key}"
                     if exact and actual_node != node:

@@ -34,10 +34,8 @@ def volume_binding_requests(number: int, claims: tuple[TouchedVolumeClaim, ...])
 def _reserve_volume(number: int, claim: TouchedVolumeClaim) -> Request:
     """Reserve a volume for a claim, unless another claim has taken it."""
     assert claim.volume is not None
-    place, owner = (
-        Place.of("persistentvolumes", claim.volume),
-        Place.of("persistentvolumeclaims", claim.claim),
-    )
+    place = Place.of("persistentvolumes", claim.volume)
+    owner = Place.of("persistentvolumeclaims", claim.claim)
     reference = {
         "apiVersion": "v1",
         "kind": "PersistentVolumeClaim",

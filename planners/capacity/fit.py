@@ -1,11 +1,11 @@
-"""How many copies of a pod, or of a gang, fit into a cluster: the most by proof, and greedy's number.
+"""Count how many copies of a pod or gang fit into a cluster: the proven maximum, and greedy's number.
 
-The copies form their own level in one round with all running and pending pods (`models.inputs.template`). The
-maximum that fit is the value of that level's first tier. The round must have more copies than fit, so their
-number is doubled while all are placed. See docs/fit.md.
+The copies are added to the round, at a priority level of their own (`models.inputs.template`), so the answer
+is the number of pods scheduled at that level. The round must have more copies than fit, so their number is
+doubled for as long as all are placed. See docs/fit.md.
 
-*Plain pods* are the members of a gang without their pod group. Where that changes no filter, they are solved
-first: the search is faster, and gives a bound and a starting plan for the gangs (`fit_gangs`).
+If it changes no filter, the members of gangs are first counted as *ungrouped* pods. That search is faster,
+and gives a bound and a starting plan for the gangs (`fit_gangs`).
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from ...models.results.fit import Fit, FitNode, Fitting
 from ...solver.api import solve_both, solve_greedy_round
 from ...solver.deadline import Deadline, monotonic
 from ..assumptions import of_fit
-from .fit_gangs import are_plain, plain_pods_first
+from .fit_gangs import can_ungroup, solve_ungrouped
 
 if TYPE_CHECKING:
     from ...models.eviction_limits import EvictionLimits
@@ -31,25 +31,25 @@ if TYPE_CHECKING:
     from ...models.progress import ProgressListener
     from ...models.snapshot import Snapshot
     from ...solver.options import ProgressCallback, SolveOptions
-    from .fit_gangs import PlainPods
+    from .fit_gangs import UngroupedResult
 
-#: Copies of the first try.
+#: The number of copies in the first round that is tried.
 FIRST_COPIES: Final = 16
 
-#: The most pods of copies that are tried: the supported size of a Kubernetes cluster.
+#: The most pods that all copies together may have: the supported size of a Kubernetes cluster.
 MAX_PODS: Final = 150_000
 
 # The share of the time for the first count of gang pods. A bound that allows only part of one more gang is
 # already a proof, but the search would continue to close the gap.
 _GANG_SHARE: Final = 0.1
 
-# The share of the time that is left for plain pods in place of gangs.
-_PLAIN_SHARE: Final = 0.5
+# The share of the time that is left for ungrouped pods in place of gangs.
+_UNGROUPED_SHARE: Final = 0.5
 
 # Pods that are tried however short the time limit is.
 _MIN_PODS: Final = 256
 
-# Seconds of a search for which no time is left.
+# The time limit, in seconds, of a search that starts after the deadline.
 _INSTANT: Final = 1e-6
 
 
@@ -98,6 +98,7 @@ def fit(
     """
     start = monotonic()
     deadline = Deadline(start + search.time_limit)
+    # How many copies the API server would admit, for example under a ResourceQuota, and why no more.
     admitted, rejection = template.headroom(snapshot)
     if request.ignore_pending:
         snapshot = replace(snapshot, pods=tuple(pod for pod in snapshot.pods if pod.spec.node_name))
@@ -107,30 +108,32 @@ def fit(
     limit = min(limit, admitted)
     number = _beyond_greedy(snapshot, template, limit, limits, watch, deadline)
     share = _GANG_SHARE if template.size > 1 else 1.0
-    plain: PlainPods | None = None
+    ungrouped: UngroupedResult | None = None
 
-    def timed(share: float) -> SolveOptions:
+    def with_time_share(share: float) -> SolveOptions:
         remaining = search.time_limit - (monotonic() - start)
         return replace(search, time_limit=max(share * remaining, _INSTANT))
 
     while True:
         round_start = monotonic()
         round_ = template.add_copies(snapshot, number)
-        if plain is None and are_plain(template, search):
-            plain = plain_pods_first(snapshot, template, round_, timed(_PLAIN_SHARE), progress, watch)
-        warm_start = None if plain is None else plain.gang_outcome
-        stopped = plain is not None and plain.plan.stats.interrupted
-        limited = timed(0 if stopped else share)
+        if ungrouped is None and can_ungroup(template, search):
+            ungrouped = solve_ungrouped(
+                snapshot, template, round_, with_time_share(_UNGROUPED_SHARE), progress, watch
+            )
+        warm_start = None if ungrouped is None else ungrouped.gang_outcome
+        stopped = ungrouped is not None and ungrouped.plan.stats.interrupted
+        limited = with_time_share(0 if stopped else share)
         optimal, greedy = solve_both(round_.snapshot, limited, progress, watch=watch, known=warm_start)
         fitting = _fitting(
-            optimal, round_, template, plain, open_ended=number not in (request.most, admitted)
+            optimal, round_, template, ungrouped, open_ended=number not in (request.most, admitted)
         )
         interrupted = stopped or optimal.stats.interrupted
         if interrupted or fitting.proven:
             break
         needs_more_copies = fitting.copies >= number and number != limit
         if needs_more_copies and deadline.remaining >= 2 * (monotonic() - round_start):
-            number, plain = min(limit, 2 * number), None
+            number, ungrouped = min(limit, 2 * number), None
         elif not needs_more_copies and share < 1.0:
             share = 1.0  # solve the same round again, with all the remaining time
         else:
@@ -160,6 +163,7 @@ def fit(
 
 
 def _quotas(plan: Plan, round_: RoundWithCopies, fitting: Fitting) -> tuple[str, ...]:
+    """Describe the queue quotas that keep the next copy pending."""
     if fitting.next is None or not round_.snapshot.quotas:
         return ()
     evicted = [item.pod for item in plan.evictions]
@@ -190,7 +194,7 @@ def _beyond_greedy(
 
 
 def _copies(plan: Plan, round_: RoundWithCopies) -> int:
-    """Count the copies that a plan places; of a gang the whole copy is placed or nothing of it."""
+    """Count the copies that a plan places. A copy of a gang is placed whole or not at all."""
     return len({round_.copy_of[pod] for pod in plan.placed() if pod in round_.copy_of})
 
 
@@ -198,14 +202,15 @@ def _fitting(
     plan: Plan,
     round_: RoundWithCopies,
     template: Template,
-    plain: PlainPods | None = None,
+    ungrouped: UngroupedResult | None = None,
     *,
     open_ended: bool,
 ) -> Fitting:
+    """Summarise a plan's copies. `open_ended` means that a later round could have more copies."""
     copies, queued = _copies(plan, round_), len(round_.copies)
     bound = None
     if plan.scheduler == "optimal":
-        bounds = (_bound(plan, template), None if plain is None else plain.bounds(plan, template))
+        bounds = (_bound(plan, template), None if ungrouped is None else ungrouped.bounds(plan, template))
         bound = min((upper_bound for upper_bound in bounds if upper_bound is not None), default=None)
         # A bound equal to the number of copies in the round says nothing about a round with more.
         if open_ended and bound == queued:

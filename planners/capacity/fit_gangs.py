@@ -1,9 +1,10 @@
-"""Gangs of copies, counted as plain pods first.
+"""Speed up `fit` for gangs, by first counting their members as *ungrouped* pods, without their pod group.
 
 If no pod is evicted and a gang may span all nodes, no filter depends on gang membership: a gang's m members
-are equivalent to m plain pods of the template. Every plan with gangs is also a plan with plain pods, so a
-bound on plain pods bounds the members. A plan with p plain pods yields one with p // m gangs, if it replays.
-Plain pods form one class of the model, whereas each gang forms its own, so the search is faster. See
+are equivalent to m ungrouped pods. Every plan with gangs is also a plan with ungrouped pods, so a bound on
+those bounds the members. A plan with p ungrouped pods yields one with p // m gangs, if it replays.
+
+Ungrouped pods form one class of the model, whereas each gang forms its own, so the search is faster. See
 docs/fit.md.
 """
 
@@ -30,8 +31,8 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class PlainPods:
-    """The round with plain pods in place of gangs, as far as it was solved.
+class UngroupedResult:
+    """The round with ungrouped pods in place of gangs, as far as it was solved.
 
     Attributes
     ----------
@@ -46,16 +47,16 @@ class PlainPods:
     def bounds(self, plan: Plan, template: Template) -> int | None:
         """Return an upper bound on the gangs, with the higher levels fixed; None if unknown."""
         name = tiers.scheduled(template.level)
-        for plain_tier, gang_tier in zip(self.plan.tiers, plan.tiers, strict=False):
-            if plain_tier.name == name:
-                return None if plain_tier.bound is None else plain_tier.bound // template.size
-            if not plain_tier.proven or plain_tier.value != gang_tier.value:
+        for ungrouped_tier, gang_tier in zip(self.plan.tiers, plan.tiers, strict=False):
+            if ungrouped_tier.name == name:
+                return None if ungrouped_tier.bound is None else ungrouped_tier.bound // template.size
+            if not ungrouped_tier.proven or ungrouped_tier.value != gang_tier.value:
                 break
         return None
 
 
-def are_plain(template: Template, search: SolveOptions) -> bool:
-    """Whether members of the copies are like plain pods: nothing but `minCount` makes them a gang."""
+def can_ungroup(template: Template, search: SolveOptions) -> bool:
+    """Whether the members of a gang can be counted without it: only `minCount` ties them together."""
     group, spec = template.group, template.pod.spec
     return (
         group is not None
@@ -66,20 +67,20 @@ def are_plain(template: Template, search: SolveOptions) -> bool:
     )
 
 
-def plain_pods_first(
+def solve_ungrouped(
     snapshot: Snapshot,
     template: Template,
     gangs: RoundWithCopies,
     search: SolveOptions,
     progress: ProgressCallback | None,
     listener: ProgressListener,
-) -> PlainPods:
-    """Solve the round of some gangs (`Template.beside`) with plain pods in their place."""
+) -> UngroupedResult:
+    """Solve the round `gangs` with ungrouped pods in place of the copies' members."""
     spec = template.pod.spec.model_copy(update={"scheduling_group": None})
     ungrouped = replace(template, pod=template.pod.model_copy(update={"spec": spec}), group=None)
     round_ = ungrouped.add_copies(snapshot, len(gangs.copies) * template.size)
     solved = solve_round(round_.snapshot, search, progress, watch=listener)
-    return PlainPods(solved.plan, _with_gangs(solved, round_, template, gangs, search))
+    return UngroupedResult(solved.plan, _with_gangs(solved, round_, template, gangs, search))
 
 
 def _with_gangs(

@@ -1,6 +1,8 @@
 """Check an answer of `explain --why`, as far as it includes evidence for its claims.
 
-An answer either gives a plan that places the pod, or a *core*: a minimal set of rules that keeps it pending.
+The *subject* of an answer is the pod or pod group in question; `Snapshot.asked` names its pods. An answer
+either gives a plan that places it, or a *core*: a minimal set of rules that keeps it pending. To *lift* a
+rule is to remove it from the input.
 
 - A plan's steps are replayed, and its summary is recomputed from them.
 - Each rule of a core must appear in the input.
@@ -118,7 +120,7 @@ def _findings(snapshot: Snapshot, document: Mapping[str, Any]) -> Iterator[Findi
     # Version 0.2 split pods into classes by all their labels. The classes determine which member of a group a
     # rule is named after, and how domains are counted, so retry with those classes.
     legacy_subject = replace(subject, by_all_labels=True)
-    if _any_fails(findings) and len(legacy_subject.kinds) > len(subject.kinds):
+    if _any_fails(findings) and len(legacy_subject.representatives) > len(subject.representatives):
         retried = list(_cores(snapshot, query, legacy_subject, document))
         if not _any_fails(retried) or len(retried) > len(findings):  # an unknown rule ends a check early
             findings = retried
@@ -161,8 +163,11 @@ def _core(
             return
         core.append(reason)
     for reason, row in zip(core, document["core"], strict=True):
-        alone = row["without"]["others"] == "standing"
-        inactive = [item for item in by_identity.values() if item is reason or not (alone or item in core)]
+        # The evidence lifts either this rule alone, or this rule and all rules outside the core.
+        if row["without"]["others"] == "standing":
+            inactive = [item for item in by_identity.values() if item is reason]
+        else:
+            inactive = [item for item in by_identity.values() if item is reason or item not in core]
         claim = f"placeable without this rule: {row['text']}"
         undecided = document["answer"] == "open"
         yield _replayed(claim, lifted(query, inactive), row["without"], undecided=undecided)
@@ -195,7 +200,8 @@ def _matches_row(subject: Subject, reason: Reason, row: Mapping[str, Any]) -> bo
 def _placement(query: Snapshot, subject: Subject, document: Mapping[str, Any]) -> Iterator[Finding]:
     """Check that a plan places the pods, and check its stated cost if both plans are given."""
     claim = f"{subject.name} can be placed"
-    yield (finding := _replayed(claim, query, document["evidence"]))
+    finding = _replayed(claim, query, document["evidence"])
+    yield finding
     if not finding.holds:
         return
     cluster = build_cluster(query)
@@ -256,9 +262,8 @@ def _step_error(cluster: Cluster, evidence: Mapping[str, Any]) -> str:
     If the cluster has `asked` pods, the steps must place one of them.
     """
     outcome = _outcome(cluster, evidence)
-    if sorted(evidence["allocations"], key=lambda item: item["claim"]) != list(
-        allocation_documents(outcome.allocations)
-    ):
+    stated_allocations = sorted(evidence["allocations"], key=lambda item: item["claim"])
+    if stated_allocations != list(allocation_documents(outcome.allocations)):
         return "allocations do not match the input's devices or the steps"
     run = replay_moves(cluster, outcome.moves, outcome.allocations)
     error = run.error or next(inadmissible(cluster, outcome.moves), "")
@@ -355,7 +360,10 @@ def placement_error(cluster: Cluster, outcome: Outcome, document: Mapping[str, A
 
 
 def cost_mismatch(snapshot: Snapshot, best: Outcome, forced: Outcome, document: Mapping[str, Any]) -> str:
-    """Compare the affected pods and the first differing tier with both plans; return any mismatch."""
+    """Compare an answer's affected pods and first differing tier with its plans; return any mismatch.
+
+    `best` is the best plan of the round, and `forced` is the best plan that places the subject.
+    """
     cluster = build_cluster(replace(snapshot, asked=()))
     keys = [info.key for info in cluster.pods]
     best_evicted, forced_evicted = _evicted(cluster, best), _evicted(cluster, forced)

@@ -52,12 +52,12 @@ class AllocationEnumerator:
             return True
         if self._index is None or claims is None:
             return False
-        for key in claims.allocations:
+        for key in claims.allocations:  # each existing allocation needs a consumer that never leaves
             remaining = (c for c in claims.reserved.get(key, ()) if isinstance(c, int) and c not in victims)
             if not any(state.node_of[c] >= 0 for c in remaining):
                 return False
-        served = (device for item in self._checker.devices.slices for device in item.spec.devices)
-        if any(device.allow_multiple_allocations for device in served):
+        devices = (device for item in self._checker.devices.slices for device in item.spec.devices)
+        if any(device.allow_multiple_allocations for device in devices):
             return False
         claim_keys: list[str] = []
         for i in with_claims:
@@ -68,9 +68,11 @@ class AllocationEnumerator:
             if any(claim.group for claim in pod_claims):
                 return False
             claim_keys += (claim.key for claim in pod_claims)
-        free = all(not claims.reserved.get(key) and key not in claims.allocations for key in claim_keys)
+        all_unallocated = all(
+            not claims.reserved.get(key) and key not in claims.allocations for key in claim_keys
+        )
         return (
-            free
+            all_unallocated
             and len(claim_keys) == len(set(claim_keys))
             and all(self._is_exact(key) for key in claim_keys)
         )

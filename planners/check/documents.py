@@ -128,12 +128,12 @@ def _tables(comparison: Comparison) -> Iterator[Finding]:
         "firstDifference is the first tier in which the plans differ", comparison.first_difference, first
     )
     in_optimal, in_greedy = comparison.optimal.placed(), comparison.greedy.placed()
-    differing = {
+    nodes_by_pod = {
         (pod, in_greedy.get(pod), in_optimal.get(pod)) for pod in in_optimal.keys() | in_greedy.keys()
     }
     pods = sorted(
         (pod, greedy_node, optimal_node)
-        for pod, greedy_node, optimal_node in differing
+        for pod, greedy_node, optimal_node in nodes_by_pod
         if optimal_node != greedy_node
     )
     listed = sorted((item.pod, item.greedy, item.optimal) for item in comparison.pods)
@@ -152,6 +152,6 @@ def _without_evictions(
     yield from check_plan(snapshot, without.plan)
     yield Finding("the plan without evictions evicts no pod", not without.plan.evictions, "its evictions")
     placed = without.plan.placed()
-    reliant = [(item.pod, item.node, placed.get(item.pod)) for item in comparison.optimal.nominations]
+    preemptors = [(item.pod, item.node, placed.get(item.pod)) for item in comparison.optimal.nominations]
     stated = [(item.pod, item.optimal, item.without_evictions) for item in without.pods]
-    yield _same("the pods that rely on evictions match the plans", stated, reliant)
+    yield _same("the pods that rely on evictions match the plans", stated, preemptors)

@@ -59,6 +59,8 @@ class _SearchTooLarge(Exception):
 
 @dataclass(eq=False)
 class _ExhaustiveSearch:
+    """A depth-first search over bindings and evictions. Its *targets* are the pods in question."""
+
     cluster: Cluster
     seen: set[tuple[object, ...]] = field(default_factory=set)
     trials: int = 0
@@ -74,7 +76,7 @@ class _ExhaustiveSearch:
             for v in cluster.bound
             if max_priority is not None and min_preemptor_priority(cluster, v) <= max_priority
         ]
-        self.spreads = any(hard_constraints(cluster, i) for i in cluster.pending)
+        self.has_spread = any(hard_constraints(cluster, i) for i in cluster.pending)
         self.classes: dict[object, list[int]] = {}
         for i in cluster.pending:
             self.classes.setdefault((i in self.targets, pods[i].cls), []).append(i)
@@ -123,7 +125,9 @@ class _ExhaustiveSearch:
         if not after.terminating[v]:
             after.mark(v)
             steps = (*steps, Mark(v))
-            if self.spreads:
+            if (
+                self.has_spread
+            ):  # a terminating pod no longer counts for spread, so marking is a step by itself
                 return self.visit(after, steps, allocations)
         after.remove(v)
         return self.visit(after, (*steps, Leave(v)), allocations)

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 _EVERY_STEP: Final = "every step passes every filter and keeps every PDB"
 _EMPTY: Final = "every node is cordoned and then empty"
-_NEVER: Final = "never-move"
+_NEVER_MOVE: Final = "never-move"
 
 
 def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -> list[Finding]:
@@ -64,8 +64,9 @@ def _replaced_pods(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation
     uids = {pod.key: pod.metadata.uid for pod in snapshot.pods}
     pods = answer.execution.pods if answer.execution else ()
     moved = {pod.pod for pod in pods if pod.replacement}
-    # These are the pods to move that no longer exist, and all involved pods that have another UID now.
-    replaced = moved - uids.keys() | {p.pod for p in pods if p.uid and uids.get(p.pod, p.uid) != p.uid}
+    deleted = moved - uids.keys()
+    recreated = {p.pod for p in pods if p.uid and uids.get(p.pod, p.uid) != p.uid}
+    replaced = deleted | recreated
     if not replaced:
         return ""
     first = f"{min(replaced)} {'was recreated' if min(replaced) in uids else 'no longer exists'}"
@@ -112,7 +113,7 @@ def _drain(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
         yield Finding(_EMPTY, False, problem)
         return
     reasons = {each.reason for each in document.staying}
-    if _NEVER in reasons:
+    if _NEVER_MOVE in reasons:
         yield Finding(_EVERY_STEP, None, "--never-move is not in the document")
         return
     options = _options_allowing(reasons)

@@ -79,7 +79,7 @@ def _bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:
     """Report whether each bound is refuted, verified, or relies on the solver."""
     if not plan.certificates and all(tier.bound is None for tier in plan.tiers):
         return
-    better = _greedy_where_better(cluster, plan, prefer)
+    greedy_better = _greedy_where_better(cluster, plan, prefer)
     certificates = {
         each.tier: each for each in plan.certificates if each.relaxation in VERIFIABLE_RELAXATIONS
     }
@@ -94,8 +94,10 @@ def _bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:
         claim = f"{tier.name} is {'at most' if tier.sense == 'max' else 'at least'} {tier.bound}"
         if tier.bound is None:
             pass
-        elif tier.name in better and cost_of(tier, better[tier.name]) < cost_of(tier, tier.bound):
-            yield Finding(claim, False, f"refuted: greedy reaches {better[tier.name]}")
+        elif tier.name in greedy_better and cost_of(tier, greedy_better[tier.name]) < cost_of(
+            tier, tier.bound
+        ):
+            yield Finding(claim, False, f"refuted: greedy reaches {greedy_better[tier.name]}")
         elif verifiers and tier.name in certificates:
             certificate = certificates.pop(tier.name)
             yield _certified(
@@ -109,7 +111,7 @@ def _bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:
         for verifier in verifiers.values():
             if isinstance(verifier, Verifier):
                 verifier.fix(tier)
-    for name in sorted(certificates.keys() - better.keys()):
+    for name in sorted(certificates.keys() - greedy_better.keys()):
         yield Finding(f"the certificate of {name}", False, "the plan has no such bound")
 
 
@@ -173,6 +175,7 @@ def _at_most_placeable(cluster: Cluster, plan: Plan, priority: int, bound: int) 
         subject = Subject(cluster, f"Pod {cluster.pods[i].key}", (i,))
         return core_by_counting(subject, reasons_of(subject)) is not None
 
+    # Proofs can at best reduce `upper` to `lower`, so stop once `bound` is outside that range.
     undecided = []
     for pods in unplaced:
         if lower <= bound < upper and has_node(pods[0]):

@@ -1,6 +1,8 @@
 """The input objects that a counting proof refers to, with the queries that `recount` needs.
 
-These are computed directly from the snapshot, without the index or filters that produced the proof.
+A *counting proof* of `explain --why` names, for each node, one rule that excludes a pod in every plan. Those
+rules form its *core*. The queries read the snapshot directly, without the index or filters that produced the
+proof.
 """
 
 from __future__ import annotations
@@ -51,11 +53,12 @@ class ProofInput:
         """The highest priority of a pending pod that may preempt; None if there is none."""
         priorities = [
             pod.priority
-            for pod in (*self.other_pending(), self.pod)
-            if pod.spec.preemption_policy != "Never"
-            or (pod.key == self.pod.key and "preemptionPolicy" not in self.kinds)
-            if not pod.spec.scheduling_gates or pod.key == self.pod.key
+            for pod in self.other_pending()
+            if pod.spec.preemption_policy != "Never" and not pod.spec.scheduling_gates
         ]
+        # The pod's own policy counts only if it is a rule of the core.
+        if self.pod.spec.preemption_policy != "Never" or "preemptionPolicy" not in self.kinds:
+            priorities.append(self.pod.priority)
         return max(priorities, default=None)
 
     def other_pending(self) -> Iterator[Pod]:

@@ -1,7 +1,8 @@
 """Check a counting proof of `explain --why` by recomputing it from the input objects.
 
-Such a proof gives, for each node, one reason that excludes the pod in every plan. Each `_of_…` function
-checks one kind of reason for one node, and returns an error message, or an empty string if the reason holds.
+Such a proof has a *row* for each node, with one reason that excludes the pod from it in every plan. Each
+`_of_…` function checks one kind of reason for one row, and returns an error message, or an empty string if
+the reason holds.
 
 The few scheduling rules involved are reimplemented here on purpose. Nothing is shared with the index, the
 filters or the code that produced the proof.
@@ -100,7 +101,10 @@ def _will_terminate(proof_input: ProofInput, pod: Pod) -> bool:
 
 
 def _is_guarded(proof_input: ProofInput, pod: Pod, max_priority: int) -> bool:
-    """Whether a guard of the core and an exhausted PDB of the core protect a running pod."""
+    """Whether a running pod is protected by an exhausted PDB and by its guard, both rules of the core.
+
+    A *guard* is the lowest priority that may violate the pod's PDB (KEP-4664).
+    """
     guard = pod.spec.allow_disruption_by_priority_greater_than_or_equal
     if guard is None or max_priority >= guard or pod.is_terminating:
         return False

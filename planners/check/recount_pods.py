@@ -71,17 +71,21 @@ def of_spread(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], ro
         for item in proof_input.snapshot.nodes
         if _is_eligible(proof_input, constraint, item)
     }
-    low = sum(
+    staying_in_domain = sum(
         _counts(proof_input, constraint, pod) and eligible.get(pod.spec.node_name or "") == domain
         for pod in proof_input.staying
     )
     minimum = _minimum(proof_input, constraint, frozenset(eligible.values()))
     if minimum is None:
         return "no node is eligible for the constraint"
-    if (row.get("counted"), row.get("minimum")) != (low, minimum):
-        return f"{low} pods stay in its domain, and the minimum is at most {minimum}"
+    if (row.get("counted"), row.get("minimum")) != (staying_in_domain, minimum):
+        return f"{staying_in_domain} pods stay in its domain, and the minimum is at most {minimum}"
     self_match = _selects(proof_input, constraint, proof_input.pod, if_empty=True)
-    return "" if low + self_match - minimum > constraint.max_skew else "the skew would not be too large"
+    return (
+        ""
+        if staying_in_domain + self_match - minimum > constraint.max_skew
+        else "the skew would not be too large"
+    )
 
 
 def _minimum(
@@ -97,14 +101,15 @@ def _minimum(
         return 0
     if not eligible_domains:
         return None
-    high = Counter(
+    running_by_domain = Counter(
         proof_input.label(pod, key) for pod in proof_input.running() if _counts(proof_input, constraint, pod)
     )
-    waiting = sum(_counts(proof_input, constraint, pod) for pod in proof_input.other_pending())
-    return min(high[domain] for domain in eligible_domains) + waiting
+    pending = sum(_counts(proof_input, constraint, pod) for pod in proof_input.other_pending())
+    return min(running_by_domain[domain] for domain in eligible_domains) + pending
 
 
 def _counts(proof_input: ProofInput, constraint: TopologySpreadConstraint, pod: Pod) -> bool:
+    """Whether a pod counts towards the skew of a spread constraint."""
     same = pod.namespace == proof_input.pod.namespace
     return same and not pod.is_terminating and _selects(proof_input, constraint, pod, if_empty=False)
 

@@ -104,12 +104,14 @@ def compared(optimal: Plan, greedy: Plan) -> Comparison:
 
 def regressions(earlier: Comparison, now: Comparison) -> list[str]:
     """List where either scheduler's vector is lexicographically worse than in an earlier comparison."""
-    messages = []
-    for scheduler, before, after in (
+    tiers = [
         ("optimal", earlier.optimal.tiers, now.optimal.tiers),
         ("greedy", earlier.greedy.tiers, now.greedy.tiers),
-        *([("given", earlier.given.tiers, now.given.tiers)] if earlier.given and now.given else []),
-    ):
+    ]
+    if earlier.given and now.given:
+        tiers.append(("given", earlier.given.tiers, now.given.tiers))
+    messages = []
+    for scheduler, before, after in tiers:
         worse = _first_worse(before, after)
         if worse is not None:
             messages.append(f"{scheduler}: {worse}")
@@ -129,11 +131,9 @@ def _first_worse(before: Sequence[Tier], after: Sequence[Tier]) -> str | None:
     changed = first_changed({tier.name: tier.value for tier in before}, all_tiers)
     if changed is None or not is_worse(*changed):
         earlier, now = (sum(t.value for t in tiers if _is_placement(t)) for tiers in (before, after))
-        return (
-            f"{removed_tiers[0].name} is gone, and placed pods fell from {earlier} to {now}"
-            if removed_tiers and now < earlier
-            else None
-        )
+        if removed_tiers and now < earlier:
+            return f"{removed_tiers[0].name} is gone, and placed pods fell from {earlier} to {now}"
+        return None
     tier, old_value = changed
     return f"{tier.name} was {old_value} and is {tier.value}"
 

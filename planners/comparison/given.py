@@ -1,4 +1,8 @@
-"""Turn an external scheduler's placements into a replayed plan, or report the rule that they break."""
+"""Turn an external scheduler's placements into a replayed plan, or report the rule that they break.
+
+`compare` shows the result as a third plan, the *given* one. Placements name only each pod's final node, so an
+order of steps, and perhaps the victims, must be found here.
+"""
 
 from __future__ import annotations
 
@@ -53,7 +57,8 @@ def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOpti
     else:
         source, notes = given.source, list(given.notes)
         moves = _steps(cluster, given, devices, Deadline.after(options.time_limit), notes)
-    run, initial, evicted = replay_moves(cluster, moves, devices), State.initial(cluster), pods_leaving(moves)
+    run = replay_moves(cluster, moves, devices)
+    initial, evicted = State.initial(cluster), pods_leaving(moves)
     if run.error:
         raise ReplayFailure("; ".join([f"{source}: no valid order found: {run.error}", *notes]))
     outcome = derive_nominations(cluster, initial, moves, new_allocations(initial, run.end))
@@ -98,10 +103,10 @@ def _steps(
             )
         victims |= needed
         order = GivenOrder(cluster, placed, victims, devices)
-        if order.stuck and (
-            moves := _search_order(cluster, order, Assignment(placed, victims, devices), deadline)
-        ):
-            return moves
+        if order.stuck:
+            moves = _search_order(cluster, order, Assignment(placed, victims, devices), deadline)
+            if moves:
+                return moves
     return [*order.moves, *(Bind(*pair) for pair in order.stuck.items())]
 
 
@@ -121,10 +126,10 @@ def _decisions(
         for i in cluster.bound
         if cluster.pods[i].key in (given.evicted or ()) and not cluster.pods[i].terminating
     ]
-    if given.observed:
-        served = preemptors(cluster, [*map(Leave, victims), *(Bind(*pair) for pair in placed.items())])
-        victims = [v for v in victims if served[v] is not None]
-        if count := len(served) - len(victims):
+    if given.observed:  # read from a later snapshot, in which pods may also have ended by themselves
+        preemptor_of = preemptors(cluster, [*map(Leave, victims), *(Bind(*pair) for pair in placed.items())])
+        victims = [v for v in victims if preemptor_of[v] is not None]
+        if count := len(preemptor_of) - len(victims):
             notes.append(f"{given.source}: pods that are gone without a preemptor count as running: {count}")
     return placed, frozenset(victims)
 

@@ -77,16 +77,17 @@ class GivenOrder:
         violating = set()
         for v in (*earlier_victims, *candidates):
             for budget in budgets_of(cluster, v):
-                disruptions_left[budget.index] = disruptions_left.get(
-                    budget.index, budget.allowed
-                ) - budget.charges(cluster, v)
+                disruptions_left.setdefault(budget.index, budget.allowed)
+                disruptions_left[budget.index] -= budget.charges(cluster, v)
                 if disruptions_left[budget.index] < 0:
                     violating.add(v)
+        # Victims whose PDB this pod lacks the priority to violate (KEP-4664) are reprieved first.
         guarded = {
             v for v in violating if (guard := pods[v].guard) is not None and guard > pods[pod].priority
         }
         candidates.sort(key=lambda v: (pods[v].terminating, v not in guarded, v not in violating))
         groups = {v: unit_group(cluster, v) if cluster.release.whole_groups else None for v in candidates}
+        # The sets of pods that are evicted together: single pods, or groups that are evicted whole.
         units = [{v} if group is None else set(group.unit) for v, group in groups.items()]
 
         def suffice(victims: set[int]) -> bool:
@@ -110,9 +111,11 @@ class GivenOrder:
         return moves
 
     def _release(self, state: State) -> list[Move]:
+        """Deallocate all idle ResourceClaims."""
         return deallocate(self._cluster, state, range(len(claim_keys(self._cluster))))
 
     def _bind(self) -> None:
+        """Bind stuck pods until a whole pass binds none."""
         while sum(self._try(pod) for pod in list(self.stuck)):
             pass
 

@@ -53,12 +53,12 @@ def hindsight(
     deadline, cluster = Deadline.after(options.time_limit), build_cluster(snapshot, watch)
     running, pods = movable(cluster, moves), cluster.pods
     selected = {pods[i].key for i in running.pods if selects(pods[i].pod)}
-    reopened, today = _with_pods_pending(snapshot, selected)
+    pending_snapshot, current = _with_pods_pending(snapshot, selected)
     # The first search gets 60 % of the time, and scores the current placement as the given one.
     first_options = replace(
         options, limits=EvictionLimits(evictions=0), time_limit=max(0.6 * deadline.remaining, 0.01)
     )
-    comparison = compare(reopened, first_options, progress, watch=watch, waited=waited, given=today)
+    comparison = compare(pending_snapshot, first_options, progress, watch=watch, waited=waited, given=current)
     best = comparison.optimal.placed()
     initial_nodes = {
         pods[i].key: cluster.node_names[pods[i].initial_node]
@@ -68,12 +68,12 @@ def hindsight(
     # Collect the placements in which all running pods still run: the current one, the best plan if it
     # schedules them all, and the result of packing. The one with the fewest nodes is reported.
     placements = [initial_nodes]
-    if today.nodes.keys() <= best.keys():
-        placements.append(initial_nodes | {key: best[key] for key in today.nodes})
-    if today.nodes and not comparison.optimal.stats.interrupted:
+    if current.nodes.keys() <= best.keys():
+        placements.append(initial_nodes | {key: best[key] for key in current.nodes})
+    if current.nodes and not comparison.optimal.stats.interrupted:
         remaining_options = replace(options, time_limit=max(deadline.remaining, 0.01))
         packed = rebalance(
-            _free_to_move(snapshot, today.nodes),
+            _free_to_move(snapshot, current.nodes),
             MoveRequest(goal="free-nodes", options=_PERMISSIVE_MOVES),
             remaining_options,
             progress,
@@ -81,16 +81,16 @@ def hindsight(
         )
         placements.append(initial_nodes | {move.pod: move.target for move in packed.optimal.moves})
     result = Hindsight(
-        rescheduled=tuple(today.nodes),
-        admitted=tuple(sorted(best.keys() - today.nodes.keys())),
-        displaced=tuple(sorted(today.nodes.keys() - best.keys())),
+        rescheduled=tuple(current.nodes),
+        admitted=tuple(sorted(best.keys() - current.nodes.keys())),
+        displaced=tuple(sorted(current.nodes.keys() - best.keys())),
         nodes_used=len(set(initial_nodes.values())),
         nodes_sufficient=min(len(set(placement.values())) for placement in placements),
     )
     notes = [] if selected else ["no movable running pod is selected, so none is rescheduled"]
-    if fixed := sorted(selected - today.nodes.keys()):
+    if unmoved := sorted(selected - current.nodes.keys()):
         notes.append(
-            f"pods kept in place because their node would reject them: {len(fixed)}, such as {fixed[0]}"
+            f"pods kept in place because their node would reject them: {len(unmoved)}, such as {unmoved[0]}"
         )
     return comparison.model_copy(update={"hindsight": result, "notes": (*comparison.notes, *notes)})
 
@@ -105,20 +105,20 @@ def _with_pods_pending(snapshot: Snapshot, selected: Collection[str]) -> tuple[S
     """
     rescheduled, retried = set(selected), False
     while rescheduled:
-        reopened = without_pods(snapshot, (), rescheduled)
-        today, cluster = observed_placements(reopened, snapshot), build_cluster(reopened)
+        pending_snapshot = without_pods(snapshot, (), rescheduled)
+        current, cluster = observed_placements(pending_snapshot, snapshot), build_cluster(pending_snapshot)
         pending, pods = set(cluster.pending), cluster.pods
-        placed = {cluster.pod_index[key]: cluster.node_index[node] for key, node in today.nodes.items()}
+        placed = {cluster.pod_index[key]: cluster.node_index[node] for key, node in current.nodes.items()}
         # A pod is stuck if it is not in the round, if no binding order returns it to its node, or if its pod
         # group would break a rule.
         stuck = placed.keys() - pending or set(
-            GivenOrder(cluster, placed, (), read_allocations(cluster, today.allocations)).stuck
+            GivenOrder(cluster, placed, (), read_allocations(cluster, current.allocations)).stuck
         )
         stuck = stuck or {
             i for group in broken_groups(cluster, placed, frozenset()) for i in group.pending if i in placed
         }
         if not stuck:
-            return reopened, replace(today, source="today's placement", evicted=frozenset())
+            return pending_snapshot, replace(current, source="today's placement", evicted=frozenset())
         # Keeping one replica in place can block the next, so from the second attempt on keep whole workloads.
         workload = {i: (pods[i].namespace, frozenset(pods[i].labels.items())) for i in {*placed, *stuck}}
         blocked = {workload[i] for i in stuck if retried}

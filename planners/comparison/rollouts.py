@@ -118,7 +118,10 @@ class _Revision:
 def _revision(changed: ChangedCluster, item: RollingWorkload, up_to_date: Collection[str]) -> _Revision:
     revision = _Revision(item, [], [])
     for pod in active_pods(changed.snapshot, item):
-        (revision.current if pod.key in up_to_date and updates_pod(item, pod) else revision.old).append(pod)
+        if pod.key in up_to_date and updates_pod(item, pod):
+            revision.current.append(pod)
+        else:
+            revision.old.append(pod)
     return revision
 
 
@@ -237,6 +240,7 @@ class _RolloutSimulator:
         surge, unavailable = rollout_limits(item, desired)
         while recreates and old:
             self._delete(old.popleft())
+        # Scale the new ReplicaSet up and the old one down, until a pass changes nothing.
         target_new, progress = 0, None
         while progress != (len(old), target_new, len(self.created)):
             progress = (len(old), target_new, len(self.created))
@@ -246,9 +250,8 @@ class _RolloutSimulator:
                     break
             self._schedule()
             # Pods that are not ready go first, but count against maxUnavailable like the others.
-            ready = sum(map(self._is_ready, revision.current)) + sum(
-                map(self._is_bound, revision.new[:target_new])
-            )
+            ready = sum(map(self._is_ready, revision.current))
+            ready += sum(map(self._is_bound, revision.new[:target_new]))
             surplus = len(old) + ready - max(desired - unavailable, 0)
             old = deque(sorted(old, key=self._is_ready))
             for _ in range(min(surplus, len(old))):
@@ -310,7 +313,8 @@ class _RolloutSimulator:
             self._factory.quotas.charge(self.objects[key])
             self.created[key] = None
             self._failures[key] = "is gated, or belongs to another scheduler"
-            if (index := self._cluster.pod_index[key]) not in (*self._cluster.gated, *self._cluster.untried):
+            index = self._cluster.pod_index[key]
+            if index not in (*self._cluster.gated, *self._cluster.untried):
                 self._queue.append(index)
         return True
 

@@ -77,6 +77,7 @@ def measured(snapshot: Snapshot, options: SolveOptions) -> RoundMeasures:
     cluster = build_cluster(snapshot)
     admitted, interrupted = 0, optimal.stats.interrupted
     if len(optimal.bindings) < len(cluster.pending) and not interrupted:
+        # Rebalancing gets the rest of the time, but at least a quarter of the limit.
         remaining_options = replace(options, time_limit=max(deadline.remaining, options.time_limit / 4))
         moved = rebalance(snapshot, MoveRequest(goal="admit"), remaining_options)
         interrupted = moved.stats.interrupted

@@ -51,6 +51,7 @@ class OptimalScheduler:
         self._effects = effects
         self._groups = GroupScheduler(effects)
         self._round_scheduled = False
+        # The times of the last round that had no pods, and of the last round; -1 before the first.
         self._last_empty_round = -1
         self._last_round_time = -1
         self._rounds_at_this_time = 0
@@ -67,7 +68,8 @@ class OptimalScheduler:
         idle = now == self._last_empty_round and not lengths["active"]
         if idle or (now == self._last_round_time and self._rounds_at_this_time >= _MAX_ROUNDS):
             now += 1  # Avoid repeating rounds at the same instant.
-        self._world.agenda.at(-(-now // interval) * interval, self._round, LATE)
+        next_round = -(-now // interval) * interval  # rounded up to a multiple of the interval
+        self._world.agenda.at(next_round, self._round, LATE)
 
     def _round(self) -> None:
         """Pop all pods from the queue, solve them as one round, and apply the plan."""
@@ -117,8 +119,10 @@ class OptimalScheduler:
 
     def _bind(self, item: QueuedPod, node: str, allocations: Mapping[str, Allocation]) -> None:
         """Bind a pod, or first have a driver allocate its claims if that takes time."""
-        free = {claim.key for claim in self._effects.claims.of(item.pod) if claim.status.allocation is None}
-        to_allocate = {key: allocation for key, allocation in allocations.items() if key in free}
+        unallocated = {
+            claim.key for claim in self._effects.claims.of(item.pod) if claim.status.allocation is None
+        }
+        to_allocate = {key: allocation for key, allocation in allocations.items() if key in unallocated}
         if to_allocate and self._world.delays.driver:
             self._effects.wait_for_driver(item, to_allocate)
         else:

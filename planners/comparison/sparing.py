@@ -1,4 +1,7 @@
-"""Derive a plan without PDB violations from one that has some, by dropping steps."""
+"""Derive a plan without PodDisruptionBudget (PDB) violations from one that has some, by dropping steps.
+
+`without_violations` uses this if there is no time to solve the round again.
+"""
 
 from __future__ import annotations
 
@@ -67,7 +70,8 @@ def spare_violating_victims(solved: SolvedRound) -> tuple[Outcome, ObjectiveVect
         allocations = new_allocations(State.initial(cluster), end)
         outcome = Outcome(tuple(moves), bound_nodes(moves), {}, victims, allocations)
         value = evaluate_outcome(cluster, outcome, end=end)
-        if not (dropped := set(value.violates)):
+        dropped = set(value.violates)
+        if not dropped:
             return outcome, value
 
 

@@ -58,7 +58,7 @@ def what_if(
     Parameters
     ----------
     snapshot : Snapshot
-    scenarios : sequence of Changed
+    scenarios : sequence of ChangedCluster
         The cluster after each set of changes.
     options : SolveOptions, optional
         `time_limit` is for each round.
@@ -126,10 +126,8 @@ def _with_fallbacks(snapshot: Snapshot, changed: ChangedCluster, *plans: Plan) -
 
     Return None unless that activates the `fallbackCriteria` of some spread constraint.
     """
-    failed = {item.pod for plan in plans for item in plan.unschedulable} & {
-        *changed.new_pods,
-        *changed.recreated,
-    }
+    unscheduled = {item.pod for plan in plans for item in plan.unschedulable}
+    failed = unscheduled & {*changed.new_pods, *changed.recreated}
     if not failed or any(plan.stats.interrupted for plan in plans):
         return None
     tried = {pod.key: after_failed_attempt(pod) for pod in snapshot.pods if pod.key in failed}
@@ -145,7 +143,7 @@ def _outage_notes(
     final_nodes: Mapping[str, str | None],
     options: SolveOptions | None,
 ) -> Iterator[str]:
-    """Yield a note if kube-scheduler would run other pods were a lost zone's nodes not deleted."""
+    """Yield a note if the outcome would differ had a lost zone's nodes stayed unreachable, not deleted."""
     changes = tuple(
         Outage(c.value, c.key) if isinstance(c, ZoneDown) else c for c in changed.change_set.changes
     )
@@ -263,7 +261,7 @@ def _pods(
 ) -> Iterator[WhatIfPod]:
     """Yield the pods whose outcome changed, by name; new daemons are reported elsewhere."""
     old, new = _final_nodes(*before), _final_nodes(*after, changed.unreachable)
-    evicted = [{item.pod for item in plan.evictions} for _, plan in (before, after)]
+    evicted_before, evicted_after = ({item.pod for item in plan.evictions} for _, plan in (before, after))
     lost, removed, created = {*changed.lost}, {*changed.removed}, {*changed.new_pods}
     for pod in sorted((old.keys() | new.keys()) - daemons):
         old_node, new_node = old.get(pod), new.get(pod)
@@ -272,8 +270,8 @@ def _pods(
             change = "lost" if pod in lost else "removed"
         elif pod in created:
             change = "comes" if new_node is not None else "queues"
-        elif (pod in evicted[0]) != (pod in evicted[1]) and pod not in changed.recreated:
-            change = "evicted" if pod in evicted[1] else "spared"
+        elif (pod in evicted_before) != (pod in evicted_after) and pod not in changed.recreated:
+            change = "evicted" if pod in evicted_after else "spared"
         else:
             change = _change(old_node, new_node)
         if change is not None:

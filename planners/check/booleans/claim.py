@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from ....models.kubernetes import resource_api as api
     from .model import BooleanModel, Linear
 
+# The most devices that the API allows in one claim's allocation.
 _MAX_RESULTS = 32
 
 
@@ -177,7 +178,7 @@ class ClaimVariables:
         for n, on_node in self.on_node.items():
             required: list[Linear] = []
             if not all(pool.complete for pool in devices.pools(booleans.cluster.nodes[n])):
-                required.append(0)
+                required.append(0)  # a constant 0 rules the choice out on this node
             for id_, published in self._accessible[n].items():
                 is_selected = devices.matches(choice.request, published) and has_capacities(
                     choice.request, published

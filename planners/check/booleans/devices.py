@@ -31,12 +31,13 @@ if TYPE_CHECKING:
     from ....models.kubernetes import resource_api as api
     from .model import BooleanModel, Linear
 
-    Counter: TypeAlias = tuple[str, ...]
-    Draws: TypeAlias = list[tuple[Fraction, Id]]
+    # The key of a shared counter, and the amounts of it that devices consume.
+    CounterKey: TypeAlias = tuple[str, ...]
+    Consumers: TypeAlias = list[tuple[Fraction, Id]]
 
 
 def add_devices(booleans: BooleanModel) -> list[ClaimVariables]:
-    """Add the rows; return the claims of the pending pods, each with its Booleans."""
+    """Add the device constraints to the model; return the variables of each claim of a pending pod."""
     index, claims = device_index(booleans.cluster), booleans.start.claims
     if index is None or claims is None:
         return []
@@ -51,26 +52,26 @@ class _DeviceRows:
         self._booleans, self._index, self._claims = booleans, index, claims
         self._devices = PublishedDevices(snapshot)
         self._access = NodeAccess({node.name: node for node in snapshot.nodes})
-        self._freed = {key: self._freed_of(key) for key in claims.allocations}
-        self._served: dict[Id, PublishedDevice] = {}
+        self._released = {key: self._release_variable(key) for key in claims.allocations}
+        self._published: dict[Id, PublishedDevice] = {}
         for node in snapshot.nodes:
-            self._served.update(self._devices.accessible(node))
+            self._published.update(self._devices.accessible(node))
 
     def add(self) -> list[ClaimVariables]:
-        claims = [*self._claims_of_pods(), *self._extended()]
-        for id_, published in self._served.items():
+        claims = [*self._claims_of_pods(), *self._extended_resource_claims()]
+        for id_, published in self._published.items():
             users = [(claim, name) for claim in claims for name in claim.choices_for(id_)]
             if self._devices.shared(published.device):
-                self._shares(published, users)
+                self._add_share_rows(published, users)
             else:
-                self._exclusive(id_, users)
+                self._add_exclusive_rows(id_, users)
         if self._devices.partitions:
-            self._counters(claims)
+            self._add_counter_rows(claims)
         return claims
 
     # -- claims --
 
-    def _freed_of(self, key: str) -> Linear:
+    def _release_variable(self, key: str) -> Linear:
         """Return an expression that is 1 if a claim's existing allocation is released."""
         booleans, consumers = self._booleans, self._claims.reserved.get(key, frozenset())
         pending = frozenset(booleans.cluster.pending)
@@ -79,10 +80,10 @@ class _DeviceRows:
             return 0
         if not victims and not self._claims.idle(key):
             return 0
-        freed = booleans.model.new_bool_var(f"{key} is given back")
+        released = booleans.model.new_bool_var(f"{key} is given back")
         for v in victims:
-            booleans.model.add(freed <= booleans.evicted[v])
-        return freed
+            booleans.model.add(released <= booleans.evicted[v])
+        return released
 
     def _claims_of_pods(self) -> Iterator[ClaimVariables]:
         """Yield the variables of each claim of a pending pod, and link them to the pods' placements."""
@@ -97,13 +98,13 @@ class _DeviceRows:
             except ClaimProblem:
                 booleans.model.add(booleans.placed([i]) == 0)
         for key, pods in users.items():
-            freed = self._freed.get(key, 1)
+            released = self._released.get(key, 1)
             claim = ClaimVariables(booleans, self._devices, key, index.claims[key].spec.devices, pods)
-            booleans.model.add(sum(claim.on_node.values()) <= (0 if self._is_refused(key) else freed))
+            booleans.model.add(sum(claim.on_node.values()) <= (0 if self._is_refused(key) else released))
             accessible_nodes = self._nodes_with_allocated_devices(key)
             for i in pods:
                 for n in booleans.nodes_of(i):
-                    retained = 1 - freed if n in accessible_nodes else 0
+                    retained = 1 - released if n in accessible_nodes else 0
                     booleans.model.add(booleans.placement[i, n] <= sum(claim.on_node.values()) + retained)
             if len(pods) > 1:
                 self._require_access_for_all(claim, pods)
@@ -132,14 +133,14 @@ class _DeviceRows:
         booleans = self._booleans
         nodes = {n for i in pods for n in booleans.nodes_of(i)}
         for (_, id_), times in claim.uses.items():
-            nodes_with_access = self._access.with_access(self._served[id_])
+            nodes_with_access = self._access.with_access(self._published[id_])
             for n in nodes:
                 if booleans.cluster.node_names[n] not in nodes_with_access:
                     for i in pods:
                         if (i, n) in booleans.placement:
                             booleans.model.add(times == 0).only_enforce_if(booleans.placement[i, n])
 
-    def _extended(self) -> Iterator[ClaimVariables]:
+    def _extended_resource_claims(self) -> Iterator[ClaimVariables]:
         """Yield the claims that the scheduler generates for extended resources.
 
         A pod gets one candidate claim for each set of its resources that devices serve on some nodes.
@@ -173,7 +174,7 @@ class _DeviceRows:
                 if tuple(result.id) == id_ and not result.admin and share == shares:
                     yield key, result
 
-    def _exclusive(self, id_: Id, users: list[tuple[ClaimVariables, str]]) -> None:
+    def _add_exclusive_rows(self, id_: Id, users: list[tuple[ClaimVariables, str]]) -> None:
         """Allocate an exclusive device to at most one claim."""
         model = self._booleans.model
         for claim in {id(claim): claim for claim, _ in users}.values():
@@ -182,9 +183,9 @@ class _DeviceRows:
         if uses:
             model.add_at_most_one(uses)
             for key, _ in self._holders(id_, shares=False):
-                model.add(sum(uses) <= self._freed[key])
+                model.add(sum(uses) <= self._released[key])
 
-    def _shares(self, published: PublishedDevice, users: list[tuple[ClaimVariables, str]]) -> None:
+    def _add_share_rows(self, published: PublishedDevice, users: list[tuple[ClaimVariables, str]]) -> None:
         """Limit the shares of a device to its capacities."""
         booleans, id_ = self._booleans, published.id
         uses = [
@@ -194,17 +195,17 @@ class _DeviceRows:
         ]
         for key, _ in self._holders(id_, shares=False):
             for times, choice in uses:
-                booleans.model.add(times <= choice.max_uses * self._freed[key])
+                booleans.model.add(times <= choice.max_uses * self._released[key])
         existing_shares = list(self._holders(id_, shares=True))
         for name, capacity in capacities(published.device, published.driver).items():
             consumed = [(dict(result.consumed).get(name), key) for key, result in existing_shares]
-            retained = [(amount, 1 - self._freed[key]) for amount, key in consumed if amount]
+            retained = [(amount, 1 - self._released[key]) for amount, key in consumed if amount]
             terms: list[tuple[Fraction | int, Linear]] = [*retained]
             terms += [(choice.amounts[id_][name], times) for times, choice in uses]
             if len(terms) > len(retained):
                 booleans.at_most(terms, max(capacity.value, sum(amount for amount, _ in retained)))
 
-    def _counters(self, claims: list[ClaimVariables]) -> None:
+    def _add_counter_rows(self, claims: list[ClaimVariables]) -> None:
         """Limit the consumption of shared counters, counting each used device once.
 
         Admin access consumes them in addition to the claims of the input.
@@ -218,7 +219,7 @@ class _DeviceRows:
             for key, _ in (*self._holders(id_, shares=False), *self._holders(id_, shares=True)):
                 if id_ not in retained:
                     retained[id_] = model.new_bool_var(f"{'/'.join(id_)} is kept")
-                model.add(retained[id_] >= 1 - self._freed[key])
+                model.add(retained[id_] >= 1 - self._released[key])
                 model.add(retained[id_] <= used[id_])
             for claim in claims:
                 for name in claim.choices_for(id_):
@@ -236,18 +237,21 @@ class _DeviceRows:
                     (amount, claim.uses[name, id_])
                     for amount, id_ in devices
                     for name in claim.choices_for(id_)
-                    if not self._devices.shared(self._served[id_].device)
+                    if not self._devices.shared(self._published[id_].device)
                 ]
                 booleans.at_most([*before, *admin_terms], limit)
 
 
-def _counters_of(slices: Iterable[api.ResourceSlice]) -> tuple[dict[Counter, Fraction], dict[Counter, Draws]]:
+def _counters_of(
+    slices: Iterable[api.ResourceSlice],
+) -> tuple[dict[CounterKey, Fraction], dict[CounterKey, Consumers]]:
     """Return each counter's value, and the devices that consume it, with their amounts."""
-    totals: dict[Counter, Fraction] = {}
-    consumers: dict[Counter, Draws] = {}
+    totals: dict[CounterKey, Fraction] = {}
+    consumers: dict[CounterKey, Consumers] = {}
     for item in slices:
         spec = item.spec
         pool = (spec.driver, spec.pool.name, str(spec.pool.generation))
+        # Counters are local to a slice that has both devices and counters, and otherwise shared by its pool.
         scope = (*pool, item.name) if spec.devices else pool
         for counter_set in spec.shared_counters:
             for name, value in counter_set.counters.items():

@@ -30,6 +30,7 @@ MAX_CHOICES = 100_000
 """Rounds with more pod-node or claim-device pairs are not checked."""
 
 _MAX_ROW_WEIGHT = 2**30
+"""A row is scaled down if the magnitudes of its coefficients add up to more."""
 
 _MAX_DETERMINISTIC_TIME = 60.0
 """The limit on CP-SAT's deterministic time."""
@@ -92,7 +93,8 @@ class BooleanModel:
         scale = reduce(lcm, (value.denominator for value in (limit, *(number for number, _ in terms))), 1)
         coefficients = [int(number * scale) for number, _ in terms]
         divisor = max(reduce(gcd, coefficients, 0), 1)
-        divisor = max(divisor, -(-sum(map(abs, coefficients)) // _MAX_ROW_WEIGHT))
+        row_weight = sum(map(abs, coefficients))
+        divisor = max(divisor, -(-row_weight // _MAX_ROW_WEIGHT))  # rounded up
         row = sum(number // divisor * term for number, (_, term) in zip(coefficients, terms, strict=True))
         self.model.add(row <= int(limit * scale) // divisor)
 
@@ -135,6 +137,7 @@ class BooleanModel:
         passing = [n for n in all_nodes if cycle.outside is None or not cycle.outside[n]]
         for plugin, data in cycle.entries:
             if plugin.name not in skipped:
+                # `permits` returns a verdict, which is 0 if the node passes.
                 passing = [n for n in passing if not plugin.permits(plugin.fork(data, self.emptied, i, n))]
         return passing
 
@@ -150,6 +153,7 @@ class BooleanModel:
 
 
 def _victims(cluster: Cluster) -> list[int]:
+    """Return the running pods that some pending pod has the priority to preempt."""
     pods, never_evict = cluster.pods, never_evict_mask(cluster)
     max_priority = max((pods[i].priority for i in cluster.pending if pods[i].preempts), default=None)
     if max_priority is None:

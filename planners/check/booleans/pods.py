@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def add_pods(booleans: BooleanModel) -> None:
-    """Add the rows."""
+    """Add all constraints of this module to the model."""
     if all(_checks_resources(booleans.cluster, i) for i in booleans.cluster.pending):
         _capacity_rows(booleans)
     _quota_rows(booleans)
@@ -42,7 +42,7 @@ def _capacity_rows(booleans: BooleanModel) -> None:
     """
     cluster = booleans.cluster
     for r, name in enumerate(cluster.resources):
-        if "/" in name:
+        if "/" in name:  # an extended resource
             continue
         for n in range(cluster.n_nodes):
             running = {
@@ -67,6 +67,10 @@ def _quota_rows(booleans: BooleanModel) -> None:
     cluster, start, emptied = booleans.cluster, booleans.start.quotas, booleans.emptied.quotas
     if start is None or emptied is None:
         return
+
+    def root_of(quota: str) -> str:
+        return [quota, *start.usage.path(quota)][-1]
+
     charged: dict[str, list[tuple[int, Linear]]] = {}
     for (i, n), placed in booleans.placement.items():
         if is_charged(cluster, i):
@@ -75,11 +79,11 @@ def _quota_rows(booleans: BooleanModel) -> None:
     released: dict[str, list[tuple[int, Linear]]] = {}
     for v, is_evicted in booleans.evicted.items():
         for name, amount in charges_on(cluster, v, cluster.pods[v].initial_node):
-            released.setdefault([name, *start.usage.path(name)][-1], []).append((-amount, is_evicted))
+            released.setdefault(root_of(name), []).append((-amount, is_evicted))
     for name, terms in charged.items():
         now, without_victims = start.usage.available(name), emptied.usage.available(name)
         if now is not None and without_victims is not None:
-            booleans.at_most([*terms, *released.get([*start.usage.path(name)][-1], ())], now)
+            booleans.at_most([*terms, *released.get(root_of(name), ())], now)
             booleans.at_most(terms, without_victims)
 
 
@@ -92,8 +96,8 @@ def _preemption_rows(booleans: BooleanModel) -> None:
     for v, is_evicted in booleans.evicted.items():
         preemptors = [i for i in cluster.pending if may_preempt(cluster, i, v)]
         booleans.model.add(is_evicted <= booleans.placed(preemptors, preemptor_nodes(cluster, v)))
-    for unit in units(cluster):
-        first, *others = unit.unit
+    for group in units(cluster):
+        first, *others = group.unit
         for v in others:
             booleans.model.add(_is_evicted(booleans, v) == _is_evicted(booleans, first))
     if limits.evictions is not None:
@@ -139,7 +143,7 @@ def _group_rows(booleans: BooleanModel, group: Group) -> None:
     cluster, model = booleans.cluster, booleans.model
     is_placed = {i: booleans.placed([i]) for i in group.pending}
     stays = {v: 1 - _is_evicted(booleans, v) for v in group.running}
-    if group.waits is not None:
+    if group.waits is not None:  # the group cannot be scheduled in this round
         model.add(sum(is_placed.values()) == 0)
         return
     for member_placed in is_placed.values():

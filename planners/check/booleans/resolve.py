@@ -38,7 +38,7 @@ UNMODELLED_KINDS = frozenset(
 
 
 def solved_again(cluster: Cluster) -> bool | None:
-    """Whether an admissible plan places a pod of `Snapshot.asked`; None if the model leaves it open."""
+    """Whether an admissible plan places a pod in question (`Snapshot.asked`); None if that is undecided."""
     try:
         booleans = BooleanModel(cluster)
         add_pods(booleans)
@@ -109,8 +109,8 @@ def _orders(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[Move, ...]]:
 
 def _is_plan(cluster: Cluster, outcome: Outcome, moves: tuple[Move, ...]) -> bool:
     """Whether the steps pass the replay and form an admissible plan."""
-    if replay_moves(cluster, moves, outcome.allocations).error or any(
-        True for _ in inadmissible(cluster, moves)
-    ):
+    if replay_moves(cluster, moves, outcome.allocations).error:
+        return False
+    if any(True for _ in inadmissible(cluster, moves)):
         return False
     return evaluate_outcome(cluster, replace(outcome, moves=moves)).within_limits

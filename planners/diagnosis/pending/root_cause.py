@@ -47,6 +47,7 @@ class RootCause(NamedTuple):
     text: str
 
 
+# Filters whose verdict does not depend on other pods, in the order in which they are applied.
 _PERMANENT: Final = (
     names.VOLUME_ZONE,
     names.VOLUME_BINDING,
@@ -58,6 +59,7 @@ _PERMANENT: Final = (
 )
 _ORDER: Final = (*_PERMANENT, names.NODE_RESOURCES_FIT)
 
+# How a cause names each filter that depends on other pods.
 _CONSTRAINTS: Final = {
     names.POD_TOPOLOGY_SPREAD: "topology spread",
     names.INTER_POD_AFFINITY: "pod affinity or anti-affinity",
@@ -132,9 +134,8 @@ def _cause_of(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bool
         return RootCause("constraint", f"{rule} excludes every eligible node with free capacity")
     if plugin.name == names.NODE_UNSCHEDULABLE:
         return RootCause("nodes", f"all {_eligible(cluster, i)} are cordoned")
-    if plugin.name in (names.VOLUME_ZONE, names.VOLUME_BINDING) and (
-        locations := _empty_locations(cluster, i)
-    ):
+    is_volume_filter = plugin.name in (names.VOLUME_ZONE, names.VOLUME_BINDING)
+    if is_volume_filter and (locations := _empty_locations(cluster, i)):
         if _is_node(locations[0]):
             return RootCause("nodes", "their local volumes are on nodes that do not exist")
         return RootCause("nodes", f"their volumes are in {locations[0]}, which has no nodes")
@@ -154,14 +155,16 @@ def _cause_of(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bool
 def _shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) -> RootCause:
     """Name the resources that the eligible nodes lack, either altogether or as free capacity."""
     cluster, eligible = state.cluster, _eligible(state.cluster, i)
+    # Requests that devices serve are not checked against the node's allocatable amounts.
     checked = [
         (r, demand)
         for r, demand, served in zip(requests.rows, requests.amounts, requests.served, strict=True)
         if not served
     ]
-    if oversized := [
+    oversized = [
         cluster.resources[r] for r, demand in checked if (cluster.allocatable[r, nodes] < demand).all()
-    ]:
+    ]
+    if oversized:
         return RootCause("size", f"request more {' and '.join(oversized)} than any of the {eligible} has")
     short = {
         cluster.resources[r]: cluster.allocatable[r, nodes] - state.requested[r, nodes] < demand
@@ -207,6 +210,7 @@ def _bound_volumes(cluster: Cluster, i: int) -> Iterator[PersistentVolume]:
 
 
 def _locations(cluster: Cluster, i: int) -> list[str]:
+    """Return where each of a pod's bound volumes is accessible, as a selector."""
     return list(filter(None, map(location_of, _bound_volumes(cluster, i))))
 
 

@@ -21,8 +21,9 @@ if TYPE_CHECKING:
     from ....solver.options import ProgressCallback, SolveOptions
     from ....solver.plans.outcome import SolvedRound
 
+# The kinds of causes that no other scheduling order can remove.
 _ORDER_INDEPENDENT: Final = ("held", "rejected", "size")
-_ORDER: Final = RootCause("order", "fit, but not in kube-scheduler's order")
+_ORDER_CAUSE: Final = RootCause("order", "fit, but not in kube-scheduler's order")
 
 
 def pending_causes(solved: SolvedRound, better: Plan | None = None) -> tuple[PendingCause, ...]:
@@ -45,7 +46,7 @@ def pending_causes(solved: SolvedRound, better: Plan | None = None) -> tuple[Pen
         key = cluster.pods[i].key
         if key not in gained and kind not in cause_by_signature:
             cause_by_signature[kind] = root_cause(cluster, state, i)
-        pods[_ORDER if key in gained else cause_by_signature[kind]].append(key)
+        pods[_ORDER_CAUSE if key in gained else cause_by_signature[kind]].append(key)
     causes = (PendingCause(kind=kind, text=text, pods=tuple(keys)) for (kind, text), keys in pods.items())
     return tuple(sorted(causes, key=lambda cause: -len(cause.pods)))
 
@@ -88,6 +89,7 @@ def pending_summary(
         options = replace(options, time_limit=seconds)
         best = solve_round(snapshot, options, progress, watch=watch, like=greedy.cluster).plan
         causes = pending_causes(greedy, best)
+        # The summary is complete if every tier is proven, down to the last one that counts placed pods.
         placements = [k for k, tier in enumerate(best.tiers) if tier.name.startswith("scheduled[")]
         complete = all(tier.proven for tier in best.tiers[: max(placements, default=-1) + 1])
     return PendingSummary(

@@ -1,7 +1,8 @@
 """Restrict the search for suggestions to the steps that can affect a blocking core.
 
-A core is a set of rules that keeps the subject pending whatever happens to all other rules, as reported by
-`explain --why`. Every set of steps that helps must therefore contain a step that affects the core.
+The *subject* is the pending pod or group in question, and a *step* is one elementary change to the cluster. A
+*core* is a set of rules that keeps the subject pending whatever happens to all other rules, as reported by
+`explain --why`. Every set of steps that gets the subject placed must therefore affect the core.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from .step import Step
 
 _PERMANENT: Final = ("schedulingGate", "schedulerName", "claim")
+"""Kinds of rules that no step can relax."""
 _STATIC: Final = ("taint", "nodeSelector", "nodeAffinity", "unschedulable", "volumeReach")
 """Kinds of rules that do not depend on other pods."""
 _BY_LABELS: Final = ("nodeSelector", "volumeReach")
@@ -55,11 +57,8 @@ def core_of(subject: Subject, options: SolveOptions | None, cutoff: Deadline) ->
     reasons, cluster = reasons_of(subject), subject.cluster
     if len(subject.pods) == 1 and (permanent := next(filter(_is_permanent, reasons), None)):
         return (permanent,)
-    if (
-        (counting_core := core_by_counting(subject, reasons) or group_core_by_counting(subject, reasons))
-        or options is None
-        or cutoff.expired
-    ):
+    counting_core = core_by_counting(subject, reasons) or group_core_by_counting(subject, reasons)
+    if counting_core or options is None or cutoff.expired:
         return tuple(counting_core or ())
     snapshot = replace(cluster.snapshot, asked=tuple(sorted(subject.keys)))
     if placeable(snapshot, options, cluster).verdict is not Verdict.NO:
@@ -84,8 +83,9 @@ def steps_affecting(core: Sequence[Reason], steps: Sequence[Step]) -> list[Step]
         if step.kind in _RELAXED:
             return not kinds.isdisjoint(_RELAXED[step.kind])
         if isinstance(step.change, AddNodes) and not step.change.source.startswith(LIKE):
-            return bool(kinds)
-        return not kinds.issubset(_BY_LABELS if step.kind in _NEW_NODES else _STATIC)
+            return bool(kinds)  # a node from a node group may differ from all existing nodes
+        unaffected = _BY_LABELS if step.kind in _NEW_NODES else _STATIC
+        return not kinds.issubset(unaffected)
 
     return list(filter(affects, steps))
 

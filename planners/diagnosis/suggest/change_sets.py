@@ -1,7 +1,8 @@
-"""Convert a set of steps into a `ChangeSet`, the input of `kubestow what-if`.
+"""Convert a set of `suggest`'s steps, its elementary changes, into a `ChangeSet` for `kubestow what-if`.
 
-A user can thus reproduce a suggestion's round with that command. All field changes are applied to the
-snapshot first, and each changed object then becomes one JSON merge patch.
+A user can thus reproduce a suggestion's round with that command. Steps that change fields have a function,
+`lift`, that edits a snapshot. These are applied first, and each changed object then becomes one JSON merge
+patch.
 """
 
 from __future__ import annotations
@@ -45,6 +46,7 @@ def changed_fields(snapshot: Snapshot, steps: Sequence[Step]) -> Snapshot:
 
 
 def _patches(before: Snapshot, after: Snapshot) -> Iterator[Patch]:
+    """Yield a patch for each object that differs between two snapshots with the same objects."""
     for field in fields(before):
         old, new = getattr(before, field.name), getattr(after, field.name)
         if old is new or not isinstance(old, tuple):

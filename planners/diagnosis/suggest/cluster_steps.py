@@ -2,6 +2,8 @@
 
 They uncordon a node, force-delete a terminating pod, deallocate an unused ResourceClaim, relax a
 PodDisruptionBudget or add a node.
+
+The *subject* is the pending pod or group in question. `Step` explains the fields of a step.
 """
 
 from __future__ import annotations
@@ -117,14 +119,14 @@ def _budget_steps(inputs: MenuInputs) -> Iterator[Step]:
                     cost=cost,
                     series=f"{step_costs.BUDGET} {budget.key}",
                 )
-                texts = [
+                variants = [
                     (
                         f"disruptions allowed {budget.allowed + extra} instead of {budget.allowed}",
                         partial(_with_disruptions_allowed, budget.key, budget.allowed + extra),
                     )
                     for extra in range(1, inputs.costs.budget + 1)
                 ]
-                yield from inputs.levels(template, cost, texts)
+                yield from inputs.levels(template, cost, variants)
 
 
 def _with_disruptions_allowed(key: str, allowed: int, snapshot: Snapshot) -> Snapshot:

@@ -1,7 +1,8 @@
-"""Quick trials for rounds that are too large to solve again for each set of steps.
+"""Quick trials of `suggest`, for rounds that are too large to solve again for each set of changes (*steps*).
 
-Such a trial keeps the best plan of the unchanged round, and tries to add the subject to it. A success gives a
-replayed plan that places more pods than that plan. A failure proves nothing.
+Such a trial keeps the best plan of the unchanged round, and tries to *extend* it by the *subject*, the
+pending pod or group in question. A success gives a replayed plan that places more pods than that plan. A
+failure proves nothing.
 """
 
 from __future__ import annotations
@@ -33,8 +34,10 @@ if TYPE_CHECKING:
     from .step import Menu, MenuInputs, Step
 
 
-_MAX_COPIES: Final = 200
+# The most sets of changes to the pod's own spec that are screened, and the most steps in one set.
+_MAX_SCREENED_SETS: Final = 200
 _MAX_STEPS: Final = 3
+# Kinds of steps that help only through evictions, and kinds that change a pod group.
 _EVICTING: Final = (step_costs.PRIORITY, step_costs.BUDGET)
 _OF_GROUPS: Final = (step_costs.MIN_COUNT, step_costs.TOPOLOGY_WIDER, step_costs.TOPOLOGY_DROPPED)
 
@@ -73,17 +76,18 @@ class Extensions:
         """Extend the plan by the subject and the `moved` pods; return each pod's node, or None on failure."""
         plan = start_from(self._before, cluster) or Decisions()
         moves, allocations = plan.moves, dict(plan.allocations)
-        placed, (state, error) = self._before.plan.placed(), replay_moves(cluster, moves, allocations)
+        placed = self._before.plan.placed()
+        state, error = replay_moves(cluster, moves, allocations)
         # Place the subject first and then each moved pod, each by the first admissible direct plan.
         for keys in (self._keys, *({key} for key in moved)):
             targets = {cluster.pod_index.get(key, -1) for key in keys}.intersection(cluster.pending)
             if error or not targets:
                 return None
-            unit = [i for i in co_scheduled(cluster, frozenset(targets)) if state.node_of[i] < 0]
-            for extension in direct_plans(cluster, sorted(unit, key=lambda i: i not in targets), after=state):
-                if not targets.isdisjoint(extension.placed) and not next(
-                    inadmissible(cluster, moves + extension.moves), ""
-                ):
+            to_place = [i for i in co_scheduled(cluster, frozenset(targets)) if state.node_of[i] < 0]
+            to_place.sort(key=lambda i: i not in targets)
+            for extension in direct_plans(cluster, to_place, after=state):
+                places_target = not targets.isdisjoint(extension.placed)
+                if places_target and not next(inadmissible(cluster, moves + extension.moves), ""):
                     break
             else:
                 return None
@@ -108,6 +112,7 @@ def candidates(inputs: MenuInputs, menu: Menu, before: SolvedRound) -> list[tupl
         return []
     cluster = before.cluster
     allowed = framework_for(cluster, pods[0]).static_mask(pods[0])
+    # A copy of a node that the pod may not use cannot help, unless that node is only cordoned.
     useless = {
         LIKE + node.name
         for n, node in enumerate(cluster.nodes)
@@ -123,7 +128,7 @@ def candidates(inputs: MenuInputs, menu: Menu, before: SolvedRound) -> list[tupl
     ]
     sets = (steps for size in range(1, _MAX_STEPS + 1) for steps in combinations(own_steps, size))
     distinct = (steps for steps in sets if len({step.series for step in steps}) == len(steps))
-    fitting = _fitting(inputs, pods[0], list(islice(distinct, _MAX_COPIES)), before)
+    fitting = _fitting(inputs, pods[0], list(islice(distinct, _MAX_SCREENED_SETS)), before)
     return sorted([*fitting, *others], key=lambda steps: (sum(step.cost for step in steps), len(steps)))
 
 

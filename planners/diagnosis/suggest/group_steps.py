@@ -1,4 +1,7 @@
-"""Build the steps of `suggest` that change a pod group's minCount or topology, or the subject's priority."""
+"""Build the steps of `suggest` that change a pod group's minCount or topology, or the subject's priority.
+
+The *subject* is the pending pod or group in question. `Step` explains the fields of a step.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,7 @@ def group_steps(inputs: MenuInputs) -> Iterator[Step]:
             yield from _topology_steps(inputs, group, key)
 
 
-def _is_own(inputs: MenuInputs, group: Group) -> bool:
+def _affects_only_subject(inputs: MenuInputs, group: Group) -> bool:
     """Whether a group's rules apply only to the subject's pods."""
     return inputs.subject.whole and not group.parent
 
@@ -48,16 +51,16 @@ def _min_count_steps(inputs: MenuInputs, group: Group) -> Iterator[Step]:
         text="",
         cost=cost,
         series=f"{step_costs.MIN_COUNT} {group.key}",
-        subject_only=_is_own(inputs, group),
+        subject_only=_affects_only_subject(inputs, group),
     )
-    texts = [
+    variants = [
         (
             f"minCount {count} instead of {group.min_count}",
             partial(on_group, group.key, partial(_with_min_count, count)),
         )
         for count in range(group.min_count - 1, 0, -1)
     ]
-    yield from inputs.levels(template, cost, texts)
+    yield from inputs.levels(template, cost, variants)
 
 
 def _with_min_count(count: int, spec: GroupSpec) -> dict[str, Any]:
@@ -74,15 +77,15 @@ def _with_min_count(count: int, spec: GroupSpec) -> dict[str, Any]:
 def _topology_steps(inputs: MenuInputs, group: Group, key: str) -> Iterator[Step]:
     """Yield the steps that widen and drop a topology key, if they have a cost."""
     wider = _next_wider_key(inputs, key)
-    dropped = inputs.costs.of(step_costs.TOPOLOGY_DROPPED)
-    widened = None if wider is None else inputs.costs.of(step_costs.TOPOLOGY_WIDER)
+    drop_cost = inputs.costs.of(step_costs.TOPOLOGY_DROPPED)
+    widen_cost = None if wider is None else inputs.costs.of(step_costs.TOPOLOGY_WIDER)
     options: list[tuple[str, int, str, str | None]] = []
-    if wider is not None and widened is not None:
+    if wider is not None and widen_cost is not None:
         description = f"the whole group in one {wider} instead of one {key}"
-        options.append((step_costs.TOPOLOGY_WIDER, widened, description, wider))
-    if dropped is not None:
+        options.append((step_costs.TOPOLOGY_WIDER, widen_cost, description, wider))
+    if drop_cost is not None:
         description = f"let the group span more than one {key}"
-        options.append((step_costs.TOPOLOGY_DROPPED, dropped, description, None))
+        options.append((step_costs.TOPOLOGY_DROPPED, drop_cost, description, None))
     for level, (kind, cost, text, new_key) in enumerate(options, start=1):
         yield Step(
             kind=kind,
@@ -91,7 +94,7 @@ def _topology_steps(inputs: MenuInputs, group: Group, key: str) -> Iterator[Step
             cost=cost,
             series=f"topology {group.key} {key}",
             level=level,
-            subject_only=_is_own(inputs, group),
+            subject_only=_affects_only_subject(inputs, group),
             lift=partial(on_group, group.key, partial(_with_topology_key, key, new_key)),
         )
 
@@ -118,6 +121,7 @@ def _next_wider_key(inputs: MenuInputs, key: str) -> str | None:
     for other in sorted({name for each in labels for name in each} - {key}):
         pairs = {(each[key], each.get(other)) for each in labels}
         wide = {value for _, value in pairs}
+        # Every node has the other label, each narrow domain lies in one wide domain, and some are merged.
         if None not in wide and len(pairs) == len(narrow) and len(wide) < len(narrow):
             wider_keys.append((-len(wide), other))
     return min(wider_keys)[1] if wider_keys else None
@@ -149,6 +153,7 @@ def priority_steps(inputs: MenuInputs) -> Iterator[Step]:
         *sorted(classes),
         *sorted({current + 1, *thresholds, *(threshold + 1 for threshold in thresholds)}),
     ]
+    # A rank is the number of thresholds below a value, and the number not above it.
     value_by_rank: dict[tuple[int, int], int] = {}
     for value in candidates:
         if current < value <= inputs.costs.priority:

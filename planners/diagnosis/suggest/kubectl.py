@@ -162,6 +162,7 @@ def _budget_spec(budget: PodDisruptionBudget, allowed: int) -> dict[str, Any]:
 
 
 def _pod_lines(snapshot: Snapshot, pod: Pod, spec: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the commands that apply a patch of a pod's spec: to the pod, its template or a new copy."""
     changed = as_submitted({name: value for name, value in spec.items() if name not in _CONTAINERS})
     if "priority" in changed:
         if not changed.get("priorityClassName"):
@@ -173,7 +174,8 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec: Mapping[str, Any]) -> Iterato
         f"-c {_name(container)} --requests={quote(amounts)}"
         for container, amounts in _changed_requests(pod, spec)
     ]
-    admitted, owner, controller = pod.spec.to_manifest(), owner_of(snapshot, pod), pod.metadata.controller
+    admitted = pod.spec.to_manifest()  # the spec after admission, as the API server stores it
+    owner, controller = owner_of(snapshot, pod), pod.metadata.controller
     if changed.keys() == {"tolerations"} and not requests and (not owner or owner.workload.kind == "Job"):
         if controller:
             yield f"# later pods of {_escape(f'{controller.kind}/{controller.name}')} need the toleration too"
@@ -206,6 +208,7 @@ def _toleration_command(pod: Pod, before: list[Any], after: list[Any]) -> str:
 def _workload_lines(
     workload: KubeObject, pod: Pod, patch: Mapping[str, Any], requests: Sequence[str]
 ) -> Iterator[str]:
+    """Yield the commands that patch a workload's pod template, and have the pending pod recreated."""
     target = _object(workload)
     if parent := workload.metadata.controller:
         yield f"# also change {_escape(f'{parent.kind}/{parent.name}')}, which manages {workload.name}"

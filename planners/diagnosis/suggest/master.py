@@ -1,7 +1,8 @@
 """The master problem of `suggest`: choose the cheapest set of steps that is not yet ruled out.
 
-The CP-SAT model has one Boolean for each step. Ties in cost are broken by the number of steps, then by their
-levels (see `Step` for *series* and *level*).
+A *step* is one elementary change to the cluster. Steps that relax the same rule further and further form a
+*series*, in which a step's position is its *level*. The CP-SAT model has one Boolean for each step. Ties in
+cost are broken by the number of steps, then by their levels.
 
 A failed trial also rules out the sets that relax no rule further, provided that they take the same step in
 some series (`StepTrial.exact`). Its no-good cut therefore requires a higher level in any series, or a
@@ -39,9 +40,11 @@ class MasterProblem:
         self._solver = cp_solver(seed=seed)
         for series in menu.series:
             self._model.add_at_most_one(self._variables_of(series))
-        count = len(menu.steps) + 1
-        highest = max((step.level for step in menu.steps), default=0)
-        weights = {step: (step.cost * count + 1) * (count * highest + 1) + step.level for step in menu.steps}
+        # Minimise the cost, then the number of steps, then the sum of levels. Each scale exceeds the largest
+        # total of the criterion below it.
+        cost_scale = len(menu.steps) + 1
+        count_scale = cost_scale * max((step.level for step in menu.steps), default=0) + 1
+        weights = {step: (step.cost * cost_scale + 1) * count_scale + step.level for step in menu.steps}
         self._model.minimize(sum(weights[step] * selected for step, selected in self._selected.items()))
 
     def _variables_of(self, series: str) -> list[cp_model.IntVar]:

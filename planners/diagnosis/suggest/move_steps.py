@@ -1,4 +1,7 @@
-"""Build the steps of `suggest` that move one running pod away, to free capacity for the subject."""
+"""Build the steps of `suggest` that move one running pod away, to free capacity for the subject.
+
+The *subject* is the pending pod or group in question. `Step` explains the fields of a step.
+"""
 
 from __future__ import annotations
 
@@ -25,6 +28,7 @@ if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster
     from .step import MenuInputs
 
+# The most moves that are offered, and the most running pods that are examined to find them.
 _MAX_STEPS: Final = 3
 _MAX_EXAMINED: Final = 64
 
@@ -35,7 +39,10 @@ def move_steps(inputs: MenuInputs) -> Iterator[Step]:
     The steps share one series, so at most one of them is taken.
     """
     cost, cluster = inputs.costs.of(step_costs.MOVE), inputs.subject.cluster
-    if cost is None or not (pods := placeable_pods(inputs)):
+    if cost is None:
+        return
+    pods = placeable_pods(inputs)
+    if not pods:
         return
     state = State.initial(cluster)
     candidates = (v for v in _blocking_pods(cluster, state, pods[0]) if _can_move(cluster, state, v))

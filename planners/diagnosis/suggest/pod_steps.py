@@ -1,4 +1,8 @@
-"""Build the steps of `suggest` that relax the subject's spread, affinity, selectors or tolerations."""
+"""Build the steps of `suggest` that relax the subject's spread, affinity, selectors or tolerations.
+
+The *subject* is the pending pod or group in question. A *reason* is one rule that applies to it, and to
+*lift* a reason is to remove that rule (`why.reasons`). `Step` explains the fields of a step.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +26,8 @@ if TYPE_CHECKING:
     from ..why.reasons import Reason
     from .step import MenuInputs
 
-_REVISION: Final = "pod-template-hash"
-_KINDS: Final = {
+_REVISION_LABEL: Final = "pod-template-hash"
+_STEP_KIND_BY_REASON: Final = {
     "taint": step_costs.TOLERATION,
     "nodeSelector": step_costs.NODE_SELECTOR,
     "nodeAffinity": step_costs.NODE_AFFINITY,
@@ -37,11 +41,11 @@ _KINDS: Final = {
 def pod_steps(inputs: MenuInputs) -> Iterator[Step]:
     """Yield the steps. A rule that pods of several classes share gives only one step."""
     subject = inputs.subject
-    for info in subject.kinds:
+    for info in subject.representatives:
         yield from _max_skew_steps(inputs, info)
     for reason in reasons_of(subject):
         yield from _lifting_steps(inputs, reason)
-    for info in subject.kinds:
+    for info in subject.representatives:
         yield from _narrower_count_steps(inputs, info)
 
 
@@ -70,11 +74,13 @@ def _honours_affinity(constraint: SpreadConstraint) -> bool:
 
 def _lifting_steps(inputs: MenuInputs, reason: Reason) -> Iterator[Step]:
     """Yield the step that removes the rule of a reason, if there is such a step and it is enabled."""
-    kind = _KINDS.get(reason.kind)
+    kind = _STEP_KIND_BY_REASON.get(reason.kind)
     cost = None if kind is None else inputs.costs.of(kind)
     if kind is None or cost is None:
         return
-    if kind == step_costs.NODE_AFFINITY and any(is_daemon(info.pod) for info in inputs.subject.kinds):
+    if kind == step_costs.NODE_AFFINITY and any(
+        is_daemon(info.pod) for info in inputs.subject.representatives
+    ):
         return  # the controller pins the pod to its node; the term is not in the template
     if reason.kind in ("nodeSelector", "nodeAffinity") and _selects_flavor(inputs, reason):
         return
@@ -87,7 +93,7 @@ def _lifting_steps(inputs: MenuInputs, reason: Reason) -> Iterator[Step]:
     elif kind == step_costs.SCHEDULE_ANYWAY:
         if "constraint" not in reason.facts:
             return  # the scheduler's default, not the pod's
-        if not all(_may_be_soft(info, reason.facts["constraint"]) for info in inputs.subject.kinds):
+        if not all(_may_be_soft(info, reason.facts["constraint"]) for info in inputs.subject.representatives):
             return
         text = f"whenUnsatisfiable ScheduleAnyway for {text}"
     else:
@@ -112,7 +118,7 @@ def _selects_flavor(inputs: MenuInputs, reason: Reason) -> bool:
 
     Such a rule must stay, because on other nodes the pod would not be charged to any quota.
     """
-    queueings = (info.pod.spec.queueing for info in inputs.subject.kinds)
+    queueings = (info.pod.spec.queueing for info in inputs.subject.representatives)
     charges = (charge for item in queueings if item for choice in item.charges for charge in choice)
     keys = {key for charge in charges for key, _ in charge.node_labels}
     return bool(keys) and ("key" not in reason.facts or reason.facts["key"] in keys)
@@ -159,7 +165,7 @@ def _max_skew_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
                 series=f"{step_costs.MAX_SKEW} {info.key} {parsed.index}",
                 subject_only=True,
             )
-            texts = [
+            variants = [
                 (
                     f"maxSkew {constraint.max_skew + extra} instead of {constraint.max_skew} "
                     f"over {constraint.topology_key}",
@@ -169,7 +175,7 @@ def _max_skew_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
                 )
                 for extra in range(1, inputs.costs.max_skew + 1)
             ]
-            yield from inputs.levels(template, cost, texts)
+            yield from inputs.levels(template, cost, variants)
 
 
 def _narrower_count_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
@@ -177,7 +183,7 @@ def _narrower_count_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
     cluster, spec = inputs.subject.cluster, info.pod.spec
     if info.scheduler not in cluster.profiles or not spec.topology_spread_constraints:
         return
-    revision = _REVISION if _REVISION in info.labels else ""
+    revision = _REVISION_LABEL if _REVISION_LABEL in info.labels else ""
     taints = {taint for node in cluster.nodes for taint in node.spec.taints if taint.effect in HARD_EFFECTS}
     has_untolerated_taint = not all(
         any(tolerates(t, taint, cluster.gates) for t in spec.tolerations) for taint in taints

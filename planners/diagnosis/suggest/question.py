@@ -7,7 +7,8 @@ The method has four stages (docs/suggest.md):
 3. Find a blocking core, as `explain --why` does. Every set of steps that helps must affect it.
 4. Search for the cheapest sets of steps after which a best plan places the pod or group.
 
-Only one of several equivalent unscheduled pods is examined.
+The pod or group is the *subject*, and a *step* is one elementary change with a cost. Only one of several
+equivalent unscheduled pods is examined.
 """
 
 from __future__ import annotations
@@ -57,6 +58,7 @@ _FIRST_ROUND_SHARE: Final = 0.4
 _SCREENING_SHARE: Final = 0.5
 """The largest share of the remaining time for counting proofs, before any trial in a large round."""
 _CORE_SHARE: Final = 0.15
+"""The share of a subject's time for finding a blocking core."""
 _SMALL_NODES: Final = 30
 _MIN_ROUNDS: Final = 20
 """Above `_SMALL_NODES` nodes, trials solve the whole round only if there is time to do so this often."""
@@ -171,9 +173,8 @@ def subjects_of(
         is_whole_group = group is not None and placed.keys().isdisjoint(
             cluster.pods[j].key for j in group.members
         )
-        equivalent_pods.setdefault(
-            ("group", group.key) if is_whole_group and group else cluster.pods[i].cls, []
-        ).append(unscheduled.pod)
+        key = ("group", group.key) if is_whole_group and group else cluster.pods[i].cls
+        equivalent_pods.setdefault(key, []).append(unscheduled.pod)
     for group_or_class, pods in equivalent_pods.items():
         group = group_of(cluster, cluster.pod_index[pods[0]])
         if isinstance(group_or_class, tuple) and group is not None:
@@ -251,7 +252,7 @@ class SuggestQuestion:
     before : Plan
         The best plan of the unchanged round.
     inputs : MenuInputs
-    alike : tuple of str
+    equivalent_pods : tuple of str
         Keys of the other pending pods of the same class.
     menu : Menu
     trials : TrialRunner
@@ -302,6 +303,7 @@ class SuggestQuestion:
             limited = within(self.options, self.trials.deadline, _CORE_SHARE)
             results.core = core_of(self.subject, None if self.extensions else limited, self.trials.cutoff)
             needed = steps_affecting(results.core, self.menu.steps)
+            # `needed` is None if any step may help, and empty if none can.
             if self.extensions and needed != [] and self.trials.seconds_left() > 0:
                 sets = self.extensions.candidates(inputs, self.menu)
                 useful = (steps for steps in sets if needed is None or not set(steps).isdisjoint(needed))

@@ -1,4 +1,8 @@
-"""Build the steps of `suggest` that raise the quotas of job queues."""
+"""Build the steps of `suggest` that raise the quotas of job queues, such as those of Kueue or Volcano.
+
+The *subject* is the pending pod or group in question. A *demand* is the amount that it would charge to each
+quota, for one choice of resource flavors. `Step` explains the fields of a step.
+"""
 
 from __future__ import annotations
 
@@ -36,12 +40,15 @@ def quota_steps(inputs: MenuInputs) -> Iterator[Step]:
     all_demands = demands(cluster, cluster.pending)
     for demand in demands(cluster, pods):
         roots = {[name, *quotas.usage.path(name)][-1] for name in demand}
+        # The demand of all pending pods, under the choice of flavors that overlaps most with this one.
         competing = max(all_demands, key=lambda total: sum(name in total for name in demand), default=demand)
         shared = Counter({name: max(n, competing[name]) for name, n in demand.items()})
         usage_with_others = quotas.usage.copy()
         usage_with_others.charge((name, n) for name, n in competing.items() if name not in demand)
-        levels = (increases_for(quotas.usage, demand), increases_for(usage_with_others, shared))
-        for level, increases in enumerate(filter(None, dict.fromkeys(map(tuple, levels))), start=1):
+        for_subject = tuple(increases_for(quotas.usage, demand))
+        for_all = tuple(increases_for(usage_with_others, shared))
+        distinct = [increases for increases in dict.fromkeys((for_subject, for_all)) if increases]
+        for level, increases in enumerate(distinct, start=1):
             step = Step(
                 kind=step_costs.QUOTA,
                 object=increases[0].quota.owner,

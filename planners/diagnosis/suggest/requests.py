@@ -1,7 +1,8 @@
 """Build the steps of `suggest` that lower a resource request, and estimate the largest request that fits.
 
-The menu has each step at the smallest allowed request. If that step helps, the search raises the amount again
-as far as it can. The estimate is only its starting point, and does not affect the result.
+Each step starts at the smallest allowed request. If it gets the pending pod placed, the search raises the
+amount again as far as it can. The estimate is only the starting point of that search, and does not affect the
+result. `Step` explains the fields of a step.
 """
 
 from __future__ import annotations
@@ -44,7 +45,7 @@ Each has the number of `Cluster` units in one manifest unit, and the granularity
 
 def request_steps(inputs: MenuInputs) -> Iterator[Step]:
     """Yield one step for each resource that the pods of a class request."""
-    for info in inputs.subject.kinds:
+    for info in inputs.subject.representatives:
         yield from _lowering_steps(inputs, info)
 
 
@@ -155,11 +156,12 @@ def estimate_largest_request(inputs: MenuInputs, request: RequestRange, snapshot
     for r in np.flatnonzero(requested).tolist():
         if r != row:
             fits = fits & (free[r] >= requested[r])
-    units = np.maximum(free[row][fits] // int(request.unit * _UNITS[request.resource][0]), 0)
+    free_units = np.maximum(free[row][fits] // int(request.unit * _UNITS[request.resource][0]), 0)
+    # Bisect for the largest request of which the nodes hold enough copies.
     low, high = request.min_units, request.max_units
     while low < high:
         middle = (low + high + 1) // 2
-        if int((units // middle).sum()) >= copies:
+        if int((free_units // middle).sum()) >= copies:
             low = middle
         else:
             high = middle - 1

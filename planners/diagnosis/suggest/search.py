@@ -3,6 +3,9 @@
 The master problem holds a no-good cut for each failed trial, and its cheapest remaining set is tried next.
 The first set that helps is the cheapest of all, since every cheaper one was ruled out by a proof. Before a
 cut is added, it is strengthened by adding steps for as long as the same proof holds (docs/suggest.md).
+
+A *step* is one elementary change to the cluster; see `Step` for its *series* and *level*. A set of steps
+*helps* if a best plan of the changed round places the *subject*, the pending pod or group in question.
 """
 
 from __future__ import annotations
@@ -136,8 +139,8 @@ class StepSetSearch:
     def _widened(self, trial: StepTrial) -> tuple[Step, ...]:
         """Extend the steps of a failed trial as far as its proof still holds, and time allows."""
         steps = {step.series: step for step in trial.steps}
-        free = self._menu.series.keys() - trial.exact
-        extra_steps = [step for step in self._menu.last_steps(free) if step not in trial.steps]
+        open_series = self._menu.series.keys() - trial.exact
+        extra_steps = [step for step in self._menu.last_steps(open_series) if step not in trial.steps]
         kinds, used_series = {s.kind for s in trial.steps}, {s.series for s in trial.steps}
         chunks = [
             [step for step in extra_steps if step.kind not in kinds],
@@ -165,9 +168,9 @@ class StepSetSearch:
         between = [step for step in series if first < step.level < last.level]
         while between and self._trials.seconds_left() > 0:
             half = len(between) // 2
-            extra_steps = {**steps, last.series: between[half]}
-            if self._proof_holds(trial, self._ordered(extra_steps.values())):
-                steps, between = extra_steps, between[half + 1 :]
+            larger = {**steps, last.series: between[half]}
+            if self._proof_holds(trial, self._ordered(larger.values())):
+                steps, between = larger, between[half + 1 :]
             else:
                 between = between[:half]
         return steps
@@ -176,7 +179,8 @@ class StepSetSearch:
         """Whether a larger set of steps fails in the same way as the trial."""
         if trial.outcome is TrialOutcome.INFEASIBLE:
             feasibility = self._trials.feasibility(steps)
-            if feasibility is Feasibility.NEVER or feasibility is trial.feasibility is Feasibility.INFEASIBLE:
+            both_infeasible = feasibility is Feasibility.INFEASIBLE and trial.feasibility is feasibility
+            if feasibility is Feasibility.NEVER or both_infeasible:
                 return True
             if trial.feasibility is not Feasibility.FEASIBLE:
                 return False
@@ -204,16 +208,10 @@ class StepSetSearch:
         while low < high and self._trials.seconds_left() > 0:
             middle = (low + high + 1) // 2
             smaller = increase._replace(amount=increase.amount - middle * unit)
-            attempt = self._trials.run(
-                tuple(
-                    with_quota_increases(
-                        each, (smaller if item.quota == increase.quota else item for item in each.increases)
-                    )
-                    if each.series == step.series
-                    else each
-                    for each in trial.steps
-                )
+            steps = (
+                _with_increase(each, smaller) if each.series == step.series else each for each in trial.steps
             )
+            attempt = self._trials.run(tuple(steps))
             if attempt.outcome is TrialOutcome.HELPS:
                 low, trial = middle, attempt
             else:
@@ -261,3 +259,9 @@ class StepSetSearch:
             else:
                 high = middle - 1
         return low
+
+
+def _with_increase(step: Step, increase: Increase) -> Step:
+    """Return a copy of a step in which `increase` replaces the increase of the same quota."""
+    increases = (increase if item.quota == increase.quota else item for item in step.increases)
+    return with_quota_increases(step, increases)

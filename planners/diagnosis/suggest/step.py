@@ -1,4 +1,7 @@
-"""The data types of `suggest`: a step, the menu of all steps, and the inputs for building the menu."""
+"""The data types of `suggest`: a step, the menu of all steps, and the inputs for building the menu.
+
+The *subject* is the pending pod or pod group for which changes are suggested.
+"""
 
 from __future__ import annotations
 
@@ -169,7 +172,7 @@ class MenuInputs:
         pods = sorted(self.subject.like(info))
         return f"Pod {listed(pods)}"
 
-    def levels(self, template: Step, cost: int, texts: Sequence[tuple[str, Lift]]) -> Iterator[Step]:
+    def levels(self, template: Step, cost: int, variants: Sequence[tuple[str, Lift]]) -> Iterator[Step]:
         """Yield a copy of `template` for each (text, lift) pair; level k costs k times `cost`."""
-        for level, (text, lift) in enumerate(texts, start=1):
+        for level, (text, lift) in enumerate(variants, start=1):
             yield replace(template, cost=cost * level, level=level, text=text, lift=lift)

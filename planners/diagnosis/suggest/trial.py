@@ -1,5 +1,7 @@
 """Try one set of steps: apply it, and check whether a best plan of the changed round places the subject.
 
+The *subject* is the pending pod or group in question, and a *step* is one elementary change (see `Step`).
+
 A set of steps *helps* if such a plan also harms no *protected* pod. The protected pods are those that the
 best plan of the unchanged round places or keeps running, unless `others_may_wait` is set. A set can fail in
 three ways, and the first two also rule out other sets (`StepTrial.exact`):
@@ -234,6 +236,7 @@ class TrialRunner:
         # Third, force the subject and the protected pods into the plan, and compare it with the best one.
         forced = self._solve(replace(changed, asked=self._subject_keys, kept=protected))
         forced_tiers = [tier for tier in forced.tiers if tier.name in (KEPT, ASKED)]
+        # The tier KEPT counts the protected pending pods that are placed; ASKED is 1 if the subject is.
         required_values = {KEPT: len(protected) - len(running), ASKED: 1}
         missed_tier = next((tier for tier in forced_tiers if tier.value < required_values[tier.name]), None)
         if missed_tier is not None:
@@ -293,9 +296,9 @@ class TrialRunner:
         """Whether a plan places the subject and harms no protected pod."""
         placed = plan.placed()
         evicted = {item.pod for item in plan.evictions}
-        return not placed.keys().isdisjoint(self._subject_keys) and all(
-            key not in evicted if key in running else key in placed for key in protected
-        )
+        if placed.keys().isdisjoint(self._subject_keys):
+            return False
+        return all((key not in evicted) if key in running else (key in placed) for key in protected)
 
 
 def _is_also_best(best: Plan, forced: Plan) -> bool | None:

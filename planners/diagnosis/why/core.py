@@ -129,7 +129,7 @@ class CoreSearch:
             active = self._halve(active)
         witnesses: dict[int, Witness] = {}
         settled = False
-        while not settled:
+        while not settled:  # repeat until a whole pass drops no reason
             settled = True
             witnesses.clear()
             for reason in tuple(active):

@@ -1,5 +1,8 @@
 """Prove by simple counting, node by node, that no plan places a pod.
 
+A *reason* is one rule that applies to the *subject*, the pod in question. A *core* is a set of reasons that
+keeps it pending.
+
 For each node, the proof names one reason of the core: either a property of the node that excludes the pod, or
 a resource of which too little can ever be free. The most that can be free is the node's allocatable amount
 minus the usage of its *fixed* pods, which no pending pod may evict. This module uses no solver or encoder.
@@ -63,9 +66,9 @@ def fixed_pods_of(subject: Subject, active: Collection[Reason]) -> FixedPods:
     subject_pods = set(subject.pods)
     # The subject may preempt unless its policy is an active reason. Other pods keep their policy.
     priorities = [
-        info.priority
+        cluster.pods[i].priority
         for i in {*cluster.pending, *subject_pods}
-        if (info := cluster.pods[i]).preempts or (i in subject_pods and "preemptionPolicy" not in kinds)
+        if cluster.pods[i].preempts or (i in subject_pods and "preemptionPolicy" not in kinds)
     ]
     max_priority = max(priorities, default=None)
     guards = {reason.facts["guard"] for reason in active if reason.kind == "guard"}
@@ -110,7 +113,7 @@ def core_by_counting(subject: Subject, reasons: Sequence[Reason]) -> list[Reason
     if len(subject.pods) != 1:
         return None
     eviction_reasons = [reason for reason in reasons if reason.kind in EVICTION_KINDS]
-    for active in ([], eviction_reasons):
+    for active in ([], eviction_reasons):  # prefer a core that needs no rule about evictions
         fixed = fixed_pods_of(subject, active)
         masks = [(r, mask) for r in reasons if (mask := excluded_nodes(subject, r, fixed)) is not None]
         if masks and np.logical_or.reduce([mask for _, mask in masks]).all():
@@ -200,6 +203,7 @@ def _node_mask(cluster: Cluster, names: Iterable[str]) -> Bools:
 
 
 def _by_labels(cluster: Cluster, accepts: Callable[[Mapping[str, str], str], bool]) -> Bools:
+    """Return the nodes that `accepts(labels, name)` rejects."""
     nodes = ((node.metadata.labels, node.name) for node in cluster.nodes)
     return np.array([not accepts(labels, name) for labels, name in nodes], dtype=np.bool_)
 

@@ -1,7 +1,8 @@
 """Find the nodes that pod affinity, anti-affinity or topology spread exclude in every plan.
 
-These are the counting proofs that involve other pods. All counts err in the pod's favour: other pending pods
-may go to any domain, evictable pods may be evicted, and removing another rule may add nodes to a count.
+These are the proofs of `counting` that involve other pods. The `subject` is the pod in question, the `reason`
+is its rule, and *fixed* pods are those that no plan evicts. All counts err in the pod's favour: other pending
+pods may go to any domain, evictable pods may be evicted, and removing another rule may add nodes to a count.
 
 For a spread constraint, let `low[d]` be the matching pods that cannot be evicted from the eligible nodes of
 domain d, `high[d]` all matching pods that run in d, and `w` the matching pending pods. In every plan,

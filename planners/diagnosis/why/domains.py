@@ -3,6 +3,9 @@
 For each domain, an upper bound on the members that fit is compared with the number needed. The bound adds up,
 node by node, the most capacity that can ever be free. A domain that falls short always fails. One that does
 not may still fail because of constraints between pods.
+
+The `subject` is the gang in question. A `core` is a set of rules (*reasons*) that apply to it, while all
+other rules count as removed (*lifted*). *Fixed* pods are those that no plan evicts.
 """
 
 from __future__ import annotations
@@ -87,7 +90,7 @@ def _rows(
     subject: Subject, group: Group, core: Collection[Reason], fixed: FixedPods
 ) -> Iterator[dict[str, Any]]:
     cluster = subject.cluster
-    capacity, tightest = _member_capacity(subject, core, fixed)
+    capacity, by_resource = _member_capacity(subject, core, fixed)
     running = np.array([cluster.pods[i].initial_node for i in group.running], dtype=np.int64)
     # This includes gated members, because a scheduling gate is a separate reason.
     n_members = len(subject.pods)
@@ -100,7 +103,7 @@ def _rows(
         names = cluster.domains(key).values if key else (ANYWHERE,)
         for d, name in enumerate(names):
             inside = ids == d
-            elsewhere = any(
+            has_member_elsewhere = any(
                 not inside[cluster.pods[i].initial_node] for i in group.running if i in fixed.pods
             )
             yield {
@@ -108,8 +111,8 @@ def _rows(
                 "domain": name,
                 "needed": group.min_count,
                 "running": int(np.count_nonzero(inside[running])) if len(running) else 0,
-                "room": 0 if elsewhere else int(min(n_members, capacity[inside].sum())),
-                "limitedBy": _limiting_resource(cluster.resources, tightest, inside, n_members),
+                "room": 0 if has_member_elsewhere else int(min(n_members, capacity[inside].sum())),
+                "limitedBy": _limiting_resource(cluster.resources, by_resource, inside, n_members),
             }
 
 
@@ -139,7 +142,7 @@ def _member_capacity(subject: Subject, core: Collection[Reason], fixed: FixedPod
         capacity = np.minimum(capacity, np.maximum(cluster.allowed_pods - fixed.count, 0))
     for reason in core:
         # A node property excludes all members only if they are of one class.
-        if reason.kind in NODE_PROPERTY_KINDS and len(subject.kinds) == 1:
+        if reason.kind in NODE_PROPERTY_KINDS and len(subject.representatives) == 1:
             mask = excluded_nodes(subject, reason, fixed)
             if mask is not None:
                 capacity = np.where(mask, 0, capacity)

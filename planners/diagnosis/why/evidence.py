@@ -1,6 +1,7 @@
-"""Serialise the plans that support an answer, so that `kubestow check` can replay them.
+"""Serialise the plans that support an answer of `explain --why`, so that `kubestow check` can replay them.
 
-The evidence of a plan is its steps and its device allocations.
+The *evidence* of a plan is its steps and its device allocations. The *subject* is the pod or group in
+question, whose pods `Snapshot.asked` names.
 """
 
 from __future__ import annotations
@@ -31,7 +32,10 @@ def placement(answer: Placeability) -> dict[str, Any]:
 
 
 def evidence_without(witness: Witness) -> dict[str, Any]:
-    """Return the plan that places the subject once a reason is lifted, or empty fields without one."""
+    """Return the plan that places the subject once one rule is removed, or empty fields without a plan.
+
+    The field `others` says whether all other rules still applied, or those outside the core were removed too.
+    """
     answer, others = witness.answer, "standing" if witness.alone else "lifted"
     if not answer.places:
         return {"others": others, "placed": {}, "evicted": [], "steps": [], "allocations": []}

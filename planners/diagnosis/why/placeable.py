@@ -4,6 +4,9 @@ Leaving other pods unscheduled is admissible, so the pod is first considered as 
 scheduling cycle often finds a node at once (`witness`); otherwise the solver searches that small round. If
 this fails too, the search is repeated with the pending pods that could enable the placement
 (`pod_dependencies`). If there are none, the first answer is final.
+
+The pod or group is the *subject*. `Snapshot.asked` names its pods, and the tier `ASKED` is 1 if one of them
+is placed.
 """
 
 from __future__ import annotations
@@ -100,7 +103,7 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
     targets = cluster.asked.intersection(cluster.pending)
     if not targets:
         return Placeability(Verdict.NO, cluster, Outcome(), alone=True)
-    tiers = 2 if cluster.kept else 1
+    tiers = 2 if cluster.kept else 1  # search only down to the tier ASKED, which KEPT precedes
     options = SolveOptions(
         time_limit=options.time_limit, workers=options.workers, seed=options.seed, tiers=tiers
     )

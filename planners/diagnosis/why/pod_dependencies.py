@@ -46,7 +46,7 @@ def enabling_pods(cluster: Cluster, targets: Iterable[int]) -> list[int]:
     needed, frontier = set(target_pods), set(target_pods)
     while frontier and len(needed) < len(cluster.pending):
         dependencies: set[int] = set()
-        for i in {graph.class_of[j]: j for j in frontier}.values():
+        for i in {graph.class_of[j]: j for j in frontier}.values():  # one pod of each class
             dependencies |= graph.of(i)
         frontier = set(co_scheduled(cluster, dependencies)) - needed
         needed |= frontier
@@ -119,29 +119,21 @@ class _PodDependencies:
         if max_priority is None:
             return []
         running = [v for v in self._cluster.bound if v not in self._cluster.kept]
-        min_priority = min(
-            (
-                required_priority
-                for v in running
-                if (required_priority := min_preemptor_priority(self._cluster, v)) <= max_priority
-                and (priority is None or required_priority > priority or self._blocks_other_nodes(i, v))
-            ),
-            default=None,
-        )
-        guard = min(
-            (
-                guard
-                for v in running
-                if (guard := pods[v].guard) is not None and priority is not None and guard > priority
-            ),
-            default=None,
-        )
-        return [
-            j
-            for j in self._preemptors
-            if (min_priority is not None and pods[j].priority >= min_priority)
-            or (guard is not None and pods[j].priority >= guard)
-        ]
+        # The priorities from which another pod can do something that pod i cannot.
+        thresholds = []
+        for v in running:
+            required = min_preemptor_priority(self._cluster, v)
+            if required <= max_priority and (
+                priority is None or required > priority or self._blocks_other_nodes(i, v)
+            ):
+                thresholds.append(required)
+            guard = pods[v].guard
+            if guard is not None and priority is not None and guard > priority:
+                thresholds.append(guard)
+        if not thresholds:
+            return []
+        lowest = min(thresholds)
+        return [j for j in self._preemptors if pods[j].priority >= lowest]
 
     def _blocks_other_nodes(self, i: int, v: int) -> bool:
         """Whether running pod v may exclude pod i from nodes other than its own."""

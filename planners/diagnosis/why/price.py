@@ -1,8 +1,8 @@
-"""Compute what it costs other pods to place a given pod.
+"""Compute what it costs other pods to place a given pod, for `explain --why`.
 
-The best plan of the round is compared with the best plan that places the pod, and the cost is the first tier
-in which they differ. It is proven if both plans are proven down to that tier. If time ran out earlier, the
-second plan's bound may still show that there is some cost.
+The best plan of the round is compared with the *forced* plan, the best one that places the pod. The cost is
+the first tier in which they differ. It is proven if both plans are proven down to that tier. If time ran out
+earlier, the forced plan's bound may still show that there is some cost.
 """
 
 from __future__ import annotations
@@ -63,6 +63,7 @@ def price(
     forced = solve_round(snapshot, within(options, deadline), progress, known=answer.outcome).plan
     if not forced.stats.admissible:
         return placeable  # greedy's inadmissible outcome beat every plan that was found
+    # The forced plan has one more tier, ASKED, which requires the pod to be placed.
     tiers = list(zip(best.tiers, (tier for tier in forced.tiers if tier.name != ASKED), strict=True))
     k = next((k for k, (one, other) in enumerate(tiers) if one.value != other.value), None)
     if k is not None and _better(tiers[k][1], tiers[k][0]):

@@ -3,6 +3,8 @@
 1. Try to exclude every node by counting, which is quick in a round of any size.
 2. Otherwise, decide whether any plan places the pod. If none does, find a minimal core of blocking rules.
 3. If one does, report that at once, and use the remaining time to compute the cost to other pods (`price`).
+
+The pod or group is the *subject*, and each rule that applies to it is a *reason*.
 """
 
 from __future__ import annotations
@@ -144,11 +146,25 @@ def _without_other_pending(
 
     If the subject can be placed in that smaller round, it can in the whole round too, and the core is empty.
     """
-    unit = frozenset(subject.cluster.pods[i].key for i in co_scheduled(subject.cluster, subject.pods))
-    pods = tuple(pod for pod in query.pods if pod.spec.node_name or pod.key in unit | subject.keys)
-    alone = replace(query, pods=pods)
-    cluster = build_cluster(alone, like=subject.cluster)
-    single = find_subject(cluster, subject.name.partition(" ")[2])
-    reasons = reasons_of(single)
-    core = find_core(alone, reasons, within(options, deadline), core_by_counting(single, reasons), cluster)
-    return {**_impossible(single, core), "answer": "open", "beside": "what runs" if core.proven else None}
+    co_scheduled_keys = frozenset(
+        subject.cluster.pods[i].key for i in co_scheduled(subject.cluster, subject.pods)
+    )
+    pods = tuple(
+        pod for pod in query.pods if pod.spec.node_name or pod.key in co_scheduled_keys | subject.keys
+    )
+    smaller_round = replace(query, pods=pods)
+    cluster = build_cluster(smaller_round, like=subject.cluster)
+    reindexed_subject = find_subject(cluster, subject.name.partition(" ")[2])
+    reasons = reasons_of(reindexed_subject)
+    core = find_core(
+        smaller_round,
+        reasons,
+        within(options, deadline),
+        core_by_counting(reindexed_subject, reasons),
+        cluster,
+    )
+    return {
+        **_impossible(reindexed_subject, core),
+        "answer": "open",
+        "beside": "what runs" if core.proven else None,
+    }

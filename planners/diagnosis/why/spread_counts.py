@@ -1,4 +1,7 @@
-"""Count the pods of a topology spread constraint by domain in the input, to show them with a core."""
+"""Count the running pods of a topology spread constraint by domain, for the report of `explain --why`.
+
+The `subject` is the pod in question, and a `reason` is one of the rules that keep it pending.
+"""
 
 from __future__ import annotations
 

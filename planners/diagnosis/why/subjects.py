@@ -1,4 +1,4 @@
-"""Look up the pending pod or pod group that a user names."""
+"""Look up the pending pod or pod group that a user names: the *subject* of `explain --why` or `suggest`."""
 
 from __future__ import annotations
 

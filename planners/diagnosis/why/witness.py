@@ -33,10 +33,10 @@ if TYPE_CHECKING:
     from ....framework.state.moves import Move
     from ....solver.plans.outcome import Outcome
 
-_CLASSES: Final = 12
-_NODES: Final = 12
+_MAX_CLASSES: Final = 12
+_MAX_NODES: Final = 12
 """How many classes of other pods are tried, and how many nodes for each."""
-_DOMAINS: Final = 16
+_MAX_DOMAINS: Final = 16
 """The number of domains that are tried for a group."""
 
 
@@ -57,16 +57,16 @@ def direct_plans(
     pod_groups = {group_of(cluster, i) for i in subject_pods}
     group = pod_groups.pop()
     if pod_groups or (group is not None and group.parent):
-        return
+        return  # several groups, or a tree of groups, are left to the solver
     all_nodes = [np.ones(cluster.n_nodes, dtype=np.bool_)]
     for evicting in (False, True) if after is None else (False,):
         free = cluster.allocatable - initial.requested
         if evicting:
             builder.add_evictable_usage(free, max(subject_pods, key=lambda i: cluster.pods[i].priority))
-        has_topology = group is not None and bool(group.topology_keys)
-        for inside in (
-            _domains(cluster, subject_pods, group, free) if group is not None and has_topology else all_nodes
-        ):
+        node_sets: Iterable[Bools] = all_nodes
+        if group is not None and group.topology_keys:
+            node_sets = _domains(cluster, subject_pods, group, free)
+        for inside in node_sets:
             yield from builder.place_in_order(subject_pods, inside, evicting=evicting)
 
 
@@ -82,7 +82,7 @@ def _domains(cluster: Cluster, subject_pods: Sequence[int], group: Group, free: 
     domains, of_node = np.unique(ids, axis=1, return_inverse=True)
     total = np.bincount(of_node.ravel(), weights=capacity, minlength=domains.shape[1])
     needed = max(1, (group.min_count or 1) - len(group.running))
-    for domain in np.argsort(-total, kind="stable")[:_DOMAINS]:
+    for domain in np.argsort(-total, kind="stable")[:_MAX_DOMAINS]:
         if (domains[:, domain] >= 0).all() and total[domain] >= needed:
             yield np.asarray(of_node.ravel() == domain)
 
@@ -108,12 +108,12 @@ def plans_after_another_pod(
         pod_by_class.values(), key=lambda j: (j not in dependencies, sum(cluster.pods[j].request), j)
     )
     builder = _WitnessBuilder(cluster, initial)
-    for other in candidates[:_CLASSES]:
-        for node in framework_for(cluster, other).bindable(initial, other)[:_NODES].tolist():
+    for other in candidates[:_MAX_CLASSES]:
+        for node in framework_for(cluster, other).bindable(initial, other)[:_MAX_NODES].tolist():
             yield from builder.place_pair(other, node, pod)
-    for other in sorted(candidates, key=lambda j: -cluster.pods[j].priority)[:_CLASSES]:
+    for other in sorted(candidates, key=lambda j: -cluster.pods[j].priority)[:_MAX_CLASSES]:
         if cluster.pods[other].preempts:
-            for node in builder.nodes_for_pair(other, pod)[:_NODES]:
+            for node in builder.nodes_for_pair(other, pod)[:_MAX_NODES]:
                 yield from builder.place_pair_by_preemption(other, pod, node)
 
 
@@ -151,7 +151,9 @@ class _WitnessBuilder:
     ) -> Iterator[Outcome]:
         """Yield the plan that places each pod in turn on a feasible node, if there is such a plan."""
         cluster, state = self._cluster, self._initial.copy()
-        pdb_tracker, evicted, bindings = PdbTracker(cluster), list[int](), list[tuple[int, int]]()
+        pdb_tracker = PdbTracker(cluster)
+        evicted: list[int] = []
+        bindings: list[tuple[int, int]] = []
         bound = set[int]()
         failed = set[tuple[int, int]]()
         for i in subject_pods:
@@ -190,7 +192,7 @@ class _WitnessBuilder:
         result = framework.filter_all(state, i)
         candidates = np.flatnonzero(inside & (result.codes == Code.UNSCHEDULABLE))
         if self._cluster.pods[i].preempts:
-            for n in candidates[:_NODES].tolist():
+            for n in candidates[:_MAX_NODES].tolist():
                 candidate = dry_run(framework, state, i, n, result, pdb_tracker)
                 if not isinstance(candidate, Status):
                     return n, candidate.victims
@@ -210,7 +212,7 @@ class _WitnessBuilder:
             yield plan
 
     def nodes_for_pair(self, first: int, pod: int) -> list[int]:
-        """Return the nodes that fit both once the first pod's possible victims are gone; emptiest first."""
+        """Return the nodes that fit both pods once the first pod's possible victims are gone."""
         cluster, pods = self._cluster, self._cluster.pods
         free = cluster.allocatable - self._initial.requested
         self.add_evictable_usage(free, first)
@@ -222,11 +224,8 @@ class _WitnessBuilder:
 
     def _possible_victims(self, first: int) -> list[int]:
         """Return the pods that a pod may evict, ignoring budgets."""
-        pods, never_evict, priority = (
-            self._cluster.pods,
-            self._never_evict,
-            self._cluster.pods[first].priority,
-        )
+        pods, never_evict = self._cluster.pods, self._never_evict
+        priority = pods[first].priority
         return [
             v
             for v in self._cluster.bound

@@ -1,4 +1,7 @@
-"""Describe the assumptions behind the verdict of a drain, rebalance or consolidation, for its report."""
+"""Describe the assumptions behind the verdict of a drain, rebalance or consolidation, for its report.
+
+Each assumption is a sentence followed by the objects that it concerns, and is omitted if there are none.
+"""
 
 from __future__ import annotations
 
@@ -40,9 +43,9 @@ def of_moves(
     blocking_predecessors = _blocking_predecessors(snapshot, moving)
     # Unready pods whose PDB requires a healthy pod: later evictions may depend on their replacements.
     expected_to_recover = [
-        key
+        cluster.pods[i].key
         for i in sorted(allowances.unhealthy)
-        if (key := cluster.pods[i].key) not in blocking_predecessors
+        if cluster.pods[i].key not in blocking_predecessors
         and any(budget.source.status.desired_healthy for budget in covering(cluster, i))
     ]
     unready_replicas = {cluster.pods[i].key for i in allowances.replicas.unready}
@@ -57,7 +60,7 @@ def of_moves(
     namespaces = {pod.namespace for pod in pods}
     pending = [pod for pod in snapshot.pods if not (pod.spec.node_name or pod.is_terminal)]
     ignored_pending = [] if admit else [pod.key for pod in pending if not pod.status.nominated_node_name]
-    rows = {
+    names_by_assumption = {
         "the replacements of ready pods become ready, and other pods keep their health": (
             f"PDB {budget.key}" for i in moving.replacement for budget in covering(cluster, i)
         ),
@@ -77,7 +80,7 @@ def of_moves(
             cluster.pods[i].key for i in cluster.bound if cluster.pods[i].terminating
         ),
     }
-    for text, names in rows.items():
+    for text, names in names_by_assumption.items():
         yield from about(text, names)
 
 
@@ -102,13 +105,13 @@ def of_drain(snapshot: Snapshot, task: DrainTask, *, possible: bool) -> Iterator
     yield from about("these nodes may be drained, though not removed", filter(protected.__contains__, names))
     restarted = task.moving.rules.allowances.restarts
     elsewhere = [i for i in task.pods if pods[i].initial_node not in task.nodes]
-    rows = {
+    names_by_assumption = {
         "gang members on other nodes are evicted too": (pods[i].key for i in elsewhere if i not in restarted),
         "these pods on other nodes restart with their group": (
             pods[i].key for i in elsewhere if i in restarted
         ),
     }
-    for text, subjects in rows.items():
+    for text, subjects in names_by_assumption.items():
         yield from about(text, subjects)
     if possible:
         kinds, drained = KindTable(snapshot.custom_resources), set(names)

@@ -41,7 +41,7 @@ class Batches:
         # Removing a pod does not undo its volume or device bindings, so undo those by restoring a copy.
         self._undone_by_copy = state.volumes is not None or state.claims is not None
         self._start = state.copy() if self._undone_by_copy else None
-        self._sources: list[int] = []
+        self._sources: list[int] = []  # the node of each evicted pod, in the order of eviction
 
     def run(self, pods: Iterable[int], *, stop_if_stuck: bool = False) -> list[int]:
         """Move running pods, in order as far as possible; return those that could not move.
@@ -106,6 +106,7 @@ class Batches:
         return batch
 
     def _move_one_unit(self, waiting: Sequence[int]) -> Sequence[int]:
+        """Move the first pod that can move alone, or with the pods that it takes along; return them."""
         units = (self._allowances.batch(self.state, [pod]) for pod in waiting)
         return next((unit for unit in units if unit and len(self._try_batch(unit)) == len(unit)), [])
 
@@ -122,6 +123,7 @@ class Batches:
             steps += leave(state, pod)
         bound: dict[int, int] = {}
         old = {moving.replaced_by(pod): pod for pod in batch}
+        # A replacement avoids the node that its pod left, unless its whole group restarts (-1).
         avoided = {pod: -1 if pod in self._allowances.restarts else source for pod, source in sources.items()}
         while pending := {new: avoided[pod] for new, pod in old.items() if pod not in bound}:
             binds = place_replacements(moving.rules, state, pending, self._choose, self._uncordoned)

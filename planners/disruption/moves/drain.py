@@ -96,7 +96,7 @@ def drain(
     baseline = in_name_order.InNameOrder(task)
     watch("draining in name order")
     baseline_run = baseline.run()
-    interrupted = not _until_interrupted(drain_search, baseline_run)
+    interrupted = not _search_to_the_end(drain_search, baseline_run)
     original, task = task, drain_search.task
     if drain_search.changes is not None:
         order = drain_search.changes
@@ -104,17 +104,23 @@ def drain(
         interrupted |= check_interrupted
     changes = drain_search.changes or ()
     stages = stages_of(task, changes)
+    # If only exhausted PDBs are in the way, also report the verdict once each allows one disruption.
     once_open = None
     if (
         not interrupted
         and drain_search.obstacles
         and all(each.kind == "budget" for each in drain_search.obstacles)
     ):
-        closed = frozenset(each.budget for each in drain_search.obstacles)
+        exhausted_budgets = frozenset(each.budget for each in drain_search.obstacles)
         seconds_left = max(search.time_limit - (monotonic() - start), _MIN_SECONDS)
         remaining_search = replace(search, time_limit=seconds_left)
         opened = drain(
-            _with_one_disruption(snapshot, closed), nodes, wanted, remaining_search, progress, watch=watch
+            _with_one_disruption(snapshot, exhausted_budgets),
+            nodes,
+            wanted,
+            remaining_search,
+            progress,
+            watch=watch,
         )
         interrupted = opened.stats.interrupted
         once_open = None if interrupted else opened.verdict
@@ -145,7 +151,7 @@ def drain(
     )
 
 
-def _until_interrupted(drain_search: _DrainSearch, baseline_run: in_name_order.NameOrderResult) -> bool:
+def _search_to_the_end(drain_search: _DrainSearch, baseline_run: in_name_order.NameOrderResult) -> bool:
     """Run the search; on Ctrl-C, fall back to the baseline's order if it is valid, and return False."""
     try:
         drain_search.decide(baseline_run)
@@ -205,6 +211,7 @@ class _DrainSearch:
         """The final verdict."""
         if self.changes is not None:
             return "possible"
+        # An operator may open its PDB by itself, so such an obstacle proves nothing.
         return "impossible" if any(not each.operator for each in self.obstacles) else "undecided"
 
     def decide(self, baseline_run: in_name_order.NameOrderResult) -> None:
@@ -226,8 +233,8 @@ class _DrainSearch:
         changes = None if emptied.remaining else emptied.changes
         if changes is None and len(task.pods) <= _MAX_EXHAUSTIVE_PODS:
             changes, _ = search_all_orders(task)
-        recount = task.rolling and task.moving.rules.allowances.jobs
-        if changes is None or (recount and not self._is_valid(changes)):
+        needs_replay = task.rolling and task.moving.rules.allowances.jobs
+        if changes is None or (needs_replay and not self._is_valid(changes)):
             return None
         return (*task.first_steps, *changes)
 
@@ -246,11 +253,8 @@ class _DrainSearch:
             if not certain_obstacles(wider):
                 emptied = NodeEmptier(wider, partial(self._targets, wider), self._deadline, self._watch).run()
                 if not emptied.remaining:
-                    self.task, self.changes, self.obstacles = (
-                        wider,
-                        (*wider.first_steps, *emptied.changes),
-                        (),
-                    )
+                    self.task, self.obstacles = wider, ()
+                    self.changes = (*wider.first_steps, *emptied.changes)
                     return
 
     def _decide(self, baseline_run: in_name_order.NameOrderResult) -> None:
@@ -260,14 +264,14 @@ class _DrainSearch:
             return
         emptied = NodeEmptier(task, partial(self._targets, task), self._deadline, self._watch).run()
         # A rolling drain can evict a Job's pod twice, which only the replay counts.
-        recount = task.rolling and task.moving.rules.allowances.jobs
-        if not emptied.remaining and (not recount or self._is_valid(emptied.changes)):
+        needs_replay = task.rolling and task.moving.rules.allowances.jobs
+        if not emptied.remaining and (not needs_replay or self._is_valid(emptied.changes)):
             self.changes = (*task.first_steps, *emptied.changes)
         elif not self.accept_baseline(baseline_run):
             self.obstacles = searched_obstacles(task, self._max_placeable)
             if not self.obstacles and len(task.pods) <= _MAX_EXHAUSTIVE_PODS:
                 order, self.obstacles = search_all_orders(task)
-                if order is not None and (not recount or self._is_valid(order)):
+                if order is not None and (not needs_replay or self._is_valid(order)):
                     self.changes = (*task.first_steps, *order)
 
     def accept_baseline(self, baseline_run: in_name_order.NameOrderResult) -> bool:
@@ -315,6 +319,7 @@ class _DrainSearch:
 
 
 def _staying(task: DrainTask) -> Iterator[UnmovedPod]:
+    """Yield the pods on the drained nodes that do not move, with the reasons."""
     cluster, nodes = task.moving.cluster, frozenset(task.nodes)
     for i, reason in task.moving.movable.reasons.items():
         info = cluster.pods[i]
@@ -334,6 +339,7 @@ def _document(
     run: in_name_order.NameOrderResult,
     blocking: Sequence[UnmovedPod],
 ) -> DrainBaseline:
+    """Describe the outcome of the baseline, which drains the nodes in name order."""
     blocked_nodes = {each.node for each in blocking}
     keys = [info.key for info in task.moving.cluster.pods]
     return DrainBaseline(

@@ -42,15 +42,15 @@ def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
     moving = task.moving
     node_of = {i: moving.cluster.pods[i].initial_node for i in moving.replacement}
     pod_counts = Counter(node_of.values())
-    closed = set(task.cordoned)
-    companions = {i for pods in task.gangs_elsewhere() for i in pods if not task.rolling}
+    cordoned = set(task.cordoned)
+    gang_members_elsewhere = {i for pods in task.gangs_elsewhere() for i in pods if not task.rolling}
     # A node is being drained from its cordon or its first eviction until it is uncordoned.
     started: set[int] = set()
     finished: set[int] = set()
     for number, change in enumerate(changes):
         match change:
             case Cordon(node):
-                closed.add(node)
+                cordoned.add(node)
                 started.add(node)
             case Leave(pod) if pod in node_of:
                 source = node_of.pop(pod)
@@ -58,7 +58,7 @@ def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
                 if pod in moving.rules.allowances.restarts:
                     continue
                 started.add(source)
-                if source not in closed and pod not in companions:
+                if source not in cordoned and pod not in gang_members_elsewhere:
                     yield (
                         f"step {number} evicts {moving.cluster.pods[pod].key} from a node that is not "
                         "cordoned"
@@ -69,12 +69,13 @@ def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
             case Uncordon(node):
                 if pod_counts[node]:
                     yield f"step {number} uncordons {task.name(node)} before it is empty"
-                closed.discard(node)
+                cordoned.discard(node)
                 finished.add(node)
         if task.rolling and len(started - finished) > task.rolling:
             yield f"step {number} has more than {task.rolling} nodes drained at a time"
     for node in task.nodes:
-        if node not in finished if task.rolling else pod_counts[node]:
+        is_emptied = node in finished if task.rolling else not pod_counts[node]
+        if not is_emptied:
             yield f"{task.name(node)} is not emptied"
 
 
@@ -96,11 +97,13 @@ class _StageBuilder:
     def __init__(self, task: DrainTask) -> None:
         self._task = task
         self._node_of = {i: task.moving.cluster.pods[i].initial_node for i in task.moving.replacement}
+        # Moves are numbered by their position in this list of (pod, source node, replacement).
         self._moves: list[tuple[int, int, int]] = []
-        self._target: dict[int, int] = {}
-        self._in_transit: dict[int, int] = {}
-        self._waiting: set[int] = set()
-        self._stages: list[tuple[list[int], list[list[int]]]] = []
+        self._target: dict[int, int] = {}  # move -> the node of its replacement
+        self._in_transit: dict[int, int] = {}  # unbound replacement -> its move
+        self._waiting: set[int] = set()  # moves whose replacement waits for a node to be uncordoned
+        self._stages: list[tuple[list[int], list[list[int]]]] = []  # the nodes and batches of each
+        # The current stage: its nodes, those still being drained, and its batches of moves.
         self._nodes: dict[int, None] = {}
         self._active: set[int] = set()
         self._batches: list[list[int]] = []

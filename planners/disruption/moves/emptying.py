@@ -37,9 +37,9 @@ if TYPE_CHECKING:
     """The targets of pods in a state, given the cordoned nodes; pods without one are omitted."""
 
 # How many of the least loaded nodes a rolling drain tries before it lets pods wait for their node to return,
-# and how many of these it tries with the round's best plan.
+# and how many of these it tries with the solver.
 _MAX_CANDIDATES: Final = 16
-_MAX_PLANNED: Final = 4
+_MAX_SOLVER_ATTEMPTS: Final = 4
 
 
 @dataclass(frozen=True)
@@ -100,7 +100,7 @@ class NodeEmptier:
         """Empty the nodes."""
         if not self._rolling:
             steps = self._greedily(self._nodes)
-            steps = self._by_plan(self._nodes) if steps is None else steps
+            steps = self._by_solver(self._nodes) if steps is None else steps
             return EmptyingResult(steps or (), () if steps is not None else self._nodes)
         changes: list[Change] = []
         names = self._moving.cluster.node_names
@@ -142,8 +142,8 @@ class NodeEmptier:
                 self._group_size = min(2 * len(stage[0]), self._rolling or 1)
                 return stage
             self._n_candidates, self._group_size = max(self._n_candidates // 2, 1), 1
-            for node in candidates[:_MAX_PLANNED]:
-                steps = self._by_plan((node,))
+            for node in candidates[:_MAX_SOLVER_ATTEMPTS]:
+                steps = self._by_solver((node,))
                 if steps is not None:
                     return (node,), (*steps, Uncordon(node))
             for node in nodes:
@@ -194,15 +194,20 @@ class NodeEmptier:
         for choose in self._choices if thoroughly else self._choices[:1]:
             batches = Batches(self._moving, self._state, choose, self._uncordoned)
             order = largest_first(self._moving.cluster, pods)
-            if not batches.run(order, stop_if_stuck=True) if thoroughly else batches.run_at_once(order):
+            if thoroughly:
+                unmoved = batches.run(order, stop_if_stuck=True)
+                moved_all = not unmoved
+            else:
+                moved_all = batches.run_at_once(order)
+            if moved_all:
                 self._state = batches.state
                 return (*self._cordons(nodes), *batches.changes)
             self._state = batches.undo()
         self._uncordoned[list(nodes)] = was_open
         return None
 
-    def _by_plan(self, nodes: tuple[int, ...]) -> tuple[Change, ...] | None:
-        """Move all pods of some nodes according to the round's best plan; None if that fails."""
+    def _by_solver(self, nodes: tuple[int, ...]) -> tuple[Change, ...] | None:
+        """Move all pods of some nodes to the targets that the solver chooses; None if that fails."""
         pods = self._pods_to_move(nodes)
         if self._deadline.expired:
             return None
@@ -239,7 +244,7 @@ class NodeEmptier:
                 steps += leave(state, pod)
             self._uncordoned[node] = True
             steps.append(Uncordon(node))
-            pending = dict.fromkeys(map(self._moving.replaced_by, unplaced), -1)
+            pending = dict.fromkeys(map(self._moving.replaced_by, unplaced), -1)  # -1: no node to avoid
             binds = place_replacements(rules, state, pending, highest_score, self._uncordoned)
             if len(binds) == len(unplaced):
                 self._state = state

@@ -1,4 +1,8 @@
-"""Search a small drain exhaustively: every order of its steps, and every target node."""
+"""Search a small drain exhaustively: every order of its steps, and every target node.
+
+The search finds a valid order, proves that there is none, or reaches its limit. An evicted pod's
+*replacement* is the pending pod that its controller creates.
+"""
 
 from __future__ import annotations
 
@@ -29,6 +33,8 @@ class _Position(NamedTuple):
         Nodes still to drain, and nodes being drained.
     pending : dict
         Maps each replacement that is not yet bound to the evicted pod and its former node.
+    below_quorum : frozenset of int
+        Bound replacements whose gang still has fewer than its minimum of members.
     """
 
     state: State

@@ -62,10 +62,11 @@ class InNameOrder:
         self._moving = task.moving
         self._task = task
         self._state = task.start()
-        self._open = np.ones(task.moving.cluster.n_nodes, dtype=np.bool_)
-        self._open[list(task.cordoned)] = False
+        self._uncordoned = np.ones(task.moving.cluster.n_nodes, dtype=np.bool_)
+        self._uncordoned[list(task.cordoned)] = False
         # The baseline has no preferred nodes.
-        self._choose = relocating(by_scores, self._open)
+        self._choose = relocating(by_scores, self._uncordoned)
+        # For each replacement that is not bound yet: the evicted pod, and the node that it left.
         self._in_transit: dict[int, tuple[int, int]] = {}
         self._rules = task.moving.rules
         self._result = NameOrderResult()
@@ -91,7 +92,7 @@ class InNameOrder:
                 break
             run.emptied += group
             if rolling:
-                self._open[list(group)] = True
+                self._uncordoned[list(group)] = True
                 run.changes += [Uncordon(n) for n in group]
                 self._schedule()
         run.stranded = dict(self._in_transit.values())
@@ -102,14 +103,17 @@ class InNameOrder:
         """Return kube-scheduler's message for a stranded pod's replacement at the end."""
         cluster, new = self._moving.cluster, self._moving.replaced_by(old)
         with self._rules.reserving(self._state):
-            cycle = find_node(framework_for(cluster, new), self._state, new, self._open)
+            cycle = find_node(framework_for(cluster, new), self._state, new, self._uncordoned)
         if cycle.outcome != "bound":
             return cycle.message(cluster.n_nodes)
-        return self._rules.refusal(self._state, new, cycle.node, self._open) or "its gang does not fit whole"
+        return (
+            self._rules.refusal(self._state, new, cycle.node, self._uncordoned)
+            or "its gang does not fit whole"
+        )
 
     def _cordon(self, nodes: Sequence[int]) -> None:
-        self._result.changes += [Cordon(n) for n in nodes if self._open[n]]
-        self._open[list(nodes)] = False
+        self._result.changes += [Cordon(n) for n in nodes if self._uncordoned[n]]
+        self._uncordoned[list(nodes)] = False
 
     def _pods_on(self, node: int) -> list[int]:
         pods = self._moving.cluster.pods
@@ -129,8 +133,9 @@ class InNameOrder:
     def _schedule(self) -> bool:
         """Place the pending pods by priority; return whether any was placed."""
         pods = self._moving.cluster.pods
-        pending = dict.fromkeys(sorted(self._in_transit, key=lambda i: (-pods[i].priority, i)), -1)
-        binds = place_replacements(self._rules, self._state, pending, self._choose, self._open)
+        queue = sorted(self._in_transit, key=lambda i: (-pods[i].priority, i))
+        pending = dict.fromkeys(queue, -1)  # -1: no node to avoid
+        binds = place_replacements(self._rules, self._state, pending, self._choose, self._uncordoned)
         self._result.changes += binds
         self._result.moves += len(binds)
         for bind in binds:

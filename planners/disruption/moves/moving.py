@@ -1,4 +1,8 @@
-"""Index a cluster for planning moves: each movable pod is paired with a pending replacement."""
+"""Index a cluster for planning moves.
+
+A *move* evicts a running pod and binds the *replacement* that its controller creates. The replacement of each
+movable pod is added to the index in advance, as a pending pod.
+"""
 
 from __future__ import annotations
 
@@ -99,14 +103,13 @@ def moving_in(
     pods, names = before.pods, before.node_names
     selected = {i for i in before.bound if among(pods[i].key, names[pods[i].initial_node])}
     on_selected_nodes = frozenset(selected)
-    selected.update(
-        i for members in (restart_sets(before, on_selected_nodes) if drain else ()) for i in members
-    )
+    if drain:  # evicting one member of some groups restarts them all
+        selected.update(i for members in restart_sets(before, on_selected_nodes) for i in members)
     movable_pods = movable(before, options, selected, all_move=drain, whole_groups=not rolling)
     with_new = with_replacements(before.snapshot, (pods[i].key for i in movable_pods.pods if i in selected))
     # The pods of the input keep their numbers: the replacements come after them.
     snapshot = with_movable_groups(with_new.snapshot)
-    if drain:
+    if drain:  # some operators relax their PDB once a node is cordoned
         snapshot = with_opened_budgets(
             snapshot, lambda pod: rolling or before.pod_index.get(pod.key) not in on_selected_nodes
         )
@@ -114,7 +117,7 @@ def moving_in(
     index = cluster.pod_index
     replacement = {index[old]: index[new] for old, new in with_new.replacement.items()}
     spread = DrainSpread(cluster, replacement.values() if drain else (), rolling=rolling)
-    if spread.strict:
+    if spread.strict:  # the move rules check these pods' spread constraints in place of the filters
         cluster = build_cluster(spread.softened(cluster.snapshot), watch, like=cluster)
     restarting = restart_sets(before, replacement)
     migrating = [index[key] for key in migrating_pods(before.snapshot) if key in with_new.replacement]

@@ -64,9 +64,9 @@ def closed_budgets(moving: Moving, pods: Iterable[int]) -> Iterator[Obstacle]:
         nodes = dict.fromkeys(cluster.node_names[cluster.pods[i].initial_node] for i in covered)
         members = [cluster.pods[i].pod for i in covered]
         operator = managing_kind(kinds, owners, sources[key], members, pods_of_input)
-        row = kind_that_opens_budget(kinds, members[0])
+        opening_kind = kind_that_opens_budget(kinds, members[0])
         fixes: tuple[Remedy, ...] = () if operator else remedies(snapshot, sources[key])
-        if row and row.switches_over:
+        if opening_kind and opening_kind.switches_over:
             fixes = (
                 Remedy(field="healthy", value=1, words="a ready instance on a node that is not drained"),
             )
@@ -127,6 +127,7 @@ def capacity_shortage(
     for new, members in _by_class(moving, pods):
         mask = _feasible_nodes(cluster, new, uncordoned)
         groups.setdefault(mask.tobytes(), (mask, []))[1].extend(members)
+    # For each set of feasible nodes, smallest first, add up the pods that can go nowhere else.
     for mask, _ in sorted(groups.values(), key=lambda item: int(item[0].sum())):
         inside = [i for other, members in groups.values() if not (other & ~mask).any() for i in members]
         shortage = _total_shortage(cluster, state, [moving.replaced_by(i) for i in inside], mask)
@@ -223,13 +224,11 @@ def remedies(snapshot: Snapshot, budget: PodDisruptionBudget) -> tuple[Remedy, .
 
     effective = []
     for remedy in _candidate_remedies(budget, status_with()):
-        changed = (
-            status_with(max_unavailable=remedy.value, min_available=None)
-            if remedy.field == "maxUnavailable"
-            else status_with(min_available=remedy.value, max_unavailable=None)
-            if remedy.field == "minAvailable"
-            else None
-        )
+        changed = None
+        if remedy.field == "maxUnavailable":
+            changed = status_with(max_unavailable=remedy.value, min_available=None)
+        elif remedy.field == "minAvailable":
+            changed = status_with(min_available=remedy.value, max_unavailable=None)
         if changed is None or changed.disruptions_allowed:
             effective.append(remedy)
     return tuple(effective)

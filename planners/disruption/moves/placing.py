@@ -1,4 +1,7 @@
-"""Choose the node of a replacement pod, by kube-scheduler's scores or by best fit."""
+"""Choose the node of an evicted pod's replacement, by kube-scheduler's scores or by best fit.
+
+A choice returns a node's index, or -1 if there is none.
+"""
 
 from __future__ import annotations
 

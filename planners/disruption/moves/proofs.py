@@ -61,10 +61,13 @@ def certain_obstacles(task: DrainTask) -> tuple[Obstacle, ...]:
         overflow = capacity_shortage(moving, state, need.pods, uncordoned)
         if overflow is None:
             return None
-        subset = PlacementNeed(overflow[0], len(overflow[0]), need.budget)
-        return _capacity_obstacle(task, nodes, subset).model_copy(update={"shortage": overflow[1]})
+        pods, shortage = overflow
+        subset = PlacementNeed(pods, len(pods), need.budget)
+        return _capacity_obstacle(task, nodes, subset).model_copy(update={"shortage": shortage})
 
-    return (*obstacles, *(() if task.restarts_groups else _for_every_first_node(task, prove_by_counting)))
+    if not task.restarts_groups:
+        obstacles += _for_every_first_node(task, prove_by_counting)
+    return tuple(obstacles)
 
 
 def searched_obstacles(task: DrainTask, max_placeable: MaxPlaceable) -> tuple[Obstacle, ...]:
@@ -122,6 +125,7 @@ def _terminating_pods_may_help(task: DrainTask) -> bool:
 def _for_every_first_node(task: DrainTask, prove: Proof) -> Iterator[Obstacle]:
     """Yield a proof for each set of nodes that could be emptied first, if every set has one."""
     state = task.start()
+    # By PDB, the disruptions that it may gain when unhealthy pods are replaced.
     gains = possible_gains(task.moving.cluster, task.pods)
     obstacles: list[Obstacle] = []
     for nodes in [(n,) for n in task.nodes] if task.rolling else [task.nodes]:

@@ -140,12 +140,14 @@ class _ReplayState:
         self._moving = moving
         self._cluster = moving.cluster
         self._closed = closed
-        self._waiting, self._admitted = waiting, set[int]()
+        self._waiting = waiting  # pods that are pending in the input, and may still be bound
+        self._admitted: set[int] = set()  # those of them that have been bound
         self._marked: set[int] = set()
+        # For each unbound replacement: the evicted pod, and its node, or -1 once that is uncordoned.
         self._in_transit: dict[int, tuple[int, int]] = {}
         self._rules = moving.rules
-        self._failures: Counter[str] = Counter()
-        self._below_quorum: frozenset[int] = frozenset()
+        self._failures: Counter[str] = Counter()  # evictions by Job
+        self._below_quorum: frozenset[int] = frozenset()  # bound members of incomplete gangs
         self._restarted: set[int] = set()  # deleted by their controller, but not marked yet
 
     def step(self, change: Change | Deallocate) -> str:

@@ -54,7 +54,7 @@ def find_targets(
         Maps each running pod whose replacement is placed to that node, in the plan's order of bindings.
     """
     cluster = moving.cluster
-    # Only the placement of all replacements matters, so the lower tiers are irrelevant.
+    # Only the placement of all replacements matters: one tier for each of their priorities.
     levels = len({cluster.pods[i].priority for i in pods})
     options = replace(options, tiers=levels)
     lowest = min((cluster.pods[i].priority for i in pods), default=0)

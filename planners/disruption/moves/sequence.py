@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from ....framework.state.state import State
     from .moving import Moving
 
+# The number of states after which the depth-first search gives up.
 _EFFORT: Final = 2_000
 
 # With more moves than this, a search of all orders would only reach its limit.
@@ -81,7 +82,8 @@ def sequence(
         return node if allowed[node] and fits(moving, current, new, node, uncordoned) else -1
 
     batches = Batches(moving, state.copy(), target, uncordoned)
-    if not batches.run(targets):
+    unmoved = batches.run(targets)
+    if not unmoved:
         return MoveOrder(tuple(batches.changes), batches.state)
     if len(targets) > _MAX_SEARCHED or moving.rules.allowances.restarts:  # the search evicts single pods
         return MoveOrder(None, state)
@@ -119,7 +121,11 @@ def evictions(
 
 
 class _Position(NamedTuple):
-    """A state, the evicted pods without a replacement, and the pods still to evict."""
+    """A node of the search tree.
+
+    `away` has the evicted pods whose replacement is not bound yet, and `todo` the pods still to evict.
+    `below_quorum` has the bound replacements whose gang is still incomplete.
+    """
 
     state: State
     away: frozenset[int]

@@ -48,7 +48,8 @@ class DrainTask:
     Attributes
     ----------
     moving : Moving
-        In a rolling drain, its cluster has the drained nodes uncordoned.
+        The cluster with a replacement for each pod to move. In a rolling drain, the drained nodes are
+        uncordoned in it.
     nodes : tuple of int
         The nodes to empty, sorted by name.
     cordoned : frozenset of int
@@ -85,13 +86,17 @@ class DrainTask:
     def gangs_elsewhere(self) -> list[list[int]]:
         """Return the running members on other nodes, for each gang that has members on the drained ones."""
         cluster, nodes = self.moving.cluster, set(self.nodes)
-        members: dict[tuple[int, bool], list[int]] = defaultdict(list)
-        for i, cohort in self.moving.rules.cohort.items():
-            if (node := cluster.pods[i].initial_node) >= 0 and not cluster.pods[i].terminating:
-                members[cohort, node in nodes].append(i)
-        return [
-            pods for (cohort, drained), pods in members.items() if not drained and (cohort, True) in members
-        ]
+        drained_gangs: set[int] = set()
+        elsewhere: dict[int, list[int]] = defaultdict(list)
+        for i, gang in self.moving.rules.cohort.items():
+            node = cluster.pods[i].initial_node
+            if node < 0 or cluster.pods[i].terminating:
+                continue
+            if node in nodes:
+                drained_gangs.add(gang)
+            else:
+                elsewhere[gang].append(i)
+        return [pods for gang, pods in elsewhere.items() if gang in drained_gangs]
 
     def start(self) -> State:
         """Return the state of the input, after the first steps."""

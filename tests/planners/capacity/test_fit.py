@@ -15,7 +15,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.inputs.template import Template
 from kubestow.planners.capacity.fit import FIRST_COPIES, FitOptions, fit
-from kubestow.planners.capacity.fit_gangs import are_plain
+from kubestow.planners.capacity.fit_gangs import can_ungroup
 
 EVICT = FitOptions(evict=True)
 
@@ -199,7 +199,7 @@ def test_copy_count_matches_exhaustive_search(seed, evict):
 
 @pytest.mark.parametrize("seed", range(10))
 def test_gang_count_matches_exhaustive_search(seed):
-    """Cover gangs counted as plain pods, including size 1, with running and pending pods."""
+    """Cover gangs counted as ungrouped pods, including size 1, with running and pending pods."""
     rng = Random(seed)
     base = guard_round(rng, f"fit-gangs-{seed}")
     base = replace(base, pods=tuple(p for p in base.pods if rng.random() < 0.6))
@@ -240,16 +240,16 @@ def test_bound_on_plain_pods_also_bounds_gangs(monkeypatch):
 def test_gang_with_evictions_or_topology_is_not_plain():
     rack = template(pod("x").req(cpu="1").member("g"), group("g", "rack", gang=2))
     no_evictions = replace(OPTIONS, limits=EvictionLimits(evictions=0))
-    assert are_plain(PAIR, no_evictions)
-    assert not are_plain(PAIR, OPTIONS)
-    assert not are_plain(rack, no_evictions)
-    assert not are_plain(ONE, no_evictions)
+    assert can_ungroup(PAIR, no_evictions)
+    assert not can_ungroup(PAIR, OPTIONS)
+    assert not can_ungroup(rack, no_evictions)
+    assert not can_ungroup(ONE, no_evictions)
 
 
 def test_a_gang_with_the_default_preemption_policy_is_a_set_of_plain_pods():
     spec = PAIR.group.spec.model_copy(update={"preemption_policy": "PreemptLowerPriority"})
     defaulted = replace(PAIR, group=PAIR.group.model_copy(update={"spec": spec}))
-    assert are_plain(defaulted, replace(OPTIONS, limits=EvictionLimits(evictions=0)))
+    assert can_ungroup(defaulted, replace(OPTIONS, limits=EvictionLimits(evictions=0)))
 
 
 def test_scheduling_gate_is_reported_as_reason():

@@ -1,4 +1,8 @@
-"""The types shared by all kinds of reasons: `Reason`, `Subject`, and functions that remove (lift) a rule."""
+"""The types that all of `explain --why` shares: `Subject`, `Reason`, and functions that remove a rule.
+
+The *subject* is the pending pod or group in question. A *reason* is one rule that may keep it pending, and to
+*lift* a reason is to remove that rule from the snapshot.
+"""
 
 from __future__ import annotations
 
@@ -124,9 +128,13 @@ class Subject:
         return frozenset(other.key for other in members if self._class_of(other) == pod_class)
 
     @property
-    def kinds(self) -> tuple[PodInfo, ...]:
-        """One representative of each class of the subject's pods. Pods of a class have the same rules."""
-        return tuple({self._class_of(info): info for info in reversed(self.infos)}.values())[::-1]
+    def representatives(self) -> tuple[PodInfo, ...]:
+        """One of the subject's pods from each class. Pods of a class have the same rules."""
+        # Going backwards leaves the first pod of each class in the dictionary.
+        by_class = {self._class_of(info): info for info in reversed(self.infos)}
+        return tuple(by_class.values())[::-1]
+
+    kinds = representatives  # its name in release 0.2
 
     def _class_of(self, info: PodInfo) -> Hashable:
         return (info.cls, frozenset(info.labels.items())) if self.by_all_labels else info.cls

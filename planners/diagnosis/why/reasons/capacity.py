@@ -1,4 +1,8 @@
-"""List the reasons that concern a node's capacity: host ports, resource requests and pod slots."""
+"""List the reasons that concern a node's capacity: host ports, resource requests and pod slots.
+
+A *reason* is one rule that may keep the `subject`, the pod or group in question, pending. Its `lift` removes
+the rule from a snapshot (see `base`).
+"""
 
 from __future__ import annotations
 
@@ -25,9 +29,9 @@ if TYPE_CHECKING:
 
 def reasons(subject: Subject) -> Iterator[Reason]:
     """Yield the capacity rules."""
-    if any(filters(subject, info, names.NODE_RESOURCES_FIT) for info in subject.kinds):
+    if any(filters(subject, info, names.NODE_RESOURCES_FIT) for info in subject.representatives):
         yield _slots(subject)
-    for info in subject.kinds:
+    for info in subject.representatives:
         yield from _ports(subject, info)
         yield from _requests(subject, info)
 
@@ -92,16 +96,16 @@ def _requests(subject: Subject, info: PodInfo) -> Iterator[Reason]:
 
 
 def _without_request(resource: str, spec: PodSpec) -> dict[str, Any]:
-    def free(amounts: ResourceRequirements) -> ResourceRequirements:
+    def without_request(amounts: ResourceRequirements) -> ResourceRequirements:
         return amounts.model_copy(update={"requests": _without_resource(amounts.requests, resource)})
 
     def without_rule(container: Container) -> Container:
-        return container.model_copy(update={"resources": free(container.resources)})
+        return container.model_copy(update={"resources": without_request(container.resources)})
 
     return {
         **_each_container(spec, without_rule),
         "overhead": _without_resource(spec.overhead, resource),
-        "resources": None if spec.resources is None else free(spec.resources),
+        "resources": None if spec.resources is None else without_request(spec.resources),
     }
 
 

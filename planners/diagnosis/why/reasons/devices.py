@@ -1,6 +1,9 @@
 """List the reasons that come from a pod's ResourceClaims.
 
 These are device requests, selectors, constraints and taints, and the nodes of an existing allocation.
+
+A *reason* is one rule that may keep the `subject`, the pod or group in question, pending. Its `lift` removes
+the rule from a snapshot (see `base`).
 """
 
 from __future__ import annotations

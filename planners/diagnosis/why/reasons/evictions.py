@@ -2,6 +2,9 @@
 
 These are preemptionPolicy, PodDisruptionBudgets, terminating pods, the limits on evictions, and *guards*. A
 pod's guard is the priority that a preemptor needs to evict it in violation of a PodDisruptionBudget.
+
+A *reason* is one rule that may keep the `subject`, the pod or group in question, pending. Its `lift` removes
+the rule from a snapshot (see `base`).
 """
 
 from __future__ import annotations
@@ -81,7 +84,7 @@ def _without_limit(cleared: Mapping[str, Any], snapshot: Snapshot) -> Snapshot:
 def _preemption_policies(subject: Subject) -> Iterator[Reason]:
     cluster = subject.cluster
     lowest = min((min_preemptor_priority(cluster, v) for v in cluster.bound), default=None)
-    for info in subject.kinds:
+    for info in subject.representatives:
         policy = info.pod.spec.preemption_policy
         if policy == "Never" and lowest is not None and lowest <= info.priority:
             yield Reason(
@@ -94,7 +97,7 @@ def _preemption_policies(subject: Subject) -> Iterator[Reason]:
 
 
 def _guards(subject: Subject) -> Iterator[Reason]:
-    """Yield guards above every pending pod's priority, and the budgets of the pods that they guard."""
+    """Yield each guard of running pods that a PDB covers, and those PDBs."""
     cluster = subject.cluster
     guarded: dict[int, list[PodInfo]] = {}
     for v in cluster.bound:

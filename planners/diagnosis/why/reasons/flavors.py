@@ -1,7 +1,8 @@
 """Report the rules that come from Kueue's ResourceFlavors as rules of those flavors.
 
-Reading the input translates a flavor into selectors and topology constraints on pods and groups. Users never
-wrote those, so a reason should name the flavor.
+A *reason* is one rule that may keep the `subject`, the pod or group in question, pending. Reading the input
+translates a flavor into selectors and topology constraints on pods and groups. Users never wrote those, so a
+reason should name the flavor.
 """
 
 from __future__ import annotations
@@ -20,10 +21,9 @@ if TYPE_CHECKING:
 
 def attributed(subject: Subject, reasons: Iterable[Reason]) -> list[Reason]:
     """Return the reasons, with each one that comes from a flavor rewritten to name that flavor."""
-    queueings = (info.pod.spec.queueing for info in subject.kinds)
-    labels = {
-        charge.node_labels for item in queueings if item for choice in item.charges for charge in choice
-    }
+    queueings = (info.pod.spec.queueing for info in subject.representatives)
+    charges = (charge for item in queueings if item for choice in item.charges for charge in choice)
+    labels = {charge.node_labels for charge in charges}  # those of each flavor that the pods could use
     flavors = [
         item
         for item in subject.cluster.snapshot.custom_resources
@@ -56,7 +56,7 @@ def _selects_only(subject: Subject, flavors: list[ResourceFlavor]) -> bool:
     """Whether the pods' node affinity tests the values of the flavors' labels only."""
     keys = {key for item in flavors for key in item.spec.node_labels}
     has_levels = any(item.spec.topology_name for item in flavors)
-    affinities = (info.pod.spec.affinity for info in subject.kinds)
+    affinities = (info.pod.spec.affinity for info in subject.representatives)
     selectors = (item.node_affinity.required for item in affinities if item and item.node_affinity)
     return all(
         item.key in keys or (has_levels and item.operator == "Exists")

@@ -1,7 +1,7 @@
 """List the reasons that concern a node's properties: taints, cordons, node selectors and node affinity.
 
-A `Reason` is one rule that may keep the queried pods from running, with a function that removes it from the
-snapshot. `subject.kinds` has one of the queried pods for each class of equivalent pods.
+A *reason* is one rule that may keep the `subject`, the pod or group in question, pending. Its `lift` removes
+the rule from a snapshot (see `base`).
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ UNSCHEDULABLE = "node.kubernetes.io/unschedulable"
 
 def reasons(subject: Subject) -> Iterator[Reason]:
     """Yield each taint, cordon, selector label and affinity requirement that may exclude a node."""
-    if any(filters(subject, info, names.TAINT_TOLERATION) for info in subject.kinds):
+    if any(filters(subject, info, names.TAINT_TOLERATION) for info in subject.representatives):
         yield from _taints(subject)
-    if any(filters(subject, info, names.NODE_UNSCHEDULABLE) for info in subject.kinds):
+    if any(filters(subject, info, names.NODE_UNSCHEDULABLE) for info in subject.representatives):
         yield from _cordons(subject)
-    for info in subject.kinds:
+    for info in subject.representatives:
         yield from _selectors(subject, info)
 
 
@@ -51,7 +51,8 @@ def _taints(subject: Subject) -> Iterator[Reason]:
                 nodes_by_taint.setdefault(key, (taint, []))[1].append(node.name)
     for taint, nodes in nodes_by_taint.values():
         if _untolerated(subject, taint):
-            description = f"{taint.key}={taint.value}:{taint.effect}" if taint.value else _plain(taint)
+            value = f"={taint.value}" if taint.value else ""
+            description = f"{taint.key}{value}:{taint.effect}"
             toleration = Toleration(key=taint.key, operator="Equal", value=taint.value, effect=taint.effect)
             yield Reason(
                 kind="taint",
@@ -67,12 +68,9 @@ def _untolerated(subject: Subject, taint: Taint) -> bool:
     """Whether some of the pods do not tolerate a taint."""
     gates = subject.cluster.gates
     return any(
-        not any(tolerates(t, taint, gates) for t in info.pod.spec.tolerations) for info in subject.kinds
+        not any(tolerates(t, taint, gates) for t in info.pod.spec.tolerations)
+        for info in subject.representatives
     )
-
-
-def _plain(taint: Taint) -> str:
-    return f"{taint.key}:{taint.effect}"
 
 
 def _tolerate(toleration: Toleration, spec: PodSpec) -> dict[str, Any]:

@@ -1,6 +1,7 @@
 """List the reasons that involve other pods: topology spread, pod affinity and anti-affinity.
 
-This includes the anti-affinity of running pods toward the subject.
+A *reason* is one rule that may keep the `subject`, the pod or group in question, pending. Its `lift` removes
+the rule from a snapshot (see `base`). The anti-affinity of running pods toward the subject is included.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
     from .....models.kubernetes.pod import Pod, PodSpec
     from .base import Subject
 
+# A pod with a constraint of its own gets no default constraints, so adding this one lifts them.
 _SOFT = TopologySpreadConstraint(
     max_skew=1, topology_key="kubernetes.io/hostname", when_unsatisfiable="ScheduleAnyway"
 )
@@ -31,12 +33,12 @@ _SOFT = TopologySpreadConstraint(
 
 def reasons(subject: Subject) -> Iterator[Reason]:
     """Yield the rules between the pods and others."""
-    for info in subject.kinds:
+    for info in subject.representatives:
         if filters(subject, info, names.POD_TOPOLOGY_SPREAD):
             yield from _spread(subject, info)
         if filters(subject, info, names.INTER_POD_AFFINITY):
             yield from _own_terms(subject, info)
-    if any(filters(subject, info, names.INTER_POD_AFFINITY) for info in subject.kinds):
+    if any(filters(subject, info, names.INTER_POD_AFFINITY) for info in subject.representatives):
         yield from _terms_of_others(subject)
 
 
@@ -104,19 +106,20 @@ def _own_terms(subject: Subject, info: PodInfo) -> Iterator[Reason]:
                 kind=field_name,
                 object=f"Pod {info.key}",
                 field=field,
-                text=f"required {field_name} {_term(subject, info.pod, term)}",
+                text=f"required {field_name} {_describe_term(subject, info.pod, term)}",
                 lift=on_specs(subject.like(info), partial(_without_term, attribute, term)),
                 facts={"term": number},
             )
 
 
-def _term(subject: Subject, pod: Pod, term: PodAffinityTerm) -> str:
+def _describe_term(subject: Subject, pod: Pod, term: PodAffinityTerm) -> str:
     parsed = parse_term(term, pod.namespace, subject.cluster.namespaces)
-    scope = (
-        ""
-        if parsed.namespaces == frozenset({pod.namespace})
-        else " in " + ("all namespaces" if parsed.namespaces is None else listed(sorted(parsed.namespaces)))
-    )
+    if parsed.namespaces is None:
+        scope = " in all namespaces"
+    elif parsed.namespaces == frozenset({pod.namespace}):
+        scope = ""
+    else:
+        scope = f" in {listed(sorted(parsed.namespaces))}"
     return f"over {term.topology_key}, pods {selected(parsed.selector)}{scope}"
 
 
@@ -142,7 +145,7 @@ def _terms_of_others(subject: Subject) -> Iterator[Reason]:
             if any(
                 parsed.accepts(other.namespace, other.labels, cluster.namespaces) for other in subject.infos
             ):
-                text = f"required podAntiAffinity {_term(subject, info.pod, term)}"
+                text = f"required podAntiAffinity {_describe_term(subject, info.pod, term)}"
                 pods_by_term.setdefault((info.namespace, text), (term, []))[1].append(info.pod)
     for (_, text), (term, pods) in pods_by_term.items():
         keys = [pod.key for pod in pods]

@@ -1,6 +1,9 @@
 """List the reasons that keep a pod out of the scheduling queue, or that come from its pod group.
 
 These are scheduling gates, an unknown schedulerName, and the rules of PodGroups and CompositePodGroups.
+
+A *reason* is one rule that may keep the `subject`, the pod or group in question, pending. Its `lift` removes
+the rule from a snapshot (see `base`).
 """
 
 from __future__ import annotations
@@ -30,7 +33,7 @@ if TYPE_CHECKING:
 
 def reasons(subject: Subject) -> Iterator[Reason]:
     """Yield the rules of the queue and of groups."""
-    for info in subject.kinds:
+    for info in subject.representatives:
         yield from _gates(subject, info)
         yield from _profile(subject, info)
     for group in subject.groups:
@@ -89,6 +92,7 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
             lift=on_specs(members, _without_group),
         )
         return
+    # `waits` says why the group is not ready. Too few members are reported below, as its minCount.
     if group.waits not in (None, TOO_FEW) and not _lacks_groups(subject, group):
         yield Reason(
             kind="podGroup",

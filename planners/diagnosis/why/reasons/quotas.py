@@ -1,4 +1,9 @@
-"""List the reasons that come from job queues: quotas, lending limits and preemption policies."""
+"""List the reasons that come from job queues: quotas, lending limits and preemption policies.
+
+A *reason* is one rule that may keep the `subject`, the pod or group in question, pending. Its `lift` removes
+the rule from a snapshot (see `base`). A quota's `retained` amount is the part that it does not lend to
+others.
+"""
 
 from __future__ import annotations
 
@@ -30,12 +35,11 @@ def reasons(subject: Subject) -> Iterator[Reason]:
     cluster = subject.cluster
     has_queues = any(info.pod.spec.queueing for info in cluster.pods)
     if has_queues:
-        for info in subject.kinds:
+        for info in subject.representatives:
             lower = (v for v in cluster.bound if cluster.pods[v].priority < info.priority)
             if info.preempts and not all(may_evict(cluster, info.index, v) for v in lower):
-                classes = {(pod.spec.queueing or UNQUEUED).victim_class for pod in cluster.snapshot.pods} - {
-                    ""
-                }
+                classes = {(pod.spec.queueing or UNQUEUED).victim_class for pod in cluster.snapshot.pods}
+                classes.discard("")
                 yield Reason(
                     kind="limit",
                     object="the preemption policy",
@@ -43,10 +47,11 @@ def reasons(subject: Subject) -> Iterator[Reason]:
                     text="limit: the queues do not let it preempt every pod of lower priority",
                     lift=on_specs(subject.keys, partial(_preempting, tuple(sorted(classes)))),
                 )
-    if (quotas := State.initial(cluster).quotas if cluster.snapshot.quotas else None) is None:
+    quotas = State.initial(cluster).quotas if cluster.snapshot.quotas else None
+    if quotas is None:
         return
     usage = quotas.usage
-    charged = (i for i in (info.index for info in subject.kinds) if is_charged(cluster, i))
+    charged = (i for i in (info.index for info in subject.representatives) if is_charged(cluster, i))
     leaves = (name for i in charged for _, amounts in charges_by_nodes(cluster, i) for name, _ in amounts)
     ancestors = dict.fromkeys(quota_name for leaf in leaves for quota_name in usage.path(leaf))
     yield from _lending_limits(usage, ancestors.keys())
@@ -88,7 +93,9 @@ def _lending_limits(usage: QuotaUsage, ancestors: Collection[str]) -> Iterator[R
 def _lending_all(name: str, snapshot: Snapshot) -> Snapshot:
     """Return the snapshot with a quota's lending limit removed, and its ancestors raised accordingly."""
     quotas = {quota.name: quota for quota in snapshot.quotas}
-    amount, quotas[name] = quotas[name].retained, replace(quotas[name], retained=0)
+    amount = quotas[name].retained
+    quotas[name] = replace(quotas[name], retained=0)
+    # Pass the amount up the tree, until an ancestor with a lending limit of its own retains it.
     while amount and (name := quotas[name].parent):
         quota = quotas[name]
         retained = amount if quota.retained else 0

@@ -1,6 +1,9 @@
 """List the reasons that come from a pod's volumes.
 
 These are node affinity, missing or unbound claims, exclusive access and attachment limits.
+
+A *reason* is one rule that may keep the `subject`, the pod or group in question, pending. Its `lift` removes
+the rule from a snapshot (see `base`).
 """
 
 from __future__ import annotations
