@@ -56,9 +56,8 @@ def expand_controllers(objects: Objects) -> None:
             )
         expansions.append(expansion)
     for expansion in expansions:
-        if expansion.missing > 0 and not any(
-            object_errors(expansion.owner)
-        ):  # pods of an invalid template are rejected
+        # The pods of an invalid template would be rejected.
+        if expansion.missing > 0 and not any(object_errors(expansion.owner)):
             expansion.create(expansion.missing)
 
 
@@ -128,6 +127,7 @@ class _PodCounts:
 
     def __init__(self, objects: Objects) -> None:
         self._objects = objects
+        # Controllers are identified by (namespace, kind, name). Orphans' labels are listed by namespace.
         self._active: Counter[tuple[str, str, str]] = Counter()
         self._succeeded: Counter[tuple[str, str, str]] = Counter()
         self._orphans: dict[str, list[Mapping[str, str]]] = {}

@@ -130,7 +130,8 @@ def snapshot_of(
 def _assemble(
     objects: Objects, name: str, now: datetime | None, expand: bool, feature_gates: FeatureGates | None
 ) -> Snapshot:
-    existing = len(objects.of(Pod))
+    """Build the snapshot: resolve priorities and budgets, create missing pods, and translate gangs."""
+    existing = len(objects.of(Pod))  # expansion appends its pods after these
     if expand:
         expand_controllers(objects)
     if now is None:

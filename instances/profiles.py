@@ -39,9 +39,6 @@ def with_default_profiles(snapshot: Snapshot, names: Iterable[str]) -> Snapshot:
     profile_names = [
         item.scheduler_name for item in (snapshot.configuration or KubeSchedulerConfiguration()).profiles
     ]
-    return with_profiles(
-        snapshot,
-        dict.fromkeys(
-            sorted({*names} - {*profile_names}), _DEFAULT if _DEFAULT in profile_names else profile_names[0]
-        ),
-    )
+    default = _DEFAULT if _DEFAULT in profile_names else profile_names[0]
+    without_profile = sorted({*names} - {*profile_names})
+    return with_profiles(snapshot, dict.fromkeys(without_profile, default))

@@ -23,6 +23,7 @@ _TOKEN: Final = re.compile(
     re.VERBOSE | re.DOTALL,
 )
 """CEL's tokens. `odd` starts a raw, bytes or triple-quoted string, which makes a selector opaque."""
+# Functions that do not depend on the spelling of a replaced string.
 _SAFE_CALLS: Final = frozenset(
     (
         *("has", "quantity", "isQuantity", "semver", "isSemver", "orValue", "hasValue", "value"),
@@ -30,8 +31,11 @@ _SAFE_CALLS: Final = frozenset(
         *("add", "sub", "major", "minor", "patch", "exists", "exists_one", "all", "filter", "map"),
     )
 )
+# Functions that parse their argument, which must therefore be kept.
 _PARSED: Final = frozenset(("quantity", "isQuantity", "semver", "isSemver"))
+# The fields of `device` that are maps keyed by a driver's domain.
 _BY_DOMAIN: Final = ("attributes", "capacity")
+# The roles of a string literal; see `_string_role`.
 _KEEP, _DOMAIN, _VALUE, _OPAQUE = "keep", "domain", "value", "opaque"
 
 
@@ -50,6 +54,7 @@ class CelSelector:
             for match in _TOKEN.finditer(expression)
             if not match[0].startswith("//")
         ]
+        # The indices of all tokens but white space. A `position` is an index into this list.
         self._significant = [
             token_index for token_index, (group, _) in enumerate(self._tokens) if group != "space"
         ]
@@ -106,6 +111,7 @@ class CelSelector:
         return _OPAQUE
 
     def _index_role(self, owner: int) -> str:
+        """Return the role of a string used as an index, given the position of the token before `[`."""
         if self._token(owner) in _BY_DOMAIN:
             return _DOMAIN
         return _KEEP if self._token(owner) == "]" else _OPAQUE
@@ -114,12 +120,12 @@ class CelSelector:
         """Return the role of a string on the left of `in`."""
         if self._token(start) == "[":
             return _VALUE
-        if [self._token(start), self._token(start + 1)] != ["device", "."] or self._token(
-            start + 2
-        ) not in _BY_DOMAIN:
+        is_device_field = self._token(start) == "device" and self._token(start + 1) == "."
+        if not is_device_field or self._token(start + 2) not in _BY_DOMAIN:
             return _OPAQUE
         if self._token(start + 3) != "[":
-            return _DOMAIN
+            return _DOMAIN  # "…" in device.attributes
+        # In device.attributes["domain"] the string is an attribute's name; in one attribute, it is a value.
         return _VALUE if self._token(start + 6) in (".", "[") else _KEEP
 
     def _element_role(self, position: int) -> str:

@@ -3,6 +3,9 @@
 A string gets the same pseudonym wherever it occurs, so equal values stay equal: a node's name in a label, a
 claim's name in a pod. Within a category, pseudonyms sort like the originals, so ties are broken the same way.
 Composite names (`<pod>-<volume>`) are built from the pseudonyms of their parts.
+
+A string's *category* decides the form of its pseudonym. Most categories are *shared*: a string that occurs in
+several of them has one pseudonym. Each *separate* category has its own pseudonyms.
 """
 
 import re
@@ -67,6 +70,7 @@ class Pseudonyms:
         self._device_strings: set[str] = set()
         self._separate: dict[str, set[str]] = {category: set() for category in _SEPARATE_CATEGORIES}
         self._components: dict[str, tuple[str, str, str]] = {}
+        # By (category, string), with "" for all shared categories; None until `assign` is called.
         self._pseudonyms: dict[tuple[str, str], str] | None = None
 
     @property
@@ -101,11 +105,9 @@ class Pseudonyms:
     def get(self, category: str, text: str) -> str:
         """Return the pseudonym of a string; during collection, record the string."""
         if self._pseudonyms is not None:
-            return (
-                text
-                if text in self._preserved
-                else self._pseudonyms[category if category in _SEPARATE_CATEGORIES else "", text]
-            )
+            if text in self._preserved:
+                return text
+            return self._pseudonyms[category if category in _SEPARATE_CATEGORIES else "", text]
         if category in _SEPARATE_CATEGORIES:
             self._separate[category].add(text)
             return text
@@ -128,11 +130,12 @@ class Pseudonyms:
         for text in self._components:
             self._compose(text, pseudonyms)
         self._pseudonyms = {("", text): pseudonym for text, pseudonym in pseudonyms.items()}
-        for category, own in self._separate.items():
-            for text, pseudonym in self._numbered(category, own).items():
+        for category, separate_strings in self._separate.items():
+            for text, pseudonym in self._numbered(category, separate_strings).items():
                 self._pseudonyms[category, text] = pseudonym
 
     def _numbered(self, category: str, texts: Iterable[str]) -> dict[str, str]:
+        """Number the strings in sorted order, with enough digits that no pseudonym is a preserved string."""
         template = CATEGORIES[category]
         others = sorted(set(texts) - self._preserved)
         digits = max(_MIN_DIGITS, len(str(len(others))))

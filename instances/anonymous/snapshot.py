@@ -1,4 +1,8 @@
-"""Anonymise a snapshot's objects."""
+"""Anonymise a snapshot's objects, for `kubestow snapshot`: the entry point of this package.
+
+Kubernetes derives some names from others, such as a StatefulSet's pods and claims. Those names are found
+here, so that their pseudonyms are derived in the same way.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping
 from tempfile import TemporaryFile
@@ -15,6 +19,7 @@ from .pseudonyms import Pseudonyms, ordinal
 from .strings import KNOWN_DRIVERS, STANDARD_ATTRIBUTES, StringRewriter
 from .walk import rewritten
 
+# The number of examples in a note.
 _SHOWN: Final = 3
 
 
@@ -34,7 +39,7 @@ class Anonymiser:
             (*GATES, *KNOWN_DRIVERS, STANDARD_ATTRIBUTES, DEFAULT_QUEUE, SCHEDULER, HAMI_SCHEDULER)
         )
         self._rewriter = StringRewriter(self._pseudonyms)
-        self._stateful_sets: list[tuple[str, tuple[str, ...]]] = []
+        self._stateful_sets: list[tuple[str, tuple[str, ...]]] = []  # each with its claim templates' names
         self._deployments: set[str] = set()
         self._replica_sets: set[str] = set()
 
@@ -55,11 +60,14 @@ class Anonymiser:
         }
         for name in names:
             parts = ordinal(name)
-            if parts is not None and (parts[0] in set_names or parts[0] in claims):
-                self._pseudonyms.define_composite(name, parts[0], f"-{parts[1]}", "")
+            if parts is None:
+                continue
+            head, number = parts
+            if head in set_names or head in claims:  # <set>-<ordinal>, or <claim>-<set>-<ordinal>
+                self._pseudonyms.define_composite(name, head, f"-{number}", "")
         for joined, (claim, name) in claims.items():
             self._pseudonyms.define_composite(joined, claim, "-", name)
-        for name in sorted(self._replica_sets):
+        for name in sorted(self._replica_sets):  # named <deployment>-<hash>
             head, _, last = name.rpartition("-")
             if head in self._deployments:
                 self._pseudonyms.get("suffix", last)

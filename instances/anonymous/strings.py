@@ -70,8 +70,8 @@ _PUBLIC_KINDS: Final = frozenset(
 _PUBLIC_GROUPS: Final = API_GROUPS | {row.group for row in WORKLOAD_KINDS}
 
 _ZONES: Final = re.compile(r".*/(?:zone|region)")
-_ZONE_SEPARATOR: Final = "__"
-_HYPHENS_OF_A_ZONE: Final = 2
+_ZONE_SEPARATOR: Final = "__"  # joins the zones in the label of a regional volume
+_HYPHENS_OF_A_ZONE: Final = 2  # as in us-central1-a, whose region is us-central1
 _CONDITIONS: Final = frozenset(
     (
         *("Ready", "PodScheduled", "Initialized", "ContainersReady", "PodReadyToStartContainers"),
@@ -85,6 +85,10 @@ _REASONS: Final = frozenset(
     ("Unschedulable", "SchedulingGated", "PreemptionByScheduler", "Infeasible", "Deferred")
 )
 _CLASS_RESOURCE: Final = "deviceclass.resource.kubernetes.io/"
+_OBJECT_COUNT_QUOTA: Final = re.compile(
+    r"(count/)?(pods|persistentvolumeclaims|resourceclaims\.resource\.k8s\.io)|devices"
+)
+_CLASS_QUOTA: Final = re.compile(r"(.+)(\.(?:storageclass\.storage|deviceclass\.resource)\.k8s\.io/)(.+)")
 _EBS: Final = re.compile(r"vol-[^/]*")
 _SYSTEM_CLASSES: Final = ("system-cluster-critical", "system-node-critical")
 
@@ -240,14 +244,11 @@ class StringRewriter:
 
     def _quota(self, name: str) -> str:
         """Rename the resource or class in a quota's key as it is renamed elsewhere."""
-        if re.fullmatch(
-            r"(count/)?(pods|persistentvolumeclaims|resourceclaims\.resource\.k8s\.io)|devices", name
-        ):
+        if _OBJECT_COUNT_QUOTA.fullmatch(name):
             return name
-        if match := re.fullmatch(
-            r"(.+)(\.(?:storageclass\.storage|deviceclass\.resource)\.k8s\.io/)(.+)", name
-        ):
-            return self._pseudonyms.get("name", match[1]) + match[2] + self._quota(match[3])
+        if match := _CLASS_QUOTA.fullmatch(name):
+            class_name, infix, limited = match.groups()
+            return self._pseudonyms.get("name", class_name) + infix + self._quota(limited)
         kind, _, resource = name.partition(".")
         return (
             f"{kind}.{self._resource(resource)}" if kind in ("requests", "limits") else self._resource(name)

@@ -1,4 +1,8 @@
-"""Rewrite the strings of a raw object, guided by its model."""
+"""Walk through a raw object, guided by its pydantic model, and anonymise each string.
+
+A field's *role* (`roles`) says how its strings are rewritten. A *part* is a nested object with a model of its
+own.
+"""
 
 from collections.abc import Iterator, Mapping
 from functools import cache
@@ -21,9 +25,9 @@ from ..parsing.unknown_fields import Part, field_aliases, shape_of
 from .roles import DROP, NAME_ROLES, holds_text, role_of
 from .strings import StringRewriter
 
-_DEVICES: Final = "resource.k8s.io/v1"
-_SOURCES: Final = (Volume, PersistentVolumeSpec)
-_NUMERIC: Final = ("Gt", "Lt", "Gte", "Lte")
+_RESOURCE_API_V1: Final = "resource.k8s.io/v1"
+_MODELS_WITH_VOLUME_SOURCES: Final = (Volume, PersistentVolumeSpec)
+_NUMERIC_OPERATORS: Final = ("Gt", "Lt", "Gte", "Lte")
 
 
 class _FieldHandling(NamedTuple):
@@ -55,7 +59,7 @@ def _as_current_version(model: type[BaseModel], raw: Mapping[str, Any]) -> Mappi
         spec = lower_flat_requests(spec)
     elif isinstance(spec, dict):
         spec = {**spec, "spec": lower_flat_requests(spec.get("spec"))}
-    return {**raw, "apiVersion": _DEVICES, "spec": spec}
+    return {**raw, "apiVersion": _RESOURCE_API_V1, "spec": spec}
 
 
 def _rewrite_part(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping[str, Any]) -> dict[str, Any]:
@@ -64,8 +68,8 @@ def _rewrite_part(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping
     written: dict[str, Any] = {}
     for name, value in raw.items():
         field = fields.get(name)
-        if field is None:
-            if model in _SOURCES and name in VOLUME_SOURCES and value is not None:
+        if field is None:  # not in the model: keep at most the fact that the field is there
+            if model in _MODELS_WITH_VOLUME_SOURCES and name in VOLUME_SOURCES and value is not None:
                 written[name] = {}
             elif name in UNMODELLED_FIELDS and value not in ([], {}):
                 written[name] = None
@@ -77,7 +81,7 @@ def _rewrite_part(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping
         )
         if new is not None:
             written[name] = new
-    if model is PluginConfig:
+    if model is PluginConfig:  # the model of `args` depends on the plugin's name
         arguments = ARGUMENTS.get(str(raw.get("name")))
         raw_args = raw.get("args")
         written.pop("args", None)
@@ -103,6 +107,7 @@ def _with_current_fields(model: type[BaseModel], raw: Mapping[str, Any]) -> Mapp
 
 
 def _rewrite_field(rewriter: StringRewriter, field: _FieldHandling, value: Any) -> Any:
+    """Return the new value of a field, or None to omit it."""
     if field.role == DROP:
         return None
     if field.part is None:
@@ -123,13 +128,14 @@ def _rewrite_field(rewriter: StringRewriter, field: _FieldHandling, value: Any) 
 def _rewrite_item(rewriter: StringRewriter, model: type[BaseModel], item: Any) -> Any:
     if isinstance(item, dict):
         return _rewrite_part(rewriter, model, item)
+    # A string in place of an object could be anything, except for a capacity, which is a quantity.
     return item if model is DeviceCapacity or not isinstance(item, str) else None
 
 
 def _rewrite_label_value(rewriter: StringRewriter, raw: Mapping[str, Any], name: str, value: Any) -> Any:
     """Return the new value, or values, that belong to the key of a label or taint."""
     key = str(raw.get("key", ""))
-    if raw.get("operator") in _NUMERIC:
+    if raw.get("operator") in _NUMERIC_OPERATORS:
         rewriter.numeric.add(key)
     if key == "metadata.name":
         return rewriter.rewritten("node", value)

@@ -1,4 +1,7 @@
-"""Translate the PodGroups of the Coscheduling plugin into gangs."""
+"""Translate the PodGroups of the Coscheduling plugin (kubernetes-sigs/scheduler-plugins) into gangs.
+
+This is one of the adapters that `translate` runs; `Translation` explains its methods.
+"""
 
 from ...models.kubernetes.coscheduling import GROUP_LABEL, CoschedulingPodGroup
 from .gang import Gang

@@ -55,7 +55,7 @@ class Gang:
             self.minimum = max(self.minimum, min(total, len(self.pods)))
 
     def simplified(self) -> Gang:
-        """Return an equivalent gang with fewer levels; plain groups solve faster than trees."""
+        """Return an equivalent gang with fewer levels; flat groups solve faster than trees."""
         children = [child.simplified() for child in self.children]
         if len(children) == 1 and self.minimum <= 1:
             [only] = children
@@ -65,6 +65,7 @@ class Gang:
                 required=self.required + only.required,
                 preferred=self.preferred + only.preferred,
             )
+        # If every pod of every child is required, and no child has a topology, one flat gang is the same.
         if 0 < len(children) == self.minimum and all(
             0 < child.minimum == len(child.pods) and not (child.required or child.preferred)
             for child in children

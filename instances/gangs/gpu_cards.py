@@ -1,4 +1,7 @@
-"""Represent the GPU cards of KAI, HAMi and Volcano vGPU nodes as ResourceSlices of shared devices."""
+"""Represent the GPU cards of KAI, HAMi and Volcano vGPU nodes as ResourceSlices of shared devices.
+
+A *card* is one physical GPU, and a *system* is the software that shares it. Memory is in MiB.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,7 @@ def driver_of(system: str) -> str:
 
 
 def cards_of(node: Node, file: str) -> tuple[str, list[Card]]:
-    """Return the system that shares a node's GPUs, and its cards; raise InputError."""
+    """Return the system that shares a node's GPUs, and its cards. An invalid annotation is an InputError."""
     for plugin in gpu_sharing.PLUGINS:
         if text := node.metadata.annotations.get(plugin.register):
             try:
@@ -43,6 +46,7 @@ def cards_of(node: Node, file: str) -> tuple[str, list[Card]]:
     memory = int64(node.metadata.labels.get(gpu_sharing.CARD_MEMORY, "")) or 0
     memory = memory // 2**20 if memory >= 2**20 else memory  # some releases of the labeller write bytes
     number = min(in_units(node.status.allocatable).get(gpu_sharing.GPU, 0), _MAX_CARDS)
+    # KAI rounds a card's memory down to a multiple of 100 MiB.
     return KAI, [Card(str(k), max(memory - memory % 100, _UNKNOWN_MEMORY)) for k in range(number)]
 
 

@@ -1,4 +1,7 @@
-"""Read the GPU shares that a pod requests from KAI, HAMi or Volcano."""
+"""Read the GPU shares that a pod requests from KAI, HAMi or Volcano, for `gpu_shares` to translate.
+
+A *card* is one physical GPU. KAI reads annotations; the device plugins of the others read resources.
+"""
 
 from __future__ import annotations
 
@@ -31,13 +34,13 @@ class Share(NamedTuple):
 
 
 def kai_fraction(translation: Translation, pod: Pod) -> Share | None:
-    """Return the share that a pod's annotations ask KAI for; raise InputError."""
+    """Return the share that a pod's annotations request from KAI, or None. Invalid ones are an InputError."""
     fraction, memory = (
         annotation_or_label(pod, key) for key in (gpu_sharing.KAI_FRACTION, gpu_sharing.KAI_MEMORY)
     )
     if not (fraction or memory):
         return None
-    cards = translation.number(pod, gpu_sharing.KAI_DEVICES) or 1
+    cards = translation.read_count(pod, gpu_sharing.KAI_DEVICES) or 1
     if memory and not fraction and re.fullmatch(r"[1-9][0-9]{0,8}", memory):
         return Share(cards, int(memory))
     if re.fullmatch(r"[01]?\.?[0-9]{1,17}", fraction) and 0 < Fraction(fraction) <= 1:
@@ -66,6 +69,8 @@ def plugin_shares(plugin: gpu_sharing.Plugin, pod: Pod) -> list[Share]:
         memory, percentage, cores = (
             amounts.get(n, 0) for n in (plugin.memory, plugin.percentage, plugin.cores)
         )
-        if cards := amounts.get(plugin.number) or int(bool(memory or percentage or cores)):
+        default_cards = 1 if memory or percentage or cores else 0
+        cards = amounts.get(plugin.number) or default_cards
+        if cards:
             shares.append(Share(cards, memory, Fraction(min(percentage or 100, 100), 100), min(cores, 100)))
     return shares

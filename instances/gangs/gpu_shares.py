@@ -2,6 +2,9 @@
 
 A running pod's claim is allocated to the cards that its annotations or labels name, or else to the first with
 enough memory.
+
+A *card* is one physical GPU, and a *system* is the software that shares it: KAI, HAMi or Volcano. A *holding*
+is a share of a card that a device plugin has recorded in a pod's annotation.
 """
 
 from __future__ import annotations
@@ -36,9 +39,9 @@ def translate(translation: Translation) -> None:
     if not kai and not any(key in node.metadata.annotations for node in snapshot.nodes for key in registers):
         return
     cards = {node.name: cards_of(node, snapshot.name) for node in snapshot.nodes}
-    systems = {system for system, node_cards in cards.values() if node_cards and system != KAI} | (
-        {KAI} if kai else set()
-    )
+    systems = {system for system, node_cards in cards.values() if node_cards and system != KAI}
+    if kai:
+        systems.add(KAI)
     classes = [device_class(system) for system in sorted(systems) if driver_of(system) not in class_names]
     snapshot = with_cards(replace(snapshot, device_classes=(*snapshot.device_classes, *classes)))
     claims = _ClaimBuilder(translation, cards, systems)
@@ -59,13 +62,15 @@ def _holdings(pod: Pod) -> list[gpu_sharing.Holding]:
 
 
 def _card_names(pod: Pod) -> list[str]:
-    labels = pod.metadata.labels.items()
-    return [item.card for item in _holdings(pod)] or [
-        v for k, v in labels if k.startswith(gpu_sharing.KAI_CARD)
-    ]
+    """Return the cards that a pod's annotations, or else KAI's labels, name."""
+    if holdings := _holdings(pod):
+        return [item.card for item in holdings]
+    return [value for key, value in pod.metadata.labels.items() if key.startswith(gpu_sharing.KAI_CARD)]
 
 
 class _ClaimBuilder:
+    """Builds the claims and claim templates. `cards` has each node's system and cards, by node name."""
+
     def __init__(
         self, translation: Translation, cards: dict[str, tuple[str, list[Card]]], systems: set[str]
     ) -> None:
@@ -83,8 +88,8 @@ class _ClaimBuilder:
         self._numbers = {
             node: {card.id: k for k, card in enumerate(node_cards)} for node, (_, node_cards) in cards.items()
         }
-        self._kai_numbers: dict[str, dict[str, int]] = {}
-        self._used: Counter[tuple[str, int]] = Counter()
+        self._kai_numbers: dict[str, dict[str, int]] = {}  # like `_numbers`: node -> card name -> index
+        self._used: Counter[tuple[str, int]] = Counter()  # allocated MiB by node and card index
         self.templates: dict[tuple[object, ...], ResourceClaimTemplate] = {}
         self.claims: list[ResourceClaim] = []
 
@@ -113,11 +118,8 @@ class _ClaimBuilder:
             return
         translation, template = self._translation, self._template(pod.namespace, system, tuple(shares))
         claim = device_claim(pod, CLAIM, template.spec.spec, ObjectMeta())
-        if (
-            (node := pod.spec.node_name)
-            and self._cards.get(node, ("", []))[0] == system
-            and self._cards[node][1]
-        ):
+        node_system, node_cards = self._cards.get(pod.spec.node_name or "", ("", []))
+        if node_system == system and node_cards:
             claim = ResourceClaim.model_validate(
                 claim.to_manifest() | {"status": self._status(pod, system, shares)}
             )
@@ -166,8 +168,10 @@ class _ClaimBuilder:
 
     def _status(self, pod: Pod, system: str, shares: list[Share]) -> dict[str, Any]:
         """Return the allocation of a running pod."""
-        node, results = pod.spec.node_name or "", list[dict[str, Any]]()
-        cards, names, holdings = self._cards[node][1], iter(_card_names(pod)), iter(_holdings(pod))
+        node = pod.spec.node_name or ""
+        _, cards = self._cards[node]
+        names, holdings = iter(_card_names(pod)), iter(_holdings(pod))
+        results: list[dict[str, Any]] = []
         for k, share in enumerate(shares):
             used_cards: list[int] = []
             for _ in range(min(share.cards, len(cards))):
@@ -212,6 +216,8 @@ class _ClaimBuilder:
 
 
 def _amounts(system: str, share: Share, card_memory: int) -> dict[str, int]:
-    return {"memory": share.memory_of(card_memory)} | (
-        {} if system == KAI else {"cores": share.cores, "slots": 1}
-    )
+    """Return how much of each capacity of a card a share consumes."""
+    amounts = {"memory": share.memory_of(card_memory)}
+    if system != KAI:
+        amounts |= {"cores": share.cores, "slots": 1}
+    return amounts

@@ -1,4 +1,7 @@
-"""Translate KAI's PodGroups, their subgroups, and annotated Jobs into gangs."""
+"""Translate the KAI scheduler's PodGroups, their subgroups, and annotated Jobs into gangs.
+
+This is one of the adapters that `translate` runs; `Translation` explains its methods.
+"""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -20,6 +23,7 @@ from .translation import Translation, annotation_or_label, grouped
 if TYPE_CHECKING:
     from ...models.kubernetes.controllers import Job, StatefulSet
 
+# KAI treats groups of at least this priority as non-preemptible, unless they say otherwise.
 _NON_PREEMPTIBLE_FROM: Final = 100
 _NO_POOL: Final = NodeSelectorRequirement(key=kai.NODE_POOL, operator="DoesNotExist")
 
@@ -42,7 +46,8 @@ def translate(translation: Translation) -> None:
         if not preemptible:
             translation.protect(pods)
         for pod in pods:
-            if pool := annotation_or_label(group, kai.NODE_POOL) or annotation_or_label(pod, kai.NODE_POOL):
+            pool = annotation_or_label(group, kai.NODE_POOL) or annotation_or_label(pod, kai.NODE_POOL)
+            if pool:
                 translation.edit(pod, node_selector={kai.NODE_POOL: pool} | pod.spec.node_selector)
             elif has_pools and kai.NODE_POOL not in pod.spec.node_selector:  # the default shard
                 translation.edit(
@@ -50,13 +55,14 @@ def translate(translation: Translation) -> None:
                 )
         gang = replace(_tree(translation, spec, pods, topologies), name=group.name)
         translation.add("KAI", gang)
-        translation.report(group, group.status.scheduling_conditions, pods)
+        translation.record_waiting_reason(group, group.status.scheduling_conditions, pods)
         if pods:
             priority = priorities.get(spec.priority_class_name, max(pod.priority for pod in pods))
             queue = (
                 spec.queue or annotation_or_label(group, kai.QUEUE) or annotation_or_label(pods[0], kai.QUEUE)
             )
-            spare = max(sum(bool(pod.spec.node_name) for pod in pods) - max(gang.min_pods, 1), 0)
+            running = sum(bool(pod.spec.node_name) for pod in pods)
+            spare = max(running - max(gang.min_pods, 1), 0)
             jobs.append(KaiJob(queue, priority, pods, preemptible=preemptible, spare=spare))
     translate_queues(translation, jobs)
 
@@ -71,6 +77,7 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
             translation.hold(
                 "the input lacks the gang's PodGroup; add podgroups.scheduling.run.ai", pods, certain=False
             )
+    # KAI will create a group for each Job or StatefulSet that has one of its annotations or labels.
     table = KindTable(translation.snapshot.custom_resources)
     keys = (kai.QUEUE, kai.MIN_MEMBER, kai.REQUIRED, kai.PREFERRED)
     owners: list[Job | StatefulSet] = [*translation.snapshot.jobs, *translation.snapshot.stateful_sets]
@@ -96,12 +103,13 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
             topology=topology, required_topology_level=required, preferred_topology_level=preferred
         )
         spec = kai.KaiGroupSpec(
-            min_member=translation.number(job, kai.MIN_MEMBER) if job.kind == "Job" else None,
+            min_member=translation.read_count(job, kai.MIN_MEMBER) if job.kind == "Job" else None,
             priority_class_name=annotation_or_label(job, kai.PRIORITY_CLASS)
             or annotation_or_label(job.spec.template, kai.PRIORITY_CLASS),
             topology_constraint=constraint,
         )
         yield kai.KaiPodGroup(metadata=job.metadata, spec=spec), owned.pop((job.kind, job.key), [])
+    # Every other pod that names a queue is a group of its own.
     for pod in (pod for pods in owned.values() for pod in pods if annotation_or_label(pod, kai.QUEUE)):
         spec = kai.KaiGroupSpec(priority_class_name=annotation_or_label(pod, kai.PRIORITY_CLASS))
         unit = table.unit_of(pod)

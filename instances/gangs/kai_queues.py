@@ -22,6 +22,7 @@ from .translation import Translation
 UNITS: Final = {"cpu": 1, "memory": 10**6, "gpu": 1000}
 """The factor from a Queue's fields to quota amounts. GPUs are counted in thousandths."""
 _GUARANTEED: Final = "non-preemptible"
+"""The flavor name of a queue's second quota, which only non-preemptible groups are charged to."""
 
 
 @dataclass(eq=False)
@@ -38,21 +39,19 @@ def translate_queues(translation: Translation, jobs: list[KaiJob]) -> None:
     parents = queue_parents(translation, queues, lambda item: item.spec.parent_queue, "spec.parentQueue")
     translation.quotas += [quota for item in queues.values() for quota in _quotas(item, parents[item.name])]
     cards = (cards_of(node, translation.snapshot.name)[1] for node in translation.snapshot.nodes if queues)
-    smallest = min(
+    min_card_memory = min(
         (node_cards[0].memory for node_cards in cards if node_cards and node_cards[0].memory), default=100
     )
-    equivalent: dict[tuple[str, int], list[KaiJob]] = {}
-    victims: dict[str, list[QueuedJob]] = {}
-    elastic = set()
+    equivalent: dict[tuple[str, int], list[KaiJob]] = {}  # pending jobs by queue and priority
+    victims: dict[str, list[QueuedJob]] = {}  # by queue
+    elastic = set()  # the queues in which some victim is only the spare pods of a group
     for job in jobs:
-        translation.queue(job.pending, evicts_below=NO_PRIORITY)
+        translation.set_queueing(job.pending, evicts_below=NO_PRIORITY)
         translation.prioritise(job.pending, job.priority)
         if job.queue in queues:
             for pod in job.pods:
-                translation.queue(
-                    [pod],
-                    charges=((Charge((), _amounts(job, pod, kai_fraction(translation, pod), smallest)),),),
-                )
+                amounts = _amounts(job, pod, kai_fraction(translation, pod), min_card_memory)
+                translation.set_queueing([pod], charges=((Charge((), amounts),),))
         elif queues and job.queue:
             translation.hold(f"Queue {job.queue} does not exist", job.pending)
         else:
@@ -62,7 +61,8 @@ def translate_queues(translation: Translation, jobs: list[KaiJob]) -> None:
         if job.preemptible and job.running:
             spare = QueuedJob(job.queue, job.priority, job.running[-job.spare :])
             victims.setdefault(job.queue, []).append(spare if job.spare else job)
-            elastic.update([job.queue] if job.spare else [])
+            if job.spare:
+                elastic.add(job.queue)
     preemption_rules = [
         (preemptors, [victim for victim in victims.get(queue, ()) if victim.priority < priority])
         for (queue, priority), preemptors in equivalent.items()
@@ -95,6 +95,7 @@ def _quotas(queue: KaiQueue, parent: str) -> Iterator[Quota]:
 
 
 def _amounts(job: KaiJob, pod: Pod, share: Share | None, card_memory: int) -> tuple[tuple[str, int], ...]:
+    """Return the quotas that a pod is charged to, with the amounts."""
     requests = pod_requests(pod)
     gpus = requests.get("nvidia.com/gpu", 0) + requests.get("amd.com/gpu", 0)
     requests["gpu"] = gpus * UNITS["gpu"]

@@ -1,4 +1,8 @@
-"""Translate Kueue Workloads into gangs: one group per pod set, with a child for each topology slice."""
+"""Translate Kueue Workloads into gangs: one group per pod set, with a child for each topology slice.
+
+A *slice* is a fixed number of a pod set's pods that must share one topology domain. This is one of the
+adapters that `translate` runs; `Translation` explains its methods.
+"""
 
 from collections.abc import Sequence
 from functools import partial
@@ -32,10 +36,12 @@ class _Adapter:
         self._flavors = Flavors(translation)
         self.admission = KueueAdmission(translation, self._flavors)
         nodes = translation.snapshot.nodes
+        # Node labels, by hostname label and by node name.
         self._labels = {node.metadata.labels.get(HOSTNAME, node.name): node.metadata.labels for node in nodes}
         self._labels |= {node.name: node.metadata.labels for node in nodes}
 
     def gang(self, workload: kueue.KueueWorkload, members: Members) -> Gang:
+        """Return the gang of a Workload, and register the Workload for admission."""
         children: list[Gang] = []
         parents: dict[str, Gang] = {}
         sets = []
@@ -54,7 +60,7 @@ class _Adapter:
             if pods:
                 self._assign(workload, pod_set, pods)
                 self._constrain(gang, choices, pod_set, request)
-            if name := request.pod_set_group_name:
+            if name := request.pod_set_group_name:  # pod sets of one group share their topology domain
                 parent = parents.setdefault(name, Gang(name, 0))
                 parent.minimum += 1
                 parent.children.append(gang)
@@ -75,12 +81,14 @@ class _Adapter:
         """Pin pending pods to the domains that Kueue assigned, filling the places that are not yet used."""
         sets = workload.status.admission.pod_set_assignments if workload.status.admission else ()
         if assignment := next((item.topology_assignment for item in sets if item.name == pod_set.name), None):
-            placed = grouped(pods, partial(self._domain, keys=assignment.levels))
-            free = iter(sorted((pod for pod in placed[()] if not pod.spec.node_name), key=_index_order))
+            pods_by_domain = grouped(pods, partial(self._domain, keys=assignment.levels))
+            unassigned = iter(
+                sorted((pod for pod in pods_by_domain[()] if not pod.spec.node_name), key=_index_order)
+            )
             for domain in assignment.all_domains:
                 selector = dict(zip(assignment.levels, domain.values, strict=False))
-                for pod in islice(free, max(domain.count - len(placed[domain.values]), 0)):
-                    self._translation.relax(pod, node_selector=pod.spec.node_selector | selector)
+                for pod in islice(unassigned, max(domain.count - len(pods_by_domain[domain.values]), 0)):
+                    self._translation.edit_at_admission(pod, node_selector=pod.spec.node_selector | selector)
 
     def _constrain(
         self, gang: Gang, choices: list[FlavorChoice], pod_set: kueue.PodSet, request: kueue.TopologyRequest
@@ -97,10 +105,10 @@ class _Adapter:
                 selector = {
                     key: value for key, value in pod.spec.node_selector.items() if key not in assigned
                 }
-                self._translation.relax(pod, node_selector=selector)
+                self._translation.edit_at_admission(pod, node_selector=selector)
             else:
                 gates = tuple(gate for gate in pod.spec.scheduling_gates if gate.name not in kueue.GATES)
-                self._translation.relax(pod, scheduling_gates=gates)
+                self._translation.edit_at_admission(pod, scheduling_gates=gates)
         if request.pod_set_slice_required_topology and not request.layers and len(pods) > 1:
             self._translation.hold(f"a slice topology has no size; set {kueue.SLICE_SIZE}", pods)
         keys = partial(self._flavors.keys, choices, pods)
@@ -114,16 +122,14 @@ class _Adapter:
             return
         size, keys = layers[0]
         domains = grouped(gang.pods, partial(self._domain, keys=keys))
-        free = iter(sorted(domains.pop((), []), key=_index_order))
+        unassigned = iter(sorted(domains.pop((), []), key=_index_order))
         slices = [pods[k : k + size] for pods in domains.values() for k in range(0, len(pods), size)]
         for pods in slices:
-            pods.extend(islice(free, size - len(pods)))
-        while rest := list(islice(free, size)):
+            pods.extend(islice(unassigned, size - len(pods)))
+        while rest := list(islice(unassigned, size)):
             slices.append(rest)
         gang.minimum = len(slices) - (len(gang.pods) - gang.minimum) // size
-        gang.pods, gang.children = (
-            [],
-            [Gang(str(k), len(pods), pods, required=keys) for k, pods in enumerate(slices)],
-        )
+        gang.pods = []
+        gang.children = [Gang(str(k), len(pods), pods, required=keys) for k, pods in enumerate(slices)]
         for child in gang.children:
             self._slice(child, layers[1:])

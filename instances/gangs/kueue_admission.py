@@ -66,7 +66,7 @@ class KueueAdmission:
         """Add an active Workload."""
         translation, pods = self._translation, [pod for item in sets for pod in item.pods]
         admitted = bool(workload.status.admission) or any(pod.spec.node_name for pod in pods)
-        translation.report(workload, workload.status.conditions, pods)
+        translation.record_waiting_reason(workload, workload.status.conditions, pods)
         queue = self._flavors.queue_of(workload)
         if not admitted and (reason := self._ineligible(workload, queue, pods)):
             translation.hold(reason, pods)
@@ -88,7 +88,7 @@ class KueueAdmission:
         )
         for pod in job.pending:
             exempt = job.uses_topology or pod.spec.preemption_policy == "Never"
-            translation.queue([pod], evicts_below=NO_PRIORITY if exempt else pod.priority)
+            translation.set_queueing([pod], evicts_below=NO_PRIORITY if exempt else pod.priority)
         translation.prioritise(job.pending, job.priority)
         if queue and queue.spec.has_quotas:
             (self._admitted if admitted else self._pending).append(_QueueEntry(workload, sets, queue, job))
@@ -163,7 +163,8 @@ class KueueAdmission:
                 self._reserve(entry, item)
             self._usage.charge(entry.job.usage.items())
         self._pending.sort(key=lambda entry: (-entry.job.priority, entry.job.created))
-        expected, heads = self._usage.copy(), dict[str, str]()
+        expected = self._usage.copy()
+        heads: dict[str, str] = {}  # the first pending Workload of each queue
         for entry in self._pending:
             self._charge(entry, expected)
             head = heads.setdefault(entry.job.queue, entry.workload.key)
@@ -176,6 +177,7 @@ class KueueAdmission:
                 self._translation.prioritise(entry.job.pending, max(entry.job.priority, above))
         self._warn_borrowers()
         self._allow_preemption()
+        # Running pods that may be preempted carry their own charges, so those leave the quotas' base usage.
         used = sum((entry.job.usage for entry in self._admitted), Counter[str]())
         for pod in (self._translation.current(pod) for entry in self._admitted for pod in entry.job.running):
             if (queueing := pod.spec.queueing) and not queueing.reserved:
@@ -218,20 +220,24 @@ class KueueAdmission:
         amounts = self._amounts(job.queue, flavors, requests)
         job.usage.update({name: count * amount for name, amount in amounts.items()})
         pods = sorted(item.pods, key=lambda pod: not pod.spec.node_name)
-        self._translation.queue(pods[:count], charges=((Charge((), tuple(amounts.items())),),), reserved=True)
+        self._translation.set_queueing(
+            pods[:count], charges=((Charge((), tuple(amounts.items())),),), reserved=True
+        )
         if annotation_or_label(workload, kueue.SLICE_NAME):
             added = (pod for pod in pods[count:] if not pod.spec.node_name)
-            self._translation.queue(added, charges=((Charge((), tuple(amounts.items())),),))
+            self._translation.set_queueing(added, charges=((Charge((), tuple(amounts.items())),),))
 
     def _charge(self, entry: _QueueEntry, expected: QuotaUsage) -> None:
         """Set the quota charges of a pending Workload.
 
         `expected` is the usage if Workloads are admitted in queue order; this updates it.
         """
-        job, demands = entry.job, list[list[Counter[str]]]()
+        job = entry.job
+        demands: list[list[Counter[str]]] = []  # the alternative demands of each pod set and resource group
         for item in (item for item in entry.sets if item.pods):
             requests, charges = _requests(item.pods[0]), []
             for choice in item.choices:
+                # By flavor, the charges of one pod and of the whole pod set.
                 options = {
                     flavor.name: self._amounts(
                         job.queue, dict.fromkeys(choice.resources, flavor.name), requests
@@ -242,6 +248,7 @@ class KueueAdmission:
                     name: Counter({quota: len(item.pods) * n for quota, n in amounts.items()})
                     for name, amounts in options.items()
                 }
+                # Kueue takes the first flavor that has enough quota left.
                 flavors = sorted(
                     choice.flavors, key=lambda f: bool(expected.exceeded(totals[f.name].items()))
                 )
@@ -267,7 +274,7 @@ class KueueAdmission:
                         for size in self._sizes(item, amounts)
                     ]
                 )
-            self._translation.queue(item.pods, charges=tuple(charges))
+            self._translation.set_queueing(item.pods, charges=tuple(charges))
         combined = islice(product(*demands), _MAX_FLAVOR_COMBINATIONS)
         job.requests = [total for parts in combined if (total := sum(parts, Counter[str]()))]
 
@@ -292,6 +299,7 @@ class KueueAdmission:
         def could_preempt(request: Counter[str]) -> bool:
             return all(n <= usage.quotas[name].nominal for name, n in request.items())
 
+        # The queues for which Kueue may keep quota free, each with its root cohort.
         owed = {
             job.queue: self._tree.path(job.queue)[-1]
             for _, _, queue, job in self._pending
@@ -319,10 +327,12 @@ class KueueAdmission:
             caveat(f"not modelled: flavorFungibility, by which {entry.job.queue} prefers to preempt", pods)
 
     def _allow_preemption(self) -> None:
+        """Find the possible victims of each pending Workload, once for all equivalent Workloads."""
         candidates = PreemptionCandidates([entry.job for entry in self._admitted], self._usage)
         equivalent: dict[Hashable, list[_QueueEntry]] = {}
         for entry in self._pending:
-            job, by_age = entry.job, entry.queue.spec.preemption.within_cluster_queue.startswith("LowerOr")
+            job = entry.job
+            by_age = entry.queue.spec.preemption.within_cluster_queue.startswith("LowerOr")
             requests = tuple(tuple(request.items()) for request in job.requests)
             key = (job.queue, job.priority, requests, job.uses_topology, by_age and job.created)
             equivalent.setdefault(key, []).append(entry)

@@ -40,9 +40,9 @@ class Flavors:
         """Return the ClusterQueue of a Workload, if the input has it."""
         local = self._local_queues.get(f"{workload.namespace}/{workload.spec.queue_name}")
         admission = workload.status.admission
-        return self._queues.get(
-            (admission and admission.cluster_queue) or (local and local.spec.cluster_queue) or ""
-        )
+        if admission and admission.cluster_queue:
+            return self._queues.get(admission.cluster_queue)
+        return self._queues.get(local.spec.cluster_queue if local else "")
 
     def missing(self, queue: ClusterQueue) -> str:
         """Return a queue's flavor that is not in the input; empty if all are, or if the input has none."""
@@ -112,17 +112,15 @@ class Flavors:
             requested = {"pods", *(resource for resource, amount in pod_requests(pods[0]).items() if amount)}
             offered = [choice for choice in offered if requested.intersection(choice.resources)]
         else:
-            offered, without_topology = (
-                [FlavorChoice(list(self._flavors.values()))] if self._flavors else [],
-                False,
-            )
+            offered = [FlavorChoice(list(self._flavors.values()))] if self._flavors else []
+            without_topology = False
 
         def is_eligible(flavor: kueue.ResourceFlavor) -> bool:
             if queue and request.unconstrained is not None and not flavor.spec.topology_name:
                 return False
-            return not (without_topology and flavor.spec.topology_name) and self._is_compatible(
-                flavor.spec, request.levels, pods[0]
-            )
+            if without_topology and flavor.spec.topology_name:
+                return False
+            return self._is_compatible(flavor.spec, request.levels, pods[0])
 
         choices = [
             choice._replace(flavors=list(filter(is_eligible, choice.flavors))) if self._flavors else choice
@@ -135,6 +133,7 @@ class Flavors:
         return choices
 
     def _is_compatible(self, flavor: kueue.ResourceFlavorSpec, levels: Sequence[str], pod: Pod) -> bool:
+        """Whether a flavor has the topology levels, matches the pod's selector, and has tolerated taints."""
         topology = self._topologies.get(flavor.topology_name)
         tolerations = (*pod.spec.tolerations, *flavor.tolerations)
         return (
@@ -158,9 +157,8 @@ class Flavors:
         """Return the node labels that identify a domain of a level."""
         if level in ("", HOSTNAME):
             return (level,) if level else ()
-        names = {
-            f.spec.topology_name for choice in choices for f in choice.flavors
-        } or self._topologies.keys()
+        flavor_topologies = {flavor.spec.topology_name for choice in choices for flavor in choice.flavors}
+        names = flavor_topologies or self._topologies.keys()
         paths = [
             path for name, item in self._topologies.items() if name in names and (path := item.down_to(level))
         ]

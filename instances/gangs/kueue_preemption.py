@@ -62,6 +62,7 @@ class PreemptionCandidates:
         if not all(self._may_preempt_for(name, amount, policy) for name, amount in request.items()):
             return []
         exceeded = [name for name, amount in request.items() if usage.exceeded([(name, amount)])]
+        # The quota trees in which preemption can help. With topology, it may also free nodes.
         contested = {
             self._root(name) for name in (request if job.uses_topology and not exceeded else exceeded)
         }
@@ -89,6 +90,7 @@ class PreemptionCandidates:
                 if self._root(name) == root
             ]
             owners = [usage.quotas[step].owner for step in paths[0]]
+            # The victim's queue must be borrowing at every level below its common ancestor with the job's.
             depth = next(k for k, owner in enumerate(owners) if owner in ancestors)
             borrows = all(
                 any(remaining.usage[path[k]] > usage.quotas[path[k]].nominal for path in paths)
@@ -137,6 +139,7 @@ class PreemptionCandidates:
 
 
 def _allows(policy: str, job: KueueJob, victim: KueueJob) -> bool:
+    """Whether one of Kueue's preemption policies lets a job preempt a victim."""
     if policy == "LowerOrNewerEqualPriority" and victim.priority == job.priority:
         return job.created < victim.created
     return policy == "Any" or (policy != "Never" and victim.priority < job.priority)

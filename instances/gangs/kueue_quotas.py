@@ -52,6 +52,7 @@ class QueueTree:
 
     def quotas(self) -> list[Quota]:
         """Return a quota for each flavor and resource of each queue and cohort, children first."""
+        # By (title, resource, flavor): the entry and its field path; None for a cohort that only inherits.
         declared: dict[tuple[str, str, str], tuple[FlavorQuota, str] | None] = {}
         for title, item in self._objects.items():
             for g, group in enumerate(item.spec.resource_groups):
@@ -61,7 +62,8 @@ class QueueTree:
                         declared[title, entry.name, flavor.name] = entry, field
                         for ancestor in self.path(title):
                             declared.setdefault((ancestor, entry.name, flavor.name), None)
-        quotas, lent = [], Counter[str]()
+        quotas = []
+        lent = Counter[str]()  # by quota, the amount that its children lend to it
         for title, resource, flavor_name in sorted(declared, key=lambda key: -len(self.path(key[0]))):
             declared_quota, field = declared[title, resource, flavor_name] or (None, "")
             nominal = lent[quota_name(title, resource, flavor_name)]

@@ -21,6 +21,7 @@ from .translation import PodDemand, Translation, annotation_or_label, grouped
 Members = Mapping[str, list[Pod]]
 """Pods by the name of their pod set."""
 _EPOCH = datetime.fromtimestamp(0, UTC)
+# The labels and annotations that show that Kueue manages a pod.
 _MARKS = (kueue.QUEUE, kueue.REQUIRED, kueue.PREFERRED, kueue.SLICE_LEVEL, kueue.SLICE_LAYERS)
 
 
@@ -35,7 +36,7 @@ def workloads_with_pods(translation: Translation) -> Iterator[tuple[KueueWorkloa
     translation.create(
         demand for key, item in active.items() for demand in index.demands(key, item, pods[key])
     )
-    pods = grouped(translation.pods, index.workload_of)
+    pods = grouped(translation.pods, index.workload_of)  # again, with the new pods; "" has all others
     for key, item in active.items():
         members = _by_set(item, pods[key])
         translation.caveat(
@@ -157,11 +158,12 @@ class _WorkloadIndex:
                     self._jobs[key] = job
 
     def workload_of(self, item: Pod | Job) -> str:
-        named = (
-            f"{item.namespace}/{annotation_or_label(item, kueue.WORKLOAD, kueue.PREBUILT, kueue.GROUP_NAME)}"
-        )
-        if (named := self._slices.get(named, named)) in self.workloads:
-            return named
+        """Return the key of the Workload that an object names or belongs to; empty if there is none."""
+        name = annotation_or_label(item, kueue.WORKLOAD, kueue.PREBUILT, kueue.GROUP_NAME)
+        key = f"{item.namespace}/{name}"
+        key = self._slices.get(key, key)
+        if key in self.workloads:
+            return key
         return self._owned.get((item.kind, item.key)) or self._owned.get(owner_key(item), "")
 
     def _of_job(self, job: Job) -> KueueWorkload:
@@ -171,7 +173,7 @@ class _WorkloadIndex:
         pod_set = PodSet(
             template=job.spec.template,
             count=count,
-            min_count=min(self._translation.number(job, kueue.MIN_PARALLELISM) or count, count),
+            min_count=min(self._translation.read_count(job, kueue.MIN_PARALLELISM) or count, count),
             topology_request=request_of(self._translation, job, job.spec.template),
         )
         spec = KueueWorkloadSpec(pod_sets=(pod_set,), queue_name=annotation_or_label(job, kueue.QUEUE))
@@ -179,7 +181,8 @@ class _WorkloadIndex:
 
     def demands(self, key: str, workload: KueueWorkload, pods: list[Pod]) -> Iterator[PodDemand]:
         """Yield the pods to create for a Workload whose job has not started."""
-        job, stored = self._jobs.get(key), key == workload.key
+        job = self._jobs.get(key)
+        stored = key == workload.key  # false for a Workload that was derived from a Job here
         if (workload.status.admission and pods) or (job and not stored and not _is_queued(job, pods)):
             return  # the job's controller has started
         if any(owner.kind == "Pod" for owner in workload.metadata.owner_references) and pods:
@@ -200,6 +203,7 @@ class _WorkloadIndex:
 
 
 def _by_set(workload: KueueWorkload, pods: list[Pod]) -> Members:
+    """Group a Workload's pods by pod set; those that match none are under the empty name."""
     names = [item.name for item in workload.spec.pod_sets]
 
     def pod_set(pod: Pod) -> str:
@@ -210,7 +214,7 @@ def _by_set(workload: KueueWorkload, pods: list[Pod]) -> Members:
 
 
 def _of_plain_pods(translation: Translation, pods: list[Pod]) -> Iterator[tuple[KueueWorkload, Members]]:
-    """Derive Workloads from the labels and annotations of pods."""
+    """Derive Workloads for pods that have none, from their labels and annotations."""
 
     def gang_of(pod: Pod) -> tuple[str, str]:
         owner = pod.metadata.controller
@@ -244,7 +248,7 @@ def _of_plain_pods(translation: Translation, pods: list[Pod]) -> Iterator[tuple[
     for (_, name), members in grouped(managed, gang_of).items():
         first = members[0]
         started = any(pod.spec.node_name for pod in members)
-        if len(members) < (translation.number(first, kueue.GROUP_TOTAL) or 0) and not started:
+        if len(members) < (translation.read_count(first, kueue.GROUP_TOTAL) or 0) and not started:
             translation.hold(f"the gang has fewer pods than {kueue.GROUP_TOTAL}", members)
             continue
         roles = {str(k): role for k, role in enumerate(grouped(members, role_of).values())}

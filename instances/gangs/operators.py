@@ -1,6 +1,8 @@
 """Translate operators' workloads, such as JobSets: create their missing pods, and group them as gangs.
 
 A *unit* is one copy of a workload's pods. It becomes a gang if its kind needs all pods to start together.
+
+A kind's *row* is its entry in the table of known workload kinds, which says where its pods are described.
 """
 
 from collections.abc import Iterator
@@ -16,6 +18,7 @@ from ..size_limits import MAX_PODS
 from .gang import Gang
 from .translation import PodDemand, Translation, annotation_or_label
 
+# The labels that pods take over from their workload.
 _INHERITED: Final = (kueue.QUEUE, kueue.PRIORITY_CLASS, kai.QUEUE, kai.PRIORITY_CLASS, volcano.QUEUE)
 
 
@@ -50,6 +53,7 @@ def translate(translation: Translation) -> None:
 
 
 def _is_waiting(item: CustomWorkload) -> bool:
+    """Whether a workload is suspended in a Kueue queue, or is a manifest that was never submitted."""
     if item.spec.dormant or item.metadata.deletion_timestamp or item.metadata.controller:
         return False
     return bool(annotation_or_label(item, kueue.QUEUE)) if item.spec.suspend else not item.metadata.uid
@@ -60,7 +64,8 @@ def _demands(translation: Translation, item: CustomWorkload, table: KindTable) -
     pod_sets = [pod_set for pod_set in item.spec.reduced_pod_sets if pod_set.count]
     if row is None or not pod_sets:
         return
-    if (total := item.spec.units * sum(pod_set.count for pod_set in pod_sets)) > MAX_PODS:
+    total = item.spec.units * sum(pod_set.count for pod_set in pod_sets)
+    if total > MAX_PODS:
         raise translation.error(item, "spec", f"has {total} pods; the limit is {MAX_PODS}")
     inherited = {key: value for key in _INHERITED if (value := annotation_or_label(item, key))}
     for number in range(item.spec.units):

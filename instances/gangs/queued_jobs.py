@@ -63,24 +63,24 @@ def allow_preemption(translation: Translation, system: str, rules: Iterable[Pree
     for victim, numbers in rules_by_victim.items():
         name = classes.setdefault(tuple(numbers), f"{system}-{len(classes)}")
         victim_priorities += [pod.priority for pod in victim.running]
-        translation.queue(victim.running, victim_class=name, reserved=False)
+        translation.set_queueing(victim.running, victim_class=name, reserved=False)
         priority = min(victim.priority, *(lowest[number] - 1 for number in numbers))
         translation.prioritise(victim.running, max(priority, NO_PRIORITY))
     for number, (preemptors, _) in enumerate(rules):
         names = tuple(name for numbers, name in classes.items() if number in numbers)
-        translation.queue((pod for job in preemptors for pod in job.pending), preempts=names)
+        translation.set_queueing((pod for job in preemptors for pod in job.pending), preempts=names)
     if victim_priorities:
         weakest = min(victim_priorities)
+
+        def outranks_a_victim(pod: Pod) -> bool:
+            queueing = translation.current(pod).spec.queueing or UNQUEUED
+            return pod.spec.preemption_policy != "Never" and weakest < min(
+                pod.priority, queueing.evicts_below
+            )
+
         translation.caveat(
             f"not modelled: kube-scheduler's preemption of pods that {system} may preempt too",
-            (
-                pod
-                for pod in translation.pods
-                if not pod.spec.node_name
-                and pod.spec.preemption_policy != "Never"
-                and weakest
-                < min(pod.priority, (translation.current(pod).spec.queueing or UNQUEUED).evicts_below)
-            ),
+            (pod for pod in translation.pods if not pod.spec.node_name and outranks_a_victim(pod)),
             "pending",
         )
 

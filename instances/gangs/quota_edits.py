@@ -1,4 +1,4 @@
-"""Raise queue quotas by editing the Kueue, Volcano or KAI objects that define them."""
+"""Raise queue quotas by editing the Kueue, Volcano or KAI objects that define them, for `suggest`."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
@@ -56,13 +56,13 @@ def with_increases(increases: Iterable[Increase], snapshot: Snapshot) -> Snapsho
         for step in parents:
             part = part[step]
         if isinstance(item, KaiQueue):
-            part[last] = (
-                ceil(1000 * (Fraction(str(part[last])) + Fraction(amount, UNITS[quota.resource]))) / 1000
-            )
+            total = Fraction(str(part[last])) + Fraction(amount, UNITS[quota.resource])
+            part[last] = ceil(1000 * total) / 1000  # KAI's fields are floats; round up to three decimals
         else:
             part[last] = format_quantity(parse_quantity(part[last]) + parse_quantity(quota.text(amount)))
         objects[positions[quota.owner]] = type(item).model_validate(raw)
     raised = replace(snapshot, custom_resources=tuple(objects))
+    # Derive the quota tree again from the edited objects alone, and keep the old usage.
     used = {quota.name: quota.used for quota in snapshot.quotas}
     settings = replace(raised, pods=(), jobs=(), pod_groups=(), composite_pod_groups=())
     quotas = (replace(quota, used=used[quota.name]) for quota in retranslated(settings, ()).quotas)
@@ -78,12 +78,11 @@ def _owner(item: CustomResource) -> str:
 
 
 def _path(field: str) -> list[str | int]:
-    """Split `a.b[0].c[nvidia.com/gpu]`."""
+    """Split a field path such as `a.b[0].c[nvidia.com/gpu]` into keys and list indices."""
     path: list[str | int] = []
     for part in field.split("]"):
         names, bracket, key = part.partition("[")
-        path += [
-            *filter(None, names.split(".")),
-            *([int(key) if key.isdecimal() else key] if bracket else []),
-        ]
+        path += filter(None, names.split("."))
+        if bracket:
+            path.append(int(key) if key.isdecimal() else key)
     return path

@@ -27,7 +27,7 @@ def new_gang_template(
     snapshot: Snapshot, sources: Sequence[KubeObject], pods: Sequence[Pod], custom: Sequence[CustomResource]
 ) -> Template | None:
     """Translate a job that is not in the cluster yet, given one pod per source; None if nothing applies."""
-    if len(pods) == 1 and (total := Translation(snapshot).number(pods[0], GROUP_TOTAL)):
+    if len(pods) == 1 and (total := Translation(snapshot).read_count(pods[0], GROUP_TOTAL)):
         pods = [renamed_pod(pods[0], f"{pods[0].name}-{k}") for k in range(total)]
     settings = (
         item
@@ -40,6 +40,7 @@ def new_gang_template(
         for job in sources
         if isinstance(job, Job)
     )
+    # Translate the job alone, in a cluster with the same nodes and queues.
     job_snapshot = translated(
         replace(
             snapshot,
@@ -53,15 +54,15 @@ def new_gang_template(
             notes=(),
         )
     )
-    if not job_snapshot.pods or (
-        pods
-        and not (
-            job_snapshot.notes
-            or job_snapshot.pod_groups
-            or job_snapshot.pods[0].spec.queueing
-            or job_snapshot.resource_claim_templates
-        )
-    ):
+    if not job_snapshot.pods:
+        return None
+    has_effect = (
+        job_snapshot.notes
+        or job_snapshot.pod_groups
+        or job_snapshot.pods[0].spec.queueing
+        or job_snapshot.resource_claim_templates
+    )
+    if pods and not has_effect:
         return None
     if len(job_snapshot.pods) > 1 and not (pods or job_snapshot.pod_groups):  # each copy needs all its pods
         translation = Translation(job_snapshot)
@@ -69,10 +70,8 @@ def new_gang_template(
             "Job", Gang(job_snapshot.pods[0].name, len(job_snapshot.pods), list(job_snapshot.pods))
         )
         job_snapshot = translation.result()
-    drivers = {item.name for item in job_snapshot.device_classes} - {
-        item.name for item in snapshot.device_classes
-    }
-    if drivers:
+    existing_classes = {item.name for item in snapshot.device_classes}
+    if any(item.name not in existing_classes for item in job_snapshot.device_classes):
         message = "asks for a GPU fraction, but no pod of the cluster does; add one such pod to the input"
         raise InputError(snapshot.name, title(job_snapshot.pods[0]), "metadata.annotations", message)
     job_snapshot = replace(
@@ -81,9 +80,11 @@ def new_gang_template(
             pod.model_copy(update={"status": PodStatus(phase="Pending")}) for pod in job_snapshot.pods
         ),
     )
-    roots = sum(not item.spec.parent_composite_pod_group_name for item in job_snapshot.pod_groups) + sum(
-        not item.spec.parent_composite_pod_group_name for item in job_snapshot.composite_pod_groups
-    )
+    groups: list[PodGroup | CompositePodGroup] = [
+        *job_snapshot.pod_groups,
+        *job_snapshot.composite_pod_groups,
+    ]
+    roots = sum(not item.spec.parent_composite_pod_group_name for item in groups)
     if roots > 1:
         raise InputError(snapshot.name, "", "", f"has {roots} gangs; exactly one is needed as the template")
     member = next(filter(_group_name, job_snapshot.pods), job_snapshot.pods[0])
@@ -99,6 +100,7 @@ def new_gang_template(
 
 
 def _one_new_unit(item: CustomWorkload) -> CustomWorkload:
+    """Return an operator's workload as a new, unsuspended one with a single copy of its pods."""
     metadata = item.metadata.model_copy(update={"uid": "", "owner_references": ()})
     spec = item.spec.model_copy(update={"units": 1, "suspend": False, "dormant": False})
     return item.model_copy(update={"metadata": metadata, "spec": spec})
@@ -118,13 +120,12 @@ def gang_template(snapshot: Snapshot, member: Pod) -> Template | None:
         root = groups[parent]
     members = grouped((pod for pod in snapshot.pods if pod.namespace == member.namespace), _group_name)
     factory, tree, pods = PodFactory(snapshot), [root], []
-    for group in tree:
+    for group in tree:  # breadth first: the list grows by the children that each group needs
         gang = group.spec.scheduling_policy.gang
         needed = (gang.min_count or gang.min_group_count or 1) if gang else 1
         if isinstance(group, CompositePodGroup):
-            tree += [
-                item for item in groups.values() if item.spec.parent_composite_pod_group_name == group.name
-            ][:needed]
+            children = [g for g in groups.values() if g.spec.parent_composite_pod_group_name == group.name]
+            tree += children[:needed]
         elif group_pods := members[group.name]:
             pods += [group_pods[k % len(group_pods)] for k in range(min(needed, MAX_PODS))]
         else:

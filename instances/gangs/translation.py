@@ -43,6 +43,7 @@ _Object = TypeVar("_Object", bound=KubeObject)
 _Key = TypeVar("_Key", bound="Hashable")
 _WAITING_CONDITIONS: Final = ("QuotaReserved", "Admitted", "Unschedulable", "UnschedulableOnNodePool")
 HELD: Final = PodSchedulingGate(name="kubestow/gang-not-ready")
+"""The scheduling gate by which `Translation.hold` keeps a pod pending."""
 
 
 def annotation_or_label(item: KubeObject | PodTemplateSpec, *keys: str) -> str:
@@ -51,9 +52,8 @@ def annotation_or_label(item: KubeObject | PodTemplateSpec, *keys: str) -> str:
     A key that snapshots do not keep as an annotation counts only as a label.
     """
     for key in keys:
-        if value := (
-            key in READ_ANNOTATIONS and item.metadata.annotations.get(key)
-        ) or item.metadata.labels.get(key):
+        annotation = item.metadata.annotations.get(key) if key in READ_ANNOTATIONS else None
+        if value := annotation or item.metadata.labels.get(key):
             return value
     return ""
 
@@ -102,11 +102,12 @@ class Translation:
         self._creating = creating
         self.snapshot = snapshot
         self.pods = _live(snapshot)
-        self._marks = _metadata_keys(self.pods)
+        self._metadata_keys = _metadata_keys(self.pods)
         self.schedulers: set[str] = set()
         self.quotas: list[Quota] = []
-        self._gangs: list[tuple[str, Gang, bool]] = []
+        self._gangs: list[tuple[str, Gang, bool]] = []  # the arguments of `add`
         self._grouped: set[str] = set()
+        # Pods with equal `queueing` share one object. `_shared` has the ids of those objects.
         self._queueings: dict[Hashable, Queueing] = {}
         self._shared = {id(UNQUEUED)}
         self._edited: dict[str, Pod] = {}
@@ -122,12 +123,12 @@ class Translation:
         """Return pods by the key of the object that one of these annotations or labels names."""
         members = (
             ()
-            if self._marks.isdisjoint(keys)
+            if self._metadata_keys.isdisjoint(keys)
             else (pod for pod in self.pods if annotation_or_label(pod, *keys))
         )
         return grouped(members, lambda pod: f"{pod.namespace}/{annotation_or_label(pod, *keys)}")
 
-    def number(self, item: KubeObject, key: str) -> int | None:
+    def read_count(self, item: KubeObject, key: str) -> int | None:
         """Read an annotation that holds a count."""
         text = annotation_or_label(item, key)
         value = int64(text)
@@ -156,16 +157,19 @@ class Translation:
         for pod in map(self.current, pods):
             existing = (pod.spec.queueing or UNQUEUED).caveats
             if not pod.spec.node_name and caveat not in existing:
-                self.queue([pod], caveats=(*existing, caveat))
+                self.set_queueing([pod], caveats=(*existing, caveat))
 
-    def report(self, item: KubeObject, conditions: Iterable[Condition], pods: Iterable[Pod]) -> None:
+    def record_waiting_reason(
+        self, item: KubeObject, conditions: Iterable[Condition], pods: Iterable[Pod]
+    ) -> None:
         """Record on a job's pending pods the reason for waiting that its status conditions give."""
+        # A job waits if an "Unschedulable…" condition is true, or if another one is not.
         waiting = (c for c in conditions if (c.status == "True") == c.type.startswith("Unschedulable"))
         if message := [c.message for c in waiting if c.message and c.type in _WAITING_CONDITIONS]:
             status = f"{title(item)} reports: {' '.join(message[-1].split())}"
-            self.queue((pod for pod in pods if not pod.spec.node_name), status=status)
+            self.set_queueing((pod for pod in pods if not pod.spec.node_name), status=status)
 
-    def queue(self, pods: Iterable[Pod], **fields: Hashable) -> None:
+    def set_queueing(self, pods: Iterable[Pod], **fields: Hashable) -> None:
         """Replace fields of the pods' `queueing`."""
         for pod in map(self.current, pods):
             old = pod.spec.queueing or UNQUEUED
@@ -180,7 +184,7 @@ class Translation:
         for pod in map(self.current, pods):
             if pod.priority != priority:
                 if (pod.spec.queueing or UNQUEUED).pod_priority is None:
-                    self.queue([pod], pod_priority=pod.priority)
+                    self.set_queueing([pod], pod_priority=pod.priority)
                 self.edit(pod, priority=priority)
 
     def is_grouped(self, pod: Pod) -> bool:
@@ -195,7 +199,8 @@ class Translation:
             if self._creating is not None and demand.owner not in self._creating:
                 continue
             accepted.append(demand)
-            if (total := total + demand.replicas) > MAX_PODS:
+            total += demand.replicas
+            if total > MAX_PODS:
                 raise self.error(
                     demand.owner, "spec", f"brings the queued pods to {total}; the limit is {MAX_PODS}"
                 )
@@ -203,26 +208,27 @@ class Translation:
             return
         used_keys, pods = {pod.key for pod in self.snapshot.pods}, []
         numbers: dict[tuple[str, str], Iterator[int]] = defaultdict(count)
-        for owner, prefix, template, replicas, labels, marks in accepted:
+        for owner, prefix, template, replicas, labels, extra_annotations in accepted:
             for _ in range(replicas):
                 name = _reserve_name(
                     used_keys, owner.namespace, (f"{prefix}-{k}" for k in numbers[owner.namespace, prefix])
                 )
-                pods.append(from_template(owner, template, name, labels, {**marks, NEEDS_ADMISSION: "true"}))
+                pods.append(
+                    from_template(
+                        owner, template, name, labels, {**extra_annotations, NEEDS_ADMISSION: "true"}
+                    )
+                )
         classes = PriorityClasses(self.snapshot.priority_classes)
         for k, pod in enumerate(pods):  # one queued job must not keep a whole cluster from loading
-            if (
-                (unknown := pod.spec.priority_class_name)
-                and not classes.get(unknown)
-                and pod.spec.priority is None
-            ):
-                text = f"the input lacks PriorityClass {unknown}; using priority 0"
+            class_name = pod.spec.priority_class_name
+            if class_name and not classes.get(class_name) and pod.spec.priority is None:
+                text = f"the input lacks PriorityClass {class_name}; using priority 0"
                 self.note(text, [pod])
                 pods[k] = with_spec(pod, priority=0, queueing=Queueing(caveats=(Caveat(text),)))
         snapshot, rejections = with_new_pods(self.snapshot, pods)
         self.snapshot = replace(snapshot, notes=(*snapshot.notes, *rejections))
         self.pods = _live(snapshot)
-        self._marks = _metadata_keys(self.pods)
+        self._metadata_keys = _metadata_keys(self.pods)
 
     def current(self, pod: Pod) -> Pod:
         """Return a pod with the edits so far."""
@@ -232,7 +238,7 @@ class Translation:
         """Replace fields of a pod's spec."""
         self._edited[pod.key] = with_spec(self.current(pod), **spec)
 
-    def relax(self, pod: Pod, **spec: object) -> None:
+    def edit_at_admission(self, pod: Pod, **spec: object) -> None:
         """Edit a pod's spec as its gang system would at admission, and mark the pod as needing that."""
         if any(getattr(self.current(pod).spec, field) != value for field, value in spec.items()):
             self.edit(pod, **spec)
@@ -245,7 +251,7 @@ class Translation:
         self._edited[pod.key] = pod.model_copy(
             update={"status": pod.status.model_copy(update={"resource_claim_statuses": statuses})}
         )
-        self.relax(pod, resource_claims=(*pod.spec.resource_claims, entry))
+        self.edit_at_admission(pod, resource_claims=(*pod.spec.resource_claims, entry))
 
     def protect(self, pods: Iterable[Pod]) -> None:
         """Keep pods from being evicted or moved."""
@@ -269,9 +275,9 @@ class Translation:
             if not pod.spec.node_name:
                 self.edit(pod, scheduling_gates=tuple(dict.fromkeys((*pod.spec.scheduling_gates, HELD))))
                 self.note(f"left pending: {reason}", [pod])
-                self.queue([pod], held=reason)
+                self.set_queueing([pod], held=reason)
                 if not certain:
-                    self.queue(
+                    self.set_queueing(
                         [pod], caveats=(*(pod.spec.queueing or UNQUEUED).caveats, Caveat(reason, "pending"))
                     )
             else:
@@ -299,9 +305,8 @@ class Translation:
         members = list(map(self.current, gang.members))
         self.schedulers.update(pod.spec.scheduler_name for pod in members)
         atomic = atomic and len(members) > 1
-        if not members or not (
-            gang.minimum > 1 or gang.children or gang.required or gang.preferred or atomic
-        ):
+        has_rule = gang.minimum > 1 or gang.children or gang.required or gang.preferred or atomic
+        if not members or not has_rule:
             return
         if any(map(self.is_grouped, members)):
             self.caveat(f"not modelled: the {system} gang of pods that are already in another group", members)

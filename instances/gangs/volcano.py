@@ -1,4 +1,8 @@
-"""Translate Volcano's PodGroups and Jobs into gangs."""
+"""Translate Volcano's PodGroups and Jobs into gangs.
+
+This is one of the adapters that `translate` runs; `Translation` explains its methods. Here a *tier* is a
+level of Volcano's network hierarchy (`hypernodes`).
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -50,7 +54,7 @@ def translate(translation: Translation) -> None:
         translation.add("Volcano", _with_topology(translation, gang, spec.network_topology, tiers))
         jobs.append(_queued(translation, spec.queue, pods))
         if group := groups.get(key):
-            translation.report(group, group.status.conditions, pods)
+            translation.record_waiting_reason(group, group.status.conditions, pods)
         if any(
             amount > sum(pod_requests(pod).get(name, 0) for pod in pods)
             for name, amount in in_units(spec.min_resources).items()
@@ -122,7 +126,7 @@ def _add_annotated(
     owners = Owners(snapshot)
     for pod in translation.pods:
         owner = None if annotation_or_label(pod, *volcano.GROUP_NAMES) else owners.of(pod)
-        if owner and (minimum := translation.number(owners.of(owner) or owner, volcano.MIN_MEMBER)):
+        if owner and (minimum := translation.read_count(owners.of(owner) or owner, volcano.MIN_MEMBER)):
             specs.setdefault(owner.key, volcano.VolcanoGroupSpec(min_member=minimum))
             members.setdefault(owner.key, []).append(pod)
 
@@ -132,6 +136,7 @@ def _tasks(job: volcano.VolcanoJobSpec) -> dict[str, volcano.VolcanoTask]:
 
 
 def _group_of(job: volcano.VolcanoJobSpec) -> volcano.VolcanoGroupSpec:
+    """Return the spec of the PodGroup that Volcano's controller would create for a Job."""
     minimums, policies = {}, []
     for name, task in _tasks(job).items():
         default = task.replicas
@@ -190,9 +195,11 @@ def _demands(job: volcano.VolcanoJob, group: str) -> Iterator[PodDemand]:
 
 
 def _subgroup(policy: volcano.SubGroupPolicy, pod: Pod) -> tuple[str, ...] | None:
+    """Return the label values that identify a pod's subgroup under a policy; None if it is in none."""
     labels, selector = pod.metadata.labels, policy.label_selector
     values = tuple(labels.get(key, "") for key in policy.match_label_keys)
-    return values if all(values) and (selector.matches(labels) if selector else values) else None
+    is_selected = selector.matches(labels) if selector else bool(values)
+    return values if is_selected and all(values) else None
 
 
 def _split_gang(
@@ -249,12 +256,12 @@ def _with_topology(
         gang.preferred = tuple(map(tier_label, reversed(numbers)))
     elif highest is None:  # Volcano ignores a hard mode without a tier
         return gang
-    elif not (allowed := [tier for tier in numbers if tier <= highest]):
+    elif not any(tier <= highest for tier in numbers):
         translation.hold(
             "the input has no HyperNode of the gang's tier; add hypernodes.topology.volcano.sh",
             gang.members,
             certain=False,
         )
     elif highest <= numbers[-1]:  # the tier above the highest is the whole cluster
-        gang.required = (tier_label(allowed[-1]),)
+        gang.required = (tier_label(max(tier for tier in numbers if tier <= highest)),)
     return gang

@@ -29,14 +29,14 @@ def translate_queues(translation: Translation, jobs: list[QueuedJob]) -> None:
         for name, item in queues.items()
         for resource in resources
     ]
-    lowest: dict[str, int] = {}
+    lowest: dict[str, int] = {}  # by queue, the lowest priority of a running job
     for job in (job for job in jobs if job.running):
         lowest[job.queue] = min(job.priority, lowest.get(job.queue, job.priority))
     active = {job.queue for job in jobs}
     guaranteed = {name for name, item in queues.items() if item.spec.guarantee.resource}
     for job in jobs:
         pending, queue = job.pending, queues.get(job.queue)
-        translation.queue(pending, evicts_below=NO_PRIORITY)
+        translation.set_queueing(pending, evicts_below=NO_PRIORITY)
         if queue and resources:
             for pod in job.pods:
                 requests = pod_requests(pod) | {"pods": 1}
@@ -45,7 +45,7 @@ def translate_queues(translation: Translation, jobs: list[QueuedJob]) -> None:
                     for r in resources
                     if requests.get(r)
                 )
-                translation.queue([pod], charges=((Charge((), tuple(amounts)),),))
+                translation.set_queueing([pod], charges=((Charge((), tuple(amounts)),),))
         if queue and queue.status.state in ("Closed", "Closing"):
             translation.hold(f"Queue {job.queue} is closed", pending)
         elif queue is None and job.queue != DEFAULT_QUEUE:

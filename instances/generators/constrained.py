@@ -1,4 +1,8 @@
-"""The single-constraint families and the mixed family: a base round with constraints on its apps."""
+"""The generator families that add constraints to a `BaseRound`: one family per constraint, and `mixed`.
+
+Each app gets a constraint with probability `density`. `sizes` are the arguments of `BaseRound`. `registry`
+describes all parameters.
+"""
 
 from __future__ import annotations
 

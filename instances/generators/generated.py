@@ -40,10 +40,10 @@ def packing(nodes: int, pods_per_node: int, priorities: int, utilisation: float,
         memory_sum += replicas * memory
         number += 1
 
-    def share(total: int) -> int:
-        return -int(-total // (utilisation * nodes))
+    def per_node(total: int) -> int:
+        return -int(-total // (utilisation * nodes))  # rounded up
 
-    size = {"cpu": f"{share(cpu_sum)}m", "memory": f"{share(memory_sum)}M", "pods": "1000"}
+    size = {"cpu": f"{per_node(cpu_sum)}m", "memory": f"{per_node(memory_sum)}M", "pods": "1000"}
     rng.shuffle(pods)
     return [*(_node(n, size, zones=1) for n in range(nodes)), *pods]
 
@@ -181,7 +181,7 @@ def half_used(nodes: int, seed: int, *, apps: int = 40, waiting: int = 0) -> lis
     ]
     placed = dict.fromkeys((name for name, *_ in app_specs), 0)
     for n in range(nodes):
-        size, price = sizes[n % 3 == 0]
+        size, price = sizes[1 if n % 3 == 0 else 0]  # every third node is large
         item = _node(n, size, zones=3)
         item["metadata"]["labels"]["example.com/price"] = price
         objects += [
@@ -228,18 +228,19 @@ def pool(
     objects = [_node(n, size, zones=3) for n in range(nodes)]
     copies = nodes * pods_per_node // apps
     weights = [rng.randrange(1, 9) for _ in range(apps)]
-    unit = 16_000 * in_use * nodes / (copies * sum(weights))
+    cpu_per_weight = 16_000 * in_use * nodes / (copies * sum(weights))
     turns = [rng.randrange(nodes) for _ in range(3)]  # the next node of each zone
     for app, weight in enumerate(weights):
         name = f"app{app}"
-        requests = {"cpu": f"{int(unit * weight)}m", "memory": f"{weight * 256}Mi"}
+        requests = {"cpu": f"{int(cpu_per_weight * weight)}m", "memory": f"{weight * 256}Mi"}
         owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": f"{name}-1", "controller": True}
         for k in range(copies):
             pod = _pod(f"{name}-{k:05d}", name, requests, priority=0, created=k)
             pod["metadata"]["ownerReferences"] = [owner]
             pod["spec"]["topologySpreadConstraints"] = _spread(name, "zone" if app % 2 else "none")
             zone = k % 3
-            objects.append(_running_on(pod, range(zone, nodes, 3)[turns[zone] % len(range(zone, nodes, 3))]))
+            zone_nodes = range(zone, nodes, 3)
+            objects.append(_running_on(pod, zone_nodes[turns[zone] % len(zone_nodes)]))
             turns[zone] += 1
     objects += _budgets(dict.fromkeys((f"app{app}" for app in range(apps)), copies))
     return objects

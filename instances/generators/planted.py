@@ -68,6 +68,7 @@ class PlantedPacking:
             for _ in range(nodes)
         ]
         self.apps: list[PlantedApp] = []
+        # The apps supply all pods but one per node. That last pod takes exactly what is left of its node.
         replicas = self._draw_replicas(nodes * (pods_per_node - 1), apps)
         sizes = self._draw_requests(replicas, nodes * utilisation * (pods_per_node - 1) / pods_per_node)
         for size, count in sorted(zip(sizes, replicas, strict=True), key=lambda pair: -self._share(pair[0])):
@@ -96,6 +97,7 @@ class PlantedPacking:
         return [list(row) for row in zip(*columns, strict=True)]
 
     def _share(self, amounts: list[int]) -> float:
+        """Return a pod's size: the sum of its requests, each as a share of a node's capacity."""
         return sum(amount / item.capacity for amount, item in zip(amounts, self.resources, strict=True))
 
     def _place(self, app: PlantedApp, replicas: int) -> None:

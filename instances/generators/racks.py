@@ -28,7 +28,7 @@ def racks(
     racks, nodes, devices : int
         Racks, nodes of a rack, devices of a node.
     gangs : int
-        Waiting gangs of three priorities, from 1/16 of a rack's devices to a whole rack.
+        Pending gangs of three priorities, from 1/16 of a rack's devices to a whole rack.
     in_use : float
         Share of the nodes whose devices running pods hold; some racks are emptier than others.
     """

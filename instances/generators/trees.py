@@ -35,6 +35,7 @@ class _TreeGenerator:
         per_rack = rng.choice([1, 2, 4, 8])
         racks = max(2, rng.randint(8, nodes) // per_rack)
         blocks = max(2, min(racks, rng.choice([2, 2, 3, 4, 8])))
+        # Each rack's block, each node's free cpu, and whether the tree gets one group too many.
         self._racks = {f"rack{r:03d}": f"block{r % blocks}" for r in range(racks)}
         self._free = {
             f"{rack}-node{n}": rng.choice([4, 6, 8]) for rack in self._racks for n in range(per_rack)

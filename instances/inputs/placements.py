@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
     from ...models.snapshot import Snapshot
 
+# The signs of each format: a CSV header with `pod` and `node`, a Binding or Eviction, and a kubestow plan.
 _HEADER: Final = re.compile(rb'^(?=[\w ",;\t]*\bpod\b)(?=[\w ",;\t]*\bnode\b)[\w ",;\t]+\r?$', re.I | re.M)
 _BINDING: Final = re.compile(rb"""\bkind["']?\s*:\s*["']?(?:Binding|Eviction)(?:List)?\b""")
 _PLAN: Final = re.compile(rb'"scheduler"\s*:\s*"(?:greedy|optimal|given)"|^scheduler:', re.M)
@@ -84,7 +85,9 @@ def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
         raise InputError(
             after.name, "", "", f"has no pod of {before.name}; give a later dump of that cluster"
         )
-    nodes, evicted, complete = {}, set(), bool(after.nodes)
+    nodes, evicted = {}, set()
+    # A dump with neither nodes nor earlier running pods may list only the new pods, so it shows no evictions.
+    complete = bool(after.nodes)
     for pod in pods:
         later_pod = later.get(pod.key)
         if pod.spec.node_name:
@@ -98,9 +101,8 @@ def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
                 evicted.add(pod.key)
         elif later_pod is not None:
             nominated = later_pod.status.nominated_node_name
-            if node := later_pod.spec.node_name or (
-                None if nominated == pod.status.nominated_node_name else nominated
-            ):
+            new_nomination = None if nominated == pod.status.nominated_node_name else nominated
+            if node := later_pod.spec.node_name or new_nomination:
                 nodes[pod.key] = node
     ignored = {
         "pods": len(later.keys() - {pod.key for pod in before.pods}),
@@ -119,6 +121,7 @@ def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
 
 
 def _allocations(before: Snapshot, after: Snapshot, nodes: Mapping[str, str]) -> Iterator[dict[str, Any]]:
+    """Yield the claims whose allocation changed for a newly placed pod, as in `Plan.allocations`."""
     earlier = {claim.key: claim.status.allocation for claim in before.resource_claims}
     for claim in after.resource_claims:
         allocation = claim.status.allocation

@@ -1,4 +1,9 @@
-"""Read the input files of `kubestow hints` (cases as JSON lines) and `kubestow queue` (scripts)."""
+"""Read the input files of `kubestow hints` and `kubestow queue`.
+
+A *case* of `hints` is one JSON line: a rejected pod and a change in the cluster, for which a plugin's
+queueing hint is evaluated. A *script* (`Timeline`) of `queue` is a list of timed operations on the scheduling
+queue.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
@@ -122,9 +127,9 @@ def _step(raw: Any, reader: "_Reader") -> Step:
         raise reader.error("old", "an event needs old, new or both")
     plugins, pending = (tuple(reader.texts(raw, field)) for field in ("plugins", "pending"))
     pod = reader.text(raw, "pod") if op in _POD_OPERATIONS else ""
-    return Step(
-        seconds, op, raw, old, new, pod if "/" in pod or not pod else f"default/{pod}", plugins, pending
-    )
+    if pod and "/" not in pod:
+        pod = f"default/{pod}"
+    return Step(seconds, op, raw, old, new, pod, plugins, pending)
 
 
 def _objects(items: Sequence[KubeObject | KubeSchedulerConfiguration]) -> Iterator[KubeObject]:

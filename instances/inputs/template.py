@@ -50,6 +50,7 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
     for file, content in read_files([path]):
         objects.add_file(file, content)
     groups = objects.of(PodGroup)
+    # The file's pods, or else its topmost workloads.
     sources: list[Pod | PodOwner] = [*objects.of(Pod)] or [
         item for kind in get_args(PodOwner) for item in objects.of(kind) if not objects.has(*owner_key(item))
     ]
@@ -131,11 +132,8 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
             (p for p in snapshot.pods if p is source or owner_key(p) == (source.kind, source.key)), None
         )
         pod = _new_pod(source, snapshot, snapshot.name)
-        if (
-            gang := gang_template(snapshot, member)
-            if member
-            else new_gang_template(snapshot, [source], [pod], ())
-        ):
+        gang = gang_template(snapshot, member) if member else new_gang_template(snapshot, [source], [pod], ())
+        if gang:
             return gang
         return replace(_template(snapshot.name, pod, snapshot.pod_groups, snapshot), owner=source)
     if not matches:

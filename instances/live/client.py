@@ -28,7 +28,7 @@ LONGEST_WAIT: Final = 30.0
 _FIRST_WAIT: Final = 0.2
 _RETRYABLE: Final = frozenset((429, 500, 502, 503, 504))
 _HEADERS: Final = {"Accept": "application/json", "Accept-Encoding": "gzip", "User-Agent": "kubestow"}
-_SHOWN: Final = 300
+_SHOWN: Final = 300  # the most characters of a server's message that an error quotes
 
 
 class Response(NamedTuple):

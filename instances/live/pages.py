@@ -44,8 +44,8 @@ def pages(client: Client, path: str) -> Iterator[Page]:
     token = ""
     inconsistent = False
     starts = 1
-    number = idle = 0
-    tokens: set[str] = set()
+    page_number = idle_pages = 0
+    used_tokens: set[str] = set()
     while True:
         query = {"limit": str(LIMIT), **({"continue": token} if token else {})}
         try:
@@ -58,20 +58,21 @@ def pages(client: Client, path: str) -> Iterator[Page]:
                 raise KubestowError(f"{path}: the continue token expired {_MAX_RESTARTS} times") from None
             token = _token(error.document)
             inconsistent = True
-            tokens.clear()
+            used_tokens.clear()
             continue
-        number += 1
-        new = [item for item in _items(response, path, number) if _key(item) not in seen]
+        page_number += 1
+        new = [item for item in _items(response, path, page_number) if _key(item) not in seen]
         seen.update(map(_key, new))
         yield Page(new, response, inconsistent)
         inconsistent = False
         token = _token(response.document)
         if not token:
             return
-        idle = 0 if new else idle + 1
-        if token in tokens or idle > number - idle + _MAX_IDLE_PAGES:
-            raise KubestowError(f"{path}: pagination loops: page {number} leads back to an earlier one")
-        tokens.add(token)
+        idle_pages = 0 if new else idle_pages + 1
+        earlier_pages = page_number - idle_pages  # a restarted list repeats at most these
+        if token in used_tokens or idle_pages > earlier_pages + _MAX_IDLE_PAGES:
+            raise KubestowError(f"{path}: pagination loops: page {page_number} leads back to an earlier one")
+        used_tokens.add(token)
 
 
 def _items(response: Response, path: str, number: int) -> list[dict[str, Any]]:

@@ -26,6 +26,7 @@ START_SECONDS: Final = 60.0
 
 _END_SECONDS: Final = 5.0
 _RESPONSE_SECONDS: Final = 90.0
+# Matches every HTTP method but GET. Go's regular expressions have no negative lookahead.
 _ALL_BUT_GET: Final = "^([^G]|G[^E]|GE[^T]|GET.)"
 _API: Final = "^/apis?(/.*)?$"
 # kubectl's own messages; everything else on its stderr is a credential plugin prompting the user.

@@ -1,4 +1,7 @@
-"""Default node groups: copies of a cluster's existing nodes."""
+"""Derive default node groups from a cluster's existing nodes, for when `--node-groups` is not given.
+
+An *offer* is one kind of node that can be bought. Prices are in millionths.
+"""
 
 from collections import defaultdict
 from fractions import Fraction
@@ -43,8 +46,8 @@ def existing_shapes(snapshot: Snapshot) -> Catalogue:
         if not is_control_plane(node) and node.status.allocatable:
             labels, taints = node.metadata.labels, NodeFactory(node, [node]).create(node.name).spec.taints
             size = labels.get(INSTANCE_TYPE) or frozenset(node.status.allocatable.items())
-            marks = frozenset((taint.key, taint.value, taint.effect) for taint in taints)
-            shapes[size, marks, *map(labels.get, keys)].append(node)
+            taint_set = frozenset((taint.key, taint.value, taint.effect) for taint in taints)
+            shapes[size, taint_set, *map(labels.get, keys)].append(node)
     if not shapes:
         raise KubestowError("the cluster has no worker node to copy; pass --node-groups")
     offers = tuple(
@@ -62,6 +65,7 @@ def existing_shapes(snapshot: Snapshot) -> Catalogue:
 
 
 def _price(node: Node, file: str) -> int:
+    """Return a node's assumed price (see `_PRICES`), rounded to thousandths."""
     amounts = defaultdict(Fraction, node.status.allocatable | node.status.capacity)
     gpus = sum(amount for name, amount in amounts.items() if name.endswith("/gpu"))
     system, cards = cards_of(node, file)

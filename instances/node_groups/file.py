@@ -1,6 +1,9 @@
 """Read node groups from a `NodeGroups` file, a scenario's autoscaler, or Karpenter's catalogue.
 
 The format is detected from the document: a list is a catalogue, a map with `autoscaler` a scenario.
+
+The result is a `Catalogue`: the limits of each group, and an *offer* for each kind of node that it can add in
+each zone. An offer's *stock* is how many such nodes the provider has.
 """
 
 from __future__ import annotations

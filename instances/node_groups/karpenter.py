@@ -73,6 +73,7 @@ def _instance_type_offers(section: Section) -> Iterator[Offer]:
     )
     names: list[str] = []
     for offering in offerings:
+        # Karpenter writes these fields capitalised or not, depending on its version.
         price = offering.parsed("Price", in_millionths, offering.parsed("price", in_millionths, _NO_PRICE))
         available = offering.flag("Available", default=offering.flag("available", default=True))
         reserved = offering.parsed("reservationCapacity", non_negative_integer, None)
@@ -90,6 +91,7 @@ def _instance_type_offers(section: Section) -> Iterator[Offer]:
                 "metadata": {"name": offer_name, "labels": {**labels, **offering_labels}},
                 "status": {"capacity": capacity, "allocatable": allocatable},
             }
+            # A capacity of 0 means sold out only for a reservation. None means unlimited.
             stock = reserved if offering_labels.get(CAPACITY_TYPE) == "reserved" else reserved or None
             yield Offer(
                 name=offer_name,
@@ -105,11 +107,8 @@ def _offering_labels(offering: Section) -> dict[str, str]:
     short = {CAPACITY_TYPE: offering.text("capacityType", ""), ZONE: offering.text("zone", "")}
     labels = {key: value for key, value in short.items() if value}
     for requirement in (*offering.sections("Requirements"), *offering.sections("requirements")):
-        key, values, operator = (
-            requirement.text("key"),
-            requirement.texts("values"),
-            requirement.text("operator", "In"),
-        )
+        key, values = requirement.text("key"), requirement.texts("values")
+        operator = requirement.text("operator", "In")
         if operator == "In" and len(values) == 1:
             labels[key] = values[0]
         elif operator != "DoesNotExist":

@@ -1,4 +1,8 @@
-"""Combine Karpenter NodePools with a catalogue of instance types (docs/node-pools.md)."""
+"""Combine Karpenter NodePools with a catalogue of instance types (docs/node-pools.md).
+
+An *offer* is one kind of node that can be bought; its first object is the Node. A pool turns each offer that
+meets its requirements into *variants*, one for each combination of the labels that the pool may assign.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -40,7 +44,7 @@ def with_node_pools(catalogue: Catalogue, snapshot: Snapshot) -> tuple[Catalogue
     stocks: list[tuple[Offer, range]] = []
     for offer in catalogue.offers:
         labels, first = _labels(offer), len(offers)
-        if offer.copies:
+        if offer.copies:  # a copy of an existing node, which needs no pool
             offers.append(offer)
         elif launcher := launchers.get(labels.get(NODE_POOL, "")):
             offers += launcher.variants(offer, "")
@@ -109,14 +113,14 @@ class _Launcher:
         if INSTANCE_TYPE in self._requirements:
             offer_labels.setdefault(INSTANCE_TYPE, offer.group)
         read_keys = self._requirements.keys() | self._selected.keys() | template.metadata.labels.keys()
-        offer_labels = {
-            key: value for key, value in derived_labels(offer_labels).items() if key in read_keys
-        } | offer_labels
+        derived = {key: value for key, value in derived_labels(offer_labels).items() if key in read_keys}
+        offer_labels = derived | offer_labels
         if any(offer_labels.get(key, value) != value for key, value in template.metadata.labels.items()):
             return
         labels = offer_labels | template.metadata.labels | {NODE_POOL: pool.name}
         choices = {key: self._values(key, labels) for key in self._requirements}
-        if (variants := prod(map(len, choices.values()))) > _MAX_VARIANTS:
+        variants = prod(map(len, choices.values()))
+        if variants > _MAX_VARIANTS:
             message = f"allow more than {_MAX_VARIANTS} label combinations; set these labels in the catalogue"
             raise InputError("", f"NodePool {pool.name}", "spec.template.spec.requirements", message)
         node, *devices = offer.objects
@@ -180,8 +184,10 @@ def _with_min_values(
             notes.add(f"not modelled: minValues of NodePool {pool.name}")
             continue
         distinct, size_of = np.unique(sizes, axis=0, return_inverse=True)
+        # For each distinct size, the number of label values among the offers that are at least as large.
         counts = np.array([len(set(values[(sizes >= size).all(axis=1)]) - {""}) for size in distinct])
-        if short := np.array(pool_offers)[counts[size_of.ravel()] < item.min_values].tolist():
+        short = np.array(pool_offers)[counts[size_of.ravel()] < item.min_values].tolist()
+        if short:
             groups = first_few(list(dict.fromkeys(offers[k].group for k in short)))
             notes.add(
                 f"NodePool {pool.name} does not launch {groups}: fewer than minValues {item.min_values} "
@@ -223,7 +229,9 @@ def _limits(pool: NodePool, offers: Sequence[Offer], nodes: Sequence[Node]) -> I
     }
     for resource, limit in limits.items():
         remaining = amount(resource, limit) - sum(_capacity(node, resource) for node in existing)
-        if weights := {k: size for k, node in new.items() if (size := _capacity(node, resource))}:
+        sizes = {k: _capacity(node, resource) for k, node in new.items()}
+        weights = {k: size for k, size in sizes.items() if size}
+        if weights:
             unit = gcd(*weights.values())
             name = f"the {resource} limit of NodePool {pool.name}"
             yield SharedLimit(

@@ -34,7 +34,10 @@ def load_templates(path: str) -> tuple[dict[str, Any], ...]:
                 objects += (dict(item) for offer in offers for item in offer.objects)
                 continue
             items = document.get("items") if isinstance(document, dict) else None
-            objects += items if isinstance(items, list) else [document] if document is not None else []
+            if isinstance(items, list):
+                objects += items
+            elif document is not None:
+                objects.append(document)
     return tuple(objects)
 
 

@@ -1,4 +1,8 @@
-"""Keep ordinary pods off the Windows instance types of a mixed catalogue (docs/node-pools.md)."""
+"""Keep pods that do not select Windows off the Windows instance types of a mixed catalogue.
+
+A Linux pod rarely has an OS selector, so it would otherwise fit those nodes (docs/node-pools.md). An *offer*
+is one kind of node that can be bought.
+"""
 
 from dataclasses import replace
 from typing import Final
@@ -42,6 +46,7 @@ def linux_by_default(
     if not windows:
         return catalogue, snapshot, []
     all_labels = [*labels, *(node.metadata.labels for node in snapshot.nodes)]
+    # The labels that only Windows nodes have. A pod that selects none of them is an ordinary one.
     exclusive = {pair for item in all_labels if item.get(_OS) == _WINDOWS for pair in item.items()}
     exclusive -= {pair for item in all_labels if item.get(_OS) != _WINDOWS for pair in item.items()}
     exclusive.add((f"beta.{_OS}", _WINDOWS))

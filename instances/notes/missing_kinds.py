@@ -18,6 +18,7 @@ from ...models.snapshot import Snapshot
 from ..dump import resource
 
 _NOT_FOUND: Final = "each is treated as missing"
+# The owners by which default topology spreading groups pods.
 _SPREADING: Final = ("ReplicaSet", "StatefulSet", "ReplicationController")
 
 OWNERS: Final = (*_SPREADING, "DaemonSet", "Job")
@@ -50,6 +51,7 @@ def missing_kinds_for_pod(snapshot: Snapshot, key: str) -> list[str]:
 
 def _objects(snapshot: Snapshot, exempt: Collection[str]) -> Iterator[str]:
     references = _PodReferences(snapshot)
+    # Each kind, its objects in the input, whether a pod depends on it, and the effect of its absence.
     rows: tuple[tuple[str, Iterable[object], Callable[[Pod], bool], str], ...] = (
         ("PersistentVolumeClaim", snapshot.persistent_volume_claims, references.claims, _NOT_FOUND),
         ("PersistentVolume", snapshot.persistent_volumes, references.volumes, _NOT_FOUND),
@@ -122,7 +124,7 @@ class _PodReferences:
         self._templates = {item.key: item.spec.spec for item in snapshot.resource_claim_templates}
         # A release without composite groups ignores parent references.
         served = snapshot.feature_gates.known_to(snapshot.kube_version).enabled("CompositePodGroup")
-        self._parts = {
+        self._child_groups = {
             item.key for item in snapshot.pod_groups if served and item.spec.parent_composite_pod_group_name
         }
 
@@ -167,7 +169,7 @@ class _PodReferences:
     def parents(self, pod: Pod) -> bool:
         """Whether a pod's group names a parent, and the scheduler knows parents."""
         group = pod.spec.scheduling_group
-        return group is not None and f"{pod.namespace}/{group.pod_group_name}" in self._parts
+        return group is not None and f"{pod.namespace}/{group.pod_group_name}" in self._child_groups
 
     def _claims_of(self, pod: Pod) -> Iterator[PersistentVolumeClaim]:
         for volume in pod.spec.volumes:

@@ -9,13 +9,15 @@ from ...models.kubernetes.annotations import UNMODELLED_MARKS
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.snapshot import Snapshot
 
+# Unread kinds that can change placements, and unread kinds of jobs.
 _POLICIES: Final = frozenset((*SCHEDULING_KINDS, "NodeOverlay", "CapacityQuota", "ProvisioningRequest"))
 _JOBS: Final = frozenset(("SparkApplication", "TrainJob", "PodCliqueSet", "Workflow", "JobFlow"))
 
 
 def with_pod_count(text: str, pods: int, *, at_most: bool = False) -> str:
     """Append the number of affected pods to a note."""
-    return f"{text} ({'up to ' * at_most}{pods} pod{'s' * (pods != 1)})"
+    count = "1 pod" if pods == 1 else f"{pods} pods"
+    return f"{text} (up to {count})" if at_most else f"{text} ({count})"
 
 
 def ignored_kinds(snapshot: Snapshot) -> Iterator[str]:

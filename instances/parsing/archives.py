@@ -20,6 +20,7 @@ _CHUNK: Final = 1 << 16
 _DAMAGED: Final = (tarfile.TarError, zipfile.BadZipFile, zlib.error, EOFError, OSError, ValueError)
 
 _Members = Iterator[tuple[str, int, Callable[[], IO[bytes] | None]]]
+"""The files of an archive: each one's name, its size, and a function that opens it."""
 
 
 def is_manifest_name(name: str) -> bool:
@@ -103,7 +104,8 @@ def _tar_members(stream: IO[bytes], limit: int) -> _Members:
         # tarfile takes a bad header for the end. A complete archive ends in zeros; reading them also
         # verifies the gzip checksum.
         rest = iter(partial(archive.fileobj.read, _CHUNK), b"")
-        if {any(chunk) for chunk in rest} != {False}:
+        has_data = [any(chunk) for chunk in rest]
+        if not has_data or any(has_data):
             raise tarfile.ReadError
 
 

@@ -6,7 +6,7 @@ from typing import Final
 from ...models.errors import InputError
 
 GZIP: Final = b"\x1f\x8b"
-_WITH_HEADER: Final = 31
+_WITH_HEADER: Final = 31  # zlib's `wbits` for data with a gzip header
 _MIB: Final = 1 << 20
 _CHUNK: Final = 1 << 16
 _ALWAYS_ALLOWED: Final = 64 * _MIB

@@ -73,10 +73,11 @@ def single_document(file: str, content: bytes, expected: str) -> Any:
     return documents[0]
 
 
-_START = 4096
+_START = 4096  # the bytes that are examined to tell JSON from YAML
 _CHUNK = 1 << 20
 _SEPARATOR = re.compile(rb"^---[ \t]*\r?$", re.MULTILINE)
 _LOG_START = re.compile(rb"\n==== START logs for ([^\r\n]+ ====)")
+# UTF-16 without a byte order mark: ASCII characters that alternate with zero bytes.
 _UTF16 = re.compile(rb"\0?(?:[\t-~]\0){4}")
 _JSON = re.compile(rb'[\[{]\s*["{\[]')
 
@@ -97,7 +98,7 @@ def as_utf8(file: str, content: bytes) -> bytes:
     try:
         # Remove logs before the UTF-8 check, because they can hold any bytes.
         content = _without_logs(file, content if encoding == "utf-8" else content.decode(encoding).encode())
-        return content if _is_utf8(content) else content.decode().encode()
+        return content if _is_utf8(content) else content.decode().encode()  # raises, with the position
     except UnicodeDecodeError as error:
         raise InputError(file, "", "", f"is not valid UTF-8: byte {error.start} cannot be decoded") from None
 

@@ -2,6 +2,9 @@
 
 An unknown field keeps its name and loses its value, so that the loader can still report it. The same goes for
 a volume source whose contents no plugin reads.
+
+An *unread* field is one that the API defines but no model reads. An object is *stored* if it has fields that
+only an API server sets.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -58,7 +61,7 @@ def _prune(
     shape, unread = shape_of(model), UNREAD_FIELDS.get(model.__name__, ())
     result: dict[str, Any] = {}
     for field, value in raw.items():
-        if field not in shape.known:
+        if field not in shape.known:  # in a partly modelled custom resource, keep only likely misspellings
             if not shape.partial or shape.nearest(str(field)):
                 result[field] = [] if field in unread and value in ([], {}) else None
         elif field in unread and field not in _ALSO_READ:

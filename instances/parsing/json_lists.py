@@ -17,10 +17,11 @@ from .json_keys import may_have_lost_a_key, repeated_key
 MIN_SLICED_BYTES: Final = 1 << 20
 """Lists of at least this many bytes are read in slices."""
 
-_SLICE: Final = 1 << 14
+_SLICE: Final = 1 << 14  # the minimum length of a slice, in bytes
 _VALUE: Final = rb'(?:"[^"\\]*"|\{(?:[^{}"]|"[^"\\]*")*\})'
 # The prefix before a list's items: only scalar and flat members, so that the items belong to the list itself.
 _HEAD: Final = re.compile(rb'\s*\{\s*(?:"[^"\\]*"\s*:\s*' + _VALUE + rb'\s*,\s*)*"items"\s*:\s*\[')
+# The start of the first item: its indentation, that of its first key, and the key.
 _OPENING: Final = re.compile(rb'(\s*)\{(\s*)("[^"\\]*")')
 
 
@@ -69,11 +70,11 @@ def read_long_list(content: bytes, start: int, end: int) -> dict[str, Any] | Non
     last = content.rfind(b"]", start, end)
     if head is None or last < head.end():
         return None
-    shell = _parsed(content[start : head.end()] + content[last:end])
+    without_items = _parsed(content[start : head.end()] + content[last:end])
     items = _sliced(content, head.end(), last)
-    if not isinstance(shell, dict) or items is None:
+    if not isinstance(without_items, dict) or items is None:
         return None
-    return {**shell, "items": items}
+    return {**without_items, "items": items}
 
 
 def _sliced(content: bytes, start: int, end: int) -> LazyItems | None:

@@ -37,6 +37,7 @@ def read_json_documents(file: str, content: bytes, *, in_slices: bool = False) -
     InputError
         If one is not JSON, or a map in it holds a key twice.
     """
+    # Three attempts, cheapest first: split at line breaks, read as one document, and scan for the ends.
     try:
         return [_read_part(file, content, start, end, in_slices) for start, end in _document_spans(content)]
     except InputError:
@@ -139,8 +140,8 @@ def _error_at(file: str, place: str, text: str, position: int, message: str) -> 
 def _reason(error: orjson.JSONDecodeError) -> str:
     """Describe the problem and its remedy, if the parser's own message is insufficient."""
     text, position = error.doc, error.pos
-    signed = text[position - 1 : position] == "-"  # the parser is already past the character
-    word = _WORD.match(text, position - signed)
+    is_signed = text[position - 1 : position] == "-"  # the parser is already past the sign
+    word = _WORD.match(text, position - 1 if is_signed else position)
     if word:
         return f"{word[0]} is not a JSON number; write null or a finite number"
     number = _NUMBER.match(text, position)

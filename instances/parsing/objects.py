@@ -1,6 +1,9 @@
 """`Objects`: turn parsed documents into validated, typed objects.
 
 It flattens lists, recognises kinds, reports errors with their location, and rejects conflicting duplicates.
+
+An object is *stored* if it has fields that only an API server sets; the rules for creating objects do not
+apply to it. A *row* is a kind's entry in the table of operators' workload kinds.
 """
 
 from collections import Counter
@@ -78,7 +81,7 @@ class Objects:
     ) -> None:
         self._resubmit = resubmit
         self._job_templates: dict[str, dict[str, Any]] = {}
-        self._flows: list[tuple[str, str, dict[str, Any]]] = []
+        self._flows: list[tuple[str, str, dict[str, Any]]] = []  # Volcano JobFlows that await a template
         self._submitters: list[str] = []
         self._listener = listener
         self._on_object = on_object
@@ -91,9 +94,10 @@ class Objects:
         self._versions: dict[tuple[str, str], int] = {}
         self._changed: set[tuple[str, str]] = set()
         self.skipped: list[str] = []
-        self._by_key: dict[tuple[str, str], tuple[str, str, Any]] = {}
+        self._by_key: dict[tuple[str, str], tuple[str, str, Any]] = {}  # (kind, key) -> file, place, object
         self._generated: Counter[tuple[str, str]] = Counter()
         self._table = KindTable()
+        # Objects of unknown kinds that have containers, by kind and version, in case a WorkloadKind follows.
         self._undeclared: dict[tuple[str, str], list[tuple[str, str, dict[str, Any]]]] = {}
 
     def add_file(self, file: str, content: bytes) -> bool:
@@ -106,8 +110,9 @@ class Objects:
         InputError
             If a manifest is damaged; see `add`.
         """
-        member, has_manifests = isinstance(file, MemberName), False
-        foreign: tuple[Any, str] | None = None
+        member = isinstance(file, MemberName)
+        has_manifests = False
+        foreign: tuple[Any, str] | None = None  # the first document that is no manifest, and its place
         try:
             for number, document in enumerate(
                 read_documents(file, content, self._listener, in_slices=True), 1
@@ -275,10 +280,13 @@ class Objects:
         if version > before:
             self._versions[key] = version
         previous = self._by_key.get(key)
-        if previous is None or previous[2] == item:
-            return previous is None
+        if previous is None:
+            return True
+        previous_file, previous_place, previous_item = previous
+        if previous_item == item:
+            return False
         if not version or not before or version == before:
-            earlier = " ".join(part for part in previous[:2] if part)
+            earlier = " ".join(part for part in (previous_file, previous_place) if part)
             raise InputError(
                 file, title(item), "", f"conflicting definitions at {place} and in {earlier}; remove one"
             )
@@ -328,7 +336,9 @@ def _ignored_name(kind: str, version: str) -> str:
 def _has_containers(value: Any, depth: int = 10) -> bool:
     if isinstance(value, dict) and "containers" in value:
         return True
-    children = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
+    if not isinstance(value, (dict, list)):
+        return False
+    children = value.values() if isinstance(value, dict) else value
     return depth > 0 and any(_has_containers(child, depth - 1) for child in children)
 
 

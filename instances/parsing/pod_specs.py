@@ -36,7 +36,7 @@ class ValidSpecs:
             return None
         node_name = raw["spec"].get("nodeName")
         if node_name != spec.node_name:
-            if not stored and object_name(node_name):
+            if not stored and object_name(node_name):  # which returns the error in an invalid name
                 return None
             spec = spec.model_copy(update={"node_name": node_name})
         try:
@@ -56,13 +56,14 @@ def spec_key(raw: dict[str, Any], *, stored: bool) -> Hashable | None:
     spec, metadata, status = raw.get("spec"), raw.get("metadata"), raw.get("status") or {}
     if type(spec) is not dict or type(metadata) is not dict or type(status) is not dict:
         return None
-    if bound := "nodeName" in spec:
+    bound = "nodeName" in spec
+    if bound:
         if type(spec["nodeName"]) is not str or not spec["nodeName"]:
             return None
         spec = {**spec, "nodeName": ""}
     try:
         text = orjson.dumps(spec, option=orjson.OPT_PASSTHROUGH_DATETIME)
-        if b"atchLabelKeys" in text:  # the pod's labels are merged into its selectors
+        if b"atchLabelKeys" in text:  # (mis)matchLabelKeys merge the pod's labels into its selectors
             text += orjson.dumps(metadata.get("labels"))
     except orjson.JSONEncodeError:
         return None

@@ -10,6 +10,7 @@ from .documents import as_utf8
 
 # The most digits that always fit an int64.
 _DIGITS = 18
+# The heading is looked for among this many first lines.
 _HEADING_WITHIN = 20
 
 
@@ -85,8 +86,10 @@ def _column(cell: str) -> str:
 
 def _find_heading(lines: Sequence[str], columns: Sequence[str]) -> tuple[int, str]:
     """Return the line and delimiter that name the most columns; spreadsheets put titles above the heading."""
-    return max(
-        ((row, delimiter) for row in range(min(len(lines), _HEADING_WITHIN)) for delimiter in ",;\t"),
-        key=lambda choice: len({*map(_column, lines[choice[0]].split(choice[1]))} & {*columns}),
-        default=(0, ","),
-    )
+
+    def columns_named(choice: tuple[int, str]) -> int:
+        row, delimiter = choice
+        return len({*map(_column, lines[row].split(delimiter))} & {*columns})
+
+    choices = ((row, delimiter) for row in range(min(len(lines), _HEADING_WITHIN)) for delimiter in ",;\t")
+    return max(choices, key=columns_named, default=(0, ","))

@@ -14,7 +14,7 @@ import re
 import struct
 from collections.abc import Mapping
 from functools import lru_cache
-from math import inf, isfinite
+from math import inf, isfinite, isnan
 from typing import Any, Final
 
 from ...models.kubernetes.quantity import SpelledFloat
@@ -29,6 +29,7 @@ _KEYWORDS: Final[Mapping[str, Any]] = {
     **dict.fromkeys(("-.inf", "-.Inf", "-.INF"), -inf),
     **dict.fromkeys((".nan", ".NaN", ".NAN"), float("nan")),
 }
+# The first characters of all scalars that may be something other than a string.
 _NOT_TEXT: Final = frozenset("yYnNtTfFoO~.+-0123456789")
 # The library has a second pass for binary numbers, which also accepts a sign after `0b`.
 _INTEGER: Final = re.compile(
@@ -145,8 +146,10 @@ def _parse_integer(text: str) -> int | None:
 
 def _format_float32(value: float) -> str:
     """Format a float as Go's `FormatFloat(value, 'g', -1, 32)` does."""
-    if value != value or abs(value) > _LARGEST_SINGLE:
-        return ".nan" if value != value else ".inf" if value > 0 else "-.inf"
+    if isnan(value):
+        return ".nan"
+    if abs(value) > _LARGEST_SINGLE:
+        return ".inf" if value > 0 else "-.inf"
     single = _to_float32(value)
     candidates = (f"{single:.{digits}e}" for digits in range(9))
     mantissa, exponent = next(text for text in candidates if _to_float32(float(text)) == single).split("e")

@@ -1,5 +1,7 @@
 """Derive the Jobs and pods that a CronJob or a workflow would submit first.
 
+`row` is the kind's entry in the table of workload kinds. In a field path, `|` separates alternatives.
+
 Sources: Argo Workflows' field reference; volcano pkg/controllers/jobflow.
 """
 
@@ -42,12 +44,18 @@ def submitted_by(raw: Raw, row: WorkloadKindSpec, job_templates: Mapping[str, Ra
 
 
 def _named(child: Raw, name: str, parent: Raw) -> Raw:
-    marks = {field: map_at(child, f"metadata.{field}") for field in ("labels", "annotations")}
+    """Return a submitted object with a name, its labels and annotations, and a namespace."""
+    labels_and_annotations = {
+        field: map_at(child, f"metadata.{field}") for field in ("labels", "annotations")
+    }
     namespace = value_at(child, "metadata.namespace") or value_at(parent, "metadata.namespace")
-    return child | {"metadata": {"name": name, **marks} | ({"namespace": namespace} if namespace else {})}
+    return child | {
+        "metadata": {"name": name, **labels_and_annotations} | ({"namespace": namespace} if namespace else {})
+    }
 
 
 def _parameters(raw: Any, path: str, prefix: str) -> dict[str, str]:
+    """Return an Argo parameter list as variables, each named `prefix.name`."""
     return {
         f"{prefix}.{value_at(item, 'name')}": str(value)
         for _, _, item in entries_at(raw, path)
@@ -77,6 +85,7 @@ class _Workflow:
         self._globals |= _parameters(raw, "spec.arguments.parameters", "inputs.parameters")
 
     def first_objects(self, name: object, arguments: Mapping[str, str], depth: int = 0) -> Iterator[Raw]:
+        """Yield the pods and objects that a template starts at once, without waiting for another step."""
         self._steps += 1
         if depth > _MAX_DEPTH or self._steps > _MAX_STEPS:
             limits = f"{_MAX_STEPS} steps and {_MAX_DEPTH} levels"
@@ -116,6 +125,7 @@ class _Workflow:
 
 
 def _copies(step: Any) -> int:
+    """Return how many times a step runs; 0 if that is known only at run time."""
     if value_at(step, "when|withParam"):
         return 0
     if value_at(step, "withSequence"):

@@ -34,6 +34,7 @@ class NewestTimestamp:
         """Look for timestamps in a raw object, outside its labels, annotations and templates."""
         for key, item in value.items() if type(value) is dict else enumerate(value):
             if type(item) is str:
+                # A cheap test for the form of a timestamp; this loop sees every string of the input.
                 if (
                     len(item) >= _SHORTEST
                     and item[10] == "T"

@@ -124,6 +124,9 @@ class Shape:
         The model that reads the part.
     known : frozenset of str
         The names of all fields.
+    partial : bool
+        Whether the model has only some of the fields, as for a custom resource. Only likely misspellings are
+        then reported.
     parts : dict
         The fields that hold nested parts, by name.
     checked : dict

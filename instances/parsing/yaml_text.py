@@ -20,6 +20,7 @@ from .scalars import key, plain, tagged
 
 # The number of parser events between two progress reports.
 _PROGRESS_INTERVAL: Final = 1 << 14
+# The allowed share of values that come from aliases falls linearly between these document sizes, in values.
 _SMALL_DOCUMENT: Final = 400_000
 _LARGE_DOCUMENT: Final = 4_000_000
 _SMALL_ALIAS_RATIO: Final = 0.99
@@ -76,9 +77,9 @@ class _DocumentBuilder:
         self._event: Callable[[], Any] = parser.get_event
         self._report_position = report_position
         self._anchors: dict[str, Any] = {}
-        self._sizes: dict[str, int] = {}
-        self._read = 0
-        self._repeated = 0
+        self._sizes: dict[str, int] = {}  # the number of values under each anchor
+        self._read = 0  # the values that are written in the file
+        self._repeated = 0  # the values that aliases stand for
 
     def value(self) -> Any:
         """Read the whole document."""
@@ -116,10 +117,10 @@ class _DocumentBuilder:
             raise yaml.MarkedYAMLError(problem=str(error), problem_mark=event.start_mark) from None
 
     def _alias(self, event: Any) -> Any:
-        value = self._anchors.get(event.anchor, self)
-        if value is self:
+        if event.anchor not in self._anchors:
             problem = f"the alias *{event.anchor} refers to an undefined anchor"
             raise yaml.MarkedYAMLError(problem=problem, problem_mark=event.start_mark)
+        value = self._anchors[event.anchor]
         if value is _UNFINISHED:
             raise yaml.MarkedYAMLError(problem="a recursive alias", problem_mark=event.start_mark)
         self._repeated += self._sizes[event.anchor]

@@ -208,9 +208,11 @@ def check_event_targets(
             raise section.error(field, f"no initial or added node has the label {label}")
         if not isinstance(action, (Cordon, Drain)) or action.node in node_names:
             continue
-        ordered = re.fullmatch(r"(.+)-\d+", action.node)
-        if ordered is None or ordered[1] not in groups:
-            field = "drain" if isinstance(action, Drain) else "cordon" if action.on else "uncordon"
+        numbered = re.fullmatch(r"(.+)-\d+", action.node)  # the autoscaler names its nodes <group>-<number>
+        if numbered is None or numbered[1] not in groups:
+            field = "drain"
+            if isinstance(action, Cordon):
+                field = "cordon" if action.on else "uncordon"
             raise section.error(
                 field, f"there is no node {action.node!r} in the cluster, and no event adds it"
             )

@@ -1,4 +1,7 @@
-"""Prepare a scenario for the gangs of Kueue, Volcano, KAI, coscheduling and Jobs."""
+"""Prepare a scenario for the gangs of Kueue, Volcano, KAI, coscheduling and Jobs.
+
+Such gangs are translated into pod groups (`instances.gangs`), and again whenever objects arrive.
+"""
 
 from collections.abc import Collection, Iterator
 from dataclasses import replace
@@ -35,6 +38,7 @@ def with_gangs(scenario: Scenario) -> Scenario:
 
 
 def _schedulers(item: KubeObject) -> Iterator[str]:
+    """Yield the scheduler names of an object's pods, if it belongs to a gang system."""
     if isinstance(item, VolcanoJob):
         yield item.spec.scheduler_name or "volcano"
     elif isinstance(item, KueueWorkload):
@@ -48,8 +52,8 @@ def _schedulers(item: KubeObject) -> Iterator[str]:
 def _translate(snapshot: Snapshot, arrived: Collection[KubeObject]) -> Snapshot:
     """Translate again, releasing the held pods whose gang is now complete."""
     pods = (
-        with_spec(pod, scheduling_gates=tuple(gate for gate in gates if gate != HELD))
-        if HELD in (gates := pod.spec.scheduling_gates)
+        with_spec(pod, scheduling_gates=tuple(gate for gate in pod.spec.scheduling_gates if gate != HELD))
+        if HELD in pod.spec.scheduling_gates
         else pod
         for pod in snapshot.pods
     )

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     ClusterLoader = Callable[[FeatureGates], Snapshot]
     """Reads a cluster for a scheduler with these gates off."""
 
+# By default a scenario with a trace runs this long after the trace's last event.
 _AFTER_A_TRACE: Final = 60 * SECOND
 
 

@@ -45,10 +45,12 @@ def apply_changes(snapshot: Snapshot, change_set: ChangeSet) -> ChangedCluster:
             action = next(iter(change.document()))
             raise KubestowError(f"{change_set.name}: changes[{number}]: {action}: {error}") from None
     changed = with_started_rollouts(snapshot, changed)
-    requeued = changed.snapshot.custom_resources is not snapshot.custom_resources
-    if requeued or any(
+    # New queues, pods or profiles change other systems' gangs. Otherwise only new nodes need translating.
+    queues_changed = changed.snapshot.custom_resources is not snapshot.custom_resources
+    pods_or_profiles_changed = any(
         isinstance(item, changes.ScaleWorkload | changes.UseProfile) for item in change_set.changes
-    ):
+    )
+    if queues_changed or pods_or_profiles_changed:
         return replace(changed, snapshot=retranslated(changed.snapshot))
     return replace(changed, snapshot=with_cards(with_tier_labels(changed.snapshot)))
 

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
     from ...models.inputs.changes import ChangedCluster, Patch, SetField
 
+# One part of a path: a name, in which a backslash escapes a character, and any list indices after it.
 _PART: Final = re.compile(r"((?:\\.|[^.\[\]\\])+)((?:\[\d+\])*)(?:\.|$)")
 _TEMPLATED: Final = ("ReplicaSet", "Deployment", "StatefulSet", "Job", "DaemonSet")
 

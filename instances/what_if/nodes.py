@@ -1,6 +1,8 @@
-"""Adding, removing and cordoning nodes.
+"""Add, remove and cordon nodes, for `kubestow what-if`.
 
-A new node comes from the node factory, with the devices and volume limits of its template.
+A new node comes from the node factory, with the devices and volume limits of its template. Each pod of a
+removed node has a *fate*: `again` if its controller recreates it, `lost` if nothing does, and `removed` if it
+is no longer wanted, like a DaemonSet's pod.
 
 Source: kubernetes pkg/controller/podgc.
 """
@@ -175,9 +177,9 @@ def add(
         raise KubestowError(f"cannot add {change.count} nodes; the count must be from 1 to {MAX_NEW_NODES}")
     snapshot = changed.snapshot
     used_names = {*changed.lost_nodes, *(node.name for node in snapshot.nodes)}
-    free = (name for k in count(1) if (name := f"{group}-new-{k}") not in used_names)
+    unused_names = (name for k in count(1) if (name := f"{group}-new-{k}") not in used_names)
     factory = NodeFactory(source, original.nodes)
-    copies = [_NodeCopy(template, source, name) for name in islice(free, change.count)]
+    copies = [_NodeCopy(template, source, name) for name in islice(unused_names, change.count)]
     return replace(
         changed,
         snapshot=replace(

@@ -54,6 +54,7 @@ def outage(changed: ChangedCluster, change: Outage) -> ChangedCluster:
 
 
 def _never_evicted(pod: Pod) -> bool:
+    """Whether a pod stays on an unreachable node: a daemon, a mirror pod, or one that tolerates it."""
     matching = (
         item
         for item in pod.spec.tolerations

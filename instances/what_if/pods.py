@@ -1,4 +1,8 @@
-"""Delete pods immediately, like `kubectl delete --grace-period=0 --force`."""
+"""Delete a pod for `kubestow what-if`, immediately, like `kubectl delete --grace-period=0 --force`.
+
+The pod's *fate* is `again` if its controller recreates it, `lost` if nothing does, and `removed` if it is no
+longer wanted.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,8 @@ def delete(changed: ChangedCluster, change: DeletePod) -> ChangedCluster:
     pod: Pod = find(changed.snapshot, change.pod, ("Pod",))
     fate, keys = fate_of(pod), frozenset({pod.key})
     if fate == "again" and (reason := not_replaced(changed.snapshot, [pod]).get(pod.key)):
-        fate, changed = "lost", replace(changed, notes=(*changed.notes, f"{pod.key} is lost: {reason}"))
+        fate = "lost"
+        changed = replace(changed, notes=(*changed.notes, f"{pod.key} is lost: {reason}"))
     removed = frozenset[str]() if fate == "again" else keys
     new = tuple(key for key in changed.new_pods if key not in removed)
     changed = replace(changed, snapshot=without_pods(changed.snapshot, removed, keys - removed), new_pods=new)

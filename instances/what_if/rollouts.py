@@ -22,13 +22,15 @@ def with_started_rollouts(before: Snapshot, changed: ChangedCluster) -> ChangedC
     """Record the rollouts to simulate, and add a note for each edit that starts none."""
     after, notes = changed.snapshot, list(changed.notes)
     originals = {(item.kind, item.key): item for item in rolling_workloads(before)}
-    rollouts: dict[tuple[str, str], frozenset[str]] = {}
+    rollouts: dict[tuple[str, str], frozenset[str]] = {}  # by workload, the pods that are up to date
     for item in filter(rolls_out, rolling_workloads(after)):
-        original = originals.get(key := (item.kind, item.key), item)
-        if key in after.original_templates:
+        key = (item.kind, item.key)
+        original = originals.get(key, item)
+        if key in after.original_templates:  # its template was edited, so every pod is outdated
             rollouts[key] = frozenset()
         elif _strategy(item) != _strategy(original):
             pods = active_pods(before, original)
+            # Whether the new strategy updates pods that the old one held back, as below a partition.
             released = any(updates_pod(item, pod) and not updates_pod(original, pod) for pod in pods)
             if not released and len(set(map(revision_of, pods))) < 2:
                 continue

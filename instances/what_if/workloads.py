@@ -90,12 +90,14 @@ class _WorkloadMembers:
     def __init__(self, snapshot: Snapshot, item: KubeObject) -> None:
         self._item = item
         self._deployment = isinstance(item, Deployment)
-        self._sets = {
-            each.name: (owner.kind, owner.name) == (item.kind, item.name) if owner is not None else False
-            for each in snapshot.replica_sets
-            if each.namespace == item.namespace
-            for owner in [each.metadata.controller]
-        }
+        self._sets: dict[str, bool] = {}  # whether the workload owns each ReplicaSet of its namespace
+        for each in snapshot.replica_sets:
+            if each.namespace == item.namespace:
+                owner = each.metadata.controller
+                self._sets[each.name] = owner is not None and (owner.kind, owner.name) == (
+                    item.kind,
+                    item.name,
+                )
 
     def __contains__(self, pod: Pod) -> bool:
         owner, item = pod.metadata.controller, self._item
@@ -105,6 +107,7 @@ class _WorkloadMembers:
             return True
         if not self._deployment or owner.kind != "ReplicaSet":
             return False
+        # A ReplicaSet that is not in the input is recognised by its name, <deployment>-<hash>.
         prefix = f"{item.name}-"
         name_matches = owner.name.startswith(prefix) and "-" not in owner.name.removeprefix(prefix)
         return self._sets.get(owner.name, name_matches)

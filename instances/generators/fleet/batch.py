@@ -25,7 +25,8 @@ def build_batch(fleet: FleetBuilder, nodes: int) -> None:
     capacity = fleet.free_capacity()
     while fleet.utilisation(capacity) < _UTILISATION:
         fleet.add_running(*_draw_job(fleet))
-    demand = 2 * fleet.free_capacity()[0]
+    free_cpu, _ = fleet.free_capacity()
+    demand = 2 * free_cpu
     while demand > 0:
         job, parallelism = _draw_job(fleet)
         fleet.add_pending(job, parallelism)

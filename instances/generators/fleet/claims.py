@@ -34,7 +34,8 @@ def add_volume(objects: ObjectList, node: Node, *, local: bool) -> Manifest:
 
 def add_volume_claims(objects: ObjectList, workload: Workload, pod: Manifest, node: Node | None) -> None:
     """Add and mount a pod's claims. A zonal volume outlives a lost node; a local one does not."""
-    for number in range(workload.zonal_volumes + workload.local_volume):
+    n_claims = workload.zonal_volumes + (1 if workload.local_volume else 0)
+    for number in range(n_claims):
         name = f"data{number}-{pod['metadata']['name']}"
         spec = {
             "storageClassName": "local" if workload.local_volume else "zonal",
@@ -49,7 +50,7 @@ def add_volume_claims(objects: ObjectList, workload: Workload, pod: Manifest, no
         if node is None:
             continue
         volume = node.free_disks.pop() if workload.local_volume else add_volume(objects, node, local=False)
-        if volume:
+        if volume:  # empty for a disk of a lost node
             _bind(claim, volume)
 
 

@@ -22,6 +22,7 @@ def build_ml(fleet: FleetBuilder, nodes: int) -> None:
     for name, value in _PRIORITIES.items():
         fleet.add_priority_class(name, value)
     racks = _add_racks(fleet, nodes)
+    # Running gangs, then inference servers, then filler Jobs for the remaining GPUs, then pending gangs.
     for _ in range(nodes // 7):
         _add_gang(fleet, racks, running=True)
     for number in range(nodes // 3):
@@ -68,6 +69,7 @@ def _add_racks(fleet: FleetBuilder, nodes: int) -> list[list[Node]]:
 def _draw_workload(fleet: FleetBuilder, kind: str, priority: str, gpus: int, shared_gib: int = 0) -> Workload:
     choice = fleet.rng.choice
     pool = "shared" if shared_gib else choice(("h100", "h100", "a100"))
+    # Requests grow with the number of whole GPUs. The values after `or` are for a shared GPU.
     cpu = choice((4000, 6000, 7500)) * gpus or 50 * shared_gib
     memory = choice((48, 64, 96)) * 1024 * gpus or 8192
     namespace, name = f"team-{fleet.rng.randrange(12)}", f"{priority}-{len(fleet.objects)}"

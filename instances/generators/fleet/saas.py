@@ -1,4 +1,7 @@
-"""The fleet shape `saas`: many small tenants on mixed nodes, just after one of three zones is lost."""
+"""The fleet shape `saas`: many small tenants on mixed nodes, just after one of three zones is lost.
+
+Each tenant has a subscription *plan*, which is also its PriorityClass.
+"""
 
 from __future__ import annotations
 

@@ -14,7 +14,10 @@ from ..devices import SHARING
 
 
 class Pool(NamedTuple):
-    """A node pool, in millicores and MiB. Every role except `apps` is also a taint."""
+    """A node pool. `share` is its share of all nodes; capacities are per node, in millicores and MiB.
+
+    `role` names the workloads that it runs. Every role except `apps` is also a taint.
+    """
 
     name: str
     share: float
@@ -41,7 +44,9 @@ DISKS_PER_NODE: Final = 25
 HOST_SKEW: Final = 2
 
 _NODES_PER_RACK: Final = 4
+# The number of nodes that are sampled for each replica.
 _CANDIDATES: Final = 12
+# The millicores and MiB of each DaemonSet's pods.
 _DAEMONS: Final = {
     "proxy": (100, 128),
     "cni": (50, 64),
@@ -71,7 +76,7 @@ _EXPERIMENTAL: Final = ("fallback", "guard", "composite")
 
 @dataclass(eq=False)
 class Node:
-    """A node and the resources in use on it."""
+    """A node. `used` counts its resources in use, and also its pods by app name and by `port-N`."""
 
     name: str
     pool: Pool
@@ -150,6 +155,7 @@ class ClusterLayout:
     def __init__(self, seed: int, nodes: int, situation: str, density: float, experimental: float) -> None:
         self.rng = rng = random.Random(f"production/{nodes}/{seed}")
         self.sharing = rng.choices(SHARING, (1, density, density))[0]
+        # The probability that an app has each feature.
         self._mix = {name: density * k * rng.uniform(0, 2) for name, k in (_FEATURES | _GPU_FEATURES).items()}
         self._mix |= dict.fromkeys(_EXPERIMENTAL, experimental)
         self.nodes: list[Node] = []
@@ -255,6 +261,7 @@ class ClusterLayout:
                 remaining -= size * app.gpus
 
     def _steady(self) -> None:
+        """Scale a few services up, and add some pods that are large or too large for any node."""
         services = [app for app in self.apps if app.role and not app.gpus]
         for app in self.rng.sample(services, min(len(services), 4 + len(self.nodes) // 100)):
             app.scale_up(self.rng.randint(1, 2))
@@ -262,6 +269,7 @@ class ClusterLayout:
         self.apps.append(App("huge", "platform", "ReplicaSet", "apps", "normal", 4000, 65_536).scale_up(1))
 
     def _surge(self) -> None:
+        """Scale services up, to at most double, until they request 80 % of the free CPU."""
         for role in ("apps", "data"):
             remaining = int(0.8 * sum(node.free_cpu for node in self._nodes_of(role)))
             growing = [app for app in self.apps if app.role == role and app.priority != "batch"]
@@ -271,6 +279,7 @@ class ClusterLayout:
                 remaining -= count * app.cpu
 
     def _gpu_burst(self) -> None:
+        """Add pending gangs that request half of all GPUs."""
         remaining = sum(node.pool.gpus for node in self.nodes) // 2
         while remaining > 0:
             size, gpus = self.rng.choice(((2, 1), (4, 1), (2, 2), (4, 2), (2, 4), (2, 8)))
