@@ -57,8 +57,9 @@ def conditions_of(
         caveats += [Caveat(f"not modelled: {key}") for key in sorted(marks)]
         if pod.key in gated_peers:
             caveats.append(Caveat(GATED_MEMBER, "placed"))
-        for cause, verdict in caveats:
-            if placed is None or verdict in ("any", "placed" if placed else "pending"):
+        actual_verdict = "placed" if placed else "pending"
+        for cause, affected_verdict in caveats:
+            if placed is None or affected_verdict in ("any", actual_verdict):
                 pods.setdefault(cause, {})[pod.key] = None
     return tuple(VerdictCondition(cause=cause, pods=tuple(keys)) for cause, keys in pods.items())
 
@@ -70,21 +71,23 @@ def peers_of_gated_members(snapshot: Snapshot) -> set[str]:
     """Return the ungated pending pods whose group, or tree of groups, has a gated member."""
     if snapshot.kube_version < KubeVersion.V1_37 or not snapshot.pod_groups:
         return set()
-    units = {
-        item.key: (item.namespace, ref.workload_name)
-        if (ref := item.spec.workload_ref) and item.spec.parent_composite_pod_group_name
-        else item.key
-        for item in snapshot.pod_groups
-        if not item.spec.translated_from
-    }
-    members = [
-        (units.get(f"{pod.namespace}/{group.pod_group_name}"), pod)
-        for pod in snapshot.pods
-        if (group := pod.spec.scheduling_group)
-        and not (pod.spec.node_name or pod.is_terminal or pod.is_terminating)
-    ]
-    gated = {unit for unit, pod in members if unit and pod.spec.scheduling_gates}
-    return {pod.key for unit, pod in members if unit in gated and not pod.spec.scheduling_gates}
+    # A tree of groups is identified by its Workload. A group without a parent is a tree by itself.
+    tree_of: dict[str, tuple[str, str] | str] = {}
+    for group in snapshot.pod_groups:
+        spec = group.spec
+        if spec.translated_from:
+            continue
+        if spec.workload_ref and spec.parent_composite_pod_group_name:
+            tree_of[group.key] = (group.namespace, spec.workload_ref.workload_name)
+        else:
+            tree_of[group.key] = group.key
+    pending_members = []
+    for pod in snapshot.pods:
+        reference = pod.spec.scheduling_group
+        if reference and not (pod.spec.node_name or pod.is_terminal or pod.is_terminating):
+            pending_members.append((tree_of.get(f"{pod.namespace}/{reference.pod_group_name}"), pod))
+    gated_trees = {tree for tree, pod in pending_members if tree and pod.spec.scheduling_gates}
+    return {pod.key for tree, pod in pending_members if tree in gated_trees and not pod.spec.scheduling_gates}
 
 
 def group_settings(profile: KubeSchedulerProfile) -> Iterator[str]:

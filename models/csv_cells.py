@@ -2,6 +2,8 @@
 
 import re
 
+# The start of a formula. Apostrophes before it match too, so that text which already starts with one gets
+# another, and `text_of` can always remove exactly one.
 _FORMULA = re.compile(r"'*(?:[\t\r\n]|\s*[=+@-])")
 
 

@@ -1,4 +1,4 @@
-"""Union-find."""
+"""A union-find structure, for grouping items that are connected directly or through others."""
 
 
 class DisjointSets:

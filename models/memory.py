@@ -33,6 +33,7 @@ def bulk_allocation() -> Iterator[None]:
             yield
         finally:
             if was_enabled and not gc.get_freeze_count():
+                # Freezing and unfreezing moves every object to the oldest generation without a collection.
                 gc.freeze()
                 gc.unfreeze()
 

@@ -2,6 +2,10 @@
 
 Models are frozen; ``model_dump(by_alias=True)`` is the output of `kubestow solve -o json`. Every value is
 reported with its bound (`Tier`).
+
+The objective is a list of *tiers* that are compared in order, such as the number of pods placed at each
+priority. *Greedy* is the reproduction of kube-scheduler, which serves as the baseline. The documents of
+`kubestow compare`, which contain plans, are defined here too.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ class _AffectedObject(PlanModel):
     """An object that a plan affects; empty fields are omitted from the document."""
 
     @model_serializer(mode="wrap")
-    def _without_nothing(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
+    def _omit_empty_fields(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
         return {name: value for name, value in write(self).items() if value}
 
 

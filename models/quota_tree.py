@@ -65,7 +65,7 @@ class Quota:
 
 def quota_name(owner: str, resource: str, flavor: str = "") -> str:
     """Return the name of a quota."""
-    return f"{resource}{f' ({flavor})' if flavor else ''} in {owner}"
+    return f"{resource} ({flavor}) in {owner}" if flavor else f"{resource} in {owner}"
 
 
 class QuotaUsage:
@@ -92,10 +92,11 @@ class QuotaUsage:
         """Add amounts; a negative `times` releases them."""
         for name, amount in amounts:
             change = times * amount
-            for step in self.path(name):
-                lent = self.usage[step] - self.quotas[step].retained
-                self.usage[step] += change
-                change = max(lent + change, 0) - max(lent, 0)
+            for quota_on_path in self.path(name):
+                excess = self.usage[quota_on_path] - self.quotas[quota_on_path].retained
+                self.usage[quota_on_path] += change
+                # The parent sees only the part of the change that is above the retained amount.
+                change = max(excess + change, 0) - max(excess, 0)
 
     def headrooms(self, name: str) -> Iterator[tuple[str, int]]:
         """Yield each limited quota from `name` up to the root, with the most that it allows `name` to take.
@@ -104,18 +105,18 @@ class QuotaUsage:
         amount may be negative: as in Kueue, an exceeded quota reduces what its descendants retain.
         """
         unused = 0
-        for step in self.path(name):
-            quota, usage = self.quotas[step], self.usage[step]
+        for quota_on_path in self.path(name):
+            quota, usage = self.quotas[quota_on_path], self.usage[quota_on_path]
             if quota.limit is not None:
-                yield step, unused + quota.limit - usage
+                yield quota_on_path, unused + quota.limit - usage
             unused += max(quota.retained - usage, 0)
 
     def exceeded(self, amounts: Iterable[tuple[str, int]]) -> tuple[str, int] | None:
         """Return the first quota that one of these amounts would exceed, with that amount."""
         for name, amount in amounts:
-            for step, headroom in self.headrooms(name):
+            for quota_on_path, headroom in self.headrooms(name):
                 if amount > headroom:
-                    return step, amount
+                    return quota_on_path, amount
         return None
 
     def available(self, name: str) -> int | None:

@@ -21,8 +21,14 @@ _TOKEN: Final = re.compile(r"[ \t\r\n]*(==|!=|[=!(),<>]|[^ \t\r\n=!(),<>]+)")
 _SIGNS: Final = frozenset({"==", "!=", "=", "!", "(", ")", ",", "<", ">"})
 _END: Final = ""
 
-_EXACT: Final[dict[str, NodeOperator]] = {"=": "In", "==": "In", "!=": "NotIn", ">": "Gt", "<": "Lt"}
-_SETS: Final[dict[str, NodeOperator]] = {"in": "In", "notin": "NotIn"}
+_SINGLE_VALUE_OPERATORS: Final[dict[str, NodeOperator]] = {
+    "=": "In",
+    "==": "In",
+    "!=": "NotIn",
+    ">": "Gt",
+    "<": "Lt",
+}
+_SET_OPERATORS: Final[dict[str, NodeOperator]] = {"in": "In", "notin": "NotIn"}
 
 
 def parse_selector(text: str) -> CompiledSelector:
@@ -64,7 +70,8 @@ class _Parser:
 
     def _unexpected(self, expected: str) -> ValueError:
         token = self._peek()
-        return ValueError(f"found {f'{token!r}' if token else 'the end'} but expected {expected}")
+        found = "the end" if token == _END else repr(token)
+        return ValueError(f"found {found} but expected {expected}")
 
     def _requirement(self) -> Requirement:
         absent = self._peek() == "!"
@@ -74,12 +81,12 @@ class _Parser:
         if absent or self._peek() in (",", _END):
             return requirement(key, "DoesNotExist" if absent else "Exists")
         sign = self._peek()
-        if sign in _EXACT:
+        if sign in _SINGLE_VALUE_OPERATORS:
             self._take()
-            return self._exact(key, _EXACT[sign])
-        if sign in _SETS:
+            return self._single_value_requirement(key, _SINGLE_VALUE_OPERATORS[sign])
+        if sign in _SET_OPERATORS:
             self._take()
-            return requirement(key, _SETS[sign], tuple(self._values()))
+            return requirement(key, _SET_OPERATORS[sign], tuple(self._values()))
         raise self._unexpected("one of =, ==, !=, in, notin, <, >")
 
     def _key(self) -> str:
@@ -90,7 +97,7 @@ class _Parser:
             raise ValueError(f"a label key {problem}")
         return key
 
-    def _exact(self, key: str, operator: NodeOperator) -> Requirement:
+    def _single_value_requirement(self, key: str, operator: NodeOperator) -> Requirement:
         value = "" if self._peek() in (",", _END) else self._value()
         if operator in ("Gt", "Lt") and int64(value) is None:
             raise ValueError(f"{key} must be compared with an integer, not {value!r}")

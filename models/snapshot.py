@@ -142,9 +142,16 @@ class Snapshot:
     quotas: tuple[Quota, ...] = ()
 
 
-OBJECT_FIELDS: Final[Mapping[type[KubeObject], str]] = {
-    model: name
-    for name, hint in get_type_hints(Snapshot).items()
-    if get_origin(hint) is tuple and (model := get_args(hint)[0]) not in (str, CustomResource, Quota)
-}
+def _object_fields() -> dict[type[KubeObject], str]:
+    """Find the fields of `Snapshot` whose type is `tuple[Kind, ...]` for a built-in kind."""
+    names = {}
+    for name, hint in get_type_hints(Snapshot).items():
+        if get_origin(hint) is tuple:
+            item_type = get_args(hint)[0]
+            if item_type not in (str, CustomResource, Quota):
+                names[item_type] = name
+    return names
+
+
+OBJECT_FIELDS: Final[Mapping[type[KubeObject], str]] = _object_fields()
 """The field of a snapshot that holds each built-in kind."""

@@ -1,6 +1,7 @@
 """The names of the objective's tiers, their direction (max or min) and their order of importance.
 
-The objective is lexicographic: each tier outweighs all later ones (docs/model.md).
+The objective is lexicographic: each tier outweighs all later ones (docs/model.md). A *level* is a pod
+priority together with its tiers, such as `scheduled[priority=100]`.
 """
 
 from __future__ import annotations
@@ -14,10 +15,13 @@ ASKED = "asked"
 #: How many pending pods of `Snapshot.kept` are placed; precedes `ASKED`.
 KEPT = "kept"
 
+#: Minimised tiers of preferences: the excess skew of spread constraints that fell back, the ranks of chosen
+#: device alternatives, the expected group members without room, and a group's extra topology domains.
 FALLBACK = "fallback"
 FIRST_AVAILABLE = "firstAvailable"
 DESIRED_COUNT = "desiredCount"
 PREFERRED_TOPOLOGY = "preferredTopology"
+#: How well the placed pods' soft constraints are met (max), with `--prefer scores`.
 SCORES = "scores"
 
 #: Tiers of moves (docs/rebalance.md): nodes that are freed (max), the price of the others (min), pods that
@@ -72,10 +76,11 @@ _MINIMISED = (
 
 def sense_of(name: str) -> Literal["max", "min"] | None:
     """Return whether a tier is maximised or minimised; None if the name is unknown."""
-    match = OF_LEVEL.fullmatch(name)
-    if name in _MAXIMISED or (match is not None and match[1] in ("weight", "scheduled")):
+    if match := OF_LEVEL.fullmatch(name):
+        return "max" if match[1] in ("weight", "scheduled") else "min"
+    if name in _MAXIMISED:
         return "max"
-    return "min" if name in _MINIMISED or match is not None else None
+    return "min" if name in _MINIMISED else None
 
 
 _ORDER_WITHIN_LEVEL = ("weight", "scheduled", "violations", "evicted")

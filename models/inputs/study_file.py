@@ -260,9 +260,9 @@ class OwnScheduler(StudyPart):
 
 def _scheduler(value: Any) -> Any:
     """Validate one alternative only, so that an error names the right field."""
-    return TypeAdapter(OwnScheduler if isinstance(value, dict | OwnScheduler) else Scheduler).validate_python(
-        value
-    )
+    if isinstance(value, dict | OwnScheduler):
+        return TypeAdapter(OwnScheduler).validate_python(value)
+    return TypeAdapter(Scheduler).validate_python(value)
 
 
 class StudyFile(StudyPart):
@@ -295,17 +295,21 @@ class StudyFile(StudyPart):
     @model_validator(mode="before")
     @classmethod
     def _few_seeds(cls, data: Any) -> Any:
-        """Refuse counts that are too large together, before any is expanded."""
+        """Refuse too many seeds in total, before each source's count is expanded to a list of seeds."""
         sources = data.get("instances") if isinstance(data, dict) else None
-        counts = [s.get("seeds") for s in sources if isinstance(s, dict)] if isinstance(sources, list) else []
-        if (total := sum(count for count in counts if isinstance(count, int))) > MAX_RUNS:
+        if not isinstance(sources, list):
+            return data
+        counts = [source.get("seeds") for source in sources if isinstance(source, dict)]
+        total = sum(count for count in counts if isinstance(count, int))
+        if total > MAX_RUNS:
             raise ValueError(f"instances: must have at most {MAX_RUNS} seeds in total, not {total}")
         return data
 
     @property
     def runs_per_instance(self) -> int:
         """The number of runs of each instance."""
-        return len(self.variants) * sum(len(self.seeds) if s == "optimal" else 1 for s in self.schedulers)
+        runs_per_variant = sum(len(self.seeds) if item == "optimal" else 1 for item in self.schedulers)
+        return len(self.variants) * runs_per_variant
 
     @model_validator(mode="after")
     def _each_once(self) -> Self:

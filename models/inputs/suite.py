@@ -185,5 +185,6 @@ def rules_of(suite: Suite, instance: SuiteInstance) -> str:
     parts = [f"kube-scheduler {instance.kube_version.value}"]
     parts += [f"{gate}=false" for gate in instance.gates_off]
     parts += [f"{gate}=true" for gate in instance.gates_on if SINCE[gate] > instance.kube_version]
-    parts += [f"prefer {suite.prefer}"] if suite.prefer != "none" else []
+    if suite.prefer != "none":
+        parts.append(f"prefer {suite.prefer}")
     return ", ".join(parts)

@@ -1,4 +1,4 @@
-"""The pod or gang that `fit` copies (docs/fit.md)."""
+"""The pod or gang that `kubestow fit` copies to find out how many more fit in a cluster (docs/fit.md)."""
 
 from __future__ import annotations
 
@@ -56,13 +56,17 @@ class Template:
     @property
     def key(self) -> str:
         """The name of the copied pod or gang."""
-        return (self.tree[0] if self.tree else self.group or self.pod).key
+        if self.tree:
+            return self.tree[0].key
+        return (self.group or self.pod).key
 
     @property
     def size(self) -> int:
         """The number of pods in one copy."""
         gang = None if self.group is None else self.group.spec.scheduling_policy.gang
-        return (len(self.members) or 1) if gang is None or gang.min_count is None else gang.min_count
+        if gang is not None and gang.min_count is not None:
+            return gang.min_count
+        return len(self.members) or 1
 
     @property
     def level(self) -> int:
@@ -109,13 +113,13 @@ class Template:
             )
             for pod in self.members or [self.pod] * self.size
         ]
-        pod_names = _unused_metadata(self.pod, snapshot.pods, snapshot.now)
-        group_names = _unused_metadata(
-            (*groups, self.pod)[0], (*snapshot.pod_groups, *snapshot.composite_pod_groups), snapshot.now
-        )
+        pod_metadata = _unused_metadata(self.pod, snapshot.pods, snapshot.now)
+        root = groups[0] if groups else self.pod
+        existing_groups = (*snapshot.pod_groups, *snapshot.composite_pod_groups)
+        group_metadata = _unused_metadata(root, existing_groups, snapshot.now)
         while True:
             renamed: dict[str | None, str] = {}
-            for group, meta in zip(groups, group_names, strict=False):
+            for group, meta in zip(groups, group_metadata, strict=False):
                 # A group without a priority has 0. State the level, so that no copy preempts another.
                 unstated = group.spec.priority is None and self.pod.priority and not self.tree
                 update: dict[str, object] = {} if unstated else {"priority": self.level}
@@ -127,7 +131,7 @@ class Template:
                 )
                 renamed[group.name] = meta.name
             objects: list[KubeObject] = []
-            for pod, meta in zip(pods, pod_names, strict=False):
+            for pod, meta in zip(pods, pod_metadata, strict=False):
                 copy = pod.model_copy(
                     update={"metadata": meta.model_copy(update={"labels": pod.metadata.labels})}
                 )

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from typing import Any, TypeVar
 
 from ..errors import InputError
-from .pod import Pod
+from .pod import Pod, PodSpec
 from .scheduling import CompositePodGroup, PodGroup, PriorityClass
 
 SYSTEM_CLASSES = (
@@ -97,14 +97,16 @@ def admit(item: _AnyItem, classes: PriorityClasses, file: str = "") -> _AnyItem:
 
 def admit_pods(pods: Iterable[tuple[str, Pod]], classes: PriorityClasses) -> tuple[Pod, ...]:
     """Admit (file, pod) pairs. Pods that share a spec object also share the admitted spec."""
-    first: dict[int, tuple[Pod, Pod]] = {}
+    # By id of the original spec. The original is stored too, so that its id cannot be reused.
+    seen: dict[int, tuple[PodSpec, PodSpec]] = {}
     admitted = []
     for file, pod in pods:
-        cached = first.get(id(pod.spec))
+        cached = seen.get(id(pod.spec))
         if cached is None:
-            first[id(pod.spec)] = cached = pod, admit(pod, classes, file)
-            admitted.append(cached[1])
+            admitted_pod = admit(pod, classes, file)
+            seen[id(pod.spec)] = (pod.spec, admitted_pod.spec)
+            admitted.append(admitted_pod)
         else:
-            spec = cached[1].spec
+            _, spec = cached
             admitted.append(pod if spec is pod.spec else pod.model_copy(update={"spec": spec}))
     return tuple(admitted)

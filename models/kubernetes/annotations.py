@@ -35,7 +35,9 @@ GANG_NAMES: Final = (
     *(kueue.SLICE_NAME, volcano.QUEUE),
     *(*volcano.GROUP_NAMES, volcano.TASK, kai.GROUP_NAME, kai.TOPOLOGY),
 )
+"""Keys of gang schedulers whose value is a name, such as that of a queue or group."""
 GANG_LEVELS: Final = (kueue.REQUIRED, kueue.PREFERRED, kueue.SLICE_LEVEL, kai.REQUIRED, kai.PREFERRED)
+"""Keys of gang schedulers whose value is a topology level, that is, a node label."""
 GANG_COUNTS: Final = (
     kueue.GROUP_TOTAL,
     kueue.MIN_PARALLELISM,
@@ -43,6 +45,7 @@ GANG_COUNTS: Final = (
     kai.MIN_MEMBER,
     volcano.MIN_MEMBER,
 )
+"""Keys of gang schedulers whose value is a number of pods."""
 
 UNMODELLED_MARKS: Final = frozenset(
     (
@@ -85,3 +88,4 @@ READ_ANNOTATIONS: Final = frozenset(
         ),
     )
 )
+"""Every annotation that kubestow reads."""

@@ -105,7 +105,7 @@ def _with_status(
     budget: PodDisruptionBudget, matching: Sequence[Pod], scales: Scales, now: datetime
 ) -> PodDisruptionBudget:
     healthy = sum(is_healthy(pod, budget.status.disrupted_pods, now) for pod in matching)
-    expected, desired = _expectation(budget, matching, scales)
+    expected, desired = _expected_and_desired(budget, matching, scales)
     allowed = max(0, healthy - desired) if expected > 0 else 0
     status = budget.status.model_copy(
         update={
@@ -135,21 +135,24 @@ def is_healthy(pod: Pod, disrupted: Mapping[str, datetime], now: datetime) -> bo
     return ready.status == "True"
 
 
-def _expectation(budget: PodDisruptionBudget, matching: Sequence[Pod], scales: Scales) -> tuple[int, int]:
+def _expected_and_desired(
+    budget: PodDisruptionBudget, matching: Sequence[Pod], scales: Scales
+) -> tuple[int, int]:
     """Return how many pods there should be, and how many of them must stay healthy."""
     spec = budget.spec
     if spec.max_unavailable is not None:
-        expected = _expected(matching, scales)
-        return expected, max(0, expected - _share(spec.max_unavailable, expected))
+        expected = _expected_pods(matching, scales)
+        return expected, max(0, expected - _pod_count(spec.max_unavailable, expected))
     if isinstance(spec.min_available, int):
         return len(matching), spec.min_available
     if spec.min_available is not None:
-        expected = _expected(matching, scales)
-        return expected, _share(spec.min_available, expected)
+        expected = _expected_pods(matching, scales)
+        return expected, _pod_count(spec.min_available, expected)
     return 0, 0
 
 
-def _expected(matching: Sequence[Pod], scales: Scales) -> int:
+def _expected_pods(matching: Sequence[Pod], scales: Scales) -> int:
+    """Return the replicas of the pods' controllers, plus one for each pod without a known controller."""
     replicas: dict[tuple[str, str, str], int] = {}
     unmanaged = 0
     for pod in matching:
@@ -157,10 +160,14 @@ def _expected(matching: Sequence[Pod], scales: Scales) -> int:
         if scale is None:
             unmanaged += 1
         else:
-            replicas[scale[0]] = scale[1]
+            controller, count = scale
+            replicas[controller] = count
     return sum(replicas.values()) + unmanaged
 
 
-def _share(value: int | str, total: int) -> int:
-    """Return a number, or a percentage of the whole rounded up."""
-    return value if isinstance(value, int) else -(-int(value.rstrip("%")) * total // 100)
+def _pod_count(value: int | str, total: int) -> int:
+    """Convert a number or a percentage of `total`, such as "50%", to a number of pods, rounding up."""
+    if isinstance(value, int):
+        return value
+    percent = int(value.rstrip("%"))
+    return (percent * total + 99) // 100

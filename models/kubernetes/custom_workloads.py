@@ -1,7 +1,8 @@
 """Convert operators' workloads, such as JobSets and RayClusters, to one common form: `CustomWorkload`.
 
 The table in `workload_kinds` says where each kind keeps its pod templates and replica counts. A *pod set* is
-a number of identical pods, and a *unit* is one copy of all of a workload's pod sets.
+a number of identical pods, and a *unit* is one copy of all of a workload's pod sets. An object that has been
+converted is called *reduced*.
 """
 
 from collections.abc import Iterator, Mapping
@@ -19,6 +20,7 @@ from .workload_kinds import SPARK, KindTable, PodSetPaths, WorkloadKindSpec
 _REDUCED: Final = "reducedPodSets"
 _FINISHED: Final = ("Complete", "Completed", "Succeeded", "Failed")
 _REPLICAS: Final = PodSetPaths(template="spec.template", count=("spec.replicas",))
+# The pod sets of Kubernetes' own kinds, for when a wrapper such as an AppWrapper contains one.
 _WRAPPED: Final = {
     "Pod": PodSetPaths(template=""),
     "Deployment": _REPLICAS,
@@ -63,24 +65,29 @@ def reduced(raw: Mapping[str, Any], table: KindTable) -> dict[str, Any]:
     if row is None or is_reduced(raw):
         return dict(raw)
     policy = value_at(raw, row.restart_policy) if row.restart_policy else None
-    conditions = (item for _, _, item in entries_at(raw, "status.conditions"))
+    policy_name = "" if policy is None else str(policy)
     managed_by = value_at(raw, "spec.managedBy|spec.runPolicy.managedBy")
     spec = {
         _REDUCED: list(_pod_sets(raw, row, table)),
         "units": _count(raw, row.units),
         "suspend": value_at(raw, "spec.suspend|spec.runPolicy.suspend") is True,
-        "dormant": managed_by == MULTI_KUEUE
-        or value_at(raw, "status.jobDeploymentStatus|status.phase") in _FINISHED
-        or any(
-            value_at(item, "type") in _FINISHED and value_at(item, "status") == "True" for item in conditions
-        ),
-        "restartsTogether": row.restarts_together
-        and ("" if policy is None else str(policy)) not in row.restarts_alone,
+        "dormant": managed_by == MULTI_KUEUE or _has_finished(raw),
+        "restartsTogether": row.restarts_together and policy_name not in row.restarts_alone,
     }
     return {key: raw[key] for key in ("apiVersion", "kind", "metadata") if key in raw} | {"spec": spec}
 
 
+def _has_finished(raw: Mapping[str, Any]) -> bool:
+    if value_at(raw, "status.jobDeploymentStatus|status.phase") in _FINISHED:
+        return True
+    return any(
+        value_at(condition, "type") in _FINISHED and value_at(condition, "status") == "True"
+        for _, _, condition in entries_at(raw, "status.conditions")
+    )
+
+
 def _pod_sets(raw: Mapping[str, Any], row: WorkloadKindSpec, table: KindTable) -> Iterator[dict[str, Any]]:
+    """Yield the pod sets of a raw object, including those of the workloads that it wraps."""
     if (row.group, row.kind) == SPARK:
         raw = with_pod_templates(raw)
     for paths in row.pod_sets:
@@ -90,16 +97,21 @@ def _pod_sets(raw: Mapping[str, Any], row: WorkloadKindSpec, table: KindTable) -
             inner = value_at(entry, "template")
             kind = str(value_at(inner, "kind"))
             if inner_row := table.row(kind, str(value_at(inner, "apiVersion"))):
-                copies, sets = _count(inner, inner_row.units), _pod_sets(inner, inner_row, table)
+                copies = _count(inner, inner_row.units)
+                sets = _pod_sets(inner, inner_row, table)
+            elif kind in _WRAPPED:
+                copies = 1
+                sets = _pod_sets_at(inner, _WRAPPED[kind])
             else:
-                copies, sets = 1, _pod_sets_at(inner, _WRAPPED[kind]) if kind in _WRAPPED else iter(())
+                continue
             for item in sets:
                 yield item | {"name": f"{key}-{item['name']}", "count": copies * item["count"]}
 
 
 def _pod_sets_at(raw: Mapping[str, Any], paths: PodSetPaths) -> Iterator[dict[str, Any]]:
     """Yield the pod sets that `paths` describes in a raw object."""
-    for where, key, entry in entries_at(raw, paths.each) if paths.each else [("", "main", raw)]:
+    entries = entries_at(raw, paths.each) if paths.each else [("", "main", raw)]
+    for where, key, entry in entries:
         template = value_at(entry, paths.template)
         if template is None:
             continue
@@ -118,6 +130,7 @@ def _pod_sets_at(raw: Mapping[str, Any], paths: PodSetPaths) -> Iterator[dict[st
 
 
 def _count(raw: Any, path: str, where: str = "") -> int:
+    """Return the count at a path, or 1 if it is absent. `where` is the path to `raw`, for error messages."""
     value = value_at(raw, path) if path else None
     if value is None:
         return 1

@@ -148,4 +148,5 @@ class FeatureGates:
                 raise KubestowError(f"--feature-gates: {name}={value}: the value must be true or false")
             values[name] = value.lower() == "true"
         off = frozenset(name for name, on in values.items() if not on)
-        return cls(off - unmodelled, frozenset(unmodelled), on=frozenset(filter(values.get, OPT_IN_SINCE)))
+        opted_in = frozenset(name for name in OPT_IN_SINCE if values.get(name))
+        return cls(off - unmodelled, frozenset(unmodelled), on=opted_in)

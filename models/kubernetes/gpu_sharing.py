@@ -1,4 +1,6 @@
-"""How KAI, HAMi and Volcano describe GPU cards and shares of them.
+"""Read the annotations in which KAI, HAMi and Volcano describe GPU cards and shares of them.
+
+A *share* is the part of one card's memory and cores that a pod uses.
 
 Sources: KAI-Scheduler pkg/scheduler/api/{node_info,pod_info}; HAMi's protocol documentation; volcano
 pkg/scheduler/api/devices/nvidia/vgpu.
@@ -23,7 +25,15 @@ HAMI_SCHEDULER: Final = "hami-scheduler"
 
 
 class Plugin(NamedTuple):
-    """The annotations and resources of a device plugin that registers its cards on the Node."""
+    """The annotations and resources of a device plugin that registers its cards on the Node.
+
+    Attributes
+    ----------
+    register, allocated : str
+        The node annotation that lists the cards, and the pod annotation that lists the pod's shares.
+    number, memory, percentage, cores : str
+        The resources that request a number of cards and, on each, MiB, a percentage of memory, and cores.
+    """
 
     name: str
     register: str
@@ -93,9 +103,21 @@ def read_cards(plugin: Plugin, text: str) -> list[Card]:
 
 
 def _card(plugin: Plugin, fields: list[str]) -> Card:
-    cores, health = (int(fields[3]), fields[6]) if plugin is HAMI else (100, fields[4])
+    """Read the comma-separated fields of one card.
+
+    HAMi writes `id,slots,memory,cores,type,numa,health,...` and Volcano `id,slots,memory,type,health,...`.
+    """
+    if plugin is HAMI:
+        cores, health = int(fields[3]), fields[6]
+    else:
+        cores, health = 100, fields[4]
     return Card(
-        fields[0], int(fields[2]), cores, int(fields[1]), health.lower() == "true", "mig" in fields[5:]
+        id=fields[0],
+        slots=int(fields[1]),
+        memory=int(fields[2]),
+        cores=cores,
+        healthy=health.lower() == "true",
+        is_mig="mig" in fields[5:],
     )
 
 
@@ -109,7 +131,7 @@ def cards_text(cards: list[Card]) -> str:
                 "devcore": cores,
                 "count": slots,
                 "health": healthy,
-                "mode": "mig" * mig,
+                "mode": "mig" if mig else "",
             }
             for name, memory, cores, slots, healthy, mig in cards
         ]
@@ -117,7 +139,10 @@ def cards_text(cards: list[Card]) -> str:
 
 
 def read_holdings(text: str) -> list[Holding]:
-    """Read a pod's allocation annotation, skipping entries that name no share."""
+    """Read a pod's allocation annotation, skipping entries that name no share.
+
+    An entry is `card,type,memory,cores`. Colons separate a container's entries, and semicolons containers.
+    """
     rows = (row.strip().split(",") for row in text.replace(";", ":").split(":"))
     return [
         Holding(row[0].partition("[")[0], int(row[2]), int(row[3]))

@@ -9,6 +9,8 @@ from .custom import ClusterResource, Count, CustomPart, CustomResource, Topology
 from .meta import Condition
 
 SCHEDULER: Final = "kai-scheduler"
+
+# The keys of KAI's labels and annotations.
 GROUP_NAME: Final = "pod-group-name"
 SUBGROUP: Final = "kai.scheduler/subgroup-name"
 QUEUE: Final = "kai.scheduler/queue"
@@ -18,7 +20,8 @@ TOPOLOGY: Final = "kai.scheduler/topology"
 REQUIRED: Final = "kai.scheduler/topology-required-placement"
 PREFERRED: Final = "kai.scheduler/topology-preferred-placement"
 MIN_MEMBER: Final = "kai.scheduler/batch-min-member"
-_MAX_DEPTH: Final = 16
+
+_MAX_DEPTH: Final = 16  # of a tree of subgroups
 
 
 class KaiConstraint(CustomPart):
@@ -58,11 +61,12 @@ class KaiGroupSpec(KaiGroup):
         parents = {item.name: item.parent for item in groups}
         if len(parents) < len(groups) or "" in parents:
             raise ValueError("each subgroup needs a unique name")
+        # Walking up must reach the root's parent, "". A cycle or an unknown parent never gets there.
         for name in parents:
-            above = name
+            ancestor = name
             for _ in range(_MAX_DEPTH):
-                above = parents.get(above, above)
-            if above:
+                ancestor = parents.get(ancestor, ancestor)
+            if ancestor:
                 raise ValueError(
                     f"the parents of {name!r} must exist and form a tree of at most {_MAX_DEPTH} levels"
                 )

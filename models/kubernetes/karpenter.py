@@ -13,6 +13,7 @@ from .node import Taint
 from .quantity import AmountField
 
 NODE_POOL: Final = "karpenter.sh/nodepool"
+# Deprecated node labels, and the labels that Karpenter reads them as.
 _STABLE_LABELS: Final = {
     "beta.kubernetes.io/arch": "kubernetes.io/arch",
     "beta.kubernetes.io/os": "kubernetes.io/os",
@@ -109,7 +110,8 @@ class NodePool(ClusterResource):
 
         Source: pkg/controllers/disruption/{consolidation,emptiness}.go.
         """
-        settings, reason = self.spec.disruption or PoolDisruption(), "Empty" if empty else "Underutilized"
+        settings = self.spec.disruption or PoolDisruption()
+        reason = "Empty" if empty else "Underutilized"
         if self.spec.replicas is not None:
             return "has a fixed number of replicas"
         if settings.consolidate_after == "Never":

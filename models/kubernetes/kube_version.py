@@ -55,8 +55,9 @@ def minor_of(version: str) -> int | None:
 def detect_release(servers: Iterable[str], kubelets: Iterable[str]) -> tuple[KubeVersion, str]:
     """Return the release nearest to the API server's, else the newest kubelet's, and a note saying so."""
     for source, versions in (("the API server", servers), ("the newest kubelet", kubelets)):
-        if minor := max((minor_of(version) or 0 for version in set(versions)), default=0):
-            distance, release = min((abs(int(item[2:]) - minor), item) for item in KubeVersion)
+        minor = max((minor_of(version) or 0 for version in set(versions)), default=0)
+        if minor:
+            distance, release = min((abs(int(item.removeprefix("1.")) - minor), item) for item in KubeVersion)
             reason = f"the nearest supported release to 1.{minor} of" if distance else "the release of"
             return release, f"using kube-scheduler {release}, {reason} {source}; override with --kube-version"
     return DEFAULT_KUBE_VERSION, ""

@@ -14,6 +14,7 @@ from .quantity import AmountField
 
 _VERSION: Final = "kueue.x-k8s.io/v1beta2"
 
+# The keys of Kueue's labels and annotations.
 QUEUE: Final = "kueue.x-k8s.io/queue-name"
 WORKLOAD: Final = "kueue.x-k8s.io/workload"
 PREBUILT: Final = "kueue.x-k8s.io/prebuilt-workload-name"
@@ -33,8 +34,10 @@ UNCONSTRAINED: Final = "kueue.x-k8s.io/podset-unconstrained-topology"
 SLICE_NAME: Final = "kueue.x-k8s.io/workload-slice-name"
 """Names the first of the successive Workloads of an elastic job."""
 MULTI_KUEUE: Final = "kueue.x-k8s.io/multikueue"
+"""The `spec.managedBy` of a job that runs in another cluster."""
 DEFAULT_POD_SET: Final = "main"
 GATES: Final = ("kueue.x-k8s.io/admission", "kueue.x-k8s.io/topology", "kueue.x-k8s.io/elastic-job")
+"""The scheduling gates that Kueue puts on pods."""
 POD_SET_LABELS: Final = (
     POD_SET,
     "jobset.sigs.k8s.io/replicatedjob-name",

@@ -1,4 +1,8 @@
-"""The domains that Kueue assigned to a pod set: listed in v1beta1, compressed in v1beta2."""
+"""A Kueue Workload's `topologyAssignment`: how many pods of a pod set go to each topology domain.
+
+A domain is the set of nodes with given values of some labels (the *levels*), such as one rack. Version
+v1beta1 lists the domains one by one, and v1beta2 compresses them into *slices*.
+"""
 
 from collections.abc import Iterator
 from itertools import repeat
@@ -47,12 +51,12 @@ class AssignedSlice(CustomPart):
         size = max(
             (len(item.individual.roots) for item in self.values_per_level if item.individual), default=1
         )
-        levels = (
-            [f"{each.prefix}{root}{each.suffix}" for root in each.roots]
-            if (each := item.individual)
-            else [item.universal] * size
-            for item in self.values_per_level
-        )
+        levels = []  # for each level, its value in each domain
+        for item in self.values_per_level:
+            if compressed := item.individual:
+                levels.append([f"{compressed.prefix}{root}{compressed.suffix}" for root in compressed.roots])
+            else:
+                levels.append([item.universal] * size)
         counts = self.pod_counts.individual or repeat(self.pod_counts.universal)
         for values, count in zip(zip(*levels, strict=False), counts, strict=False):
             yield AssignedDomain(values=values, count=count)

@@ -59,6 +59,7 @@ class LabelIndex:
     def select(self, namespaces: Scope, selector: CompiledSelector) -> list[int]:
         """Return the positions of the matching objects, ascending."""
         scopes = index_scopes(namespaces)
+        # Each requirement gives a list of candidates that includes all matches. Test the shortest list.
         choices: list[Sequence[_Label | None]] = [[None]]
         choices += [labels for labels in map(_required_labels, selector.requirements) if labels is not None]
         postings = (
@@ -94,12 +95,16 @@ class SelectorIndex(Generic[T]):
         )
         for number, (namespaces, selector, _) in enumerate(self._entries):
             for scope in index_scopes(namespaces):
+                # Prefer an `In` requirement, and then the one that the fewest selectors use.
                 choices = [
                     ((item.operator != "In", uses[scope, item]), labels)
                     for item in selector.requirements
                     if (labels := _required_labels(item)) is not None
                 ]
-                for label in min(choices, key=lambda choice: choice[0])[1] if choices else (None,):
+                indexed_labels: Sequence[_Label | None] = (None,)  # a candidate for every object
+                if choices:
+                    _, indexed_labels = min(choices, key=lambda choice: choice[0])
+                for label in indexed_labels:
                     self._postings.setdefault((scope, label), []).append(number)
 
     def matching(self, namespace: str, labels: Mapping[str, str]) -> list[T]:

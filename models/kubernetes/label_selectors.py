@@ -22,13 +22,13 @@ NodeOperator = Literal["In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt"]
 _INTEGER = re.compile(r"[+-]?[0-9]+")
 _LABEL_VALUE = re.compile(r"(?:[A-Za-z0-9](?:[-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?")
 _INT64 = range(-(2**63), 2**63)
-_DIGITS = 19
+_MAX_INT64_DIGITS = 19
 
 
 def int64(text: str) -> int | None:
     """Parse text as Go's strconv.ParseInt(text, 10, 64) does; None if it is invalid."""
     digits = text.lstrip("+-0") or "0"
-    if not _INTEGER.fullmatch(text) or len(digits) > _DIGITS:
+    if not _INTEGER.fullmatch(text) or len(digits) > _MAX_INT64_DIGITS:
         return None
     number = -int(digits) if text.startswith("-") else int(digits)
     return number if number in _INT64 else None

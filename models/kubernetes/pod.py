@@ -91,20 +91,23 @@ def _container_field_names() -> frozenset[str]:
 
 
 def _trim(containers: Any) -> Any:
-    """Drop unread fields from raw containers, since mount names differ in every pod."""
+    """Drop unread fields from raw containers, so that pods can share equal containers in memory.
+
+    Otherwise few would be equal, since the names of mounts differ in every pod.
+    """
     if not isinstance(containers, list):
         return containers
     read = _container_field_names()
-    return [
-        {
-            name: mounts_with_options(value) if name == "volumeMounts" else value
-            for name, value in item.items()
-            if name in read
-        }
-        if type(item) is dict
-        else item
-        for item in containers
-    ]
+    trimmed = []
+    for item in containers:
+        if type(item) is not dict:
+            trimmed.append(item)
+            continue
+        fields = {name: value for name, value in item.items() if name in read}
+        if "volumeMounts" in fields:
+            fields["volumeMounts"] = mounts_with_options(fields["volumeMounts"])
+        trimmed.append(fields)
+    return trimmed
 
 
 Containers = Annotated[tuple[Container, ...], interned(_trim)]

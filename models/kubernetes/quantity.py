@@ -62,8 +62,9 @@ def _parse_text(text: str) -> Fraction:
     if len(text) > _MAX_LENGTH:
         raise ValueError(f"'{text[:40]}…' is not a quantity: it has {len(text)} characters")
     part = match["part"] or ""
-    # In integers, since arithmetic on fractions is slow.
-    nanos, divisor = int((match["whole"] or "0") + part) * _NANO, 10 ** len(part)
+    # Count billionths in integers, since arithmetic on fractions is slow.
+    nanos = int((match["whole"] or "0") + part) * _NANO
+    divisor = 10 ** len(part)
     suffix = match["suffix"] or ""
     factor = _SUFFIXES[suffix]
     if match["exponent"] is not None:
@@ -71,7 +72,7 @@ def _parse_text(text: str) -> Fraction:
         if abs(exponent) > _MAX_EXPONENT:
             raise ValueError(f"{text!r} is not a quantity: its exponent is out of range")
         factor = Fraction(10) ** exponent
-    nanos = -(-nanos * factor.numerator // (divisor * factor.denominator))
+    nanos = -(-nanos * factor.numerator // (divisor * factor.denominator))  # rounded up
     if suffix.endswith("i"):
         nanos = min(nanos, _LARGEST_BINARY * _NANO)
     return Fraction(-nanos if match["sign"] == "-" else nanos, _NANO)
@@ -128,6 +129,7 @@ QuantityField = Annotated[
 
 
 def _read_amount(value: Any) -> Fraction:
+    """Read a field and round it away from zero to a thousandth."""
     quantity = _read(value)
     if _MILLI % quantity.denominator == 0:
         return quantity

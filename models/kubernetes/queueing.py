@@ -10,7 +10,9 @@ from typing import Final, Literal, NamedTuple
 from .base import Bool, KubeModel
 
 ALL_PRIORITIES: Final = 2**31
+"""The `evicts_below` of a pod whose queue does not restrict the priorities of its victims."""
 NO_PRIORITY: Final = -(2**31)
+"""The `evicts_below` of a pod that may not preempt at all."""
 
 
 class Charge(NamedTuple):
@@ -62,8 +64,10 @@ class Queueing(KubeModel):
     @cached_property
     def rules(self) -> tuple[object, ...] | None:
         """The fields that affect scheduling; None if they all have their defaults."""
-        rules = (self.charges, self.reserved, self.victim_class, self.preempts, self.evicts_below)
-        return rules if any(rules[:-1]) or self.evicts_below != ALL_PRIORITIES else None
+        empty_by_default = (self.charges, self.reserved, self.victim_class, self.preempts)
+        if not any(empty_by_default) and self.evicts_below == ALL_PRIORITIES:
+            return None
+        return (*empty_by_default, self.evicts_below)
 
 
 UNQUEUED: Final = Queueing()

@@ -133,11 +133,11 @@ def _running_requests(pod: Pod) -> Callable[[Container], Mapping[str, Fraction]]
     if not statuses:
         return _spec_requests
     infeasible = _resize_infeasible(pod)
-    plain_init = {item.name for item in pod.spec.init_containers if not item.is_sidecar}
+    non_sidecar_inits = {item.name for item in pod.spec.init_containers if not item.is_sidecar}
 
     def amounts_of(container: Container) -> Mapping[str, Fraction]:
         status = statuses.get(container.name)
-        if status is None or status.resources is None or container.name in plain_init:
+        if status is None or status.resources is None or container.name in non_sidecar_inits:
             return container.resources.requests
         largest = {} if infeasible else dict(container.resources.requests)
         _raise_to(largest, status.resources.requests)
@@ -222,15 +222,17 @@ def _largest_sum(pod: Pod, defaults: Mapping[str, Fraction], *, pod_level_resize
             else allocated(container)
         )
 
-    totals = [
-        aggregate_containers(pod, _with_defaults(amounts_of, defaults))
-        for amounts_of in (_spec_requests, allocated, actual)
-    ]
+    desired_total = aggregate_containers(pod, _with_defaults(_spec_requests, defaults))
     if pod_level_resize and status.allocated_resources and status.resources and status.resources.requests:
-        totals[1:] = status.allocated_resources, status.resources.requests
-    total: Amounts = {}
-    for amounts in totals[1:] if infeasible else totals:
-        _raise_to(total, amounts)
+        allocated_total = status.allocated_resources
+        actual_total = status.resources.requests
+    else:
+        allocated_total = aggregate_containers(pod, _with_defaults(allocated, defaults))
+        actual_total = aggregate_containers(pod, _with_defaults(actual, defaults))
+    # The desired amounts of an infeasible resize will never be granted.
+    total: Amounts = {} if infeasible else desired_total
+    _raise_to(total, allocated_total)
+    _raise_to(total, actual_total)
     total.update(_running_pod_level(pod) if pod_level_resize else pod_level_requests(pod))
     _add(total, pod.spec.overhead)
     return _requested(total)
@@ -249,7 +251,8 @@ def running_scoring_requests(pod: Pod, *, by_sums: bool = False) -> dict[str, in
     """Return the requests of an assigned pod as NodeResourcesFit scores them.
 
     Pod-level requests count here. With them, a container gets a default only for a resource that neither
-    the pod nor any of its containers requests.
+    the pod nor any of its containers requests. `by_sums` selects the rule of 1.37 for a pod being resized:
+    the largest of its totals counts, not the total of each container's largest amounts.
     """
     amounts_of = _running_requests(pod)
     defaults = DEFAULT_REQUESTS

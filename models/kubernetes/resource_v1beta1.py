@@ -7,14 +7,14 @@ Source: kubernetes pkg/apis/resource/v1beta1/conversion.go.
 
 from typing import Any
 
-_FLAT = ("resource.k8s.io/v1beta1", "resource.k8s.io/v1alpha3")
-_COMMON = ("name", "firstAvailable")
-_ZERO: tuple[Any, ...] = (None, "", 0, False, [], {})
+_FLAT_VERSIONS = ("resource.k8s.io/v1beta1", "resource.k8s.io/v1alpha3")
+_TOP_LEVEL_FIELDS = ("name", "firstAvailable")
+_ZERO_VALUES: tuple[Any, ...] = (None, "", 0, False, [], {})
 
 
 def is_v1beta1(claim: Any) -> bool:
     """Whether a raw claim, or a raw template of claims, is of a version with flat requests."""
-    return isinstance(claim, dict) and claim.get("apiVersion") in _FLAT
+    return isinstance(claim, dict) and claim.get("apiVersion") in _FLAT_VERSIONS
 
 
 def lower_flat_requests(spec: Any) -> Any:
@@ -27,12 +27,17 @@ def lower_flat_requests(spec: Any) -> Any:
     devices = spec.get("devices") if isinstance(spec, dict) else None
     if not isinstance(devices, dict) or not isinstance(devices.get("requests"), list):
         return spec
-    return {**spec, "devices": {**devices, "requests": [_lowered(item) for item in devices["requests"]]}}
+    return {
+        **spec,
+        "devices": {**devices, "requests": [_nested_request(item) for item in devices["requests"]]},
+    }
 
 
-def _lowered(request: Any) -> Any:
+def _nested_request(request: Any) -> Any:
     if not isinstance(request, dict):
         return request
-    common = {name: value for name, value in request.items() if name in _COMMON}
-    flat = {name: value for name, value in request.items() if name not in (*_COMMON, "exactly")}
-    return {**common, "exactly": flat} if any(value not in _ZERO for value in flat.values()) else common
+    common = {name: value for name, value in request.items() if name in _TOP_LEVEL_FIELDS}
+    flat = {name: value for name, value in request.items() if name not in (*_TOP_LEVEL_FIELDS, "exactly")}
+    return (
+        {**common, "exactly": flat} if any(value not in _ZERO_VALUES for value in flat.values()) else common
+    )

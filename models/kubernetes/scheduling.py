@@ -93,7 +93,8 @@ class GroupSpec(KubeModel):
         """Accept both v1beta1's union and v1alpha2's string."""
         if isinstance(value, dict):
             present = [name for name in ("single", "all") if value.get(name) is not None]
-            return present[0] if len(present) == 1 else "/".join(present) or value
+            # With both modes or neither, the result is no valid mode, and validation rejects it.
+            return "/".join(present) or value
         return cls.early_modes.get(value, value) if isinstance(value, str) else value
 
 

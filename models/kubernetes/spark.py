@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from .field_paths import PathError, map_at, value_at
 
+# MiB per unit, by the suffix of a JVM size.
 _MIB: Final = {"k": 2**-10, "m": 1, "": 1, "g": 2**10, "t": 2**20}
 _MIN_OVERHEAD_MIB: Final = 384
 _POD_FIELDS: Final = ("nodeSelector", "affinity", "tolerations", "schedulerName", "priorityClassName")
@@ -36,15 +37,11 @@ def _template(raw: Mapping[str, Any], role: str) -> dict[str, Any]:
     sidecars = role_spec.get("sidecars") or []
     if not isinstance(sidecars, list):
         raise PathError(f"{path}.sidecars", "must be a list")
-    spec = {
-        "nodeSelector": map_at(raw, "spec.nodeSelector"),
-        **{
-            name: value
-            for name in _POD_FIELDS
-            if (value := value_at(role_spec, f"{name}|template.spec.{name}"))
-        },
-        "containers": [container, *sidecars],
-    }
+    spec: dict[str, Any] = {"nodeSelector": map_at(raw, "spec.nodeSelector")}
+    for name in _POD_FIELDS:
+        if value := value_at(role_spec, f"{name}|template.spec.{name}"):
+            spec[name] = value
+    spec["containers"] = [container, *sidecars]
     metadata = {
         name: {**map_at(raw, f"{path}.template.metadata.{name}"), **map_at(raw, f"{path}.{name}")}
         for name in ("labels", "annotations")
@@ -53,15 +50,16 @@ def _template(raw: Mapping[str, Any], role: str) -> dict[str, Any]:
 
 
 def _memory(raw: Mapping[str, Any], path: str) -> int:
-    """Return the heap and the overhead, in MiB."""
+    """Return a role's memory request in MiB: its heap plus the overhead, with Spark's defaults for both."""
     heap = _mebibytes(raw, f"{path}.memory") or 1024
     if (overhead := _mebibytes(raw, f"{path}.memoryOverhead")) is not None:
         return heap + overhead
-    default = 0.4 if value_at(raw, "spec.type") in ("Python", "R") else 0.1
+    default_factor = 0.4 if value_at(raw, "spec.type") in ("Python", "R") else 0.1
     factor = value_at(raw, "spec.memoryOverheadFactor")
     if factor is not None and not re.fullmatch(r"\d{1,3}(\.\d*)?|\.\d+", str(factor)):
         raise PathError("spec.memoryOverheadFactor", f"must be a number, not {factor!r}")
-    return heap + max(int(heap * (default if factor is None else float(factor))), _MIN_OVERHEAD_MIB)
+    overhead = int(heap * (default_factor if factor is None else float(factor)))
+    return heap + max(overhead, _MIN_OVERHEAD_MIB)
 
 
 def _mebibytes(raw: Mapping[str, Any], path: str) -> int | None:

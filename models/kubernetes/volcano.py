@@ -167,7 +167,7 @@ class RegexMatch(CustomPart):
 
     @model_validator(mode="after")
     def _compiles(self) -> Self:
-        self.select(())
+        self.select(())  # raises ValueError if the pattern is invalid
         return self
 
     def select(self, names: Iterable[str]) -> list[str]:

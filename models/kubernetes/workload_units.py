@@ -14,7 +14,19 @@ from .workload_kinds import KindTable, WorkloadKindSpec
 
 @dataclass
 class WorkloadUnit:
-    """The pods of one unit. `row` describes the workload's kind; `workload` is None if not in the input."""
+    """The pods of one unit.
+
+    Attributes
+    ----------
+    row : WorkloadKindSpec
+        The description of the workload's kind.
+    key : str
+        The workload's `namespace/name`.
+    number : str
+        The unit's index within the workload; empty if the kind has a single unit.
+    workload : CustomWorkload or None
+        The workload object, or None if the input lacks it.
+    """
 
     row: WorkloadKindSpec
     key: str
@@ -25,13 +37,15 @@ class WorkloadUnit:
     @property
     def name(self) -> str:
         """The workload's name, followed by the unit's number if it has several."""
-        return "-".join(filter(None, (self.key.partition("/")[2], self.number)))
+        workload_name = self.key.partition("/")[2]
+        return f"{workload_name}-{self.number}" if self.number else workload_name
 
     @property
     def restarts_together(self) -> bool:
         """Whether losing one pod recreates all; without the object, the kind's default applies."""
         if self.workload:
             return self.workload.spec.restarts_together
+        # In `restarts_alone`, "" stands for a restart policy that is not set.
         return self.row.restarts_together and "" not in self.row.restarts_alone
 
 

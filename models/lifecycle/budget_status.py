@@ -22,17 +22,21 @@ def with_recounted_budgets(before: Snapshot, after: Snapshot) -> Snapshot:
     old_budgets = {budget.key: budget for budget in before.pod_disruption_budgets}
     old_statuses = {budget.key: budget.status for budget in _recomputed(before)}
     budgets = []
-    for budget, counted in zip(after.pod_disruption_budgets, _recomputed(after), strict=True):
+    for budget, recomputed in zip(after.pod_disruption_budgets, _recomputed(after), strict=True):
         old = old_budgets.get(budget.key)
-        touched = old is None or (budget.status == old.status and counted.status != old_statuses[budget.key])
-        budgets.append(counted if touched else budget)
+        if old is None:
+            budgets.append(recomputed)
+            continue
+        set_by_hand = budget.status != old.status
+        counts_changed = recomputed.status != old_statuses[budget.key]
+        budgets.append(recomputed if counts_changed and not set_by_hand else budget)
     return replace(after, pod_disruption_budgets=tuple(budgets))
 
 
 def _same_budget_inputs(before: Snapshot, after: Snapshot) -> bool:
     """Whether a budget's inputs are unchanged: its pods, their workloads and its own spec."""
     return (
-        all(getattr(before, name) is getattr(after, name) for name in _WORKLOADS)
+        all(getattr(before, name) is getattr(after, name) for name in _WORKLOAD_FIELDS)
         and len(before.pods) == len(after.pods)
         and all(
             one is other or _counts_equally(one, other)
@@ -43,7 +47,7 @@ def _same_budget_inputs(before: Snapshot, after: Snapshot) -> bool:
     )
 
 
-_WORKLOADS: Final = ("deployments", "replica_sets", "stateful_sets", "replication_controllers")
+_WORKLOAD_FIELDS: Final = ("deployments", "replica_sets", "stateful_sets", "replication_controllers")
 
 
 def _counts_equally(one: Pod, other: Pod) -> bool:

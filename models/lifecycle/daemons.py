@@ -8,7 +8,7 @@ from ..kubernetes.label_selectors import NodeSelector, NodeSelectorRequirement, 
 from ..kubernetes.pod import Pod
 from .owners import with_spec
 
-_NAME: Final = "metadata.name"
+_NODE_NAME_FIELD: Final = "metadata.name"
 
 
 def is_daemon(pod: Pod) -> bool:
@@ -34,7 +34,7 @@ def target_node(pod: Pod) -> str:
         value
         for term in (required.node_selector_terms if required is not None else ())
         for field in term.match_fields
-        if field.key == _NAME
+        if field.key == _NODE_NAME_FIELD
         for value in field.values
     )
     return next(named, "")
@@ -43,7 +43,7 @@ def target_node(pod: Pod) -> str:
 def pinned_to(pod: Pod, node: str) -> Pod:
     """Replace a pod's required node affinity with the name of one node."""
     affinity = pod.spec.affinity or Affinity()
-    name = NodeSelectorRequirement(key=_NAME, operator="In", values=(node,))
+    name = NodeSelectorRequirement(key=_NODE_NAME_FIELD, operator="In", values=(node,))
     required = NodeSelector(node_selector_terms=(NodeSelectorTerm(match_fields=(name,)),))
     node_affinity = (affinity.node_affinity or NodeAffinity()).model_copy(
         update={"required_during_scheduling_ignored_during_execution": required}

@@ -27,8 +27,10 @@ def needs_disruption(pod: Pod, budget: PodDisruptionBudget, now: datetime, gaine
         return False
     if is_healthy(pod, status.disrupted_pods, now):
         return True
-    always = budget.spec.unhealthy_pod_eviction_policy == "AlwaysAllow"
-    return not (always or status.current_healthy + gained >= status.desired_healthy > 0)
+    # An unhealthy pod is evicted without using up a disruption if the policy says so or the budget is met.
+    always_allowed = budget.spec.unhealthy_pod_eviction_policy == "AlwaysAllow"
+    budget_is_met = status.current_healthy + gained >= status.desired_healthy > 0
+    return not (always_allowed or budget_is_met)
 
 
 def disruptions_allowed(budget: PodDisruptionBudget, gained: int = 0) -> int:
@@ -36,5 +38,6 @@ def disruptions_allowed(budget: PodDisruptionBudget, gained: int = 0) -> int:
     status = budget.status
     if not (status.expected_pods or status.desired_healthy):  # without counts, a deficit is unknown
         gained = min(gained, 0)
+    # The status never goes below 0, so a deficit of healthy pods has to be taken from the counts.
     surplus = status.disruptions_allowed or min(status.current_healthy - status.desired_healthy, 0)
     return max(surplus + gained, 0)

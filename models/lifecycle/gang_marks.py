@@ -7,6 +7,7 @@ from ..kubernetes.annotations import GANG_COUNTS, GANG_LEVELS, GANG_NAMES
 from ..kubernetes.controllers import Deployment, Job, ReplicaSet, StatefulSet
 from ..kubernetes.pod import Pod
 
+# A mark is the key of a label or annotation that Kueue, Volcano, KAI or Coscheduling reads.
 _MARKS: Final = frozenset((*GANG_NAMES, *GANG_LEVELS, *GANG_COUNTS, kai.QUEUE, coscheduling.GROUP_LABEL))
 
 

@@ -14,6 +14,7 @@ from ..kubernetes.pod import Container, Pod, PodSpec
 from .daemons import is_daemon
 from .owners import with_spec
 
+# Spec fields that are copied from the sibling if neither the new pod nor the template sets them.
 _OPTIONAL: Final = (
     "affinity",
     "topology_spread_constraints",
@@ -60,11 +61,15 @@ def _containers(
     desired: tuple[Container, ...], observed: tuple[Container, ...], base: tuple[Container, ...], sibling: Pod
 ) -> tuple[Container, ...]:
     """Return the new pod's containers, with the containers and resources that were added to the sibling."""
-    new, running, original = ({item.name: item for item in items} for items in (desired, observed, base))
+    new = {item.name: item for item in desired}
+    running = {item.name: item for item in observed}
+    original = {item.name: item for item in base}
     if original.keys() - running.keys():  # the sibling is from another revision
         return desired
     for name in new.keys() & original.keys():
-        current, actual, stated = (items[name].resources for items in (new, running, original))
+        current = new[name].resources
+        actual = running[name].resources
+        stated = original[name].resources
         resources = {
             "requests": _amounts(current.requests, actual.requests, stated.limits | stated.requests, sibling),
             "limits": _amounts(current.limits, actual.limits, stated.limits, sibling),
@@ -82,9 +87,10 @@ def _amounts(
     may have been resized in place.
     """
     autoscaled = VPA_UPDATES in sibling.metadata.annotations
-    return current | {
-        name: amount
-        for name, amount in actual.items()
-        if current.get(name) == stated.get(name)
-        and (name not in current or autoscaled or (is_daemon(sibling) and amount > current[name]))
-    }
+    merged = dict(current)
+    for name, amount in actual.items():
+        if current.get(name) != stated.get(name):  # the template has changed since the sibling was created
+            continue
+        if name not in current or autoscaled or (is_daemon(sibling) and amount > current[name]):
+            merged[name] = amount
+    return merged

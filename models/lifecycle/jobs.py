@@ -27,7 +27,8 @@ def retries_left(job: Job, pod: Pod) -> int | None:
     if action != "Count":
         return None if action == "Ignore" else 0
     if spec.backoff_limit_per_index is not None:
-        if (int64(pod.metadata.annotations.get(INDEX_FAILURES, "0")) or 0) >= spec.backoff_limit_per_index:
+        index_failures = int64(pod.metadata.annotations.get(INDEX_FAILURES, "0")) or 0
+        if index_failures >= spec.backoff_limit_per_index:
             return 0
         if spec.backoff_limit is None:
             return None
@@ -38,12 +39,13 @@ def retries_left(job: Job, pod: Pod) -> int | None:
 def failing_jobs(owners: Owners, evicted: Iterable[Pod]) -> set[str]:
     """Return the keys of the evicted pods whose Job does not survive these evictions."""
     job_pods = [(job, pod) for pod in evicted if isinstance(job := owners.of(pod), Job)]
-    counts = Counter(job.key for job, _ in job_pods)
-    return {
-        pod.key
-        for job, pod in job_pods
-        if (retries := retries_left(job, pod)) is not None and counts[job.key] > retries
-    }
+    evictions = Counter(job.key for job, _ in job_pods)
+    failing = set()
+    for job, pod in job_pods:
+        retries = retries_left(job, pod)
+        if retries is not None and evictions[job.key] > retries:
+            failing.add(pod.key)
+    return failing
 
 
 def _matches_eviction(rule: PodFailureRule) -> bool:

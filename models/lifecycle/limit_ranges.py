@@ -20,14 +20,13 @@ def with_default_resources(pod: Pod, ranges: Sequence[LimitRange]) -> Pod:
     """Fill in the requests and limits that a pod's containers omit."""
     requests: dict[str, Fraction] = {}
     limits: dict[str, Fraction] = {}
-    for item in (
-        item
-        for limit_range in reversed(ranges)
-        for item in limit_range.spec.limits
-        if item.type == "Container"
-    ):
-        limits |= item.max | item.default
-        requests |= item.min | item.max | item.default | item.default_request
+    # With `|` the right side wins. So the first LimitRange takes precedence, and within an item the bounds
+    # serve as defaults only where none is given.
+    for limit_range in reversed(ranges):
+        for item in limit_range.spec.limits:
+            if item.type == "Container":
+                limits |= item.max | item.default
+                requests |= item.min | item.max | item.default | item.default_request
     if not requests:
         return pod
 
@@ -80,6 +79,7 @@ def claim_violations(claim: PersistentVolumeClaim, ranges: Sequence[LimitRange])
 def _violated_bounds(
     item: LimitRangeItem, requests: Mapping[str, Fraction], limits: Mapping[str, Fraction]
 ) -> Iterator[tuple[str, str, Fraction]]:
+    """Yield the name of the rule, the resource and the bound of each violation."""
     for name, bound in item.min.items():
         if requests.get(name, 0) < bound:
             yield "minimum", name, bound

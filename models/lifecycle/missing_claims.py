@@ -93,20 +93,22 @@ class _ExistingClaims:
             elif adopted := self._adopt(item):
                 names[item.name] = adopted.name
             else:
-                others.append(claim := self._with_free_name(item))
+                claim = self._with_unused_name(item)
+                others.append(claim)
                 names[item.name] = claim.name
         return [
             _with_claim_names(item, names) if isinstance(item, Pod | PodGroup) else item for item in others
         ]
 
     def _adopt(self, new: ResourceClaim) -> ResourceClaim | None:
+        """Take an existing claim with the same owner and spec that no owner's status lists yet, if any."""
         candidates = self._unrecorded[_owner_identity(new)]
         claim = next((claim for claim in candidates if claim.spec == new.spec), None)
         if claim:
             candidates.remove(claim)
         return claim
 
-    def _with_free_name(self, claim: ResourceClaim) -> ResourceClaim:
+    def _with_unused_name(self, claim: ResourceClaim) -> ResourceClaim:
         name, suffix = claim.name, 0
         while f"{claim.namespace}/{name}" in self._keys:
             suffix += 1

@@ -14,7 +14,7 @@ from ..snapshot import Snapshot
 from .owners import with_spec
 
 _Group = TypeVar("_Group", PodGroup, CompositePodGroup)
-_MAX_CONSUMERS: Final = 256
+_MAX_CONSUMERS: Final = 256  # the API's limit on a claim's `status.reservedFor`
 
 
 def with_movable_groups(snapshot: Snapshot) -> Snapshot:
@@ -70,6 +70,7 @@ def _with_single_disruption(group: _Group, **fields: object) -> _Group:
 
 
 def _reserved_for(claim: ResourceClaim, group: PodGroup, pods: Iterable[Pod]) -> ResourceClaim:
+    """Return the claim with the group's reservation replaced by one for each of the pods."""
     others = (
         item for item in claim.status.reserved_for if (item.resource, item.name) != ("podgroups", group.name)
     )

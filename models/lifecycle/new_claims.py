@@ -41,9 +41,9 @@ def with_volume_claims(pod: Pod, owner: KubeObject | None) -> tuple[Pod, list[Pe
             volume = Volume(
                 name=template.name, persistent_volume_claim=PersistentVolumeClaimVolumeSource(claim_name=name)
             )
-            pod = with_spec(
-                pod, volumes=tuple({item.name: item for item in (*pod.spec.volumes, volume)}.values())
-            )
+            volumes = {item.name: item for item in pod.spec.volumes}
+            volumes[volume.name] = volume  # replaces a volume of the same name
+            pod = with_spec(pod, volumes=tuple(volumes.values()))
     return pod, [*claims, *ephemeral_claims(pod)]
 
 

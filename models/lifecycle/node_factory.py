@@ -61,26 +61,26 @@ class NodeFactory:
         labels = template.metadata.labels
         copied = any(node is template for node in existing)
         workers = [node for node in existing if not is_control_plane(node)]
-        pool = {key: value for key, value in labels.items() if key not in (HOST, ZONE)}.items()
-        peers = (
-            [template]
-            if copied
-            else [node for node in workers if pool <= node.metadata.labels.items()] or workers
-        )
+        if copied:
+            peers = [template]
+        else:
+            group_labels = {key: value for key, value in labels.items() if key not in (HOST, ZONE)}
+            group_nodes = [node for node in workers if group_labels.items() <= node.metadata.labels.items()]
+            peers = group_nodes or workers
         self.peers = tuple(node.name for node in peers)
-        self._per_node = [HOST]  # label keys whose value is the node's own name
+        self._name_label_keys = [HOST]  # label keys whose value is the node's own name
         if copied or HOST in labels:
-            self._per_node += (
+            # A node may be named like its pool or group, whose label is still the same on all its nodes.
+            self._name_label_keys += (
                 key
                 for key, value in labels.items()
                 if value == template.name and "pool" not in key and "group" not in key
             )
         self._labels: dict[str, str] = {}
         for key, default in ((_OS, "linux"), (_ARCH, "amd64")):
-            seen = {node.metadata.labels.get(key, default) for node in peers}
-            value = (
-                labels.get(key) or labels.get(f"beta.{key}") or (seen.pop() if len(seen) == 1 else default)
-            )
+            peer_values = {node.metadata.labels.get(key, default) for node in peers}
+            fallback = peer_values.pop() if len(peer_values) == 1 else default
+            value = labels.get(key) or labels.get(f"beta.{key}") or fallback
             self._labels |= {key: value, f"beta.{key}": value}
         if not copied and ZONE in labels:
             self._labels |= _zone_labels(labels[ZONE], workers)
@@ -89,7 +89,7 @@ class NodeFactory:
     def create(self, name: str, now: datetime | None = None) -> Node:
         """Return a new, ready node."""
         template = self._template
-        labels = self._labels | dict.fromkeys(self._per_node, name)
+        labels = self._labels | dict.fromkeys(self._name_label_keys, name)
         meta = ObjectMeta(
             name=name, labels=labels, annotations=template.metadata.annotations, creation_timestamp=now
         )
@@ -107,8 +107,10 @@ class NodeFactory:
 def _zone_labels(zone: str, nodes: Iterable[Node]) -> dict[str, str]:
     """Return the region and CSI zone labels that all existing nodes of a zone share."""
     labels = [node.metadata.labels for node in nodes if node.metadata.labels.get(ZONE) == zone]
+    if not labels:
+        return {}
     return {
         key: value
-        for key, value in (labels[0] if labels else {}).items()
+        for key, value in labels[0].items()
         if key.endswith(("/zone", "/region")) and all(other.get(key) == value for other in labels)
     }

@@ -69,9 +69,14 @@ def managing_kind(
     row = kind_that_opens_budget(table, pods[0])
     if row and row.switches_over and sum(owner_key(pod) == owner_key(pods[0]) for pod in all_pods) == 1:
         return ""
-    for owner in (*budget.metadata.owner_references, *(o for pod in pods for o in _ancestors(owners, pod))):
-        group, row = owner.api_version.partition("/")[0], table.row(owner.kind, owner.api_version)
-        if row.opens_own_budget if row else group not in _BUILT_IN_GROUPS and "." in group:
+    pod_owners = [owner for pod in pods for owner in _ancestors(owners, pod)]
+    for owner in (*budget.metadata.owner_references, *pod_owners):
+        group = owner.api_version.partition("/")[0]
+        row = table.row(owner.kind, owner.api_version)
+        # An operator that is not in the table is assumed to be able to open its budget.
+        is_custom_kind = group not in _BUILT_IN_GROUPS and "." in group
+        may_open = row.opens_own_budget if row else is_custom_kind
+        if may_open:
             return f"{owner.kind}.{group}"
     return ""
 
@@ -90,18 +95,18 @@ def with_opened_budgets(snapshot: Snapshot, takes_over: Callable[[Pod], bool]) -
     It then allows one disruption among all its pods.
     """
     table = KindTable(snapshot.custom_resources)
-    owned: dict[tuple[str, str], list[Pod]] = defaultdict(list)
+    pods_by_owner: dict[tuple[str, str], list[Pod]] = defaultdict(list)
     if snapshot.pod_disruption_budgets:
         for pod in snapshot.pods:
             if pod.spec.node_name and not pod.is_terminal and kind_that_opens_budget(table, pod):
-                owned[owner_key(pod)].append(pod)
-    if not owned:
+                pods_by_owner[owner_key(pod)].append(pod)
+    if not pods_by_owner:
         return snapshot
     budgets: dict[str, list[PodDisruptionBudget]] = defaultdict(list)
     for budget in snapshot.pod_disruption_budgets:
         budgets[budget.namespace].append(budget)
-    changed: dict[str, PodDisruptionBudget | None] = {}
-    for pods in owned.values():
+    changed: dict[str, PodDisruptionBudget | None] = {}  # None for a budget that is deleted
+    for pods in pods_by_owner.values():
         row = kind_that_opens_budget(table, pods[0])
         owned_budgets = [budget for budget in budgets[pods[0].namespace] if _belongs_to(budget, pods)]
         healthy = [pod for pod in pods if is_healthy(pod, {}, snapshot.now)]
@@ -124,8 +129,11 @@ def _belongs_to(budget: PodDisruptionBudget, pods: Sequence[Pod]) -> bool:
 
 
 def _one_at_a_time(budget: PodDisruptionBudget, pods: Sequence[Pod], healthy: int) -> PodDisruptionBudget:
+    """Rewrite a budget to select all of `pods`, by their common labels, and to allow one disruption."""
     labels = {
-        k: v for k, v in pods[0].metadata.labels.items() if all(p.metadata.labels.get(k) == v for p in pods)
+        key: value
+        for key, value in pods[0].metadata.labels.items()
+        if all(pod.metadata.labels.get(key) == value for pod in pods)
     }
     spec = PodDisruptionBudgetSpec(selector=LabelSelector(match_labels=labels), min_available=healthy - 1)
     status = PodDisruptionBudgetStatus(

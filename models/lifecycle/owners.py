@@ -80,7 +80,8 @@ class Owners:
 
     def of(self, item: KubeObject) -> PodOwner | None:
         """Return an object's controller, if known; a Deployment substitutes for a missing ReplicaSet."""
-        reference, owner = item.metadata.controller, self._by_key.get(owner_key(item))
+        reference = item.metadata.controller
+        owner = self._by_key.get(owner_key(item))
         if reference and owner is None and reference.kind == "ReplicaSet":  # named DEPLOYMENT-HASH
             suffix = "-" + item.metadata.labels.get("pod-template-hash", "")
             if reference.name.endswith(suffix):
@@ -90,7 +91,9 @@ class Owners:
         if reference is None or owner is None:
             return None
         same_group = reference.api_version.partition("/")[0] in ("", owner.api_version.partition("/")[0])
-        return owner if same_group and len({reference.uid, owner.metadata.uid} - {""}) < 2 else None
+        # Hand-written input may lack either uid.
+        uids_conflict = reference.uid and owner.metadata.uid and reference.uid != owner.metadata.uid
+        return owner if same_group and not uids_conflict else None
 
     def is_below_partition(self, pod: Pod) -> bool:
         """Whether a StatefulSet recreates a pod from its old revision."""

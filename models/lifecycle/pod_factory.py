@@ -1,4 +1,8 @@
-"""Create pods as their controllers and admission would (docs/lifecycle.md)."""
+"""Create pods as their controllers and admission would (docs/lifecycle.md).
+
+The commands use this to add copies of a pod, to replace evicted pods and to expand workloads. A pod's
+*sibling* is a running pod of the same workload, which shows what admission webhooks add (see `injected`).
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,7 @@ from ..kubernetes.defaulting import default_pod
 from ..kubernetes.gpu_sharing import CLAIM
 from ..kubernetes.meta import Condition, KubeObject
 from ..kubernetes.pod import Pod, PodResourceClaim, PodResourceClaimStatus, PodStatus, PodTemplateSpec
-from ..kubernetes.resource_api import ResourceClaim
+from ..kubernetes.resource_api import ResourceClaim, ResourceClaimTemplateSpec
 from ..kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..kubernetes.storage import PersistentVolumeClaim
 from ..snapshot import Snapshot
@@ -29,7 +33,7 @@ from .quotas import Quotas
 
 _Claimant = TypeVar("_Claimant", Pod, PodGroup)
 _PENDING: Final = PodStatus(phase="Pending")
-_PRIORITY: Final = (
+_PRIORITY_FIELDS: Final = (
     "priority",
     "priority_class_name",
     "preemption_policy",
@@ -79,14 +83,15 @@ class PodFactory:
         for item in snapshot.limit_ranges:
             self._ranges[item.namespace].append(item)
         self._templates = {item.key: item.spec for item in snapshot.resource_claim_templates}
-        self._group_claims = snapshot.feature_gates.known_to(snapshot.kube_version).enabled(
+        self._groups_own_claims = snapshot.feature_gates.known_to(snapshot.kube_version).enabled(
             "DRAWorkloadResourceClaims"
         )
         self._pods = {item.key: item for item in snapshot.pods}
         self._groups = {item.key: item for item in snapshot.pod_groups}
         self._composites = {item.key: item for item in snapshot.composite_pod_groups}
-        self._devices = {item.key: item for item in snapshot.resource_claims}
-        self._volumes = {item.key: item for item in snapshot.persistent_volume_claims}
+        self._resource_claims = {item.key: item for item in snapshot.resource_claims}
+        self._volume_claims = {item.key: item for item in snapshot.persistent_volume_claims}
+        # Each value is an old pod and its replacement. Keeping the old pod keeps the ids in the key valid.
         self._replacements: dict[Hashable, tuple[Pod, Pod]] = {}
 
     @cached_property
@@ -101,8 +106,9 @@ class PodFactory:
         running = (pod for pod in self._snapshot.pods if pod.spec.node_name and not pod.is_terminal)
         for pod in sorted(running, key=lambda pod: pod.metadata.creation_timestamp or self._snapshot.now):
             if owner := self.owners.of(pod):
-                newest[owner.kind, owner.key] = newest[owner_key(owner)] = pod
-        newest.pop(("", ""), None)
+                newest[owner.kind, owner.key] = pod
+                newest[owner_key(owner)] = pod  # such as the Deployment of a ReplicaSet
+        newest.pop(("", ""), None)  # the `owner_key` of a workload without a controller
         return newest
 
     def mutated(self, pod: Pod, sibling: Pod | None = None) -> Pod:
@@ -115,8 +121,9 @@ class PodFactory:
             pod = with_injected(pod, sibling, base.spec)
             name = pod.spec.priority_class_name
             priority_class = self._priorities.get(name) if name else None
+            # If the input lacks the PriorityClass, the sibling shows what admission resolves it to.
             if priority_class is None and name == base.spec.priority_class_name and sibling.spec.priority:
-                pod = with_spec(pod, **{field: getattr(sibling.spec, field) for field in _PRIORITY})
+                pod = with_spec(pod, **{field: getattr(sibling.spec, field) for field in _PRIORITY_FIELDS})
         if runtime := self._runtimes.get(pod.spec.runtime_class_name or ""):
             pod = with_spec(
                 pod,
@@ -158,7 +165,8 @@ class PodFactory:
         )
         if key not in self._replacements:
             self._replacements[key] = old, self._from_current_template(old, template)
-        fresh = self._replacements[key][1]
+        _, fresh = self._replacements[key]
+        gpu_share_claims = [claim for claim in spec.resource_claims if claim.name == CLAIM]
         volumes = {item.name: item for item in (*spec.volumes, *template.spec.volumes)}
         fresh = with_spec(
             fresh,
@@ -166,15 +174,13 @@ class PodFactory:
             scheduling_group=spec.scheduling_group or fresh.spec.scheduling_group,
             workload_ref=spec.workload_ref or fresh.spec.workload_ref,
             queueing=spec.queueing,
-            resource_claims=tuple(
-                dict.fromkeys(
-                    (*fresh.spec.resource_claims, *(c for c in spec.resource_claims if c.name == CLAIM))
-                )
-            ),
+            resource_claims=tuple(dict.fromkeys((*fresh.spec.resource_claims, *gpu_share_claims))),
         )
         meta = pod.metadata.model_copy(update={"labels": fresh.metadata.labels})
         pod = pod.model_copy(update={"metadata": meta, "spec": fresh.spec})
-        return with_volume_claims(pod, self.owners.of(old))[0] if template.spec.volumes else pod
+        if template.spec.volumes:
+            pod, _ = with_volume_claims(pod, self.owners.of(old))
+        return pod
 
     def _from_current_template(self, old: Pod, template: PodTemplateSpec) -> Pod:
         meta = old.metadata.model_copy(
@@ -193,21 +199,22 @@ class PodFactory:
         If a ResourceClaimTemplate is not in the input, the claim of the `old` pod is used instead.
         """
         pod, volumes = with_volume_claims(pod, owner)
-        objects: list[KubeObject] = [claim for claim in volumes if claim.key not in self._volumes]
+        objects: list[KubeObject] = [claim for claim in volumes if claim.key not in self._volume_claims]
         entries = pod.spec.resource_claims
-        if (
-            entries
-            and self._group_claims
-            and (reference := pod.spec.scheduling_group)
-            and (group := self._groups.get(f"{pod.namespace}/{reference.pod_group_name}"))
-        ):
-            objects += self._with_devices(group, group.spec.resource_claims, None)
+        reference = pod.spec.scheduling_group
+        group = self._groups.get(f"{pod.namespace}/{reference.pod_group_name}") if reference else None
+        if entries and group and self._groups_own_claims:
+            # An entry that the group lists too gets one claim for the whole group (KEP-5729).
+            objects += self._with_resource_claims(group, group.spec.resource_claims, None)
             entries = tuple(entry for entry in entries if entry not in group.spec.resource_claims)
-        return [*(self._with_devices(pod, entries, old) if entries else (pod,)), *objects]
+        if not entries:
+            return [pod, *objects]
+        return [*self._with_resource_claims(pod, entries, old), *objects]
 
-    def _with_devices(
+    def _with_resource_claims(
         self, owner: _Claimant, entries: Iterable[PodResourceClaim], old: Pod | None
     ) -> list[KubeObject]:
+        """Create the missing claims of a pod or group; return it, with them in its status, and the claims."""
         statuses = {item.name: item for item in owner.status.resource_claim_statuses}
         before = {item.name: item for item in old.status.resource_claim_statuses} if old else {}
         claims: list[ResourceClaim] = []
@@ -217,9 +224,12 @@ class PodFactory:
             previous = before.get(entry.name)
             if previous and previous.resource_claim_name is None:  # no claim is needed
                 statuses[entry.name] = previous
-            elif source := self._templates.get(f"{owner.namespace}/{entry.resource_claim_template_name}") or (
-                self._devices.get(f"{owner.namespace}/{previous.resource_claim_name}") if previous else None
-            ):
+                continue
+            source: ResourceClaimTemplateSpec | ResourceClaim | None
+            source = self._templates.get(f"{owner.namespace}/{entry.resource_claim_template_name}")
+            if source is None and previous:
+                source = self._resource_claims.get(f"{owner.namespace}/{previous.resource_claim_name}")
+            if source:
                 claims.append(device_claim(owner, entry.name, source.spec, source.metadata))
                 statuses[entry.name] = PodResourceClaimStatus(
                     name=entry.name, resource_claim_name=claims[-1].name
@@ -266,8 +276,8 @@ class PodFactory:
             Pod: self._pods,
             PodGroup: self._groups,
             CompositePodGroup: self._composites,
-            ResourceClaim: self._devices,
-            PersistentVolumeClaim: self._volumes,
+            ResourceClaim: self._resource_claims,
+            PersistentVolumeClaim: self._volume_claims,
         }
         for item in objects:
             stores[type(item)][item.key] = item
@@ -279,8 +289,8 @@ class PodFactory:
             pods=tuple(self._pods.values()),
             pod_groups=tuple(self._groups.values()),
             composite_pod_groups=tuple(self._composites.values()),
-            resource_claims=tuple(self._devices.values()),
-            persistent_volume_claims=tuple(self._volumes.values()),
+            resource_claims=tuple(self._resource_claims.values()),
+            persistent_volume_claims=tuple(self._volume_claims.values()),
             resource_quotas=self.quotas.updated(),
         )
 

@@ -45,7 +45,7 @@ def without_pods(snapshot: Snapshot, removed: Collection[str], recreated: Collec
         snapshot,
         pods=tuple(new.get(pod.key, pod) for pod in snapshot.pods if pod.key not in removed),
         resource_quotas=factory.quotas.updated(),
-        resource_claims=_claims(snapshot, deleted, owners),
+        resource_claims=_released_claims(snapshot, deleted, owners),
         persistent_volume_claims=volumes.claims,
         persistent_volumes=tuple(
             item for item in snapshot.persistent_volumes if item.name not in volumes.released
@@ -70,10 +70,8 @@ def not_replaced(
     """Return why some deleted pods get no working replacement although they have a controller."""
     factory = PodFactory(snapshot)
     reasons = dict.fromkeys(sorted(failing_jobs(factory.owners, pods)), "its Job fails")
-    workers, predecessors = (
-        finished_queue_workers(snapshot, factory.owners),
-        unready_predecessors(snapshot, factory.owners),
-    )
+    workers = finished_queue_workers(snapshot, factory.owners)
+    predecessors = unready_predecessors(snapshot, factory.owners)
     deleted = {pod.key for pod in pods}
     for pod in pods:
         if pod.key in workers:
@@ -97,11 +95,11 @@ def fate_of(pod: Pod) -> Literal["again", "lost", "removed"]:
     return "lost" if owner is None else "again"
 
 
-_Owners = dict[tuple[str, str, str], bool]
+_DeletedPods = dict[tuple[str, str, str], bool]
 """For each deleted pod, by namespace, name and uid: whether it is recreated."""
 
 
-def _is_owner_recreated(item: KubeObject, owners: _Owners) -> bool | None:
+def _is_owner_recreated(item: KubeObject, owners: _DeletedPods) -> bool | None:
     """Return whether the pod that owns an object is recreated; None if no deleted pod owns it."""
     owner = item.metadata.controller
     if owner is None or owner.kind != "Pod":
@@ -109,7 +107,9 @@ def _is_owner_recreated(item: KubeObject, owners: _Owners) -> bool | None:
     return owners.get((item.namespace, owner.name, owner.uid))
 
 
-def _claims(snapshot: Snapshot, deleted: dict[str, Pod], owners: _Owners) -> tuple[ResourceClaim, ...]:
+def _released_claims(
+    snapshot: Snapshot, deleted: dict[str, Pod], owners: _DeletedPods
+) -> tuple[ResourceClaim, ...]:
     """Release the ResourceClaims; those that the scheduler created for a pod are deleted with it."""
     users = {(pod.namespace, pod.metadata.uid or pod.name) for pod in deleted.values()}
     scheduler_created = {
@@ -130,7 +130,9 @@ def _claims(snapshot: Snapshot, deleted: dict[str, Pod], owners: _Owners) -> tup
         if recreated:
             claim = claim.model_copy(update={"status": ResourceClaimStatus()})
         elif len(reserved) < len(claim.status.reserved_for):
-            update = {"reserved_for": reserved, **({} if reserved else {"allocation": None})}
+            update: dict[str, object] = {"reserved_for": reserved}
+            if not reserved:  # the last consumer is gone
+                update["allocation"] = None
             claim = claim.model_copy(update={"status": claim.status.model_copy(update=update)})
         retained.append(claim)
     return tuple(retained)
@@ -139,7 +141,7 @@ def _claims(snapshot: Snapshot, deleted: dict[str, Pod], owners: _Owners) -> tup
 class _Volumes:
     """The PersistentVolumeClaims after the pods are deleted, and the volumes of their ephemeral claims."""
 
-    def __init__(self, snapshot: Snapshot, owners: _Owners) -> None:
+    def __init__(self, snapshot: Snapshot, owners: _DeletedPods) -> None:
         self.released: set[str] = set()
         retained: list[PersistentVolumeClaim] = []
         for claim in snapshot.persistent_volume_claims:

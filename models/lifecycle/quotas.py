@@ -102,8 +102,11 @@ class Quotas:
                             change[i] = change.get(i, Fraction(0)) + sign * amount
         for (key, name, hard), change in changes.items():
             growth = {i: amount for i, amount in change.items() if amount > 0}
-            free = max(hard - self._used[key][name] - sum(x for x in change.values() if x < 0), Fraction(0))
-            if sum(amounts := growth.values()) > free:
+            released = -sum(amount for amount in change.values() if amount < 0)
+            free = max(hard - self._used[key][name] + released, Fraction(0))
+            amounts = growth.values()
+            if sum(amounts) > free:
+                # The largest fraction of which every amount is a whole multiple.
                 unit = Fraction(gcd(*(x.numerator for x in amounts)), lcm(*(x.denominator for x in amounts)))
                 yield QuotaLimit(key, {i: amount // unit for i, amount in growth.items()}, free // unit)
 
@@ -137,8 +140,10 @@ class Quotas:
         elif isinstance(item, ResourceClaim):
             yield "count/resourceclaims.resource.k8s.io", 1
             for request in item.spec.devices.requests:
+                # Among alternatives, the largest count of each device class is charged.
                 worst: Counter[str] = Counter()
-                for option in (request.exactly,) if request.exactly else request.first_available:
+                options = (request.exactly,) if request.exactly else request.first_available
+                for option in options:
                     devices = 32 if option.allocation_mode == "All" else option.count  # a claim's maximum
                     worst |= Counter(
                         {f"{option.device_class_name}.deviceclass.resource.k8s.io/devices": devices}
@@ -171,13 +176,15 @@ def _unstated(pod: Pod) -> Iterator[str]:
 
 
 def _in_scope(pod: Pod, scope: ScopeRequirement) -> bool:
-    spec, negated = pod.spec, scope.scope_name.startswith("Not")
+    spec = pod.spec
+    negated = scope.scope_name.startswith("Not")
     match scope.scope_name.removeprefix("Not"):
         case "Terminating":
             return (spec.active_deadline_seconds is not None) != negated
         case "BestEffort":
             total = pod_resources(pod)
-            return any(total.requests.get(name) or total.limits.get(name) for name in _COMPUTE) == negated
+            best_effort = not any(total.requests.get(name) or total.limits.get(name) for name in _COMPUTE)
+            return best_effort != negated
         case "PriorityClass":
             matches = (
                 spec.priority_class_name in scope.values if scope.values else bool(spec.priority_class_name)

@@ -1,4 +1,8 @@
-"""A snapshot that holds both the pods that may move and their replacements, under generated names."""
+"""Build a snapshot that holds both the pods that may move and their replacements.
+
+To move a pod is to evict it and to place the new pod that its controller creates. The replacements are added
+as pending pods named `<pod>-moved`, so that a planner can test them on nodes like any other pod.
+"""
 
 from __future__ import annotations
 
@@ -41,14 +45,14 @@ def with_replacements(snapshot: Snapshot, pods: Iterable[str]) -> WithReplacemen
     replacement: dict[str, str] = {}
     for pod in snapshot.pods:
         if pod.key in selected:
-            new = renamed_pod(factory.replacement(pod), _free_name(pod, used_keys))
+            new = renamed_pod(factory.replacement(pod), _unused_name(pod, used_keys))
             used_keys.add(new.key)
             factory.store(factory.with_claims(new, old=pod))
             replacement[pod.key] = new.key
     return WithReplacements(factory.result(), replacement)
 
 
-def _free_name(pod: Pod, used_keys: set[str]) -> str:
+def _unused_name(pod: Pod, used_keys: set[str]) -> str:
     name, number = f"{pod.name}{_SUFFIX}", 1
     while f"{pod.namespace}/{name}" in used_keys:
         number += 1

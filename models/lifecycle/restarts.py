@@ -43,7 +43,8 @@ def restarts_of(snapshot: Snapshot) -> Restarts:
         # A JobSet restarts only after one of its Jobs has failed, which no plan allows.
         if unit.restarts_together and not any(_owner(pod)[0] == "Job" for pod in unit.pods):
             keys = tuple(pod.key for pod in unit.pods)
-            restarts.groups.update(dict.fromkeys(keys if len(keys) > 1 else (), keys))
+            if len(keys) > 1:
+                restarts.groups.update(dict.fromkeys(keys, keys))
     jobs = {item.key: item for item in snapshot.custom_resources if isinstance(item, volcano.VolcanoJob)}
     members: dict[str, list[Pod]] = defaultdict(list)
     if jobs:
@@ -57,6 +58,7 @@ def restarts_of(snapshot: Snapshot) -> Restarts:
 
 
 def _owner(pod: Pod) -> tuple[str, str, str]:
+    """Return the kind, API group and key of a pod's controller; all are empty if it has none."""
     owner = pod.metadata.controller
     if owner is None:
         return "", "", ""
@@ -64,21 +66,25 @@ def _owner(pod: Pod) -> tuple[str, str, str]:
 
 
 def _add_volcano_job(restarts: Restarts, job: volcano.VolcanoJob, pods: list[Pod]) -> None:
-    """The first policy for PodEvicted applies: the task's, then the job's. A timeout is assumed to expire."""
+    """Record in `restarts` what evicting each pod of a Volcano Job causes.
+
+    The first policy for PodEvicted applies: the task's, then the job's. A timeout is assumed to expire. A
+    *scope* is what an action restarts: `()` for the whole job, `(task,)` or `(task, partition)`.
+    """
     task_policies = {task.name or f"default{k}": task.policies for k, task in enumerate(job.spec.tasks)}
-    scopes: dict[tuple[str, ...], list[str]] = defaultdict(list)
+    pods_by_scope: dict[tuple[str, ...], list[str]] = defaultdict(list)
     scope_of = {}
     for pod in pods:
         task = pod.metadata.annotations.get(volcano.TASK) or pod.metadata.labels.get(volcano.TASK, "")
         partition = pod.metadata.labels.get(volcano.PARTITION, "")
-        by_action = {"RestartJob": (), "RestartTask": (task,), "RestartPartition": (task, partition)}
-        for scope in by_action.values():
-            scopes[scope].append(pod.key)
+        scope_by_action = {"RestartJob": (), "RestartTask": (task,), "RestartPartition": (task, partition)}
+        for scope in scope_by_action.values():
+            pods_by_scope[scope].append(pod.key)
         policies = (*task_policies.get(task, ()), *job.spec.policies)
         action = next((p.action for p in policies if {p.event, *p.events} & {"PodEvicted", "*"}), "")
         if action in _ENDS_JOB:
             restarts.fatal.add(pod.key)
-        elif action in by_action:
-            scope_of[pod.key] = by_action[action]
-    groups = {scope: tuple(keys) for scope, keys in scopes.items() if len(keys) > 1}
+        elif action in scope_by_action:
+            scope_of[pod.key] = scope_by_action[action]
+    groups = {scope: tuple(keys) for scope, keys in pods_by_scope.items() if len(keys) > 1}
     restarts.groups.update((key, groups[scope]) for key, scope in scope_of.items() if scope in groups)

@@ -32,7 +32,8 @@ def revision_of(pod: Pod) -> tuple[str, str]:
 def up_to_date_pods(owners: Owners, template: PodTemplateSpec, pods: Sequence[Pod]) -> list[Pod]:
     """Return the pods of the newest revision that matches a template in the fields that are read."""
 
-    def age(pod: Pod) -> tuple[int, bool, float, int]:
+    def recency(pod: Pod) -> tuple[int, bool, float, int]:
+        """Return a sort key that is largest for a pod of the newest revision."""
         owner, created = owners.of(pod), pod.metadata.creation_timestamp
         revision = owner.metadata.annotations.get(REVISION, "") if isinstance(owner, ReplicaSet) else ""
         seconds = created.timestamp() if created else 0.0
@@ -45,11 +46,12 @@ def up_to_date_pods(owners: Owners, template: PodTemplateSpec, pods: Sequence[Po
         return _could_come_from(pod, template)
 
     matching = list(filter(matches, pods))
-    newest = revision_of(max(matching, key=age)) if matching else None
+    newest = revision_of(max(matching, key=recency)) if matching else None
     return [pod for pod in matching if revision_of(pod) == newest]
 
 
 def _equal_templates(first: PodTemplateSpec, second: PodTemplateSpec) -> bool:
+    """Whether two templates are equal apart from the hash label that a Deployment adds."""
     labels = [item.metadata.labels | {TEMPLATE_HASH: ""} for item in (first, second)]
     return first.spec == second.spec and labels[0] == labels[1]
 
@@ -78,12 +80,11 @@ def _could_come_from(pod: Pod, template: PodTemplateSpec) -> bool:
 def _same_container(actual: Container, stated: Container, *, resized: bool) -> bool:
     # A webhook may point an image to a mirror.
     images = {(item.image or "").rpartition("/")[2] for item in (actual, stated)}
-    return len(images) == 1 and (
-        resized
-        or (
-            stated.resources.requests.items() <= actual.resources.requests.items()
-            and stated.resources.limits.items() <= actual.resources.limits.items()
-        )
+    if len(images) > 1:
+        return False
+    return resized or (
+        stated.resources.requests.items() <= actual.resources.requests.items()
+        and stated.resources.limits.items() <= actual.resources.limits.items()
     )
 
 
@@ -94,6 +95,7 @@ def _pod_rules(item: Pod | PodTemplateSpec) -> set[tuple[object, ...]]:
         for rule in item.spec.topology_spread_constraints
     }
     if affinity := item.spec.affinity:
-        for anti, terms in enumerate((affinity.pod_affinity, affinity.pod_anti_affinity)):
-            rules.update((term.topology_key, anti) for term in (terms.required if terms else ()))
+        for kind, terms in (("affinity", affinity.pod_affinity), ("anti", affinity.pod_anti_affinity)):
+            if terms:
+                rules.update((term.topology_key, kind) for term in terms.required)
     return rules

@@ -40,15 +40,17 @@ def rollout_limits(item: Deployment | DaemonSet, desired: int) -> tuple[int, int
     """Return maxSurge and maxUnavailable in pods. Only a Deployment's maxUnavailable is rounded down."""
     strategy = item.spec.strategy if isinstance(item, Deployment) else item.spec.update_strategy
 
-    def share(value: int | str, *, up: bool) -> int:
+    def pod_count(value: int | str, *, round_up: bool) -> int:
         if isinstance(value, int):
             return value
         hundredths = int(value.rstrip("%")) * desired
-        return -(-hundredths // 100) if up else hundredths // 100
+        return -(-hundredths // 100) if round_up else hundredths // 100
 
-    surge = share(strategy.rolling_update.max_surge, up=True)
-    unavailable = share(strategy.rolling_update.max_unavailable, up=isinstance(item, DaemonSet))
-    return (surge, unavailable) if surge or unavailable else (surge, 1)
+    surge = pod_count(strategy.rolling_update.max_surge, round_up=True)
+    unavailable = pod_count(strategy.rolling_update.max_unavailable, round_up=isinstance(item, DaemonSet))
+    if not surge and not unavailable:  # no pod could be replaced, so the controller allows one unavailable
+        return 0, 1
+    return surge, unavailable
 
 
 def template_hash(template: PodTemplateSpec) -> str:

@@ -9,8 +9,14 @@ from ..kubernetes.pod import Pod
 
 
 def deletion_rank(pod: Pod) -> tuple[bool, bool, bool, int, float]:
-    """Return the rank of a surplus pod: unbound, not running, not ready, cheapest to delete, newest."""
-    created, owner, ready = pod.metadata.creation_timestamp, pod.metadata.controller, pod.condition("Ready")
+    """Return a sort key that is smallest for the pod that its controller deletes first.
+
+    Unbound pods go first, then those not running, those not ready, the cheapest to delete, and the newest.
+    """
+    created = pod.metadata.creation_timestamp
+    owner = pod.metadata.controller
+    ready = pod.condition("Ready")
+    # The Job controller ignores the deletion cost.
     cost = None if owner and owner.kind == "Job" else int64(pod.metadata.annotations.get(DELETION_COST, "0"))
     return (
         bool(pod.spec.node_name),

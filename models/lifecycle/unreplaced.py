@@ -21,15 +21,18 @@ if TYPE_CHECKING:
 
 def finished_queue_workers(snapshot: Snapshot, owners: Owners) -> set[str]:
     """Return the pods of work-queue Jobs that have a success, and therefore start no more pods."""
+    if not snapshot.jobs:
+        return set()
     succeeded = {owner_key(pod) for pod in snapshot.pods if pod.status.phase == "Succeeded"}
-    return {
-        pod.key
-        for pod in (snapshot.pods if snapshot.jobs else ())
-        if isinstance(job := owners.of(pod), Job)
-        and job.spec.completions is None
-        and job.spec.parallelism is not None
-        and (job.status.succeeded or owner_key(pod) in succeeded)
-    }
+    workers = set()
+    for pod in snapshot.pods:
+        job = owners.of(pod)
+        if not isinstance(job, Job):
+            continue
+        is_work_queue = job.spec.completions is None and job.spec.parallelism is not None
+        if is_work_queue and (job.status.succeeded or owner_key(pod) in succeeded):
+            workers.add(pod.key)
+    return workers
 
 
 def unready_predecessors(snapshot: Snapshot, owners: Owners) -> dict[str, str]:
@@ -43,8 +46,8 @@ def unready_predecessors(snapshot: Snapshot, owners: Owners) -> dict[str, str]:
                 members[owner_key(pod)[1]].append(pod)
     predecessors: dict[str, str] = {}
     for pods in members.values():
-        if first := min(
-            (p for p in pods if not is_healthy(p, {}, snapshot.now)), key=ordinal_of, default=None
-        ):
+        unready = [pod for pod in pods if not is_healthy(pod, {}, snapshot.now)]
+        if unready:
+            first = min(unready, key=ordinal_of)
             predecessors.update((pod.key, first.key) for pod in pods if ordinal_of(pod) > ordinal_of(first))
     return predecessors

@@ -1,4 +1,8 @@
-"""The document of `kubestow provision --consolidate`: added nodes, moves and removed nodes."""
+"""The document of `kubestow provision --consolidate`: added nodes, moves and removed nodes.
+
+Consolidation lowers a cluster's price by moving pods onto fewer or cheaper nodes. A node is *bought* when it
+is added to the cluster, and *returned* when it is removed.
+"""
 
 from __future__ import annotations
 

@@ -67,8 +67,8 @@ class Execution(PlanModel):
     ----------
     needs_steering : bool
         Whether the moves miss their goal if kube-scheduler places the replacements by itself.
-        reason : str
-            What happens without steering, according to a replay with the greedy baseline.
+    reason : str
+        What happens without steering, according to a replay with the greedy baseline.
     command : str
         The command that prints the script; empty if there is a `refusal`.
     refusal : str

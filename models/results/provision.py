@@ -1,4 +1,8 @@
-"""The document of `kubestow provision`: a purchase, its bound, and the heuristics' purchases."""
+"""The document of `kubestow provision`: a purchase, its bound, and the heuristics' purchases.
+
+A *purchase* is a set of new nodes for the pending pods, and an *offer* is a node group in one zone. The
+*heuristics* imitate a cluster autoscaler and serve as baselines.
+"""
 
 from __future__ import annotations
 

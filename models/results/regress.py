@@ -1,4 +1,8 @@
-"""The document of `kubestow regress run` and `check`: results compared with best-known values."""
+"""The document of `kubestow regress run` and `check`: results compared with best-known values.
+
+A *suite* is a list of instances with stored results. A result is a value and a bound for each *tier*, one
+level of the objective (`models.plan`).
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The document of `kubestow study`: many instances, each solved by both schedulers."""
+"""The document of `kubestow study`: many instances, each solved by both schedulers.
+
+The schedulers are the optimal one and *greedy*, the reproduction of kube-scheduler. The fields named `given`
+describe the placement of an external scheduler, if the study has one.
+"""
 
 from __future__ import annotations
 

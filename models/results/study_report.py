@@ -1,4 +1,8 @@
-"""The document of `kubestow study-report`: a study's statistics, each with its sample size."""
+"""The document of `kubestow study-report`: a study's statistics, each with its sample size.
+
+A study runs schedulers on instances under one or more *variants* (sets of options). A *family* is a group of
+instances from the same source. The `studies.statistics` package computes the numbers.
+"""
 
 from __future__ import annotations
 
@@ -40,8 +44,8 @@ class Matchup(_PairedComparison, _OfFamily):
         None for all instances of the variant.
     n : int
         The number of instances that both have run. A failed or invalid run loses, unless both runs are.
-        wins, ties, losses : int
-            From the first scheduler's point of view.
+    wins, ties, losses : int
+        From the first scheduler's point of view.
     incomparable : int
         Instances excluded because different releases of kubestow stored different tiers.
     p, adjusted_p : float or None
@@ -221,16 +225,16 @@ class StudyReport(DocumentModel):
     ----------
     study : str
         The study's name.
-        versions : mapping
-            The versions of kubestow, its solver and Python.
+    versions : mapping
+        The versions of kubestow, its solver and Python.
     planned, done : int
         Numbers of runs; the statistics cover completed runs.
     beside : int
         Runs in the folder that are no longer part of the study, and are excluded.
     confidence : float
         The confidence level of the intervals.
-        resamples, seed : int
-            The settings of the bootstrap that computes them.
+    resamples, seed : int
+        The settings of the bootstrap that computes them.
     """
 
     study: str

@@ -1,4 +1,8 @@
-"""The document of `kubestow what-if`: a round before any change, and after each set of changes."""
+"""The document of `kubestow what-if`: a round before any change, and after each set of changes.
+
+A *round* is one scheduling of all pending pods. Each is solved twice: optimally, and by *greedy*, the
+reproduction of kube-scheduler. Results are compared by *tier*, one level of the objective (`models.plan`).
+"""
 
 from __future__ import annotations
 

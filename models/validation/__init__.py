@@ -128,6 +128,8 @@ def check_new(item: KubeObject | KubeSchedulerConfiguration, file: str) -> None:
 def check(item: KubeObject | KubeSchedulerConfiguration, file: str, *, stored: bool = False) -> None:
     """Raise the first error of an object whose defaults are filled in.
 
+    `stored` says that the object was read from an API server, which has therefore accepted it.
+
     Raises
     ------
     InputError

@@ -1,4 +1,7 @@
-"""Validate custom resources. Only new objects are checked, so one with a uid always loads."""
+"""Validate the custom resources of Kueue, Volcano and operators' workloads.
+
+Only new objects are checked. One with a uid was accepted by a cluster, and so always loads.
+"""
 
 from ..kubernetes.custom_workloads import CustomWorkload
 from ..kubernetes.kueue import KueueWorkload
@@ -34,33 +37,32 @@ def kueue_quota_errors(item: ClusterQueue | Cohort) -> FieldErrors:
     if item.metadata.uid:
         return
     if isinstance(item, ClusterQueue):
-        parent, parent_field, policy = item.spec.cohort_name, "cohortName", item.spec.preemption
+        parent, parent_field = item.spec.cohort_name, "cohortName"
+        policy = item.spec.preemption
         if policy.reclaim_within_cohort == "Never" and policy.borrow_within_cohort.policy != "Never":
             yield FieldError("spec.preemption.borrowWithinCohort", "requires a reclaimWithinCohort policy")
     else:
         parent, parent_field = item.spec.parent_name, "parentName"
-    resources, flavors = set[str](), set[str]()
-    for g, group in enumerate(item.spec.resource_groups):
-        if repeated := resources.intersection(group.covered_resources):
-            yield FieldError(
-                f"spec.resourceGroups[{g}].coveredResources", f"{min(repeated)} is in two groups"
-            )
-        resources.update(group.covered_resources)
-        for f, flavor in enumerate(group.flavors):
-            path = f"spec.resourceGroups[{g}].flavors[{f}]"
-            if flavor.name in flavors:
+    seen_resources: set[str] = set()
+    seen_flavors: set[str] = set()
+    for group_index, group in enumerate(item.spec.resource_groups):
+        group_path = f"spec.resourceGroups[{group_index}]"
+        if repeated := seen_resources.intersection(group.covered_resources):
+            yield FieldError(f"{group_path}.coveredResources", f"{min(repeated)} is in two groups")
+        seen_resources.update(group.covered_resources)
+        for flavor_index, flavor in enumerate(group.flavors):
+            path = f"{group_path}.flavors[{flavor_index}]"
+            if flavor.name in seen_flavors:
                 yield FieldError(f"{path}.name", f"{flavor.name} is listed twice")
-            flavors.add(flavor.name)
-            if flavor.resources and sorted(r.name for r in flavor.resources) != sorted(
-                group.covered_resources
-            ):
+            seen_flavors.add(flavor.name)
+            listed = sorted(quota.name for quota in flavor.resources)
+            if listed and listed != sorted(group.covered_resources):
                 yield FieldError(f"{path}.resources", "must list exactly the coveredResources")
-            for r, quota in enumerate(flavor.resources):
+            for index, quota in enumerate(flavor.resources):
+                quota_path = f"{path}.resources[{index}]"
                 limits = {"borrowingLimit": quota.borrowing_limit, "lendingLimit": quota.lending_limit}
                 for name, limit in limits.items():
                     if limit is not None and not parent:
-                        yield FieldError(f"{path}.resources[{r}].{name}", f"requires spec.{parent_field}")
+                        yield FieldError(f"{quota_path}.{name}", f"requires spec.{parent_field}")
                 if isinstance(item, ClusterQueue) and (quota.lending_limit or 0) > quota.nominal_quota:
-                    yield FieldError(
-                        f"{path}.resources[{r}].lendingLimit", "must be at most the nominalQuota"
-                    )
+                    yield FieldError(f"{quota_path}.lendingLimit", "must be at most the nominalQuota")

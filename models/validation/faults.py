@@ -76,7 +76,10 @@ def number_or_share(value: int | str | None, path: str, maximum: int | None = No
 
 
 def unique(values: Iterable[str | None], path: str, name: str) -> FieldErrors:
-    """Find entries of a list that repeat an earlier one's value of a field; None repeats nothing."""
+    """Find duplicates in the list at `path`, ignoring None.
+
+    `values` holds each entry's field called `name`, or the entries themselves if `name` is empty.
+    """
     seen: set[str] = set()
     for index, value in enumerate(values):
         if value is None:

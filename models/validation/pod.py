@@ -1,7 +1,8 @@
 """Validate pods and pod templates.
 
 Unlike the API server, this accepts duplicate host ports, and a `hostPort` that differs from the
-`containerPort` under `hostNetwork`. The scheduler's behaviour is defined in both cases.
+`containerPort` under `hostNetwork`. The scheduler's behaviour is defined in both cases. `creation.pod`
+rejects both in new pods.
 
 Source: kubernetes pkg/apis/core/validation (ValidatePodSpec and its callees).
 """

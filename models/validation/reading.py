@@ -16,6 +16,7 @@ from .faults import child_path, one_of
 AnyObject = KubeObject | KubeSchedulerConfiguration
 T = TypeVar("T", bound=AnyObject)
 
+# The message for each of pydantic's error types.
 _EXPECTED = {
     "int_type": "must be an integer",
     "int_parsing": "must be an integer",
@@ -79,6 +80,7 @@ def first_error(invalid: ValidationError) -> tuple[str, str]:
     return _path(error["loc"]), _message(error)
 
 
+# In early versions of the resource API, a request has no `exactly`, and a device's fields are under `basic`.
 _EXACTLY = re.compile(r"(\.requests\[\d+\])\.exactly\b")
 _DEVICE = re.compile(r"(\.devices\[\d+\])\.(?!name\b)")
 

@@ -69,7 +69,7 @@ def _count_errors(request: ExactDeviceRequest | DeviceSubRequest, path: str) -> 
 
 def _request_errors(request: DeviceRequest, path: str) -> FieldErrors:
     yield from required_text(request.name, f"{path}.name")
-    if (request.exactly is None) != bool(request.first_available):
+    if (request.exactly is not None) == bool(request.first_available):
         yield FieldError(path, "must have exactly one of exactly and firstAvailable")
     if request.exactly is not None:
         yield from _count_errors(request.exactly, f"{path}.exactly")
@@ -90,7 +90,7 @@ def _constraint_errors(constraint: DeviceConstraint, names: frozenset[str], path
     if all(value is None for _, value in attributes):
         yield FieldError(path, "must have matchAttribute or distinctAttribute")
     for name, value in attributes:
-        if value is not None and not all(value.partition("/")):
+        if value is not None and not all(value.partition("/")):  # needs a domain, a slash and a name
             yield FieldError(f"{path}.{name}", f"must be <domain>/<name>, not {value!r}")
     for index, request in enumerate(constraint.requests):
         if request not in names:
@@ -219,9 +219,8 @@ def slice_errors(item: ResourceSlice) -> FieldErrors:
         spec.per_device_node_selection or None,
     )
     # A slice that holds only counters may leave the nodes to the slices with the devices.
-    if sum(value is not None for value in node_selection) != 1 and not (
-        spec.shared_counters and not spec.devices
-    ):
+    only_counters = spec.shared_counters and not spec.devices
+    if not only_counters and sum(value is not None for value in node_selection) != 1:
         yield FieldError(
             "spec",
             "must have exactly one of nodeName, nodeSelector, allNodes and perDeviceNodeSelection",

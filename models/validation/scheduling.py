@@ -55,11 +55,10 @@ def _policy_errors(policy: SchedulingPolicy, path: str, *, composite: bool = Fal
     if (policy.basic is None) == (policy.gang is None):
         yield FieldError(path, "must have exactly one of basic and gang")
     if policy.gang is not None:
-        name, count = (
-            ("minGroupCount", policy.gang.min_group_count)
-            if composite
-            else ("minCount", policy.gang.min_count)
-        )
+        if composite:
+            name, count = "minGroupCount", policy.gang.min_group_count
+        else:
+            name, count = "minCount", policy.gang.min_count
         if count is None:
             yield FieldError(f"{path}.gang.{name}", "required")
         yield from at_least(count, 1, f"{path}.gang.{name}")
@@ -91,8 +90,8 @@ def _group_errors(spec: GroupSpec, path: str, *, composite: bool = False) -> Fie
 
 def _mode_errors(item: Workload | PodGroup, spec: GroupSpec, path: str) -> FieldErrors:
     # v1alpha2 allows whole-group disruption with either policy.
-    early = item.api_version.endswith("/v1alpha2")
-    if not early and spec.disruption_mode == "all" and spec.scheduling_policy.basic is not None:
+    is_v1alpha2 = item.api_version.endswith("/v1alpha2")
+    if not is_v1alpha2 and spec.disruption_mode == "all" and spec.scheduling_policy.basic is not None:
         yield FieldError(f"{path}.disruptionMode", "cannot be 'all' with the basic policy")
 
 
@@ -142,19 +141,23 @@ def _tree_errors(
 def _names_errors(item: Workload) -> FieldErrors:
     """Find template names that occur twice in a workload's trees: references would be ambiguous."""
     seen: set[str] = set()
-    for path, name in _names(item.spec.composite_pod_group_templates, "spec.compositePodGroupTemplates"):
+    for path, name in _template_names(
+        item.spec.composite_pod_group_templates, "spec.compositePodGroupTemplates"
+    ):
         if name in seen:
             yield FieldError(path, f"duplicate {name!r}")
         seen.add(name)
 
 
-def _names(templates: tuple[CompositePodGroupTemplate, ...], path: str) -> Iterator[tuple[str, str]]:
+def _template_names(templates: tuple[CompositePodGroupTemplate, ...], path: str) -> Iterator[tuple[str, str]]:
     for index, template in enumerate(templates):
         where = f"{path}[{index}]"
         yield f"{where}.name", template.name
         for number, leaf in enumerate(template.pod_group_templates):
             yield f"{where}.podGroupTemplates[{number}].name", leaf.name
-        yield from _names(template.composite_pod_group_templates, f"{where}.compositePodGroupTemplates")
+        yield from _template_names(
+            template.composite_pod_group_templates, f"{where}.compositePodGroupTemplates"
+        )
 
 
 def _reference_errors(spec: PodGroupSpec) -> FieldErrors:

@@ -37,7 +37,7 @@ from .names import (
 _MAX_STRING_BYTES = 64
 _MAX_CONDITIONS = 4
 _MAX_COUNTERS = 32
-_MAX_VALUES = 10
+_MAX_VALID_VALUES = 10
 _MAX_CONSUMED_SETS = 2
 # Applies if any device has taints or counters.
 _MAX_DEVICES = 64
@@ -166,7 +166,7 @@ def _policy_errors(policy: CapacityRequestPolicy, maximum: Fraction, path: str) 
 
 
 def _value_errors(values: Sequence[Fraction], default: Fraction, maximum: Fraction, path: str) -> FieldErrors:
-    yield from at_most_items(len(values), _MAX_VALUES, path)
+    yield from at_most_items(len(values), _MAX_VALID_VALUES, path)
     for index, value in enumerate(values):
         if index and value <= values[index - 1]:
             yield FieldError(f"{path}[{index}]", "must be greater than the previous value")

@@ -24,7 +24,8 @@ from .names import (
 
 _MAX_ANNOTATION_BYTES = 256 * 1024
 
-_NAMES: dict[str, Rule] = {
+# The kinds whose names follow a stricter rule than `object_name`.
+_NAME_RULES: dict[str, Rule] = {
     "Namespace": short_name,
     "Service": short_name,
     "StatefulSet": short_name,
@@ -34,7 +35,7 @@ _NAMES: dict[str, Rule] = {
 
 def new_metadata_errors(meta: ObjectMeta, kind: str) -> FieldErrors:
     """Validate a new object's metadata."""
-    yield from format_errors(meta.name, _NAMES.get(kind, object_name), "metadata.name")
+    yield from format_errors(meta.name, _NAME_RULES.get(kind, object_name), "metadata.name")
     yield from format_errors(meta.namespace, short_name, "metadata.namespace")
     yield from map_errors(meta, "metadata")
     yield from _owner_errors(meta.owner_references, "metadata.ownerReferences")

@@ -25,8 +25,8 @@ _MAX_LABEL = 63
 _MAX_SUBDOMAIN = 253
 _MAX_IDENTIFIER = 32
 _MAX_PORT_NAME = 15
-_MAX_DIGITS = len(str(-(2**63)))
-_ADDRESS_PARTS = 4
+_MAX_INT64_LENGTH = len(str(-(2**63)))
+_IPV4_PARTS = 4
 _MAX_QUOTED = 70
 
 
@@ -58,12 +58,13 @@ def subdomain(text: str) -> str:
 
 def object_name(text: str) -> str:
     """Return why a string is not a valid name for most objects: a DNS subdomain, ignoring case."""
-    return subdomain(text.lower()) and subdomain(text)
+    # The lower-case form is tested, but the message quotes the text as it was written.
+    return subdomain(text) if subdomain(text.lower()) else ""
 
 
 def short_name(text: str) -> str:
     """Return why a string is not a name without dots: a DNS label, ignoring case."""
-    return label_name(text.lower()) and label_name(text)
+    return label_name(text) if label_name(text.lower()) else ""
 
 
 @lru_cache(maxsize=1 << 16)
@@ -142,7 +143,7 @@ def port_name(text: str) -> str:
 
 def decimal_integer(text: str) -> str:
     """Return why a string is not a canonical 64-bit integer: no `+` sign, no leading zeros."""
-    if _DECIMAL.fullmatch(text) and len(text) <= _MAX_DIGITS and -(2**63) <= int(text) < 2**63:
+    if _DECIMAL.fullmatch(text) and len(text) <= _MAX_INT64_LENGTH and -(2**63) <= int(text) < 2**63:
         return ""
     return f"must be a 64-bit integer without '+' or leading zeros{_got_suffix(text)}"
 
@@ -160,7 +161,7 @@ def address(text: str) -> str:
     except ValueError:
         pass
     parts = text.split(".")
-    if len(parts) == _ADDRESS_PARTS and all(
+    if len(parts) == _IPV4_PARTS and all(
         part.isascii() and part.isdigit() and len(part) < _MAX_QUOTED and int(part) < 2**8 for part in parts
     ):
         return ""

@@ -64,11 +64,11 @@ def _merged_key_errors(
         return
     selector_keys = [*selector.match_labels, *(item.key for item in selector.match_expressions)]
     for index, key in enumerate(keys):
-        is_merged = labels is not None and key in labels
-        if selector_keys.count(key) + is_merged > 1:
-            yield FieldError(f"{path}[{index}]", f"{key!r} is in the labelSelector too")
-        if is_merged:
+        # The API server first adds the key to the selector, if the pod has that label, and then validates.
+        if labels is not None and key in labels:
             selector_keys.append(key)
+        if selector_keys.count(key) > 1:
+            yield FieldError(f"{path}[{index}]", f"{key!r} is in the labelSelector too")
 
 
 def _spread_errors(

@@ -19,7 +19,7 @@ from .resources import new_amount_errors, new_pod_level_errors, new_resource_err
 from .sources import in_tree_errors
 from .storage import new_claim_spec_errors
 
-_POLICIES = ("Always", "OnFailure", "Never")
+_RESTART_POLICIES = ("Always", "OnFailure", "Never")
 
 
 def new_pod_errors(pod: Pod) -> FieldErrors:
@@ -40,7 +40,7 @@ def new_template_errors(
 
 
 def _spec_errors(spec: PodSpec, labels: Mapping[str, str] | None, path: str) -> FieldErrors:
-    yield from in_enum(spec.restart_policy, _POLICIES, f"{path}.restartPolicy")
+    yield from in_enum(spec.restart_policy, _RESTART_POLICIES, f"{path}.restartPolicy")
     yield from format_errors(spec.node_name, object_name, f"{path}.nodeName")
     yield from format_errors(spec.priority_class_name, object_name, f"{path}.priorityClassName")
     yield from _container_errors(spec, path)
@@ -71,7 +71,7 @@ def _container_errors(spec: PodSpec, path: str) -> FieldErrors:
         for index, container in enumerate(containers):
             where = f"{path}.{part}[{index}]"
             yield from format_errors(container.name, label_name, f"{where}.name")
-            yield from in_enum(container.restart_policy, _POLICIES, f"{where}.restartPolicy")
+            yield from in_enum(container.restart_policy, _RESTART_POLICIES, f"{where}.restartPolicy")
             yield from new_resource_errors(container.resources, f"{where}.resources")
             for number, port in enumerate(container.ports):
                 yield from format_errors(port.name, port_name, f"{where}.ports[{number}].name")

@@ -27,7 +27,7 @@ def resource_name(name: str) -> str:
 
 
 @lru_cache(maxsize=4096)
-def _page(name: str) -> Fraction:
+def _page_size(name: str) -> Fraction:
     """Return the size of a page by the resource's name; 0 if it has none."""
     try:
         size = parse_quantity(name.removeprefix(_HUGE_PAGES))
@@ -42,10 +42,10 @@ def new_amount_errors(amounts: Mapping[str, Fraction], path: str) -> FieldErrors
         if problem := resource_name(name):
             yield FieldError(child_path(path, name), problem)
         elif name.startswith(_HUGE_PAGES):
-            page = _page(name)
-            if not page:
+            page_size = _page_size(name)
+            if not page_size:
                 yield FieldError(child_path(path, name), "must include a page size, such as hugepages-2Mi")
-            elif quantity % page:
+            elif quantity % page_size:
                 amount = format_quantity(quantity)
                 yield FieldError(child_path(path, name), f"must be a multiple of the page size, not {amount}")
 
@@ -57,9 +57,9 @@ def new_resource_errors(resources: ResourceRequirements, path: str) -> FieldErro
         yield from new_amount_errors(requests, f"{path}.requests")
     if limits:
         yield from new_amount_errors(limits, f"{path}.limits")
-    huge = [name for name in (*requests, *limits) if name.startswith(_HUGE_PAGES)]
-    if huge:
-        yield from _huge_page_errors(requests, limits, huge, path)
+    huge_page_names = [name for name in (*requests, *limits) if name.startswith(_HUGE_PAGES)]
+    if huge_page_names:
+        yield from _huge_page_errors(requests, limits, huge_page_names, path)
     if resources.claims:
         yield from _claim_errors(resources, f"{path}.claims")
 
@@ -94,9 +94,12 @@ def _effective_requests(container: Container) -> Mapping[str, Fraction]:
 
 
 def _huge_page_errors(
-    requests: Mapping[str, Fraction], limits: Mapping[str, Fraction], huge: Iterable[str], path: str
+    requests: Mapping[str, Fraction],
+    limits: Mapping[str, Fraction],
+    huge_page_names: Iterable[str],
+    path: str,
 ) -> FieldErrors:
-    for name in huge:
+    for name in huge_page_names:
         if name not in limits:
             yield FieldError(child_path(f"{path}.limits", name), "required with a request for huge pages")
     if not {"cpu", "memory"} & (requests.keys() | limits.keys()):
@@ -110,5 +113,8 @@ def _claim_errors(resources: ResourceRequirements, path: str) -> FieldErrors:
     for index, claim in enumerate(resources.claims):
         if claim.name in fully_used or (not claim.request and claim.name in partly_used):
             yield FieldError(f"{path}[{index}]", f"duplicate {claim.name!r}")
-        (partly_used if claim.request else fully_used).add(claim.name)
+        if claim.request:
+            partly_used.add(claim.name)
+        else:
+            fully_used.add(claim.name)
         yield from format_errors(claim.request, label_name, f"{path}[{index}].request")
