@@ -72,10 +72,6 @@ class LinearProgram:
         self.variables.append(variable)
         return len(self.variables) - 1
 
-    def set_cost(self, variable: int, cost: float) -> None:
-        """Change a variable's objective coefficient."""
-        self._model.objective.set_linear_coefficient(self.variables[variable], cost)
-
     def optimize(self, seconds: float) -> LpSolution | None:
         """Return the optimum, or None if there is none or it was not found in time."""
         from ortools.math_opt.python import mathopt

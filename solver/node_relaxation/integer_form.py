@@ -68,23 +68,15 @@ def new_model(upper: Ints, rows: Iterable[Row]) -> cp_model.CpModel:
     return model
 
 
-def solve_with_lp(
-    model: cp_model.CpModel, objective: Row, solver: cp_model.CpSolver, solutions: list[Ints]
-) -> cpsat.Result:
-    """Minimise an objective, with all rows in the LP from the start; append the improving solutions."""
+def solve_with_lp(model: cp_model.CpModel, objective: Row, solver: cp_model.CpSolver) -> cpsat.Result:
+    """Minimise an objective, with all rows in the LP from the start."""
     model.proto.clear_objective()
     model.proto.objective.vars.extend(objective.columns)
     model.proto.objective.coeffs.extend(objective.coefficients)
     parameters = solver.parameters
     parameters.linearization_level, parameters.cp_model_probing_level = 2, 0
     parameters.add_lp_constraints_lazily, parameters.root_lp_iterations = False, _ROOT_ITERATIONS
-    return cpsat.solve(
-        solver,
-        model,
-        if_infeasible="proof",
-        on_solution=lambda incumbent: solutions.append(cpsat.values(incumbent)),
-        early_bounds=True,
-    )
+    return cpsat.solve(solver, model, if_infeasible="proof", early_bounds=True)
 
 
 class IntegerForm:
@@ -109,11 +101,11 @@ class IntegerForm:
         self.objective = rows.pop(self._part.tier, Row([], [], 0))
         self.rows = [*rows.values(), *self._requirement_rows()]
 
-    def solve(self, cost: int, solver: cp_model.CpSolver, cuts: Sequence[Row] = ()) -> IntegerResult:
+    def solve(self, cost: int, solver: cp_model.CpSolver) -> IntegerResult:
         """Look for a solution that is cheaper than a plan's `cost`."""
         forced = self.forced
-        model = new_model(self.upper, [*self.rows, *cuts, self.objective._replace(limit=cost - forced - 1)])
-        result = solve_with_lp(model, self.objective, solver, [])
+        model = new_model(self.upper, [*self.rows, self.objective._replace(limit=cost - forced - 1)])
+        result = solve_with_lp(model, self.objective, solver)
         if result.infeasible:
             return IntegerResult(cost, None, complete=True)
         step = int(self._program.steps[self._part.tier])

@@ -1,15 +1,14 @@
-"""Bounds and starting points from the integer form: whole, by rack, and a few racks at a time."""
+"""Bounds and starting points from the integer form: whole, or a few racks at a time."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from .integer_form import MAX_PAIRS, IntegerForm, count_pairs
-from .rack_blocks import RackBlocks
 from .rack_neighbourhoods import RackNeighbourhoods
 from .rounding import counts_of, from_counts
 
@@ -24,16 +23,11 @@ if TYPE_CHECKING:
     from ..deadline import Deadline
     from .program import Program
 
-# Placement variables in all racks, and in one, up to which pricing them pays.
-_MAX_IN_RACKS: Final = 5_000
-_MAX_IN_RACK: Final = 400
-
 
 @dataclass
 class _TierSearch:
     given: tuple[int, ...]
     form: IntegerForm
-    blocks: RackBlocks | None = None
     neighbourhoods: RackNeighbourhoods | None = None
 
 
@@ -57,32 +51,13 @@ class IntegerSearch:
         """The most placement variables of any form that is worth solving."""
         return min(count_pairs(self._program, self._program.upper), MAX_PAIRS)
 
-    @cached_property
-    def racks(self) -> Ints | None:
-        """The coarsest division whose domains are small enough to price, if any."""
-        pairs = self._program.allowed[self._program.region].sum(axis=0)
-        small = [
-            each for each in self.divisions if np.bincount(each + 1, pairs)[1:].max(initial=0) <= _MAX_IN_RACK
-        ]
-        return min(small, key=np.max, default=None) if pairs.sum() <= _MAX_IN_RACKS else None
-
     def branch(
         self, given: Sequence[int], cost: int, plan: Assignment, solver: cp_model.CpSolver
     ) -> tuple[int | None, Assignment | None, bool]:
         """Solve a tier; return a bound, a solution below a plan's `cost`, and whether it is solved."""
         search = self._search_of(given)
-        bound, counts, complete = search.form.solve(cost, solver, search.blocks.cuts if search.blocks else ())
+        bound, counts, complete = search.form.solve(cost, solver)
         return bound, None if counts is None else self._assignment(search.form, counts, plan), complete
-
-    def price_racks(
-        self, given: Sequence[int], cost: int, new_solver: SolverFactory, deadline: Deadline
-    ) -> tuple[int, bool]:
-        """Raise a tier's bound by rack; return it, and whether more time could raise it."""
-        assert self.racks is not None
-        search = self._search_of(given)
-        blocks = search.blocks = search.blocks or RackBlocks(search.form, self.racks)
-        more = blocks.improve(cost - search.form.forced, new_solver, deadline)
-        return blocks.bound + search.form.forced, more
 
     def search_racks(
         self, given: Sequence[int], cost: int, plan: Assignment, new_solver: SolverFactory, deadline: Deadline

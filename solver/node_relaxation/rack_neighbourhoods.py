@@ -58,7 +58,7 @@ class RackNeighbourhoods:
         solver = new_solver(_STEP_SECONDS)
         solver.parameters.random_seed = int(random.integers(2**30))
         solver.parameters.permute_variable_randomly = True
-        result = solve_with_lp(model, form.objective, solver, [])
+        result = solve_with_lp(model, form.objective, solver)
         if result.has_solution:
             self._values = cpsat.values(solver)
             self._cost = int(self._values[form.objective.columns] @ form.objective.coefficients)

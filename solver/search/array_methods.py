@@ -8,7 +8,7 @@ from ...framework.rules.groups import groups
 from ..arrays.decoding import assignment_of
 from ..deadline import Deadline
 from ..kernel.compiler import is_compiling
-from .relaxation_methods import ColumnGeneration, Dive, IntegerProgram, RackBlocks, RackNeighbourhoods
+from .relaxation_methods import ColumnGeneration, Dive, IntegerProgram, RackNeighbourhoods
 from .relaxed_problem import RelaxedProblem
 from .scheduler import Method, unlocked
 
@@ -22,7 +22,9 @@ if TYPE_CHECKING:
     from .state import SearchState
 
 # The share of the integer program: for gangs with victims, for gangs without, and for other rounds.
-_INTEGER_SHARES: Final = (20.0, 4.0, 0.5)
+_SHARE_FOR_PREEMPTING_GANGS: Final = 20.0
+_SHARE_FOR_GANGS: Final = 4.0
+_SHARE_WITHOUT_GANGS: Final = 0.5
 
 
 class LocalSearchMethod(Method):
@@ -83,13 +85,14 @@ class RelaxedRound(RelaxedProblem):
     def methods(self) -> list[Method]:
         """Return the methods of the relaxation."""
         problem = self.state.problem
-        has_gangs = any(group.constrained or group.unit for group in groups(problem.cluster))
+        integer_share = _SHARE_WITHOUT_GANGS
+        if any(group.constrained or group.unit for group in groups(problem.cluster)):
+            integer_share = _SHARE_FOR_PREEMPTING_GANGS if problem.victims else _SHARE_FOR_GANGS
         return [
             ColumnGeneration(self, 3.0, urgent=True),
             Dive(self, 4.0),
-            IntegerProgram(self, _INTEGER_SHARES[(not problem.victims) if has_gangs else -1]),
+            IntegerProgram(self, integer_share),
             RackNeighbourhoods(self, 16.0),
-            RackBlocks(self, 8.0),
         ]
 
     @property

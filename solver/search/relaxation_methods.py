@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 # Seconds of a first turn on the integer form, and more for each variable if it solves the whole form.
 _INTEGER_BUDGET: Final = 1.0
 _BUDGET_PER_VARIABLE: Final = 5e-4
+# Variables up to which branching often closes a tier within its first turn.
+_SMALL_FORM: Final = 10_000
 # Column generation and dives share a tier's master and its scratch arrays.
 _MASTER: Final = "master"
 
@@ -163,6 +165,17 @@ class IntegerProgram(_IntegerMethod):
 
     name = "integer program"
 
+    def __init__(self, problem: RelaxedProblem, share: float) -> None:
+        super().__init__(problem, share)
+        self._searched_tiers: set[int] = set()
+
+    def is_urgent(self, tier: int) -> bool:
+        """Whether gangs need domains, the form is small, and the first open tier has had no turn."""
+        if tier in self._searched_tiers or any(self.state.gaps()[:tier]):
+            return False
+        integer = self._relaxation(tier).integer
+        return bool(integer.divisions) and integer.size <= _SMALL_FORM
+
     def first_budget(self, tier: int) -> float:
         """Return enough time for the first LP: a turn does not continue the previous one."""
         return _INTEGER_BUDGET + _BUDGET_PER_VARIABLE * self._relaxation(tier).integer.size
@@ -171,32 +184,13 @@ class IntegerProgram(_IntegerMethod):
         """Prove that the plan is optimal in the tier, or find a better one."""
         (*given, cost), plan = self._problem.costs(tier), self._problem.assignment(tier)
         integer, solver = self._relaxation(tier).integer, self._solver(deadline.remaining)
+        self._searched_tiers.add(tier)
         with unlocked():
             bound, hint, complete = integer.branch(given, cost, plan, solver)
         if bound is not None:
             self._add_bound(tier, given, bound)
         self._adopt(tier, hint)
         return not complete
-
-
-class RackBlocks(_IntegerMethod):
-    """Column generation with a block for each rack."""
-
-    name = "rack blocks"
-
-    def applies(self, tier: int) -> bool:
-        """Whether gangs also compete with victims for small domains."""
-        has_form = bool(self.state.problem.victims) and super().applies(tier)
-        return has_form and self._relaxation(tier).integer.racks is not None
-
-    def run(self, tier: int, deadline: Deadline) -> bool:
-        """Raise the tier's bound, and leave cuts for the integer program."""
-        *given, cost = self._problem.costs(tier)
-        integer = self._relaxation(tier).integer
-        with unlocked():
-            bound, can_improve = integer.price_racks(given, cost, self._solver, deadline)
-        self._add_bound(tier, given, bound)
-        return can_improve
 
 
 class RackNeighbourhoods(_IntegerMethod, _PlanMethod):

@@ -18,7 +18,6 @@ from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.node_relaxation.integer_form import IntegerForm
 from kubestow.solver.node_relaxation.master import Master
 from kubestow.solver.node_relaxation.program import build_program
-from kubestow.solver.node_relaxation.rack_blocks import RackBlocks
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
 from kubestow.solver.node_relaxation.rounding import counts_of
 from kubestow.solver.options import SolveOptions
@@ -86,7 +85,7 @@ def test_no_admissible_plan_beats_a_bound(make, seed):
 @pytest.mark.parametrize("make", TINY)
 @pytest.mark.parametrize("seed", SEEDS[: few_or_all(2, 100)])
 @retry_until_applicable
-def test_no_admissible_plan_beats_the_integer_form_or_its_rack_blocks(make, seed):
+def test_no_admissible_plan_beats_the_integer_form(make, seed):
     model = model_of(make(seed))
     plans, program = admissible_costs(model), build_program(model)
     solver = partial(new_solver, SolveOptions(workers=1))
@@ -94,11 +93,6 @@ def test_no_admissible_plan_beats_the_integer_form_or_its_rack_blocks(make, seed
         for limits in limits_above(plans, tier, Random(seed)):
             cost = min(costs[tier] for costs in plans if costs[:tier] == limits)
             with metering():
-                form = IntegerForm(program, limits)
-                racks = RackBlocks(form, np.arange(len(program.capacity)) // 2)
-                racks.improve(cost + 2, solver, Deadline.after(0.05))
-                result = form.solve(cost + 2, solver(10), racks.cuts)
+                result = IntegerForm(program, limits).solve(cost + 2, solver(10))
             assert result.complete
-            assert racks.bound + program.forced[tier + 1] <= result.bound <= cost, (
-                f"tier {tier}, given {limits}"
-            )
+            assert program.forced[tier + 1] <= result.bound <= cost, f"tier {tier}, given {limits}"

@@ -49,11 +49,6 @@ def test_branching_proves_what_the_master_cannot(started):
     assert racks_of_gangs(model, hint) == [(OUT, OUT), (0, 0), (1, 1)]
 
 
-def test_rack_pricing_proves_bound_without_branching(started):
-    *_, relaxation = started
-    assert relaxation.integer.price_racks((), 6, SOLVER, Deadline.after(5)) == (2, False)
-
-
 def test_rack_neighbourhoods_place_whole_gangs(started):
     model, empty, relaxation = started
     hint = relaxation.integer.search_racks((), 6, empty, SOLVER, Deadline.after(5))
