@@ -15,7 +15,7 @@ ROWS = [
             node("b", zone="z2", cpu="1"),
             web.req(cpu="1").affinity("zone").times(3),
         ),
-        # the first pod starts the group, the others follow it: b is out
+        # the first pod chooses the zone and the others must follow, so b is unusable
         {scheduled(0): 2},
     ),
     Row(
@@ -38,7 +38,7 @@ ROWS = [
             web.named("p").req(cpu="2").priority(10).affinity("zone"),
             pod("q").req(cpu="1").priority(10),
         ),
-        # q takes v's room on a, then p may start on b
+        # q preempts v on a, then p may start on b
         {scheduled(10): 2, evicted(10, 0): 1},
     ),
     Row(
@@ -69,11 +69,11 @@ ROWS = [
             high.named("x").never().affinity("zone", {"app": "db"}),
             high,
         ),
-        # x binds beside v, then v makes room for high
+        # x binds while v still runs, then high preempts v
         {scheduled(100): 2, evicted(100, 0): 1},
     ),
     Row(
-        "a running pod's anti-affinity keeps newcomers out until it leaves",
+        "a running pod's anti-affinity rejects matching pods until it is evicted",
         cluster(
             node("a", zone="z1", cpu="2"),
             low.named("v").anti("zone", {"app": "web"}).on("a"),

@@ -21,7 +21,7 @@ ROWS = [
         {scheduled(100): 1, violations(100): 1, evicted(100, 0): 1},
     ),
     Row(
-        "budgets that overlap: the pod under both is the one that violates",
+        "with overlapping budgets, the pod under both is the violation",
         cluster(
             node("a", cpu="3"),
             low.named("u").label(app="web").on("a"),
@@ -42,11 +42,11 @@ ROWS = [
             high.times(3),
             budget("app", app="web", allowed=1),
         ),
-        # the budget is the round's, not a node's: one victim fits, two violate
+        # the budget is shared by all nodes: one eviction is allowed, two violate it
         {scheduled(100): 3, violations(100): 2, evicted(100, 0): 3},
     ),
     Row(
-        "a disruption that is paid for already is free",
+        "a disruption that the budget already counts is no violation",
         cluster(
             node("a", cpu="1"),
             low.named("v").label(app="web").on("a"),
@@ -84,9 +84,9 @@ ROWS = [
         {scheduled(100): 1, evicted(100, 50): 1, scheduled(10): 1, violations(10): 1, evicted(10, 0): 1},
     ),
     Row(
-        "an empty selector of a budget covers nobody",
+        "a budget with an empty selector covers no pod",
         cluster(node("a", cpu="1"), low.named("v").label(app="web").on("a"), high, budget("all", allowed=0)),
-        # so the scheduler has it, unlike the eviction API
+        # this is kube-scheduler's rule; the Eviction API differs
         {scheduled(100): 1, evicted(100, 0): 1},
     ),
 ]

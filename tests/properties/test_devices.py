@@ -31,7 +31,7 @@ def has_size(size):
 
 # name -> (objects, pods placed, evictions, other tiers that are not 0)
 ROUNDS = {
-    "the picky claim gets the first device": (
+    "the more selective claim gets the first device": (
         [
             node("a"),
             GPU,
@@ -43,7 +43,7 @@ ROUNDS = {
         ],
         (2, 0, {}),
     ),
-    "two of a kind go to the claim that wants them alike": (
+    "two matching devices go to the claim with matchAttribute": (
         [
             node("a"),
             GPU,
@@ -55,7 +55,7 @@ ROUNDS = {
         ],
         (2, 0, {}),
     ),
-    "the second choice of one is better than nothing for another": (
+    "one claim takes its second alternative so that another is allocated": (
         [
             node("a"),
             GPU,
@@ -93,7 +93,7 @@ ROUNDS = {
         ],
         (2, 0, {}),
     ),
-    "all devices that break a constraint are an error, and no second choice": (
+    "mode All with a violated constraint is an error, so no alternative is tried": (
         [
             node("a"),
             GPU,
@@ -115,7 +115,7 @@ ROUNDS = {
         ],
         (2, 0, {"firstAvailable": 1}),
     ),
-    "halves of a card leave no whole one": (
+    "two halves of a card are preferred to the full card": (
         [
             node("a"),
             GPU,
@@ -129,7 +129,7 @@ ROUNDS = {
         ],
         (2, 0, {}),
     ),
-    "counters in a slice of their own are the same counters": (
+    "counters in a separate slice are shared in the same way": (
         [
             node("a"),
             GPU,
@@ -163,7 +163,7 @@ ROUNDS = {
         ],
         (2, 0, {}),
     ),
-    "devices of a network keep pods in their zone": (
+    "network-attached devices keep their pods in one zone": (
         [
             node("a", cpu="1", zone="z1"),
             node("b", cpu="1", zone="z1"),
@@ -202,7 +202,7 @@ ROUNDS = {
         ],
         (0, 0, {}),
     ),
-    "a claim that nobody uses gives its device back for nothing": (
+    "an unused claim is deallocated at no cost": (
         [
             node("a"),
             GPU,
@@ -225,11 +225,11 @@ ROUNDS = {
         ],
         (1, 0, {}),
     ),
-    "adminAccess looks past other claims": (
+    "adminAccess ignores other claims' allocations": (
         [node("a"), GPU, slice_on("a", gpu("g0")), claim("x"), claim("y", request("r", admin=True)), p, q],
         (2, 0, {}),
     ),
-    "a taint keeps a device from those that do not tolerate it": (
+    "a tainted device goes to the claim that tolerates it": (
         [
             node("a"),
             GPU,
@@ -241,7 +241,7 @@ ROUNDS = {
         ],
         (2, 0, {}),
     ),
-    "an extended resource is served where no node offers it": (
+    "devices serve an extended resource that no node offers": (
         [
             node("a"),
             device_class("gpu", serves="example.com/gpu"),
@@ -269,7 +269,6 @@ ROUNDS = {
 
 @pytest.mark.parametrize("name", ROUNDS)
 def test_device_round_has_expected_optimum(name):
-    """The optimum is known; both engines find it."""
     objects, (placed, evicted, others) = ROUNDS[name]
     plan, _ = check_optimal(cluster(objects, name=name))
     assert len(plan.placed()) == placed

@@ -10,13 +10,13 @@ from support.sweeps import few_or_all
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 from kubestow.solver.options import SolveOptions
 
-ANSWERS = {True: "possible", False: "impossible"}
 
-
-def check(seed):
+def check_drain(seed):
+    """Compare a seeded drain's verdict with the exhaustive search, and return the result."""
     snapshot, nodes, rolling = drain_round(seed)
     result = drain(snapshot, nodes, DrainOptions(rolling=rolling), SolveOptions(workers=1))
-    assert result.verdict in ("undecided", ANSWERS[DrainOracle(snapshot, nodes, rolling).possible()])
+    expected = "possible" if DrainOracle(snapshot, nodes, rolling).possible() else "impossible"
+    assert result.verdict in ("undecided", expected)
     if result.in_name_order.finished:
         assert result.verdict == "possible"
     return result
@@ -24,14 +24,14 @@ def check(seed):
 
 @pytest.mark.parametrize("seed", range(few_or_all(15, 2_000)))
 def test_drain_verdict_matches_exhaustive_search(seed):
-    check(seed)
+    check_drain(seed)
 
 
 @pytest.mark.slow
 def test_drain_rounds_cover_all_verdicts_and_obstacles():
     counts = Counter()
     for seed in range(100, 200):
-        result = check(seed)
+        result = check_drain(seed)
         counts[result.verdict] += 1
         counts.update({each.kind for each in result.obstacles})
         counts["better than by name"] += result.verdict == "possible" and not result.in_name_order.finished

@@ -15,10 +15,10 @@ from kubestow.framework.rules.budgets import budgets
 
 
 def refused_evictions(snapshot, plan, action):
-    """Evict in the order of one kind of step; return each pod that is refused, with the budgets to blame.
+    """Call the Eviction API in the order of the `action` steps; return each refused pod with its PDBs.
 
-    A pod that is granted uses one disruption of each of its budgets; one that is refused is deleted, and uses
-    none. Pods that terminate in the input are not asked for.
+    A granted eviction uses one disruption of each of the pod's PDBs. A refused pod is deleted instead, and
+    uses none. Pods that are already terminating are skipped.
     """
     cluster = build_cluster(snapshot)
     allowed = {b.key: b.allowed for b in budgets(cluster)}
@@ -48,7 +48,7 @@ ROUNDS = [
         cluster(
             node("a", cpu="2"), web.named("v").on("a"), web.named("w").on("a"), high.req(cpu="2"), PDB_OF_ONE
         ),
-        id="of two like victims the second is refused",
+        id="the second of two equivalent victims is refused",
     ),
     pytest.param(
         cluster(
@@ -59,7 +59,7 @@ ROUNDS = [
             high.named("q").priority(50).nodes("hostname", "In", "a"),
             PDB_OF_ONE,
         ),
-        id="the victim that belongs to the lesser priority is refused",
+        id="the victim that counts in the lower priority's tier is refused",
     ),
     pytest.param(
         cluster(
@@ -82,7 +82,7 @@ ROUNDS = [
             PDB_OF_ONE,
             budget("tier", tier="front", allowed=2),
         ),
-        id="a budget that has something left is not to blame",
+        id="a budget with disruptions left is not reported",
     ),
 ]
 
@@ -107,7 +107,7 @@ def test_only_reported_victims_are_refused(make, seed):
 
 
 def test_filter_order_overrides_eviction_order():
-    """p passes its spread constraint only while h runs, and needs v gone: nothing lets h go first."""
+    """p passes its spread constraint only while h runs, and needs v's capacity, so h cannot leave first."""
     snapshot = cluster(
         node("a", zone="z1", cpu="1"),
         node("b", zone="z2", cpu="1"),

@@ -23,15 +23,17 @@ from kubestow.solver.api import solve
 from kubestow.solver.plans.objective import evaluate_outcome
 from kubestow.solver.plans.replay import ReplayFailure, moves_of, outcome_of, replay
 
-NONE = EvictionLimits(evictions=0)
+NO_EVICTIONS = EvictionLimits(evictions=0)
 
 
-def limited(snapshot, evictions=None, violations=None, *never):
-    limits = EvictionLimits(evictions, violations, tuple(map(PodSelector.parse, never)))
+def limited(snapshot, evictions=None, violations=None, never_evict=None):
+    """Return the round with these limits; `never_evict` is a pod selector."""
+    protected = () if never_evict is None else (PodSelector.parse(never_evict),)
+    limits = EvictionLimits(evictions, violations, protected)
     return replace(snapshot, limits=limits)
 
 
-FULL = cluster(
+FULL_NODES = cluster(
     node("a", cpu="2"),
     node("b", cpu="1"),
     low.named("u").label(app="db").on("a"),
@@ -40,7 +42,7 @@ FULL = cluster(
     high.named("p").req(cpu="2"),
     high.named("q").nodes("hostname", "In", "b"),
 )
-COVERED = cluster(
+UNDER_PDB = cluster(
     node("a", cpu="1"),
     node("b", cpu="1"),
     low.named("v").label(app="web").on("a"),
@@ -51,34 +53,46 @@ COVERED = cluster(
 )
 
 ROWS = [
-    Row("nothing limits it: three leave", FULL, {scheduled(100): 2, evicted(100, 0): 3}),
-    Row("no evictions: nothing fits", limited(FULL, 0), {}),
+    Row("without limits three pods are evicted", FULL_NODES, {scheduled(100): 2, evicted(100, 0): 3}),
+    Row("no evictions: nothing fits", limited(FULL_NODES, evictions=0), {}),
     # the pod that needs one victim, not the one that needs two
-    Row("one eviction goes where it is enough", limited(FULL, 1), {scheduled(100): 1, evicted(100, 0): 1}),
-    # two are one too few for both pods, and one of them is enough for one
-    Row("two evictions are no better than one", limited(FULL, 2), {scheduled(100): 1, evicted(100, 0): 1}),
-    Row("a limit that is reached exactly", limited(FULL, 3), {scheduled(100): 2, evicted(100, 0): 3}),
     Row(
-        "a pod that is spared keeps its node from the pod that needs all of it",
-        limited(FULL, None, None, "app=db"),
-        # u stays, so v or w makes room for q
+        "a single eviction is used for the pod that needs only one",
+        limited(FULL_NODES, evictions=1),
         {scheduled(100): 1, evicted(100, 0): 1},
     ),
-    Row("a namespace is spared", limited(FULL, None, None, "default:"), {}),
+    # placing both pods needs three evictions, and placing q needs only one
     Row(
-        "a selector in another namespace spares nobody",
-        limited(FULL, None, None, "other:app"),
+        "two evictions are no better than one",
+        limited(FULL_NODES, evictions=2),
+        {scheduled(100): 1, evicted(100, 0): 1},
+    ),
+    Row(
+        "a limit that is reached exactly",
+        limited(FULL_NODES, evictions=3),
         {scheduled(100): 2, evicted(100, 0): 3},
     ),
     Row(
-        "one violation of two",
-        limited(COVERED, None, 1),
+        "a protected pod blocks the pod that needs its whole node",
+        limited(FULL_NODES, never_evict="app=db"),
+        # u stays, so p does not fit; q preempts w
+        {scheduled(100): 1, evicted(100, 0): 1},
+    ),
+    Row("a whole namespace is protected", limited(FULL_NODES, never_evict="default:"), {}),
+    Row(
+        "a selector for another namespace protects no pod",
+        limited(FULL_NODES, never_evict="other:app"),
+        {scheduled(100): 2, evicted(100, 0): 3},
+    ),
+    Row(
+        "a limit of one violation places one of two pods",
+        limited(UNDER_PDB, violations=1),
         {scheduled(100): 1, violations(100): 1, evicted(100, 0): 1},
     ),
-    Row("no violation, and the budget has nothing left", limited(COVERED, None, 0), {}),
+    Row("an exhausted budget and no violations allow no eviction", limited(UNDER_PDB, violations=0), {}),
     Row(
-        "a violation needs an eviction",
-        limited(COVERED, 1, 5),
+        "the eviction limit also caps violations",
+        limited(UNDER_PDB, evictions=1, violations=5),
         {scheduled(100): 1, violations(100): 1, evicted(100, 0): 1},
     ),
     Row(
@@ -89,15 +103,14 @@ ROWS = [
                 low.named("v").label(app="db").on("a").terminating(),
                 high,
             ),
-            0,
-            None,
-            "app=db",
+            evictions=0,
+            never_evict="app=db",
         ),
-        # a preemptor may use its room as a nomination
+        # the preemptor is nominated to the node and waits
         {scheduled(100): 1},
     ),
     Row(
-        "a group that is evicted whole stays with a member that is spared",
+        "one protected member protects a group that is evicted whole",
         limited(
             cluster(
                 node("a", cpu="1"),
@@ -108,9 +121,7 @@ ROWS = [
                 group("g", gang=2, version="v1beta1", disruption_mode={"all": {}}),
                 release=KubeVersion.V1_37,
             ),
-            None,
-            None,
-            "app=db",
+            never_evict="app=db",
         ),
         {},
     ),
@@ -126,8 +137,7 @@ ROWS = [
                 high.req(cpu="1"),
                 budget("x", app="x", allowed=0),
             ),
-            None,
-            0,
+            violations=0,
         ),
         {scheduled(100): 1, evicted(100, 0): 1},
     ),
@@ -142,19 +152,19 @@ def test_limited_round_has_expected_optimum(row, engine):
 
 @pytest.mark.slow
 def test_limits_often_worsen_optimum_of_generated_rounds():
-    """Otherwise the comparisons above would hold by themselves."""
+    """Otherwise, comparing these rounds with the exhaustive search would not test the limits."""
     worse = 0
     for seed in range(20):
         snapshot = tiny_limits(seed)
-        within, _ = solve_and_replay(snapshot)
+        with_limits, _ = solve_and_replay(snapshot)
         unlimited, _ = solve_and_replay(replace(snapshot, limits=EvictionLimits()))
-        assert unlimited.vector() <= within.vector()
-        worse += unlimited.vector() < within.vector()
+        assert unlimited.vector() <= with_limits.vector()
+        worse += unlimited.vector() < with_limits.vector()
     assert worse > 5
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(6, 12)))
-@pytest.mark.parametrize("limits", [EvictionLimits(evictions=1), EvictionLimits(violations=0), NONE])
+@pytest.mark.parametrize("limits", [EvictionLimits(evictions=1), EvictionLimits(violations=0), NO_EVICTIONS])
 def test_decomposition_respects_round_wide_limit(limits, seed):
     combined = side_by_side(tiny(2 * seed), tiny(2 * seed + 1), name=f"limited-two-{seed}")
     snapshot = replace(combined, limits=limits)
@@ -188,69 +198,71 @@ def test_optimum_without_victims_is_reused_as_no_eviction_plan():
     comparison = compare(cluster(node("a", cpu="1"), low, high), OPTIONS, without_evictions=True)
     assert comparison.without_evictions.plan == comparison.optimal
     assert comparison.without_evictions.pods == ()
-    assert "withoutEvictions" not in compare(FULL, OPTIONS).model_dump(by_alias=True)
+    assert "withoutEvictions" not in compare(FULL_NODES, OPTIONS).model_dump(by_alias=True)
 
 
 def test_plan_records_limits_from_options():
-    plan = solve(FULL, replace(OPTIONS, limits=EvictionLimits(1, 2, (PodSelector.parse("app=db"),))))
+    plan = solve(FULL_NODES, replace(OPTIONS, limits=EvictionLimits(1, 2, (PodSelector.parse("app=db"),))))
     assert plan.model_dump(by_alias=True)["limits"] == {
         "maxEvictions": 1,
         "maxViolations": 2,
         "neverEvict": ("app=db",),
     }
-    assert "limits" not in solve(FULL, OPTIONS).model_dump(by_alias=True)
+    assert "limits" not in solve(FULL_NODES, OPTIONS).model_dump(by_alias=True)
 
 
 @pytest.mark.parametrize(
     "limits, message",
     [
-        pytest.param((2, None), "3 pods are evicted, but the limit is 2", id="too many evictions"),
+        pytest.param({"evictions": 2}, "3 pods are evicted, but the limit is 2", id="too many evictions"),
         pytest.param(
-            (None, None, "app=db"), "default/u is evicted, but is protected from eviction", id="one is spared"
+            {"never_evict": "app=db"},
+            "default/u is evicted, but is protected from eviction",
+            id="a protected pod is evicted",
         ),
     ],
 )
 def test_replay_rejects_plan_that_breaks_limit(limits, message):
     with pytest.raises(ReplayFailure, match=message):
-        replay(build_cluster(limited(FULL, *limits)), solve(FULL, OPTIONS))
+        replay(build_cluster(limited(FULL_NODES, **limits)), solve(FULL_NODES, OPTIONS))
 
 
 def test_replay_rejects_too_many_violations():
     with pytest.raises(ReplayFailure, match="2 victims violate their budgets, but the limit is 1"):
-        replay(build_cluster(limited(COVERED, None, 1)), solve(COVERED, OPTIONS))
+        replay(build_cluster(limited(UNDER_PDB, violations=1)), solve(UNDER_PDB, OPTIONS))
 
 
 @pytest.mark.parametrize(
     "within, limits",
     [
-        pytest.param(True, (3,), id="as many as may be"),
-        pytest.param(False, (2,), id="too many evictions"),
-        pytest.param(False, (None, None, "app=db"), id="one is spared"),
+        pytest.param(True, {"evictions": 3}, id="exactly at the limit"),
+        pytest.param(False, {"evictions": 2}, id="too many evictions"),
+        pytest.param(False, {"never_evict": "app=db"}, id="a protected pod is evicted"),
     ],
 )
 def test_valuation_flags_outcome_that_breaks_limit(within, limits):
-    """However it was made: a heuristic need not know the limits."""
-    plan = solve(FULL, OPTIONS)
-    index = build_cluster(FULL)
+    """A heuristic may ignore the limits, so the evaluation has to check them."""
+    plan = solve(FULL_NODES, OPTIONS)
+    index = build_cluster(FULL_NODES)
     outcome = outcome_of(plan, moves_of(index, plan), {})
-    assert evaluate_outcome(build_cluster(limited(FULL, *limits)), outcome).within_limits is within
+    assert evaluate_outcome(build_cluster(limited(FULL_NODES, **limits)), outcome).within_limits is within
 
 
 def test_replay_rejects_plan_with_other_limits():
     with pytest.raises(ReplayFailure, match="limits do not match the round's"):
-        replay(build_cluster(limited(FULL, 3)), solve(FULL, OPTIONS))
+        replay(build_cluster(limited(FULL_NODES, evictions=3)), solve(FULL_NODES, OPTIONS))
 
 
 def test_greedy_skips_preemption_that_exceeds_limit():
-    """Both pods of node a would have to leave for p, which is left out; q is not."""
-    _, greedy = solve_and_replay(limited(FULL, 1))
+    """p would need two evictions on node a and stays pending; q needs only one."""
+    _, greedy = solve_and_replay(limited(FULL_NODES, evictions=1))
     assert greedy.placed() == {"default/q": "b"}
     [unscheduled] = greedy.unschedulable
     assert unscheduled.message.endswith("preemption: skipped: it would exceed the eviction limits.")
 
 
 def test_greedy_reports_that_evictions_are_disabled():
-    _, greedy = solve_and_replay(limited(FULL, 0))
+    _, greedy = solve_and_replay(limited(FULL_NODES, evictions=0))
     suffixes = {unscheduled.message.partition("preemption: ")[2] for unscheduled in greedy.unschedulable}
     assert suffixes == {"skipped: evictions are disabled."}
 
@@ -261,6 +273,8 @@ def test_gang_skips_victim_search_if_evictions_are_disabled(release, monkeypatch
         monkeypatch.setattr(f"kubestow.framework.workload.{module}.units_of", lambda *_: pytest.fail(release))
     gang = group("g", gang=2, priority=100), high.req(cpu="1").member("g").times(2)
     snapshot = cluster(node("a", cpu="2"), low.req(cpu="2").on("a"), *gang)
-    _, greedy = solve_and_replay(limited(replace(snapshot, kube_version=KubeVersion.parse(release)), 0))
+    _, greedy = solve_and_replay(
+        limited(replace(snapshot, kube_version=KubeVersion.parse(release)), evictions=0)
+    )
     assert not greedy.evictions
     assert len(greedy.unschedulable) == 2

@@ -9,7 +9,7 @@ from support.builders.core import cluster, node, pod
 
 ROWS = [
     Row(
-        "a pod binds between the mark and the leave of a victim",
+        "a pod binds while a victim is terminating",
         cluster(
             node("a", zone="z1", cpu="3"),
             node("b", zone="z2", cpu="1"),
@@ -22,7 +22,7 @@ ROWS = [
             .spread("zone", select={"group": "g"}),
             pod("p").req(cpu="2").priority(100),
         ),
-        # x needs v beside it (affinity counts it while it terminates) and out of the count (spread does not)
+        # x binds while v is terminating: affinity still counts v, but spread no longer does
         {scheduled(100): 1, scheduled(0): 1, evicted(100, 0): 1},
     ),
     Row(
@@ -51,7 +51,7 @@ ROWS = [
             .spread("hostname", select={"group": "g"}),
             pod("q").req(cpu="1").priority(10),
         ),
-        # x binds after the mark of v and before its leave; q must be on a, though it fits on b too
+        # x binds while v is terminating; q must be v's preemptor on a, though it also fits on b
         {scheduled(10): 2, evicted(10, 0): 1},
     ),
     Row(
@@ -61,7 +61,7 @@ ROWS = [
             low.named("p").priority(10),
             high.named("q").never(),
         ),
-        # q does not preempt and p could not be put there first to make room for anything
+        # q takes the only pod slot, and p stays pending
         {scheduled(100): 1},
     ),
     Row(
@@ -73,7 +73,7 @@ ROWS = [
             high.label(app="web").anti("zone").select(zone="z2").req(cpu="1"),
             pod("w").priority(100).req(cpu="1").on("b"),
         ),
-        # w cannot leave, so nobody comes to b; v's room on a is of no use
+        # w cannot be evicted, so b stays full; the pod cannot use a, so it cannot preempt v
         {},
     ),
     Row(
@@ -89,7 +89,7 @@ ROWS = [
         {scheduled(100): 2, evicted(100, 0): 1},
     ),
     Row(
-        "a terminating pod's room is used at no cost",
+        "a terminating pod's capacity is used at no cost",
         cluster(node("a", cpu="1"), low.named("v").on("a").terminating(), high),
         # v leaves anyway
         {scheduled(100): 1},
@@ -103,24 +103,24 @@ ROWS = [
     Row(
         "a stuck pod of equal priority stays for the round",
         cluster(node("a", cpu="1"), low.named("v").priority(100).on("a").terminating(minutes_ago=6), high),
-        # nobody may be nominated to its room
+        # no pod may wait for its capacity
         {},
     ),
     Row(
         "preemptionPolicy Never places a pod only where it fits",
         cluster(node("a", cpu="1"), low.named("v").on("a"), high.never()),
-        # equal priorities and policies aside it would evict v
+        # with the default policy it would evict v
         {},
     ),
     Row(
-        "a pod that does not preempt may use the room that a preemptor leaves over",
+        "a pod that never preempts may use the capacity that a preemptor leaves free",
         cluster(
             node("a", cpu="2"),
             low.named("v").req(cpu="2").on("a"),
             high.named("p"),
             high.named("q").priority(50).never(),
         ),
-        # v leaves for p, and q is bound beside it
+        # p preempts v, and q uses the rest of the node
         {scheduled(100): 1, scheduled(50): 1, evicted(50, 0): 1},
     ),
     Row(
@@ -137,15 +137,15 @@ ROWS = [
         {scheduled(100): 1, evicted(10, -10): 1},
     ),
     Row(
-        "a nomination of the input binds nobody",
+        "a nomination in the input does not reserve the node",
         cluster(
             node("a", cpu="1"), high.named("p").nominated("a"), high.named("q").label(app="web").created(9)
         ),
-        # one of them, whichever
+        # either pod may get the node
         {scheduled(100): 1},
     ),
     Row(
-        "an over-committed node takes a pod that asks for nothing",
+        "an over-committed node accepts a pod without requests",
         cluster(
             node("a", cpu="1"), low.named("v").req(cpu="2").on("a"), pod("p").priority(0), low.named("q")
         ),
@@ -153,7 +153,7 @@ ROWS = [
         {scheduled(0): 1},
     ),
     Row(
-        "gated pods and pods of another scheduler are no part of the round",
+        "gated pods and pods of another scheduler are not scheduled",
         cluster(
             node("a", cpu="1"), low, high.named("g").gated(), high.named("f").scheduler("other-scheduler")
         ),

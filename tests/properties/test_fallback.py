@@ -1,4 +1,4 @@
-"""Constraints that fell back cost what they exceed (KEP-3990).
+"""A spread constraint that fell back is soft, and costs its skew above maxSkew (KEP-3990).
 
 Each row is a round with its exact optimum, explained by a comment. Tiers that a row omits are 0.
 """
@@ -12,7 +12,7 @@ from support.builders.core import cluster, node
 
 ROWS = [
     Row(
-        "a constraint that fell back costs what it exceeds",
+        "a constraint that fell back costs its skew above maxSkew",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2", cpu="0"),
@@ -22,17 +22,17 @@ ROWS = [
         {scheduled(0): 3, "fallback": 2},
     ),
     Row(
-        "a constraint that fell back is still kept where it can be",
+        "a constraint that fell back is still satisfied if possible",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2"),
             web.req(cpu="1").spread("zone", fallback=["PreemptionFailed"]).unschedulable().times(3),
         ),
-        # 2 and 1
+        # two pods in one zone, one in the other
         {scheduled(0): 3},
     ),
     Row(
-        "criteria that do not all hold leave the constraint hard",
+        "the constraint stays hard unless all criteria hold",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2", cpu="0"),
@@ -55,7 +55,7 @@ ROWS = [
         {scheduled(0): 1},
     ),
     Row(
-        "a newcomer that the constraint still holds counts in the domain",
+        "a new pod whose constraint is still hard counts in the domain",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2", cpu="0"),
@@ -66,7 +66,7 @@ ROWS = [
         {scheduled(0): 3, "fallback": 2},
     ),
     Row(
-        "a newcomer without the constraint counts in the domain",
+        "a new pod without the constraint counts in the domain",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2", cpu="0"),
@@ -76,7 +76,7 @@ ROWS = [
         {scheduled(0): 3, "fallback": 2},
     ),
     Row(
-        "a newcomer without the constraint makes room where a pod whose constraint fell back is",
+        "new pods without the constraint can balance the domains",
         cluster(
             node("a", zone="z1", cpu="2"),
             node("b", zone="z2", cpu="2"),
@@ -84,7 +84,7 @@ ROWS = [
             web.named("q").req(cpu="1").times(2),
             web.req(cpu="1").spread("zone", fallback=["PreemptionFailed"]).unschedulable(),
         ),
-        # 2 and 2, whoever stands where
+        # two pods in each zone, in any arrangement
         {scheduled(0): 3},
     ),
     Row(
@@ -96,18 +96,18 @@ ROWS = [
             web.named("v").on("a"),
             web.req(cpu="1").spread("zone", fallback=["PreemptionFailed"]).unschedulable(),
         ),
-        # 2 - 0 - 1 on a; on c one more than two pods in one domain would cost
+        # a costs 2 - 0 - 1; c would cost one more than the worst possible skew
         {scheduled(0): 1, "fallback": 1},
     ),
     Row(
-        "a node without the key is taken where there is no other",
+        "a node without the key is used if no other fits",
         cluster(
             node("a", zone="z1", cpu="0"),
             node("c").without("zone"),
             web.named("v").on("a"),
             web.req(cpu="1").spread("zone", fallback=["PreemptionFailed"]).unschedulable(),
         ),
-        # two pods that match, in one domain: 2 - 0 - 1, and one more
+        # the worst possible skew costs 2 - 0 - 1, and the missing key one more
         {scheduled(0): 1, "fallback": 2},
     ),
     Row(
@@ -152,7 +152,7 @@ FALLEN_BACK_POD = web.req(cpu="1").spread("zone", fallback=["PreemptionFailed"])
             None,
             id="a node without the key",
         ),
-        pytest.param(cluster(two_zones[1], FALLEN_BACK_POD), False, None, id="left out"),
+        pytest.param(cluster(two_zones[1], FALLEN_BACK_POD), False, None, id="the pod stays pending"),
     ],
 )
 def test_fallback_is_applied_only_if_needed(snapshot, applied, skew):
@@ -162,7 +162,7 @@ def test_fallback_is_applied_only_if_needed(snapshot, applied, skew):
 
 @pytest.mark.parametrize("prefer", ["none", "pack", "spread", "scores"])
 def test_fallback_cost_outranks_preferences(prefer):
-    """Fewest nodes in use comes after a skew of 2, whatever else stands in the domain."""
+    """No preference, such as using fewer nodes, justifies a skew above maxSkew."""
     snapshot = cluster(
         node("a", zone="z1"),
         node("b", zone="z2"),

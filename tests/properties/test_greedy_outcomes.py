@@ -1,6 +1,6 @@
 """An inadmissible greedy outcome is flagged, and is returned only if it beats every plan.
 
-The exhaustive search knows plans alone, so these rounds stand apart from the other tables.
+The exhaustive search finds only admissible plans, so these rounds do not fit the other tables.
 """
 
 from dataclasses import dataclass
@@ -26,7 +26,7 @@ from kubestow.solver.plans.replay import inadmissible, moves_of
 
 @dataclass(frozen=True)
 class Row:
-    """A round with greedy's values, why they are those of no plan, and the values of the best plan."""
+    """A round, greedy's tier values, why greedy's outcome is inadmissible, and the best plan's values."""
 
     name: str
     snapshot: Snapshot
@@ -42,7 +42,7 @@ web = {"app": "web"}
 
 ROWS = [
     Row(
-        "a wasted eviction: the preemptor's room is gone when its victim has left",
+        "a wasted eviction: the preemptor no longer fits after its victim has left",
         cluster(
             node("a", zone="z1", cpu="1").label(disk="ssd"),
             node("b", zone="z2", cpu="0"),
@@ -58,27 +58,27 @@ ROWS = [
         {scheduled(100): 1, scheduled(50): 1, evicted(50, 0): 1},
     ),
     Row(
-        "a newcomer that served as support is evicted: better than every plan",
+        "a new pod satisfies an affinity and is then evicted, which beats every plan",
         cluster(
             node("a", zone="z1", cpu="2"),
             high.named("h").created(9).affinity("zone", {"app": "x"}),
             high.named("x").created(8).label(app="x").affinity("zone", {"app": "y"}),
             low.named("y").label(app="y"),
         ),
-        # y binds, x beside it, then h takes y's place; no plan may evict y
+        # y binds, then x, then h preempts y; a plan may not evict a pod that it binds
         {scheduled(100): 2, evicted(100, 0): 1},
         "default/y is bound and evicted in the same round",
         {scheduled(100): 1, scheduled(0): 1},
     ),
     Row(
-        "a newcomer is evicted that need not have been bound",
+        "a new pod is bound needlessly and then evicted",
         cluster(
             node("a", zone="z1", cpu="2"),
             high.named("h").created(9).affinity("zone", {"app": "x"}),
             high.named("x").created(8).label(app="x"),
             low.named("y"),
         ),
-        # h waits for x, and y takes the room in the meantime
+        # h waits for x, and y takes the capacity in the meantime
         {scheduled(100): 2, evicted(100, 0): 1},
         "default/y is bound and evicted in the same round",
         {scheduled(100): 2},
@@ -86,21 +86,20 @@ ROWS = [
 ]
 
 
-def values(plan):
+def nonzero_values(plan):
     return {tier.name: tier.value for tier in plan.tiers if tier.value}
 
 
 @pytest.mark.parametrize("row", ROWS, ids=Row.title)
 def test_solver_returns_better_of_greedy_outcome_and_best_plan(row):
-    """Greedy's fault is named, its values are as they are, and the answer is the better of the two."""
     optimal, greedy = check_optimal(row.snapshot)
     cluster_ = build_cluster(row.snapshot)
-    assert values(greedy) == row.greedy
+    assert nonzero_values(greedy) == row.greedy
     assert not greedy.stats.admissible
     assert row.error in list(inadmissible(cluster_, moves_of(cluster_, greedy)))
     best = {name: value for name, (_, value) in best_plan(cluster_).tiers.items() if value}
     assert best == row.plan
-    assert values(optimal) == (row.plan if optimal.stats.admissible else row.greedy)
+    assert nonzero_values(optimal) == (row.plan if optimal.stats.admissible else row.greedy)
     assert optimal.status == "OPTIMAL"
 
 
@@ -131,7 +130,7 @@ FAILING_SELECTOR = cluster(
     device_claim("c", request("r")),
     user("p", "c"),
 )
-"""A selector that fails at run time on one node, and takes the device of the other."""
+"""A selector that fails at run time on one node, and matches the other node's device."""
 
 AWAITING_VICTIM = cluster(
     [node(name, cpu="1") for name in "ab"],
@@ -142,7 +141,7 @@ AWAITING_VICTIM = cluster(
     low.named("w").on("b"),
     high.named("p").nominated("a"),
 )
-"""A pod that waits for its own victim, beside one that it could evict."""
+"""A pod that waits for its victim to terminate, though it could evict a pod on another node."""
 
 
 @pytest.mark.parametrize(
@@ -170,7 +169,7 @@ def test_solve_and_explain_report_trace_message(snapshot, prefix):
     ids=["an error", "a terminating pod"],
 )
 def test_optimum_places_pod_that_blocks_greedy(snapshot, node_):
-    """It binds where the selector does not fail, and takes the room of a pod that is going anyway."""
+    """The pod binds where the selector works, or uses the terminating pod's capacity."""
     optimal, greedy = check_optimal(snapshot)
     assert (optimal.placed(), optimal.evictions) == ({"default/p": node_}, ())
     assert (greedy.placed(), greedy.evictions) == ({}, ())

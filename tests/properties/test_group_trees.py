@@ -6,13 +6,13 @@ from support.builders.core import cluster, composite, group, node, pod
 
 
 def racks(**cpu):
-    """One node for each rack; the block is its first letter."""
+    """Return one node per rack; the first letter of its name is its block."""
     return [node(name, cpu=str(n)).label(rack=name, block=name[0]) for name, n in cpu.items()]
 
 
 def leaf(name, count, *keys, min_count=None, parent="root", cpu="1"):
-    metadata = group(name, *keys, gang=min_count or count, parent=parent)
-    return [metadata, pod(name).req(cpu=cpu).priority(10).member(name).times(count)]
+    pod_group = group(name, *keys, gang=min_count or count, parent=parent)
+    return [pod_group, pod(name).req(cpu=cpu).priority(10).member(name).times(count)]
 
 
 def victim(name, cpu, on):
@@ -21,12 +21,12 @@ def victim(name, cpu, on):
 
 # name -> (objects, pods placed, evictions)
 ROUNDS = {
-    "a child takes no more than leaves room for its sibling": (
+    "a child places only as many pods as leave capacity for its sibling": (
         (racks(a1=5), composite("root", gang=2), leaf("p", 4, min_count=2), leaf("q", 2)),
         5,
         0,
     ),
-    "what does not fit into one block as a whole is left out as a whole": (
+    "a tree that fits no single block stays pending entirely": (
         (racks(a1=3, b1=3), composite("root", "block", gang=2), leaf("p", 2), leaf("q", 2)),
         0,
         0,
@@ -36,7 +36,7 @@ ROUNDS = {
         3,
         0,
     ),
-    "greedy evicts a running member of a sibling to be elsewhere, where nobody takes its place": (
+    "a running member is evicted so that the tree can use another block": (
         (
             racks(a1=2, b1=4),
             composite("root", "block", gang=2),
@@ -47,7 +47,7 @@ ROUNDS = {
         4,
         1,
     ),
-    "a parent may want a smaller domain than its child": (
+    "a parent may require a smaller domain than its children": (
         (
             racks(a1=4, a2=4),
             composite("root", gang=2),
@@ -59,7 +59,7 @@ ROUNDS = {
         8,
         0,
     ),
-    "of equal groups each has a rack to itself": (
+    "equivalent groups each get their own rack": (
         (
             racks(a1=2, a2=2, b1=2),
             composite("root", gang=3),
@@ -68,7 +68,7 @@ ROUNDS = {
         6,
         0,
     ),
-    "of equal groups with different parents one is left out": (
+    "one of three equivalent groups with different parents stays pending": (
         (
             racks(a1=1, a2=1, b1=1),
             composite("root", "block", gang=1),
@@ -94,7 +94,7 @@ ROUNDS = {
         3,
         1,
     ),
-    "a level between that needs two of three": (
+    "an intermediate group needs two of its three children": (
         (
             racks(a1=2, a2=2),
             composite("root", gang=1),

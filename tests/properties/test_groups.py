@@ -23,7 +23,7 @@ ROUNDS = {
         ],
         (3, 0, {}),
     ),
-    "of two gangs one starts rather than half of each": (
+    "one whole gang starts instead of parts of two": (
         [
             rack("r1", ("a", 4), ("b", 2)),
             group("g", gang=3),
@@ -33,7 +33,7 @@ ROUNDS = {
         ],
         (3, 0, {}),
     ),
-    "a gang that cannot start evicts nobody": (
+    "a gang that cannot start evicts no pod": (
         [rack("r1", ("a", 4)), group("g", gang=3), LOW.on("a"), MEMBER.times(3)],
         (0, 0, {}),
     ),
@@ -47,7 +47,7 @@ ROUNDS = {
         ],
         (4, 2, {}),
     ),
-    "late members follow the running ones, though another rack has more room": (
+    "new members must join the running ones, though another rack has more capacity": (
         [
             rack("r1", ("a", 4)),
             rack("r2", ("b", 9)),
@@ -57,7 +57,7 @@ ROUNDS = {
         ],
         (0, 0, {}),
     ),
-    "running members in two racks keep the others out": (
+    "running members in two racks keep new members pending": (
         [
             rack("r1", ("a", 8)),
             rack("r2", ("b", 8)),
@@ -68,7 +68,7 @@ ROUNDS = {
         ],
         (0, 0, {}),
     ),
-    "evicting the member in the second rack lets the others in": (
+    "evicting the member in the second rack admits a new member": (
         [
             rack("r1", ("a", 8)),
             rack("r2", ("b", 2)),
@@ -80,7 +80,7 @@ ROUNDS = {
         ],
         (2, 1, {}),
     ),
-    "two crossing keys leave one node": (
+    "two topology keys together confine the group to one node": (
         [node(n, cpu="4").label(rack=f"r{n[0]}", row=f"w{n[1]}") for n in ("11", "12", "21", "22")]
         + [group("g", "rack", "row", gang=2), pod("q").req(cpu="2").priority(20).on("11"), MEMBER.times(3)],
         (2, 0, {}),
@@ -94,7 +94,7 @@ ROUNDS = {
         ],
         (3, 0, {"preferredTopology": 1}),
     ),
-    "desiredCount is soft: the group starts although not all can follow": (
+    "desiredCount is soft: the group starts although that many pods would not fit": (
         [rack("r1", ("a", 4)), rack("r2", ("b", 4)), group("g", "rack", desired=4), MEMBER.times(2)],
         (2, 0, {"desiredCount": 2}),
     ),
@@ -124,7 +124,6 @@ ROUNDS = {
 
 @pytest.mark.parametrize("name", ROUNDS)
 def test_group_round_has_expected_optimum(name):
-    """The optimum is known; both engines find it."""
     objects, (placed, evicted, others) = ROUNDS[name]
     plan, _ = check_optimal(cluster(objects, name=name))
     assert len(plan.placed()) == placed
@@ -134,7 +133,7 @@ def test_group_round_has_expected_optimum(name):
 
 
 def test_greedy_outcome_with_incomplete_gang_is_inadmissible():
-    """Greedy counts the member that p evicts, and binds another beside it; in the end the gang is short."""
+    """Greedy counts the member that p evicts and binds a second one, so the gang ends below minCount."""
     snapshot = cluster(
         rack("r1", ("a", 2), ("b", 2)),
         group("g", gang=2),
@@ -145,7 +144,7 @@ def test_greedy_outcome_with_incomplete_gang_is_inadmissible():
     plan, greedy = check_optimal(snapshot)
     assert len(greedy.placed()) == 2
     assert not greedy.stats.admissible
-    # no plan places both: greedy's outcome is the answer, and is said to be none
+    # no admissible plan places both pods, so greedy's outcome is returned and flagged
     assert plan.vector() == greedy.vector()
     assert not plan.stats.admissible
     assert best_plan(build_cluster(snapshot)).tiers["scheduled[priority=10]"] == ("max", 0)

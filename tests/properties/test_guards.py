@@ -1,5 +1,6 @@
 """Guarded victims: allowDisruptionByPriorityGreaterThanOrEqual (KEP-4664).
 
+A pod's guard is the lowest preemptor priority for which its PodDisruptionBudget may be violated.
 Each row is a round with its exact optimum, explained by a comment. Tiers that a row omits are 0.
 """
 
@@ -16,7 +17,7 @@ ROWS = [
             high.priority(50),
             budget("app", app="web", allowed=0),
         ),
-        # KEP-4664: no violating set, so no plan with v gone
+        # evicting v would violate its budget, which priority 50 may not do
         {},
     ),
     Row(
@@ -40,7 +41,7 @@ ROWS = [
         {scheduled(50): 1, evicted(50, 0): 1},
     ),
     Row(
-        "the guarded victim is not in the violating set, its unguarded neighbour is",
+        "the unguarded victim counts as the violation, not the guarded one",
         cluster(
             node("a", cpu="2"),
             low.named("v").label(app="web").guard(100).on("a"),
@@ -52,7 +53,7 @@ ROWS = [
         {scheduled(50): 1, violations(50): 1, evicted(50, 0): 2},
     ),
     Row(
-        "the pod at the guard's value evicts one victim, the lesser pod beside it none",
+        "the pod that reaches the guard evicts one victim, and the lower-priority pod none",
         cluster(
             node("a", cpu="2"),
             low.named("v").label(app="web").guard(100).on("a"),
@@ -61,11 +62,11 @@ ROWS = [
             high.named("q").priority(50),
             budget("app", app="web", allowed=0),
         ),
-        # a violation of either counts at priority 100, which gains by the first alone
+        # both violations would count at priority 100, which needs only one
         {scheduled(100): 1, violations(100): 1, evicted(100, 0): 1},
     ),
     Row(
-        "a pod at the guard's value that fits without an eviction lifts no guard for a lesser one",
+        "a pod that reaches the guard but fits anyway allows no violation for a lower priority",
         cluster(
             node("a", cpu="2"),
             low.named("v").label(app="web").guard(100).on("a"),
@@ -76,7 +77,7 @@ ROWS = [
         {scheduled(100): 1},
     ),
     Row(
-        "a lesser pod takes the room that the pod at the guard's value made",
+        "a lower-priority pod uses capacity freed by the pod that reaches the guard",
         cluster(
             node("a", cpu="2"),
             low.named("v").req(cpu="2").label(app="web").guard(100).on("a"),
@@ -87,7 +88,7 @@ ROWS = [
         {scheduled(100): 1, violations(100): 1, evicted(100, 0): 1, scheduled(50): 1},
     ),
     Row(
-        "a gang below the guard is not let in by a pod at the guard's value that fits",
+        "a pod that reaches the guard but fits anyway allows no violation for a gang",
         cluster(
             node("a", cpu="3").label(rack="r"),
             node("b", cpu="2").label(rack="r"),
@@ -100,7 +101,7 @@ ROWS = [
         {scheduled(100): 1},
     ),
     Row(
-        "the level of a guarded victim is the lowest that reaches its guard, not the highest on its node",
+        "a guarded victim counts at the lowest priority that reaches its guard",
         cluster(
             node("a", cpu="2"),
             low.named("v").label(app="web").guard(50).on("a"),
@@ -110,11 +111,11 @@ ROWS = [
             high.named("r").priority(20),
             budget("app", app="web", allowed=0),
         ),
-        # both count at 50, above which p and at which q gains; r could break none
+        # both violations count at 50, where q needs them; r is below the guard
         {scheduled(100): 1, scheduled(50): 1, violations(50): 2, evicted(50, 0): 2},
     ),
     Row(
-        "a guarded victim within its budget belongs to the lesser pod",
+        "a guarded victim within its budget counts at the lower priority",
         cluster(
             node("a", cpu="2"),
             low.named("v").label(app="web").guard(100).on("a"),
@@ -125,7 +126,7 @@ ROWS = [
         {scheduled(100): 1, scheduled(50): 1, evicted(50, 0): 1},
     ),
     Row(
-        "of a guarded and an unguarded victim the unguarded one violates, for the lesser pod",
+        "the unguarded victim is the violation, since it counts at the lower priority",
         cluster(
             node("a", cpu="3"),
             low.named("v").label(app="web").guard(100).on("a"),
@@ -138,7 +139,7 @@ ROWS = [
         {scheduled(100): 1, scheduled(50): 1, violations(50): 1, evicted(50, 0): 2},
     ),
     Row(
-        "a guarded pod under two budgets stays if only the other budget has something left",
+        "a guarded pod stays if one of its two budgets is exhausted",
         cluster(
             node("a", cpu="1"),
             low.named("v").label(app="web", tier="front").guard(100).on("a"),
@@ -149,7 +150,7 @@ ROWS = [
         {},
     ),
     Row(
-        "a stronger newcomer that does not preempt lifts no guard",
+        "a pod that reaches the guard but never preempts allows no violation",
         cluster(
             node("a", cpu="2"),
             low.named("v").label(app="web").guard(100).on("a"),
@@ -157,11 +158,11 @@ ROWS = [
             high.named("q").priority(50),
             budget("app", app="web", allowed=0),
         ),
-        # p takes the free half, v stays, q is out
+        # p takes the free half, v stays, and q remains pending
         {scheduled(100): 1},
     ),
     Row(
-        "the guarded victim's node is left for one where a pod may go",
+        "the preemptor chooses the node with the unguarded victim",
         cluster(
             node("a", cpu="1"),
             node("b", cpu="1"),

@@ -11,7 +11,7 @@ from kubestow.framework.state.moves import Leave
 
 @pytest.mark.slow
 def test_generated_rounds_cover_guarded_violations():
-    """In some best plans a guarded victim violates, at another level than its priority alone gives."""
+    """In some best plans, a guard moves a victim to a higher tier than its priority alone would."""
     counts = {"violating": 0, "guarded": 0, "moved": 0}
     for seed in range(30):
         cluster = build_cluster(tiny_guards(seed))
@@ -20,8 +20,8 @@ def test_generated_rounds_cover_guarded_violations():
         default_tiers = {
             f"evicted[priority={level_of(cluster, v)},victim={cluster.pods[v].priority}]" for v in victims
         }
-        used = {name for name, (_, value) in best.tiers.items() if value}
-        counts["violating"] += any(name.startswith("violations") for name in used)
+        nonzero_tiers = {name for name, (_, value) in best.tiers.items() if value}
+        counts["violating"] += any(name.startswith("violations") for name in nonzero_tiers)
         counts["guarded"] += any(cluster.pods[v].guard is not None for v in victims)
-        counts["moved"] += any(name.startswith("evicted") for name in used - default_tiers)
+        counts["moved"] += any(name.startswith("evicted") for name in nonzero_tiers - default_tiers)
     assert min(counts.values()) >= 3, counts

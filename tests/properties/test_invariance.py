@@ -1,7 +1,7 @@
 """The optimum does not depend on input order or node names.
 
-Proven tiers of admissible plans are compared.  (Greedy breaks ties by name and by order in the input, so an
-outcome of its own that is no plan may differ.)
+Only admissible plans are compared. Greedy breaks ties by name and by input order, so an inadmissible outcome
+of greedy's may differ.
 """
 
 from dataclasses import fields, replace
@@ -33,17 +33,18 @@ def original_plan(make, seed):
 
 
 def shuffled(snapshot, rng):
-    """The same objects in another order."""
+    """Return the same objects in a random order."""
 
-    def mixed(objects):
-        return tuple(rng.sample(objects, len(objects)))
-
-    lists = {item.name: getattr(snapshot, item.name) for item in fields(snapshot)}
-    return replace(snapshot, **{name: mixed(of) for name, of in lists.items() if isinstance(of, tuple)})
+    changes = {}
+    for field in fields(snapshot):
+        objects = getattr(snapshot, field.name)
+        if isinstance(objects, tuple):
+            changes[field.name] = tuple(rng.sample(objects, len(objects)))
+    return replace(snapshot, **changes)
 
 
 def renamed(snapshot, rng):
-    """The same cluster with other names of nodes, whose order by name is another one too."""
+    """Return the same cluster with new node names, which also sort in another order."""
     numbers = rng.sample(range(100), len(snapshot.nodes))
     names = {node.name: f"host-{number:02}" for node, number in zip(snapshot.nodes, numbers, strict=True)}
 
@@ -67,7 +68,7 @@ def renamed(snapshot, rng):
     "make, seed, change",
     [
         *((make, seed, change) for make, seed in ROUNDS for change in (shuffled, renamed)),
-        # devices carry the names of their nodes in many places
+        # device objects refer to node names in many fields, so they are not renamed
         *((make, seed, shuffled) for make, seed in WITH_DEVICES),
     ],
 )
@@ -81,7 +82,7 @@ def test_tier_values_are_invariant_under_shuffle_and_rename(make, seed, change):
 
 @pytest.mark.slow
 def test_most_invariance_rounds_are_proven():
-    """Few rounds have an inadmissible outcome of greedy's as their answer, or are not proven in time."""
+    """Few rounds end with an inadmissible greedy outcome or without a proof."""
     assert most_are_proven(
         [(make(seed), original_plan(make, seed)) for make, seed in (*ROUNDS, *WITH_DEVICES)]
     )

@@ -12,14 +12,14 @@ from kubestow.models.kubernetes.kube_version import KubeVersion
 
 @pytest.mark.parametrize("seed", range(200, 200 + few_or_all(20, 40)))
 def test_leaked_counters_do_not_change_optimum(seed):
-    """1.34 is rebuilt without the fault; beyond it these rounds are the same for both releases."""
+    """kubestow's 1.34 has no such leak; in these rounds, the two releases are otherwise the same."""
     plans = {}
     for version in (KubeVersion.V1_34, KubeVersion.V1_36):
         snapshot = cluster(*partitioned_objects(seed), release=version)
         plans[version], greedy = solve_and_replay(snapshot)
         assert plans[version].vector() <= greedy.vector(), failure_report(snapshot, "worse than greedy")
-    one, other = plans.values()
-    assert [t.value for t in one.tiers] == [t.value for t in other.tiers]
+    without_leak, with_leak = plans.values()
+    assert [t.value for t in without_leak.tiers] == [t.value for t in with_leak.tiers]
 
 
 @pytest.mark.slow
@@ -29,10 +29,8 @@ def test_generated_rounds_leak_counters():
         probe = PodProbe(*partitioned_objects(seed), name="p0")
         result = probe.framework.filter_all(probe.state, probe.pod)
         for n in range(probe.cluster.n_nodes):
-            allocated, permitted = (
-                result.status(n).ok,
-                probe.framework.filter_node(probe.state, probe.pod, n).ok,
-            )
-            assert permitted or not allocated
-            lost += permitted and not allocated
+            greedy_allocates = result.status(n).ok
+            allocatable = probe.framework.filter_node(probe.state, probe.pod, n).ok
+            assert allocatable or not greedy_allocates
+            lost += allocatable and not greedy_allocates
     assert lost > 5

@@ -85,33 +85,33 @@ def admissible_only(plans):
     return admissible
 
 
-def disjoint(snapshot):
-    """Whether two copies of a round have nothing to do with each other.
+def copies_are_independent(snapshot):
+    """Whether two copies of a round are independent.
 
-    A constraint that looks at nodes where the pod may not be, an affinity term over all namespaces, and a
-    device that other nodes reach as well tie them.
+    They are coupled by a constraint that counts nodes the pod cannot use, an affinity term over all
+    namespaces, or a device that several nodes can access.
     """
     text = str(to_documents(snapshot))
-    local = all(item.spec.node_name for item in snapshot.resource_slices)
-    common = ("'nodeAffinityPolicy': 'Ignore'", "'namespaceSelector'", "DeviceTaintRule")
-    return local and not any(word in text for word in common)
+    devices_are_local = all(item.spec.node_name for item in snapshot.resource_slices)
+    coupling_fields = ("'nodeAffinityPolicy': 'Ignore'", "'namespaceSelector'", "DeviceTaintRule")
+    return devices_are_local and not any(field in text for field in coupling_fields)
 
 
 def check_copies(snapshot):
     """Check two copies against twice the values and bounds of one, down to the first unproven tier."""
     twice = side_by_side(snapshot, snapshot, name=f"twice {snapshot.name}")
-    one, two = solve(snapshot, SHORT), solve(twice, SHORT)
-    skip_unless_admissible(one, two)
-    for single, both in zip(one.tiers, two.tiers, strict=True):
-        assert single.name == both.name
+    single_plan, doubled_plan = solve(snapshot, SHORT), solve(twice, SHORT)
+    skip_unless_admissible(single_plan, doubled_plan)
+    for single, doubled in zip(single_plan.tiers, doubled_plan.tiers, strict=True):
+        assert single.name == doubled.name
         sign = -1 if single.sense == "max" else 1
-        assert sign * both.value >= sign * 2 * single.bound, failure_report(
-            twice, f"{single} and {both}", plan=two
+        assert sign * doubled.value >= sign * 2 * single.bound, failure_report(
+            twice, f"{single} and {doubled}", plan=doubled_plan
         )
-        assert sign * 2 * single.value >= sign * both.bound, failure_report(
-            twice, f"{single} and {both}", plan=two
+        assert sign * 2 * single.value >= sign * doubled.bound, failure_report(
+            twice, f"{single} and {doubled}", plan=doubled_plan
         )
-        if not (single.proven and both.proven):
+        if not (single.proven and doubled.proven):
             break
 
 
@@ -119,7 +119,7 @@ COPIED = [
     (make, seed)
     for make in (tiny, small, tiny_groups, tiny_devices)
     for seed in range(few_or_all(12, 20))
-    if disjoint(make(seed))
+    if copies_are_independent(make(seed))
 ]
 
 
@@ -130,7 +130,7 @@ def test_two_copies_double_values_and_bounds(make, seed):
 
 @pytest.mark.slow
 def test_most_metamorphic_rounds_are_proven():
-    """Few rounds have an inadmissible outcome of greedy's as their answer, and many have copies."""
+    """Also, enough rounds qualify for the test of two copies."""
     rounds = [make(seed) for make, n in GENERATORS.items() for seed in range(n)]
     assert most_are_proven([(snapshot, solve(snapshot, SHORT)) for snapshot in rounds])
     assert len(COPIED) >= 25

@@ -11,20 +11,21 @@ pytestmark = pytest.mark.parametrize("seed", range(few_or_all(15, 300)))
 
 def test_rebalance_frees_the_most_nodes_with_the_fewest_moves(seed):
     snapshot = rules_round(seed)
+    # The pod `vip` is nominated to node 2, which therefore stays in use.
     nominated = {2} if snapshot.pods[-1].name == "vip" else set()
     used, moves = min((len(nodes | nominated), len(moved)) for nodes, moved in EndStates(snapshot))
     answer = kubestow.rebalance(snapshot, "free-nodes", workers=1).answer.optimal
     assert ([tier.value for tier in answer.tiers], answer.proven) == ([3 - used, moves], True)
 
 
-def test_a_drain_is_possible_if_an_order_exists(seed):
+def test_drain_is_possible_exactly_if_an_order_exists(seed):
     snapshot = rules_round(seed)
     drains = [moved for nodes, moved in EndStates(snapshot, "a") if 0 not in nodes]
     answer = kubestow.drain(snapshot, ["a"], workers=1).answer
     if answer.verdict == "possible":
-        assert {step.mark for step in answer.steps if step.mark} in [
-            {pod.key for pod in moved} for moved in drains
-        ]
+        evicted = {step.mark for step in answer.steps if step.mark}
+        assert evicted in [{pod.key for pod in moved} for moved in drains]
     else:
         assert answer.verdict == "impossible"
+        # Any way to empty the node also moves a pod of another node, which a drain may not do.
         assert all(any(pod.spec.node_name != "a" for pod in moved) for moved in drains)

@@ -1,4 +1,4 @@
-"""Never worse than greedy: on small rounds of every kind, each plan of either scheduler replayed."""
+"""On small rounds of every kind, the solver's plan is no worse than greedy's, and both pass the replay."""
 
 import pytest
 from hypothesis import given, settings
@@ -32,14 +32,11 @@ def check_not_worse(snapshot):
     )
     assert optimal.stats.verified
     assert greedy.stats.verified
-    # greedy's values are no news to the bounds either: down to the first difference they hold for it
+    # Down to the first differing tier, greedy's values must also respect the bounds.
     if greedy.stats.admissible:
         for optimal_tier, greedy_tier in zip(optimal.tiers, greedy.tiers, strict=True):
-            assert (
-                optimal_tier.bound >= greedy_tier.value
-                if optimal_tier.sense == "max"
-                else optimal_tier.bound <= greedy_tier.value
-            ), failure_report(
+            sign = -1 if optimal_tier.sense == "max" else 1
+            assert sign * optimal_tier.bound <= sign * greedy_tier.value, failure_report(
                 snapshot,
                 f"{optimal_tier.name}: bound {optimal_tier.bound}, greedy attains {greedy_tier.value}",
             )
@@ -50,7 +47,6 @@ def check_not_worse(snapshot):
 
 @pytest.mark.parametrize("generator, seed", cases(SWEEPS))
 def test_plan_of_seeded_round_is_no_worse_than_greedy(generator, seed):
-    """Lexicographically at least as good, and both plans pass their replay."""
     check_not_worse(generator(seed))
 
 

@@ -1,7 +1,6 @@
-"""CP-SAT's presolve changes nothing: small rounds solved again without it have the same values.
+"""Small rounds have the same tier values with and without CP-SAT's presolve.
 
-A row that presolve mistreats gives a wrong "OPTIMAL" (google/or-tools#5293 is one such case), which no check
-of a plan can see.
+A presolve bug, such as google/or-tools#5293, gives a wrong "OPTIMAL" that replaying the plan cannot detect.
 """
 
 import pytest
@@ -49,7 +48,7 @@ def test_values_are_same_without_presolve(make, seed):
 
 
 def test_wide_memory_rows_are_same_without_presolve():
-    """Bytes past 2**31 with no common divisor, on an over-committed node: enforced digit rows."""
+    """Amounts above 2**31 without a common divisor, on an over-committed node, need enforced digit rows."""
     snapshot = cluster(
         node("a", cpu="8", memory="8589934593"),
         node("b", cpu="8", memory="4294967297"),

@@ -24,7 +24,7 @@ from kubestow.solver.options import SolveOptions
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.work import metering
 
-ROUNDS = 12
+PRICING_ITERATIONS = 12
 SEEDS = range(80002, 80002 + few_or_all(3, 300))
 
 
@@ -70,7 +70,7 @@ def test_no_admissible_plan_beats_a_bound(make, seed):
             for patterns in (False, True):
                 master = Master(program, limits, kernel, seed, patterns=patterns)
                 master.start_from(*counts_of(model, program, start))
-                for _ in range(ROUNDS):
+                for _ in range(PRICING_ITERATIONS):
                     master.solve_restricted()
                     if patterns:
                         master.improve_patterns(1_000, np.random.default_rng(seed), NEVER)

@@ -54,6 +54,7 @@ class Configuration:
 LARGE_MODEL = {"small_model": 0}
 DEFAULT = Configuration("default")
 THREE_WORKERS = Configuration("three-workers", replace(OPTIONS, workers=3), cp_sat_first=False)
+# These make the search treat a tiny round like a large one.
 AS_LARGE = Configuration("as-large", parameters=LARGE_MODEL)
 AS_LARGE_METERED = Configuration("as-large-metered", replace(OPTIONS, work_limit=AMPLE_SECONDS), LARGE_MODEL)
 BOUNDS_FIRST = [
@@ -110,7 +111,7 @@ SWEEPS = [
 ]
 
 STRATEGIES = {
-    "plain": (tiny_rounds, few_or_all(40, 100)),
+    "basic": (tiny_rounds, few_or_all(40, 100)),
     "guards": (tiny_guard_rounds, few_or_all(20, 60)),
     "limits": (tiny_limit_rounds, few_or_all(15, 30)),
     "volumes": (tiny_volume_rounds, few_or_all(20, 50)),

@@ -11,7 +11,7 @@ from support.sweeps import few_or_all
 
 from kubestow.solver.api import solve
 
-ALLOWED = 5
+ALLOWED_DISRUPTIONS = 5
 
 
 def planted(random, count):
@@ -21,24 +21,28 @@ def planted(random, count):
     """
     objects, pods, victims = [], Counter(), 0
     for k in range(count):
-        cpu, zone, leaving = random.choice([4, 8]), f"z{k % 3}", random.choice([0, 0, 1, 2])
+        cpu = random.choice([4, 8])
+        zone = f"z{k % 3}"
+        node_victims = random.choice([0, 0, 1, 2])
         objects.append(node(f"n{k}", cpu=str(cpu), zone=zone))
-        if leaving:
-            objects.append(pod(f"old{k}").label(app="old").req(cpu="1").times(leaving).on(f"n{k}"))
+        if node_victims:
+            objects.append(pod(f"old{k}").label(app="old").req(cpu="1").times(node_victims).on(f"n{k}"))
+        # Cut the node into four pods, in units of half a CPU. Each pod may get a constraint.
         cuts = [0, *sorted(random.sample(range(1, 2 * cpu), 3)), 2 * cpu]
         for j, rule in enumerate(("port", "apart", zone, "plain")):
-            pods[rule if random.random() < 0.5 else "plain", cuts[j + 1] - cuts[j]] += 1
-        victims += leaving
+            chosen_rule = rule if random.random() < 0.5 else "plain"
+            pods[chosen_rule, cuts[j + 1] - cuts[j]] += 1
+        victims += node_victims
     for (rule, size), copies in pods.items():
         new = pod(f"{rule}-{size}").label(app=rule).req(cpu=f"{500 * size}m").priority(10).times(copies)
-        ruled = {"plain": new, "port": new.host_port(80), "apart": new.anti("hostname")}
-        objects.append(ruled[rule] if rule in ruled else new.select(zone=rule))
+        variants = {"plain": new, "port": new.host_port(80), "apart": new.anti("hostname")}
+        objects.append(variants[rule] if rule in variants else new.select(zone=rule))
     costs = {
         "scheduled[priority=10]": -pods.total(),
-        "violations[priority=10]": victims - ALLOWED,
+        "violations[priority=10]": victims - ALLOWED_DISRUPTIONS,
         "evicted[priority=10,victim=0]": victims,
     }
-    return cluster(*objects, budget("old", app="old", allowed=ALLOWED)), costs
+    return cluster(*objects, budget("old", app="old", allowed=ALLOWED_DISRUPTIONS)), costs
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(1, 30)))
@@ -51,4 +55,4 @@ def test_no_bound_excludes_the_planted_optimum(seed):
     for name, (sign, tier) in signed.items():
         assert sign * tier.bound <= costs[name], name
         if sign * tier.value < costs[name]:
-            break  # the lower bounds assume this value, which the planted plan does not attain
+            break  # the bounds of later tiers assume this value, which the planted plan does not attain

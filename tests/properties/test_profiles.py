@@ -14,16 +14,20 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.supported import unsupported
 
 
-def without(*plugins, name="careless", **points):
-    """A profile beside the default one, with plugins off altogether or at points."""
-    off = {point: {"disabled": [{"name": plugin} for plugin in names]} for point, names in points.items()}
+def without(*plugins, name="reduced", **points):
+    """Return a configuration with a second profile that disables plugins entirely or at some points."""
+    disabled = {
+        point: {"disabled": [{"name": plugin} for plugin in names]} for point, names in points.items()
+    }
     if plugins:
-        off["multiPoint"] = {"disabled": [{"name": plugin} for plugin in plugins]}
-    return {"profiles": [{"schedulerName": "default-scheduler"}, {"schedulerName": name, "plugins": off}]}
+        disabled["multiPoint"] = {"disabled": [{"name": plugin} for plugin in plugins]}
+    return {
+        "profiles": [{"schedulerName": "default-scheduler"}, {"schedulerName": name, "plugins": disabled}]
+    }
 
 
 def with_reduced_profile(item):
-    return item.scheduler("careless")
+    return item.scheduler("reduced")
 
 
 BIG = pod("p").req(cpu="3")
@@ -45,7 +49,7 @@ ZONED = group("g", KEYS["zone"], desired=6)
             ],
             without("NodeResourcesFit"),
             2,
-            id="a gang of which one asks for room comes to the node, that one first",
+            id="the gang member with the resource filter binds first",
         ),
         pytest.param(
             [
@@ -56,7 +60,7 @@ ZONED = group("g", KEYS["zone"], desired=6)
             ],
             without(filter=["NodeResourcesFit"]),
             2,
-            id="a gang needs no pod slots where nothing filters by room",
+            id="a gang needs no pod slots without the resource filter",
         ),
         pytest.param(
             [node("a", cpu="2"), with_reduced_profile(BIG.priority(9)), SMALL.times(2)],
@@ -79,7 +83,7 @@ ZONED = group("g", KEYS["zone"], desired=6)
             [node("a"), with_reduced_profile(pod("p").host_port(80).priority(9)), pod("q").host_port(80)],
             without("NodePorts"),
             2,
-            id="a host port that is not looked for is taken after one that is",
+            id="a pod without the port filter binds after the pod that has it",
         ),
         pytest.param(
             [
@@ -89,7 +93,7 @@ ZONED = group("g", KEYS["zone"], desired=6)
             ],
             without("InterPodAffinity"),
             2,
-            id="anti-affinity of a pod that does not ask keeps away who comes later, not who came before",
+            id="a pod without the affinity filter binds after the pod that its anti-affinity rejects",
         ),
         pytest.param(
             [
@@ -102,7 +106,7 @@ ZONED = group("g", KEYS["zone"], desired=6)
             ],
             without("NodeVolumeLimits"),
             2,
-            id="a volume that came without being counted is there for the next",
+            id="a volume attached without the limit filter is free for the next pod",
         ),
         pytest.param(
             [
@@ -114,7 +118,7 @@ ZONED = group("g", KEYS["zone"], desired=6)
             ],
             without("DynamicResources"),
             1,
-            id="claims are nobody's business without DynamicResources",
+            id="claims are ignored without DynamicResources",
         ),
         pytest.param(
             [
@@ -128,7 +132,7 @@ ZONED = group("g", KEYS["zone"], desired=6)
             ],
             without("NodeAffinity", filter=["DynamicResources"]),
             2,
-            id="a pod whose filter does not choose devices follows one whose does",
+            id="a pod without the device filter binds after the pod that allocates their claim",
         ),
         pytest.param(
             [
@@ -146,7 +150,7 @@ ZONED = group("g", KEYS["zone"], desired=6)
             [node("a"), with_reduced_profile(pod("p")), pod("q")],
             without(preFilter=["InterPodAffinity"]),
             1,
-            id="a filter that lost its PreFilter places nobody",
+            id="a filter whose PreFilter is disabled rejects every node",
         ),
         pytest.param(
             [node("a", zone="z1", cpu="2"), ZONED, with_reduced_profile(SMALL.member("g").times(2))],

@@ -13,7 +13,7 @@ from kubestow.models.plan import Binding, Eviction, Fallback, Nomination, Step
 from kubestow.solver.api import solve, solve_greedy
 from kubestow.solver.plans.replay import ReplayFailure, replay
 
-# v runs on a; p takes its place, r fits on b, q fits nowhere, g waits for its gate
+# v runs on a and p preempts it; r fits on b; q fits nowhere; g is gated
 ROUND = cluster(
     node("a", cpu="1"),
     node("b", cpu="1"),
@@ -31,12 +31,12 @@ STEPS = (MARK, LEAVE, BIND_P, BIND_R)
 
 TAMPERINGS = [
     Tampering(
-        "a pod that is not there",
+        "an unknown pod",
         steps(*STEPS, Step(bind="default/x", node="a")),
         "step 4 names an unknown pod or node",
     ),
     Tampering(
-        "a node that is not there",
+        "an unknown node",
         steps(Step(bind="default/p", node="x")),
         "step 0 names an unknown pod or node",
     ),
@@ -52,27 +52,27 @@ TAMPERINGS = [
         "step 0 binds default/v, which is not pending",
     ),
     Tampering(
-        "bound while the victim holds its room",
+        "bound before the victim has left",
         steps(MARK, BIND_P, LEAVE, BIND_R),
         "step 1 binds default/p to a: NodeResourcesFit: Insufficient cpu",
     ),
     Tampering(
-        "bound where a static filter refuses",
+        "bound to a node that a static filter rejects",
         steps(Step(bind="default/p", node="b")),
         "step 0 binds default/p to b: NodeAffinity: node(s) didn't match Pod's node affinity/selector",
     ),
     Tampering(
-        "gone before it was marked", steps(LEAVE, BIND_P), "step 0 removes default/v before it is marked"
+        "removed before it is marked", steps(LEAVE, BIND_P), "step 0 removes default/v before it is marked"
     ),
     Tampering("marked twice", steps(MARK, MARK), "step 1 marks default/v, which is already terminating"),
-    Tampering("gone twice", steps(MARK, LEAVE, LEAVE), "step 2 moves default/v, which is not running"),
+    Tampering("removed twice", steps(MARK, LEAVE, LEAVE), "step 2 moves default/v, which is not running"),
     Tampering(
         "a pending pod is marked",
         steps(Step(mark="default/q")),
         "step 0 moves default/q, which is not running",
     ),
     Tampering(
-        "marked for nothing", steps(MARK, BIND_R), "default/v is marked for eviction but never removed"
+        "marked but never removed", steps(MARK, BIND_R), "default/v is marked for eviction but never removed"
     ),
     Tampering(
         "a wasted eviction",
@@ -80,7 +80,7 @@ TAMPERINGS = [
         "default/v is evicted but no preemptor is placed on its node",
     ),
     Tampering(
-        "a newcomer evicted",
+        "a newly bound pod evicted",
         steps(*STEPS, Step(mark="default/r"), Step(leave="default/r")),
         "default/r is bound and evicted in the same round",
     ),
@@ -88,7 +88,7 @@ TAMPERINGS = [
         "a binding is not listed", lists(bindings=lambda _: ()), "bindings and nominations do not match"
     ),
     Tampering(
-        "a binding of nobody's steps",
+        "a binding without a step",
         lists(bindings=lambda plan: (*plan.bindings, Binding(pod="default/q", node="b"))),
         "bindings and nominations do not match",
     ),
@@ -106,7 +106,7 @@ TAMPERINGS = [
     Tampering(
         "an unscheduled pod is not listed", lists(unschedulable=lambda _: ()), "unschedulable does not match"
     ),
-    Tampering("a tier is better than it is", tier(0, value=2), "do not match the recomputed values"),
+    Tampering("an overstated tier value", tier(0, value=2), "do not match the recomputed values"),
     Tampering(
         "a tier of another name", tier(0, name="scheduled[priority=7]"), "do not match the recomputed values"
     ),
@@ -115,7 +115,7 @@ TAMPERINGS = [
         "a tier is missing", lists(tiers=lambda plan: plan.tiers[1:]), "do not match the recomputed values"
     ),
     Tampering("a bound that the plan beats", tier(0, bound=0), "has value 1 beyond its bound 0"),
-    Tampering("a step that says nothing", steps(*STEPS, Step()), "step 4 must specify exactly one action"),
+    Tampering("an empty step", steps(*STEPS, Step()), "step 4 must specify exactly one action"),
     Tampering(
         "a nomination listed as a binding",
         lists(
@@ -135,7 +135,7 @@ TAMPERINGS = [
         "nominations do not match the steps",
     ),
     Tampering(
-        "an eviction for somebody else",
+        "an eviction with the wrong preemptor",
         lists(evictions=lambda _: (Eviction(pod="default/v", node="a", preemptor="default/r"),)),
         "node or preemptor does not match",
     ),
@@ -145,7 +145,7 @@ TAMPERINGS = [
         "node or preemptor does not match",
     ),
     Tampering(
-        "a budget broken on paper only",
+        "a reported violation that does not occur",
         lists(
             evictions=lambda plan: tuple(
                 e.model_copy(update={"violates": ("default/none",)}) for e in plan.evictions
@@ -154,7 +154,7 @@ TAMPERINGS = [
         "violates does not match the PDBs",
     ),
     Tampering(
-        "a fallback that nobody took",
+        "a reported fallback that does not occur",
         lists(
             fallbacks=lambda _: (
                 Fallback(pod="default/p", topology_key="zone", criteria=(), applied=True, skew=2, max_skew=1),
@@ -167,16 +167,18 @@ TAMPERINGS = [
         steps(MARK.model_copy(update={"leave": "default/v"}), *STEPS[1:]),
         "step 0 must specify exactly one action",
     ),
-    Tampering("a proof denied", tier(0, proven=False), "proven flag contradicts"),
+    Tampering("a tier at its bound marked unproven", tier(0, proven=False), "proven flag contradicts"),
     Tampering(
-        "a status that does not follow", lists(status=lambda _: "FEASIBLE"), "status FEASIBLE does not follow"
+        "a status that contradicts the tiers",
+        lists(status=lambda _: "FEASIBLE"),
+        "status FEASIBLE does not follow",
     ),
 ]
 
 
 @pytest.fixture(scope="module")
 def plan():
-    """The plan of the round, in one order of steps that is known, without the objects of another."""
+    """The round's plan with the steps in a fixed order, and without the objects derived from them."""
     return steps(*STEPS)(solve(ROUND, OPTIONS)).model_copy(update={"objects": None})
 
 
@@ -194,7 +196,7 @@ def test_tampered_plan_is_rejected(plan, row):
 
 
 def test_replay_rejects_guarded_victim_that_violates_pdb():
-    """KEP-4664: without a preemptor of the guard's priority no set of violating victims is allowed."""
+    """KEP-4664: only a preemptor that reaches the guard's priority may violate the PDB."""
     snapshot = cluster(
         node("a", cpu="1"),
         low.named("v").label(app="web").guard(100).on("a"),
@@ -236,7 +238,7 @@ def test_plan_missing_any_step_is_rejected(seed):
             replay(build_cluster(snapshot), drop_step(full_plan))
 
 
-def test_cost_below_its_lower_bound_is_refused(plan):
+def test_cost_below_its_lower_bound_is_rejected(plan):
     position = next(k for k, each in enumerate(plan.tiers) if each.sense == "min")
     forged = tier(position, bound=plan.tiers[position].value + 1, proven=False)(plan)
     with pytest.raises(ReplayFailure, match="beyond its bound"):

@@ -11,7 +11,7 @@ from kubestow.models.plan import Binding, Placement, Step
 from kubestow.solver.api import solve
 from kubestow.solver.plans.replay import ReplayFailure, replay
 
-# rack r1: a (g0 free, g1 of running v), b (g0 of a claim that nobody uses); rack r2: c (g0 free)
+# Rack r1 has a (g0 free, g1 used by v) and b (g0 allocated to an unused claim). Rack r2 has c (g0 free).
 ROUND = cluster(
     [node(name, cpu="1").label(rack=rack) for name, rack in (("a", "r1"), ("b", "r1"), ("c", "r2"))],
     device_class("gpu"),
@@ -29,13 +29,13 @@ ROUND = cluster(
     user("n", "y").req(cpu="1").member("g"),
     pod("w").req(cpu="9"),
 )
-FREE = Step(deallocate="default/idle")
+DEALLOCATE = Step(deallocate="default/idle")
 BIND_M, BIND_N = Step(bind="default/m", node="a"), Step(bind="default/n", node="b")
-STEPS = (FREE, BIND_M, BIND_N)
+STEPS = (DEALLOCATE, BIND_M, BIND_N)
 
 
 def allocation(name, node, *devices, **more):
-    """Write an allocation as a plan has it."""
+    """Return an entry of a plan's `allocations`."""
     results = [{"request": "r", "driver": DRIVER, "pool": p, "device": d, **more} for p, d in devices]
     return {"claim": f"default/{name}", "node": node, "devices": results}
 
@@ -49,8 +49,8 @@ def allocations(*entries):
 
 def combined(*changes):
     def change(plan):
-        for one in changes:
-            plan = one(plan)
+        for single_change in changes:
+            plan = single_change(plan)
         return plan
 
     return change
@@ -63,13 +63,13 @@ TAMPERINGS = [
         "step 1 binds default/n to b: DynamicResources: cannot allocate all claims",
     ),
     Tampering(
-        "a claim that is not there",
+        "an unknown claim",
         steps(Step(deallocate="default/no"), BIND_M),
         "step 0 names an unknown claim",
     ),
     Tampering(
         "a claim deallocated twice",
-        steps(FREE, FREE),
+        steps(DEALLOCATE, DEALLOCATE),
         "step 1 deallocates default/idle, which is not allocated",
     ),
     Tampering(
@@ -99,12 +99,12 @@ TAMPERINGS = [
     ),
     Tampering("no device", allocations(allocation("x", "a"), Y), "with request r allocated 0 times"),
     Tampering(
-        "for a request that is not there",
+        "an unknown request",
         allocations({**X, "devices": [{**X["devices"][0], "request": "s"}]}, Y),
         "with request r allocated 0 times",
     ),
     Tampering(
-        "in a mode that asked for",
+        "admin access that was not requested",
         allocations(allocation("x", "a", ("a", "g0"), adminAccess=True), Y),
         "with device gpu.example.com/a/g0 in a mode that r does not request",
     ),
@@ -114,24 +114,24 @@ TAMPERINGS = [
         "with device gpu.example.com/a/g0 in a mode that r does not request",
     ),
     Tampering(
-        "some of a capacity that is not there",
+        "consumed capacity that was not requested",
         allocations(allocation("x", "a", ("a", "g0"), consumedCapacity={"gpu.example.com/memory": "1"}), Y),
         "with device gpu.example.com/a/g0 with amounts that r does not request",
     ),
     Tampering(
-        "said to be for another node",
+        "an allocation that names the wrong node",
         allocations(allocation("x", "b", ("a", "g0")), Y),
         "with devices that are not allocated for node a",
     ),
     Tampering(
-        "a device that is not there",
+        "an unknown device",
         allocations(allocation("x", "a", ("a", "g7")), Y),
         "allocations do not match the steps",
     ),
     Tampering("an allocation is not listed", allocations(Y), "allocations do not match the steps"),
     Tampering("an allocation is listed twice", allocations(X, X, Y), "allocations do not match the steps"),
     Tampering(
-        "devices for a claim that nobody uses",
+        "devices for an unused claim",
         allocations(X, Y, allocation("z", "c", ("c", "g0"))),
         "claim default/z is allocated but no pod uses it",
     ),
@@ -169,7 +169,7 @@ TAMPERINGS = [
 
 @pytest.fixture(scope="module")
 def plan():
-    """The plan of the round, in one order of steps and with one choice of devices that are known."""
+    """The round's plan, with a fixed order of steps and a fixed choice of devices."""
     solved = solve(ROUND, OPTIONS)
     assert len(solved.placed()) == 2
     bindings = (Binding(pod="default/m", node="a"), Binding(pod="default/n", node="b"))
@@ -182,7 +182,6 @@ def test_untampered_plan_replays(plan):
 
 @pytest.mark.parametrize("row", TAMPERINGS, ids=Tampering.title)
 def test_tampered_plan_is_rejected(plan, row):
-    """The failure has the row's message."""
     with pytest.raises(ReplayFailure) as failure:
         replay(build_cluster(ROUND), row.change(plan))
     assert row.message in str(failure.value)
@@ -201,11 +200,13 @@ def test_replay_rejects_gang_bound_before_its_last_victim_leaves():
     plan = solve(snapshot, OPTIONS)
     assert len(plan.evictions) == 2
     replay(build_cluster(snapshot), plan)
-    leaving = {name: (Step(mark=f"default/{name}"), Step(leave=f"default/{name}")) for name in ("v", "w")}
-    on = {b.node: Step(bind=b.pod, node=b.node) for b in plan.nominations}
-    late = steps(*leaving["v"], on["a"], *leaving["w"], on["b"])(plan)
+    eviction_steps = {
+        name: (Step(mark=f"default/{name}"), Step(leave=f"default/{name}")) for name in ("v", "w")
+    }
+    bind_steps = {b.node: Step(bind=b.pod, node=b.node) for b in plan.nominations}
+    reordered = steps(*eviction_steps["v"], bind_steps["a"], *eviction_steps["w"], bind_steps["b"])(plan)
     with pytest.raises(ReplayFailure, match="default/w is evicted but no preemptor is placed on its node"):
-        replay(build_cluster(snapshot), late)
+        replay(build_cluster(snapshot), reordered)
 
 
 def test_shared_claim_is_checked_on_node_of_first_user():

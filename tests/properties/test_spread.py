@@ -20,14 +20,14 @@ ROWS = [
         {scheduled(0): 2},
     ),
     Row(
-        "no order exists for what the end state would admit",
+        "a valid end state is unreachable in any binding order",
         cluster(
             node("a", zone="z1", cpu="9"),
             node("b", zone="z2", cpu="0"),
             web.named("one").req(cpu="1").spread("zone", max_skew=1),
             web.named("two").req(cpu="1").spread("zone", max_skew=2).times(2),
         ),
-        # each group alone is within its maxSkew, but whoever comes third sees 3 - 0
+        # each group alone is within its maxSkew, but the third pod to bind sees a skew of 3 - 0
         {scheduled(0): 2},
     ),
     Row(
@@ -38,7 +38,7 @@ ROWS = [
             web.named("any").req(cpu="1").spread("zone"),
             web.named("ssd").req(cpu="1").spread("zone").select(disk="ssd").times(3),
         ),
-        # z1 is the only domain of ssd, whose skew is then its own count minus itself; any goes first
+        # z1 is the only eligible domain for the ssd pods, so their skew is 0; the pod "any" binds first
         {scheduled(0): 4},
     ),
     Row(
@@ -49,11 +49,11 @@ ROWS = [
             web.named("r").on("a").times(2),
             pod("p").label(app="api").req(cpu="1").spread("zone", select={"app": "web"}).times(4),
         ),
-        # z1 has skew 2 - 0 for good; all that b has room for go there, uncounted
+        # z1 always has a skew of 2 - 0; three pods fit on b, and the selector does not count them
         {scheduled(0): 3},
     ),
     Row(
-        "a selector that asks for nothing counts nobody",
+        "an empty selector counts no pod",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2", cpu="0"),
@@ -74,7 +74,7 @@ ROWS = [
         {scheduled(0): 2, scheduled(-10): 1},
     ),
     Row(
-        "imbalance that already runs stays, only the emptier domain is open",
+        "with an existing imbalance, only the emptier domain accepts pods",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2", cpu="2"),
@@ -87,7 +87,7 @@ ROWS = [
     Row(
         "fewer domains than minDomains count from zero",
         cluster(node("a", zone="z1"), node("b", zone="z2"), web.spread("zone", min_domains=3).times(4)),
-        # KEP-3022: one pod a domain is all
+        # KEP-3022: the global minimum is 0, so each domain takes one pod
         {scheduled(0): 2},
     ),
     Row(
@@ -98,17 +98,17 @@ ROWS = [
             web.named("ignore").spread("zone").times(2),
             pod("honor").label(app="db").spread("zone", node_taints="Honor").times(2),
         ),
-        # KEP-3094: z2 counts with 0 for ignore and does not exist for honor
+        # KEP-3094: z2 counts as an empty domain for "ignore", and not at all for "honor"
         {scheduled(0): 3},
     ),
     Row(
-        "a node without the key takes no carrier",
+        "a node without the key accepts no pod with the constraint",
         cluster(node("a", zone="z1", cpu="1"), node("b"), web.req(cpu="1").spread("zone").times(2)),
         # b has no zone
         {scheduled(0): 1},
     ),
     Row(
-        "a victim that leaves makes its domain emptier for those that come",
+        "an eviction lowers its domain's count for new pods",
         cluster(
             node("a", zone="z1", cpu="1"),
             node("b", zone="z2", cpu="0"),

@@ -123,10 +123,8 @@ def test_why_names_preemption_policy_that_prevents_waiting():
 def test_version_1_certificate_verifies_under_its_own_rule(minutes_ago, conditional):
     # With a stuck pod both versions have the same rows, so these are the multipliers of version 1.
     solved = solve_round(STUCK["overdue"], SolveOptions(workers=1, work_limit=60))
-    plan, certifiable_tiers = (
-        solved.plan,
-        [tier for tier in solved.plan.tiers if certifiable(solved.cluster, tier)],
-    )
+    plan = solved.plan
+    certifiable_tiers = [tier for tier in plan.tiers if certifiable(solved.cluster, tier)]
     current_certificates = certificates_of(solved.cluster, plan, certifiable_tiers, Deadline.after(600))
     certificates = tuple(item.model_copy(update={"relaxation": 1}) for item in current_certificates)
     snapshot = cluster(NODE, OLD.terminating(minutes_ago=minutes_ago), NEW, DATABASE)

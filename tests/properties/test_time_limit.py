@@ -26,7 +26,6 @@ ROUNDS = [
 
 @cache
 def best_known_plan(make, seed):
-    """The best known plan of a round."""
     return solve(make(seed), SHORT)
 
 
@@ -42,12 +41,8 @@ def test_bounds_are_valid_at_any_work_limit(make, seed, limit):
     assert (optimal.status == "OPTIMAL") == all(t.proven for t in optimal.tiers)
     require(best.stats.admissible and optimal.stats.admissible)
     for limited_tier, best_tier in zip(optimal.tiers, best.tiers, strict=True):
-        admits = (
-            limited_tier.bound >= best_tier.value
-            if limited_tier.sense == "max"
-            else limited_tier.bound <= best_tier.value
-        )
-        assert admits, failure_report(
+        sign = -1 if limited_tier.sense == "max" else 1
+        assert sign * limited_tier.bound <= sign * best_tier.value, failure_report(
             snapshot,
             f"{limited_tier.name}: bound {limited_tier.bound}, known {best_tier.value}",
             plan=optimal,

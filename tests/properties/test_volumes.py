@@ -33,7 +33,7 @@ ROUNDS = {
         ],
         2,
     ),
-    "no order serves three claims that two volumes suit": (
+    "three claims that fit only two volumes cannot all be bound": (
         [
             node("a"),
             WAIT,
@@ -48,7 +48,7 @@ ROUNDS = {
         ],
         1,
     ),
-    "a volume attached without a pod counts twice for the pod that brings it, unless it comes first": (
+    "an already attached volume counts twice against the limit unless its pod binds first": (
         [
             node("a"),
             csi_node("a", volumes=2),

@@ -11,14 +11,14 @@ from support.sweeps import few_or_all
 
 from kubestow.solver.api import solve_round
 
-ROUNDS = 3
+ROUNDS_PER_SEED = 3
 
 
 @pytest.mark.parametrize("seed", range(40_000, 40_000 + few_or_all(15, 200)))
 def test_warm_start_gives_same_values_and_proofs(seed):
     rng = random.Random(seed)
     snapshot, before = tiny(seed), None
-    for _ in range(ROUNDS):
+    for _ in range(ROUNDS_PER_SEED):
         warm, cold = solve_round(snapshot, OPTIONS, after=before), solve_round(snapshot, OPTIONS)
         assert tier_summary(warm) == tier_summary(cold)
         snapshot, before = next_snapshot(snapshot, warm, rng), warm
@@ -29,18 +29,20 @@ def tier_summary(solved):
 
 
 def next_snapshot(snapshot, solved, rng):
-    """Return the cluster some time later: pods that were bound run or are gone, others come or give up."""
-    change = rng.choice(["again", "fewer wait", "bound", "one leaves", "cordoned", "one comes back"])
+    """Return the cluster some time later, after one random kind of change."""
+    change = rng.choice(
+        ["none", "pending pod deleted", "bound", "running pod deleted", "cordoned", "pod recreated"]
+    )
     changed = list(snapshot.pods)
-    if change in ("bound", "one leaves", "cordoned"):
+    if change in ("bound", "running pod deleted", "cordoned"):
         placed = {binding.pod: binding.node for binding in solved.plan.bindings}
         changed = [with_node(pod, placed.get(pod.key)) for pod in changed]
-    if change == "one leaves" and (running := [pod for pod in changed if pod.spec.node_name]):
+    if change == "running pod deleted" and (running := [pod for pod in changed if pod.spec.node_name]):
         changed.remove(rng.choice(running))
     pending = [pod for pod in changed if not pod.spec.node_name]
-    if change == "fewer wait" and pending:
+    if change == "pending pod deleted" and pending:
         changed.remove(rng.choice(pending))
-    if change == "one comes back" and (running := [pod for pod in changed if pod.spec.node_name]):
+    if change == "pod recreated" and (running := [pod for pod in changed if pod.spec.node_name]):
         unbound = rng.choice(running)
         changed[changed.index(unbound)] = with_node(unbound, "")
     nodes = list(snapshot.nodes)
@@ -53,7 +55,7 @@ def next_snapshot(snapshot, solved, rng):
 
 
 def with_node(pod, node):
-    """Return a pod on a node, waiting if the name is empty, as it is if there is none."""
+    """Return the pod bound to `node`. An empty name makes it pending, and None leaves it unchanged."""
     if node is None:
         return pod
     return pod.model_copy(update={"spec": pod.spec.model_copy(update={"node_name": node or None})})

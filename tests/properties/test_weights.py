@@ -11,7 +11,7 @@ CLUSTER = ks.cluster(
 )
 
 
-def test_a_large_pod_outweighs_small_ones():
+def test_weighting_by_cpu_prefers_large_pod_to_small_ones():
     result = ks.compare(CLUSTER, weight_by="cpu", workers=1)
     assert "greedy places 3000; 4000 is possible" in str(result)
     assert ks.check(result, CLUSTER).holds
@@ -19,7 +19,7 @@ def test_a_large_pod_outweighs_small_ones():
 
 
 @pytest.mark.slow
-def test_a_variant_sets_the_weight(tmp_path):
+def test_study_variant_sets_weight(tmp_path):
     (tmp_path / "c.yaml").write_text(CLUSTER.to_manifest())
     (tmp_path / "s.yaml").write_text("{instances: [c.yaml], variants: [{name: v, weightBy: cpu}]}")
     CliRunner().invoke(main, ["study", f"{tmp_path}/s.yaml", f"--into={tmp_path}/out", "--rows=csv"])
@@ -30,6 +30,6 @@ def test_a_variant_sets_the_weight(tmp_path):
     "by, message",
     [("gpu", "no such resource"), ("annotation:x", "no pod has it"), ("annotation:worth", "not '-1'")],
 )
-def test_undefined_weights_are_refused(by, message):
+def test_undefined_weight_exits_2(by, message):
     result = CliRunner().invoke(main, ["solve", "-", "--weight-by", by], CLUSTER.to_manifest())
     assert (result.exit_code, message in result.stderr) == (2, True)

@@ -40,53 +40,53 @@ def test_greedy_of_1_37_evicts_no_part_of_a_group(generator, seed):
 
 @pytest.mark.slow
 def test_generated_rounds_often_evict_composite_groups():
-    """In best plans groups of groups leave: members of several groups, from several nodes; greedy's, too."""
+    """Optimal plans evict composite groups across child groups and nodes, and greedy evicts members too."""
     counts = {"whole": 0, "several groups": 0, "of several nodes": 0, "for a pod elsewhere": 0, "greedy": 0}
     for seed in range(60):
         optimal, greedy = solve_and_replay(tiny_whole_trees(seed))
         index = build_cluster(tiny_whole_trees(seed))
         names = {info.key: info.pod.spec.scheduling_group for info in index.pods}
-        units = {item for root in composites(index) for item in root.inner()}
-        member = {index.pods[i].key for unit in units for i in unit.unit}
-        leaving = [e for e in optimal.evictions if e.pod in member]
-        counts["whole"] += bool(leaving)
-        counts["several groups"] += len({names[e.pod].pod_group_name for e in leaving}) > 1
-        counts["of several nodes"] += len({e.node for e in leaving}) > 1
-        counts["for a pod elsewhere"] += any(optimal.placed()[e.preemptor] != e.node for e in leaving)
-        counts["greedy"] += any(e.pod in member for e in greedy.evictions)
+        whole_groups = {item for root in composites(index) for item in root.inner()}
+        member_keys = {index.pods[i].key for unit in whole_groups for i in unit.unit}
+        group_evictions = [e for e in optimal.evictions if e.pod in member_keys]
+        counts["whole"] += bool(group_evictions)
+        counts["several groups"] += len({names[e.pod].pod_group_name for e in group_evictions}) > 1
+        counts["of several nodes"] += len({e.node for e in group_evictions}) > 1
+        counts["for a pod elsewhere"] += any(optimal.placed()[e.preemptor] != e.node for e in group_evictions)
+        counts["greedy"] += any(e.pod in member_keys for e in greedy.evictions)
     assert min(counts.values()) >= 2, counts
 
 
 @pytest.mark.slow
 def test_generated_rounds_often_evict_groups_with_siblings():
-    """In best plans groups leave that have siblings, also for a sibling."""
+    """Optimal plans evict whole groups that have siblings, sometimes for a sibling."""
     counts = {"whole": 0, "for a sibling": 0}
     for seed in range(80):
         optimal = solve(tiny_wholes_in_trees(seed), OPTIONS)
         index = build_cluster(tiny_wholes_in_trees(seed))
-        units = {index.pods[i].key: g for g in groups(index) if len(g.unit) > 1 for i in g.unit}
+        whole_groups = {index.pods[i].key: g for g in groups(index) if len(g.unit) > 1 for i in g.unit}
         siblings = {index.pods[i].key for g in groups(index) if g.parent for i in g.pending}
-        leaving = [e for e in optimal.evictions if e.pod in units]
-        counts["whole"] += bool(leaving)
-        counts["for a sibling"] += any(e.preemptor in siblings for e in leaving)
+        group_evictions = [e for e in optimal.evictions if e.pod in whole_groups]
+        counts["whole"] += bool(group_evictions)
+        counts["for a sibling"] += any(e.preemptor in siblings for e in group_evictions)
     assert min(counts.values()) >= 2, counts
 
 
 @pytest.mark.slow
 def test_generated_rounds_often_evict_whole_groups():
-    """In best plans groups leave, also from several nodes, for a pod on another node, against a budget."""
+    """Optimal plans evict whole groups: across nodes, for a pod on another node, and violating a PDB."""
     counts = {"whole": 0, "of several nodes": 0, "for a pod elsewhere": 0, "against a budget": 0, "greedy": 0}
     for seed in range(60):
         optimal, greedy = solve_and_replay(tiny_wholes(seed), OPTIONS)
         if not optimal.stats.admissible:
             continue
         index = build_cluster(tiny_wholes(seed))
-        member = {index.pods[i].key for g in groups(index) for i in g.unit}
-        leaving = [e for e in optimal.evictions if e.pod in member]
-        counts["whole"] += bool(leaving)
-        counts["of several nodes"] += len({e.node for e in leaving}) > 1
-        counts["for a pod elsewhere"] += any(optimal.placed()[e.preemptor] != e.node for e in leaving)
-        counts["against a budget"] += any(e.violates for e in leaving)
+        member_keys = {index.pods[i].key for g in groups(index) for i in g.unit}
+        group_evictions = [e for e in optimal.evictions if e.pod in member_keys]
+        counts["whole"] += bool(group_evictions)
+        counts["of several nodes"] += len({e.node for e in group_evictions}) > 1
+        counts["for a pod elsewhere"] += any(optimal.placed()[e.preemptor] != e.node for e in group_evictions)
+        counts["against a budget"] += any(e.violates for e in group_evictions)
         counts["greedy"] += not greedy.stats.admissible
     assert min(counts.values()) >= 2, counts
 
@@ -94,8 +94,8 @@ def test_generated_rounds_often_evict_whole_groups():
 @pytest.mark.parametrize("seed", range(few_or_all(15, 40)))
 def test_decomposition_of_combined_rounds_keeps_optimum(seed):
     snapshot = side_by_side(tiny_wholes(2 * seed), tiny_wholes(2 * seed + 1), name=f"wholes-{seed}")
-    whole, apart = solved(snapshot, NEVER_SPLIT), solved(snapshot, ALWAYS_SPLIT)
-    check_same(snapshot, whole, apart)
+    unsplit, split = solved(snapshot, NEVER_SPLIT), solved(snapshot, ALWAYS_SPLIT)
+    check_same(snapshot, unsplit, split)
 
 
 @pytest.mark.parametrize("seed", range(1000, 1000 + few_or_all(15, 40)))
@@ -106,7 +106,7 @@ def test_decomposition_of_single_round_keeps_optimum(seed):
 
 @dataclass(frozen=True)
 class Row:
-    """A round, who leaves in the best plan, and how many pods come; greedy's outcome is no better there."""
+    """A round with its best plan's victims and number of placed pods. Greedy's outcome is no better."""
 
     name: str
     snapshot: Snapshot
@@ -119,48 +119,57 @@ class Row:
 
 
 A, B, C = (node(n, cpu="2") for n in "abc")
-TEAM = group("g", gang=1, disruptionMode="PodGroup")
+WHOLE_GROUP = group("g", gang=1, disruptionMode="PodGroup")
 MEMBER = pod("m").req(cpu="2").priority(0).started(5).member("g")
 URGENT = pod("u").req(cpu="2").priority(10)
-BOTH = [MEMBER.named("ma").on("a"), MEMBER.named("mb").on("b")]
+MEMBERS = [MEMBER.named("ma").on("a"), MEMBER.named("mb").on("b")]
 GANG = [group("j", gang=2), pod("j").req(cpu="2").priority(10).member("j").times(2)]
 
 TREE = [
     composite("top", gang=2, disruptionMode="all"),
     *(group(name, gang=1, parent="top") for name in ("g", "h")),
 ]
-IN_TREE = [BOTH[0], BOTH[1].member("h")]
+IN_TREE = [MEMBERS[0], MEMBERS[1].member("h")]
 
-LEAVES = {name: [Step(mark=f"default/{name}"), Step(leave=f"default/{name}")] for name in ("ma", "mb")}
+EVICTION_STEPS = {
+    name: [Step(mark=f"default/{name}"), Step(leave=f"default/{name}")] for name in ("ma", "mb")
+}
 
 ROWS = [
     Row(
         "one pod leaves rather than a group of two",
-        cluster(A, B, C, TEAM, BOTH, pod("v").req(cpu="2").priority(0).on("c"), URGENT),
+        cluster(A, B, C, WHOLE_GROUP, MEMBERS, pod("v").req(cpu="2").priority(0).on("c"), URGENT),
         {"v"},
         1,
     ),
-    Row("a gang that needs the room of both evicts both", cluster(A, B, TEAM, BOTH, GANG), {"ma", "mb"}, 2),
     Row(
-        "a group leaves for two pods that fit where nobody else is",
-        cluster(A, B, C, TEAM, BOTH, pod("v").priority(5).req(cpu="2").on("c"), URGENT.times(2)),
+        "a gang that needs both nodes evicts both members",
+        cluster(A, B, WHOLE_GROUP, MEMBERS, GANG),
         {"ma", "mb"},
         2,
     ),
     Row(
-        "a member that no pod may evict keeps the others",
-        cluster(A, B, TEAM, BOTH[0], BOTH[1].priority(10), pod("v").req(cpu="2").on("c"), C, URGENT),
+        "a group is evicted for two pods, sparing a pod of higher priority",
+        cluster(A, B, C, WHOLE_GROUP, MEMBERS, pod("v").priority(5).req(cpu="2").on("c"), URGENT.times(2)),
+        {"ma", "mb"},
+        2,
+    ),
+    Row(
+        "a member that cannot be evicted protects the others",
+        cluster(
+            A, B, WHOLE_GROUP, MEMBERS[0], MEMBERS[1].priority(10), pod("v").req(cpu="2").on("c"), C, URGENT
+        ),
         {"v"},
         1,
     ),
     Row(
-        "a member on a node that is not there neither leaves nor holds",
-        cluster(A, TEAM, BOTH, URGENT),
+        "a member on an unknown node is ignored",
+        cluster(A, WHOLE_GROUP, MEMBERS, URGENT),
         {"ma"},
         1,
     ),
     Row(
-        "a composite pod group leaves with all below it",
+        "a composite pod group is evicted with all its children",
         cluster(A, B, TREE, IN_TREE, URGENT, release="1.37"),
         {"ma", "mb"},
         1,
@@ -172,7 +181,7 @@ ROWS = [
         1,
     ),
     Row(
-        "a member of one group that no pod may evict keeps the other group",
+        "a member that cannot be evicted protects the sibling group",
         cluster(A, B, TREE, IN_TREE[0], IN_TREE[1].priority(10), URGENT, release="1.37"),
         set(),
         0,
@@ -185,15 +194,15 @@ ROWS = [
     ),
     Row(
         "a terminating member leaves alone, at no cost",
-        cluster(A, B, TEAM, BOTH[0].terminating(), BOTH[1], URGENT),
+        cluster(A, B, WHOLE_GROUP, MEMBERS[0].terminating(), MEMBERS[1], URGENT),
         set(),
         1,
     ),
     Row(
         "budgets count every member that leaves",
         cluster(
-            [A, B, C, node("d", cpu="2"), TEAM],
-            [item.label(app="x") for item in BOTH],
+            [A, B, C, node("d", cpu="2"), WHOLE_GROUP],
+            [item.label(app="x") for item in MEMBERS],
             budget("b", {"app": "x"}, allowed=1),
             [pod(f"v{k}").label(app="y").req(cpu="1").priority(0).on("ccdd"[k]) for k in range(4)],
             GANG,
@@ -204,8 +213,8 @@ ROWS = [
     Row(
         "the group is evicted if the PDB allows all its members",
         cluster(
-            [A, B, C, node("d", cpu="2"), TEAM],
-            [item.label(app="x") for item in BOTH],
+            [A, B, C, node("d", cpu="2"), WHOLE_GROUP],
+            [item.label(app="x") for item in MEMBERS],
             budget("b", {"app": "x"}, allowed=2),
             [pod(f"v{k}").label(app="y").req(cpu="1").priority(0).on("ccdd"[k]) for k in range(4)],
             GANG,
@@ -226,7 +235,7 @@ def test_whole_group_round_has_expected_victims(row):
 
 def test_partial_eviction_is_returned_only_if_it_beats_every_plan():
     """kube-scheduler evicts one of two members where a plan would have to evict both."""
-    optimal, greedy = check_optimal(cluster(A, B, TEAM, BOTH, URGENT))
+    optimal, greedy = check_optimal(cluster(A, B, WHOLE_GROUP, MEMBERS, URGENT))
     assert not optimal.stats.admissible
     assert len(optimal.evictions) == len(greedy.evictions) == 1
 
@@ -235,15 +244,15 @@ def test_partial_eviction_is_returned_only_if_it_beats_every_plan():
     "forged_steps, message",
     [
         pytest.param(
-            [*LEAVES["ma"], Step(bind="default/u", node="a")],
+            [*EVICTION_STEPS["ma"], Step(bind="default/u", node="a")],
             "the plan is not admissible: pod group default/g must be evicted as a whole: "
             "default/ma is evicted but default/mb is not",
             id="a part of a group leaves",
         ),
         pytest.param(
             [
-                *LEAVES["ma"],
-                *LEAVES["mb"],
+                *EVICTION_STEPS["ma"],
+                *EVICTION_STEPS["mb"],
                 Step(bind="default/u", node="a"),
                 Step(bind="default/m", node="b"),
             ],
@@ -251,19 +260,19 @@ def test_partial_eviction_is_returned_only_if_it_beats_every_plan():
             id="a group is evicted and gains a member",
         ),
         pytest.param(
-            [*LEAVES["ma"], *LEAVES["mb"], Step(bind="default/u", node="c")],
+            [*EVICTION_STEPS["ma"], *EVICTION_STEPS["mb"], Step(bind="default/u", node="c")],
             "the plan is not admissible: default/ma is evicted but no preemptor is placed on its node",
-            id="a group leaves for nobody",
+            id="a group is evicted without a preemptor",
         ),
         pytest.param(
-            [*LEAVES["ma"], *LEAVES["mb"], Step(bind="default/u", node="a")],
+            [*EVICTION_STEPS["ma"], *EVICTION_STEPS["mb"], Step(bind="default/u", node="a")],
             "the plan contradicts itself: ",
-            id="a group that leaves for a pod on one of its nodes is no fault of the steps",
+            id="valid steps for a whole group are rejected only for the stale lists",
         ),
     ],
 )
 def test_replay_rejects_invalid_group_eviction(forged_steps, message):
-    snapshot = cluster(A, B, C, TEAM, BOTH, URGENT, MEMBER)
+    snapshot = cluster(A, B, C, WHOLE_GROUP, MEMBERS, URGENT, MEMBER)
     index = build_cluster(snapshot)
     plan = solve(snapshot, OPTIONS)
     replay(index, plan)
@@ -273,8 +282,8 @@ def test_replay_rejects_invalid_group_eviction(forged_steps, message):
 
 
 def test_whole_group_couples_nodes_of_its_members():
-    """Two pods with a node each are parts of their own, unless a group that is evicted whole is on both."""
+    """Two pinned pods are independent, unless a group that is evicted whole runs on both nodes."""
     pinned = [URGENT.named(f"u{n}").nodes("hostname", "In", n) for n in "ab"]
-    apart = group("g", gang=1, disruptionMode="Pod")
-    assert len(components_of(cluster(A, B, apart, BOTH, pinned))) == 2
-    assert len(components_of(cluster(A, B, TEAM, BOTH, pinned))) == 1
+    evicted_singly = group("g", gang=1, disruptionMode="Pod")
+    assert len(components_of(cluster(A, B, evicted_singly, MEMBERS, pinned))) == 2
+    assert len(components_of(cluster(A, B, WHOLE_GROUP, MEMBERS, pinned))) == 1
