@@ -50,7 +50,7 @@ def pytest_configure(config: pytest.Config) -> None:
         raise pytest.UsageError(
             f"kubestow is imported from {installed}, not {ROOT}; run `make install` and use .venv"
         )
-    sweep_all(wanted=config.getoption("--sweep") or bool(config.getoption("--sweep-slice")))
+    sweep_all(enabled=config.getoption("--sweep") or bool(config.getoption("--sweep-slice")))
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:

@@ -4,7 +4,7 @@ On a frozen node, the fake kubelet neither starts nor removes pods.
 """
 
 from support.control_plane.client import pod_path, poll_until
-from support.control_plane.objects import apart, bare, budget, node, workload
+from support.control_plane.objects import anti_affinity, bare_pod, budget, node, workload
 
 LWS = "leaderworkerset.sigs.k8s.io/"
 
@@ -12,8 +12,8 @@ LWS = "leaderworkerset.sigs.k8s.io/"
 def test_replacements_run_before_old_pods_are_gone(cluster):
     cluster.add(node("n1"))
     cluster.run(
-        *(workload(app, 500, **apart(app)) for app in ("api", "web")),
-        workload("db", 500, kind="StatefulSet", **apart("db")),
+        *(workload(app, 500, **anti_affinity(app)) for app in ("api", "web")),
+        workload("db", 500, kind="StatefulSet", **anti_affinity("db")),
     )
     cluster.add(node("n2"), node("n3"))
     answer = cluster.ask("drain", "n1")
@@ -40,7 +40,7 @@ def test_last_replica_stays_until_replacement_is_ready(cluster):
     with cluster.applying(answer) as await_output:
         await_output("is ready")
         assert cluster.nodes_of("web") == ["n1", "n2"]
-        cluster.add(bare("arrival", 10, nodeName="n2"))
+        cluster.add(bare_pod("arrival", 10, nodeName="n2"))
     assert cluster.nodes_of("web") == ["n2", "n2"]
 
 
@@ -58,7 +58,7 @@ def test_finished_lost_and_new_pods_do_not_block_drain(cluster):
     assert cluster.nodes_of("web") == ["n1", "n1"]
     cluster.shell("kubectl uncordon n2")
     poll_until(lambda: "unschedulable" not in str([item["spec"] for item in cluster.api.list("Node")]))
-    cluster.add(bare("arrival", 10, nodeName="n2"))
+    cluster.add(bare_pod("arrival", 10, nodeName="n2"))
     assert "skip shop/cron" in cluster.apply(answer).stdout
     assert (cluster.nodes_of("web"), cluster.cordoned(), cluster.leftovers()) == (["n2", "n2"], ["n1"], [])
 
@@ -78,7 +78,7 @@ def test_rollout_stops_run(cluster):
 
 def test_maintenance_allows_scheduling_and_keeps_other_cordons(cluster):
     cluster.add(node("n1"), node("n2"))
-    cluster.run(workload("web", 500, 2, **apart("web")))
+    cluster.run(workload("web", 500, 2, **anti_affinity("web")))
     cluster.add(node("n3", 32), node("n4", 32))
     answer = cluster.ask("drain", "n1", "n2", "--rolling", 1)
     first, second = (step["cordon"] for step in answer["steps"] if "cordon" in step)
@@ -89,7 +89,7 @@ def test_maintenance_allows_scheduling_and_keeps_other_cordons(cluster):
         try:
             await_output(f"maintaining {first}")
             cluster.shell(f"kubectl cordon {second}")
-            cluster.run(bare("arrival", 10))
+            cluster.run(bare_pod("arrival", 10))
         finally:
             (cluster.folder / "resume").touch()
     assert (cluster.cordoned(), cluster.leftovers()) == ([second], [])
@@ -97,7 +97,7 @@ def test_maintenance_allows_scheduling_and_keeps_other_cordons(cluster):
 
 def test_pod_that_is_lost_during_maintenance_is_not_gated(cluster):
     cluster.add(node("n1"), node("n2"))
-    cluster.run(workload("web", 500, 2, **apart("web")))
+    cluster.run(workload("web", 500, 2, **anti_affinity("web")))
     cluster.add(node("n3"))
     answer = cluster.ask("drain", "n1", "--rolling", 1)
     (cluster.folder / "maintain.sh").write_text("echo maintaining; until [ -f replaced ]; do sleep 0.1; done")
@@ -123,7 +123,7 @@ def test_drain_handles_group_restart_and_node_bound_pod(cluster):
         item["spec"]["template"]["metadata"]["labels"] |= {f"{LWS}name": "chat", f"{LWS}group-index": "0"}
         item["spec"]["template"]["spec"]["nodeSelector"] = {"role": item["metadata"]["name"]}
         cluster.add(node(node_name, role=item["metadata"]["name"]))
-    manager = bare("manager", 10, nodeName="n1")
+    manager = bare_pod("manager", 10, nodeName="n1")
     owner = {"apiVersion": "longhorn.io/v1beta2", "kind": "InstanceManager", "name": "m", "uid": "m"}
     manager["metadata"]["ownerReferences"] = [owner | {"controller": True}]
     cluster.run(*members, manager)

@@ -4,12 +4,12 @@ from itertools import count
 
 import pytest
 from support.control_plane.client import poll_until
-from support.control_plane.objects import apart, bare, budget, documented_role, node, workload
+from support.control_plane.objects import anti_affinity, bare_pod, budget, documented_role, node, workload
 
 
 def drain(cluster, *flags):
     cluster.add(node("n1", disk="ssd"))
-    cluster.run(workload("web", 3000, nodeSelector={"disk": "ssd"}, **apart("web")))
+    cluster.run(workload("web", 3000, nodeSelector={"disk": "ssd"}, **anti_affinity("web")))
     cluster.add(node("n2", disk="ssd"))
     return cluster.ask("drain", "n1", *flags)
 
@@ -22,8 +22,8 @@ STALE = {
     "n2 lacks the label disk=ssd": "kubectl label node n2 disk-",
     "n2 has less allocatable cpu": SHRINK,
     "has ended or was replaced": "kubectl delete deployment web -n shop --cascade=foreground",
-    "n2 runs pod shop/late": bare("late", 3000, nodeName="n2"),
-    "n1 runs pod shop/late": bare("late", 100, nodeName="n1"),
+    "n2 runs pod shop/late": bare_pod("late", 3000, nodeName="n2"),
+    "n1 runs pod shop/late": bare_pod("late", 100, nodeName="n1"),
     "cannot evict": budget("web", minAvailable=1),
 }
 
@@ -49,7 +49,7 @@ def test_missing_permissions_are_found_before_first_change(cluster):
 def test_drain_goes_on_if_pod_lands_elsewhere(cluster):
     answer = drain(cluster)
     cluster.add(node("n3", disk="ssd"))
-    cluster.save(bare("late", 3000, nodeName="n2"), "late.json")
+    cluster.save(bare_pod("late", 3000, nodeName="n2"), "late.json")
     kubectl = cluster.kubectl_then("*/eviction*", "kubectl create -n shop -f late.json")
     assert "landed on n3" in cluster.apply(answer, KUBECTL=kubectl).stdout
     assert (cluster.nodes_of("web"), cluster.cordoned(), cluster.leftovers()) == (["n3"], ["n1"], [])

@@ -6,8 +6,8 @@ from support.control_plane.objects import (
     DRA,
     GPU,
     GPU_REQUEST,
-    apart,
-    bare,
+    anti_affinity,
+    bare_pod,
     budget,
     documented_role,
     gpu,
@@ -102,9 +102,9 @@ def test_consolidation_needs_its_new_node(cluster):
 
 def test_only_moved_workloads_are_gated(cluster):
     cluster.add(node("n1"))
-    cluster.run(workload("web", 1000, **apart("web")))
+    cluster.run(workload("web", 1000, **anti_affinity("web")))
     cluster.add(node("n2"))
-    cluster.run(bare("keeper", 1000, nodeName="n2"))
+    cluster.run(bare_pod("keeper", 1000, nodeName="n2"))
     cluster.save(workload("other", 64000), "other.json")
     create = "kubectl create -n shop -f other.json"
     wait = "until kubectl get pods -n shop -l app=other -o yaml | grep reason: >reason; do sleep 0.1; done"

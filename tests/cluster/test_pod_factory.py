@@ -4,7 +4,7 @@ import json
 
 import pytest
 from support.control_plane.client import collection, poll_until
-from support.control_plane.objects import DISK, GPU, bare, gpu, node, resource, workload
+from support.control_plane.objects import DISK, GPU, bare_pod, gpu, node, resource, workload
 
 from kubestow import load
 from kubestow.models.kubernetes.requests import pod_requests
@@ -53,7 +53,7 @@ def test_expanded_pods_are_admitted_like_real_ones(cluster, kind):
         resource("node.k8s.io/v1", "RuntimeClass", kind.lower(), **RUNTIME),
     )
     poll_until(
-        lambda: b"1Gi" in cluster.api.send("POST", f"{collection('Pod')}?dryRun=All", bare("probe", 1))[1]
+        lambda: b"1Gi" in cluster.api.send("POST", f"{collection('Pod')}?dryRun=All", bare_pod("probe", 1))[1]
     )
     claims = {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": DISK}]}
     spec = {"runtimeClassName": kind.lower(), "priorityClassName": "mid", **GPU}
@@ -99,7 +99,9 @@ def test_quota_admits_as_many_pods_as_fit_promises(cluster):
     quota = resource("v1", "ResourceQuota", "team", spec={"hard": {"requests.cpu": "3"}})
     cluster.add(node("n1", 16), quota)
     poll_until(
-        lambda: b"exceeded" in cluster.api.send("POST", f"{collection('Pod')}?dryRun=All", bare("p", 4000))[1]
+        lambda: (
+            b"exceeded" in cluster.api.send("POST", f"{collection('Pod')}?dryRun=All", bare_pod("p", 4000))[1]
+        )
     )
     item = workload("web", 1000, 5)
     item["metadata"]["namespace"] = "shop"

@@ -6,7 +6,7 @@ from functools import partial
 
 import pytest
 from support.control_plane.client import NAMESPACE, collection, pod_path, poll_until
-from support.control_plane.objects import HOST, apart, node, resource, workload
+from support.control_plane.objects import HOST, anti_affinity, node, resource, workload
 
 KUEUE, RACK = "kueue.x-k8s.io", "example.com/rack"
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
@@ -69,7 +69,7 @@ def racked(*names):
 def fragment(cluster):
     """Leave one empty node in each of two racks."""
     cluster.add(*racked("a1", "b1"))
-    cluster.run(workload("serve", 1000, 2, **apart("serve")))
+    cluster.run(workload("serve", 1000, 2, **anti_affinity("serve")))
     cluster.add(*racked("a2", "b2"))
 
 
@@ -124,7 +124,7 @@ def test_running_gang_moves(cluster):
 @pytest.mark.usefixtures("pod_group")
 def test_pending_gang_is_admitted_without_being_deleted(cluster):
     cluster.add(*racked("a1", "a2"))
-    cluster.run(workload("serve", 1000, 2, **apart("serve")))
+    cluster.run(workload("serve", 1000, 2, **anti_affinity("serve")))
     cluster.add(node("small1", 2), node("small2", 2), gang("Job", 4000))
     cluster.await_unschedulable("train", 2)
     before = cluster.uids("train")

@@ -5,7 +5,7 @@ from random import Random
 
 from support.builders import ecosystem
 from support.control_plane.client import poll_until
-from support.control_plane.objects import bare, documented_role, node
+from support.control_plane.objects import bare_pod, documented_role, node
 
 
 def greedy(cluster, *flags):
@@ -19,7 +19,7 @@ def test_greedy_matches_real_placements_and_messages(cluster):
     # Distinct priorities fix the queue order. The last pod exceeds every node.
     for k, cpu in enumerate([*(random.randrange(900, 2000) for _ in range(8)), 9000]):
         cluster.shell(f"kubectl create priorityclass order-{k} --value {50 - k}")
-        cluster.add(bare(f"p{k}", cpu, priorityClassName=f"order-{k}"))
+        cluster.add(bare_pod(f"p{k}", cpu, priorityClassName=f"order-{k}"))
     plan = greedy(cluster)
     cluster.plane.start_scheduler()
     assert f"using kube-scheduler {cluster.plane.release}, the release of the API server" in str(

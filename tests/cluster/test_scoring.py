@@ -2,7 +2,7 @@
 
 import json
 
-from support.control_plane.objects import bare, node
+from support.control_plane.objects import bare_pod, node
 
 STRATEGY = {"type": "MostAllocated", "resources": [{"name": "cpu", "weight": 1}]}
 PROFILE = {"pluginConfig": [{"name": "NodeResourcesFit", "args": {"scoringStrategy": STRATEGY}}]}
@@ -11,8 +11,8 @@ PROFILE = {"pluginConfig": [{"name": "NodeResourcesFit", "args": {"scoringStrate
 def test_most_allocated_is_optimal_where_default_is_not(cluster, request):
     request.addfinalizer(cluster.plane.start_scheduler)
     cluster.plane.stop_scheduler()
-    small = [bare(name, 2000, priorityClassName="mid") for name in "ab"]
-    cluster.add(node("n1"), node("n2"), *small, bare("large", 4000))
+    small = [bare_pod(name, 2000, priorityClassName="mid") for name in "ab"]
+    cluster.add(node("n1"), node("n2"), *small, bare_pod("large", 4000))
     cluster.shell("kubectl get nodes,pods -A -o json > before.json")
     cluster.plane.start_scheduler({"profiles": [PROFILE]})
     for name in ("a", "b", "large"):

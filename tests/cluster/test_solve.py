@@ -4,7 +4,7 @@ import re
 
 import pytest
 from support.control_plane.client import poll_until
-from support.control_plane.objects import DISK, GPU, bare, gpu, node, resource, workload
+from support.control_plane.objects import DISK, GPU, bare_pod, gpu, node, resource, workload
 from support.fakes.lossy_kubectl import lossy_kubectl
 from support.paths import ROOT
 
@@ -15,9 +15,9 @@ def paused_cluster(cluster):
     cluster.add(node("n1", disk="ssd"))
     cluster.run(workload("api", 3000, priorityClassName="mid"))
     cluster.add(node("n2"))
-    cluster.run(bare("cache", 3000))
+    cluster.run(bare_pod("cache", 3000))
     cluster.plane.stop_scheduler()
-    cluster.add(bare("vip", 3000, priorityClassName="high", nodeSelector={"disk": "ssd"}))
+    cluster.add(bare_pod("vip", 3000, priorityClassName="high", nodeSelector={"disk": "ssd"}))
     yield cluster
     cluster.plane.start_scheduler()
 
@@ -40,7 +40,7 @@ def test_plan_is_refused_if_scheduler_was_first(paused_cluster):
 
 def test_plan_is_refused_if_its_node_is_full_or_gone(paused_cluster):
     plan = paused_cluster.ask("solve")
-    paused_cluster.add(bare("late", 2000, nodeName="n1"))
+    paused_cluster.add(bare_pod("late", 2000, nodeName="n1"))
     assert "n1 runs pod shop/late" in paused_cluster.apply(plan, code=1).stderr
     paused_cluster.shell("kubectl delete node n1")
     assert "nothing was changed" in paused_cluster.apply(plan, code=1).stderr
@@ -52,7 +52,7 @@ def device_preemption(cluster):
     cluster.run(workload("holder", 1000, **GPU))
     # kube-scheduler does not preempt for devices, so this pod stays pending.
     volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
-    cluster.add(bare("vip", 1000, priorityClassName="high", volumes=volumes, **GPU))
+    cluster.add(bare_pod("vip", 1000, priorityClassName="high", volumes=volumes, **GPU))
     cluster.await_unschedulable("vip")
     cluster.add(node("n2"))
     return cluster.ask("solve")
@@ -104,7 +104,7 @@ def test_only_target_is_closed_and_concurrent_cordon_stays(cluster):
     with cluster.applying(plan) as await_output:
         await_output("wait until pod")
         assert cluster.held() == ["n1"]
-        cluster.run(bare("arrival", 10))
+        cluster.run(bare_pod("arrival", 10))
         cluster.shell("kubectl cordon n1")
     cluster.await_running("vip")
     cluster.await_unschedulable("holder")

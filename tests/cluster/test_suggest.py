@@ -10,7 +10,7 @@ from support.control_plane.objects import (
     GPU_REQUEST,
     HOST,
     ZONE,
-    bare,
+    bare_pod,
     budget,
     gpu,
     node,
@@ -78,7 +78,7 @@ def commands(cluster, step, *flags):
 @pytest.mark.parametrize("step, kind", [(step, kind) for step, kinds in OWNERS.items() for kind in kinds])
 def test_pod_runs_after_suggested_commands(cluster, step, kind):
     cluster.add(node("n1", taint="team" if step == "toleration" else None))
-    cluster.run(in_team(bare("filler", 2000, nodeName="n1")))
+    cluster.run(in_team(bare_pod("filler", 2000, nodeName="n1")))
     if step == "uncordon":
         cluster.shell("kubectl cordon n1; kubectl wait node/n1 '--for=jsonpath={.spec.taints[0].key}'")
     flags = []
@@ -96,11 +96,11 @@ def test_pod_runs_after_suggested_commands(cluster, step, kind):
 
 def test_pod_survives_if_its_replacement_is_refused(cluster):
     limits = {"limits": [{"type": "Container", "min": {"cpu": "4500m"}}]}
-    cluster.add(node("n1"), bare("web", 5000))
+    cluster.add(node("n1"), bare_pod("web", 5000))
     script, before = commands(cluster, "request"), cluster.uids()
     cluster.add(resource("v1", "LimitRange", "minimum", spec=limits))
     poll_until(
-        lambda: cluster.api.send("POST", f"{collection('Pod')}?dryRun=All", bare("probe", 1))[0] == 403
+        lambda: cluster.api.send("POST", f"{collection('Pod')}?dryRun=All", bare_pod("probe", 1))[0] == 403
     )
     assert "minimum cpu" in cluster.shell(script, code=1).stderr
     assert cluster.uids() == before
@@ -109,7 +109,7 @@ def test_pod_survives_if_its_replacement_is_refused(cluster):
 def test_suggested_pdb_change_allows_preemption(cluster):
     cluster.add(node("n1"), gpu("n1"))
     cluster.run(workload("holder", 1000, **GPU))
-    cluster.add(budget("holder", minAvailable=1), bare("web", 1000, priorityClassName="high", **GPU))
+    cluster.add(budget("holder", minAvailable=1), bare_pod("web", 1000, priorityClassName="high", **GPU))
     cluster.shell(commands(cluster, "budget", "--max-violations", 0))
     cluster.shell("kubectl wait -n shop pdb/holder '--for=jsonpath={.status.disruptionsAllowed}=1'")
     cluster.apply(cluster.ask("solve", "--max-violations", 0))
@@ -122,7 +122,7 @@ def test_idle_claim_is_deallocated(cluster):
     device = {"request": "gpu", "driver": "gpu.example.com", "pool": "n1", "device": "gpu-0"}
     status = {"status": {"allocation": {"devices": {"results": [device]}}}}
     cluster.api.call("PATCH", f"{collection('ResourceClaim', DRA)}/idle/status", status)
-    cluster.add(bare("web", 1000, **GPU))
+    cluster.add(bare_pod("web", 1000, **GPU))
     cluster.await_unschedulable("web")
     change = Patch("ResourceClaim/shop/idle", {"status": {"allocation": None}})
     cluster.shell(*kubectl_lines(snapshot_of([node("n1")]), ChangeSet(name="free", changes=(change,))))

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
-from support.builders.lifecycle import marked
+from support.builders.lifecycle import with_metadata
 from support.builders.what_if import node, pod
 from support.fakes.list_server import FakeCluster, kubeconfig, raw_objects, serving
 
@@ -369,8 +369,8 @@ def test_proxy_rejects_write_methods(config):
 @needs_kubectl
 def test_annotations_that_options_name_are_kept(tmp_path):
     objects = [
-        marked(node("a", cpu="2"), "annotations", {"price": "7"}),
-        marked(pod("p"), "annotations", {"value": "5"}),
+        with_metadata(node("a", cpu="2"), "annotations", {"price": "7"}),
+        with_metadata(pod("p"), "annotations", {"value": "5"}),
         pod("running", "a"),
     ]
     with serving(FakeCluster(objects)) as cluster:

@@ -2,7 +2,7 @@
 
 import re
 
-from support.docs.plugin_table import PAGE, current
+from support.docs.plugin_table import PAGE, updated_page
 from support.paths import ROOT
 
 from kubestow.framework.definitions.default_plugins import PLUGINS as ENTRIES
@@ -29,14 +29,14 @@ ROWS = [
 
 def test_table_is_current():
     """`make plugins` brings it up to date."""
-    assert current(TEXT) == TEXT, "docs/reference/plugins.md is stale: make plugins"
+    assert updated_page(TEXT) == TEXT, "docs/reference/plugins.md is stale: make plugins"
 
 
 def test_row_follows_registry_and_keeps_its_reasons():
     reason = "UAU: `node(s) were unschedulable`"
     stale = TEXT.replace(f"| NodeUnschedulable | – | {reason} |", f"| NodeUnschedulable | 7 | {reason} |")
     assert stale != TEXT
-    assert current(stale) == TEXT
+    assert updated_page(stale) == TEXT
 
 
 def test_file_of_plugin_names_it():

@@ -2,7 +2,16 @@
 
 import pytest
 from support.builders.core import cluster, node, pod
-from support.builders.storage import MAKE, WAIT, bound, claim, csi_driver, free, storage_class, volume
+from support.builders.storage import (
+    MAKE,
+    WAIT,
+    bound,
+    claim,
+    csi_driver,
+    storage_capacity,
+    storage_class,
+    volume,
+)
 from support.oracle.feasibility import Case, admits, both_engines, by_filter
 
 from kubestow.framework.build import build_cluster
@@ -28,14 +37,14 @@ CASES = [
     ),
     Case(
         "volume is provisioned where capacity suffices",
-        round_(csi_driver(capacity=True), free(1, zone="z1"), claim("x", storage="make"), P),
+        round_(csi_driver(capacity=True), storage_capacity(1, zone="z1"), claim("x", storage="make"), P),
         {"a"},
     ),
     Case(
         "free storage is not used up",
         round_(
             csi_driver(capacity=True),
-            free(1, zone="z1"),
+            storage_capacity(1, zone="z1"),
             [claim(name, storage="make") for name in "xy"],
             P,
             Q,

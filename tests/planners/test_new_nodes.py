@@ -7,10 +7,10 @@ from support.builders.lifecycle import (
     ZONE,
     affinity,
     cluster,
-    marked,
     offer,
     offers,
     replicas,
+    with_metadata,
 )
 from support.builders.what_if import node, pod, workload
 
@@ -20,7 +20,7 @@ CA, KARPENTER = "cluster-autoscaler.kubernetes.io/", "karpenter.sh/do-not-disrup
 
 
 def member(name, **more):
-    return marked(node(name, **more), "labels", {"pool": "m"})
+    return with_metadata(node(name, **more), "labels", {"pool": "m"})
 
 
 def tainted(key):
@@ -38,7 +38,7 @@ PURCHASES = {
     "pool label": ([pod("p", nodeSelector={"pool": "m"})], SIZES, "m", ""),
     "CSI zone": (
         [
-            marked(node("a", cpu="0"), "labels", {"csi.io/zone": "a"}),
+            with_metadata(node("a", cpu="0"), "labels", {"csi.io/zone": "a"}),
             pod("p", nodeSelector={"csi.io/zone": "a"}),
         ],
         [offer("m", zones=["a"])],
@@ -92,19 +92,19 @@ def running(annotations, owner="ReplicaSet/web", **spec):
     status = {"phase": "Running", "startTime": "2026-01-01T00:00:00Z"}
     return [
         member("a"),
-        marked(pod("p", "a", owner, **spec), "annotations", annotations) | {"status": status},
+        with_metadata(pod("p", "a", owner, **spec), "annotations", annotations) | {"status": status},
     ]
 
 
 SCRATCH = [{"name": "tmp", "emptyDir": {}}]
 PROTECTIONS = {
     "control plane": (
-        [marked(member("a"), "labels", {"node-role.kubernetes.io/control-plane": ""})],
+        [with_metadata(member("a"), "labels", {"node-role.kubernetes.io/control-plane": ""})],
         "control-plane",
     ),
-    "Karpenter's node": ([marked(member("a"), "annotations", {KARPENTER: "true"})], KARPENTER),
+    "Karpenter's node": ([with_metadata(member("a"), "annotations", {KARPENTER: "true"})], KARPENTER),
     "autoscaler's node": (
-        [marked(member("a"), "annotations", {f"{CA}scale-down-disabled": "true"})],
+        [with_metadata(member("a"), "annotations", {f"{CA}scale-down-disabled": "true"})],
         "scale-down",
     ),
     "duration": (running({KARPENTER: "4h"}), KARPENTER),

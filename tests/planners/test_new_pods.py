@@ -15,10 +15,10 @@ from support.builders.lifecycle import (
     gang,
     gpus,
     limit_range,
-    marked,
     quota,
     replicas,
     spread,
+    with_metadata,
 )
 from support.builders.what_if import changed, node, pod, priority_class, workload
 from support.runners.simulation import Run
@@ -128,7 +128,7 @@ SIBLINGS = {
 @pytest.mark.parametrize("change", [{"scale": "rs/web", "replicas": 2}, {"delete": "pod/old"}])
 @pytest.mark.parametrize("spec, annotations, requests", SIBLINGS.values(), ids=SIBLINGS)
 def test_a_new_pod_keeps_what_admission_added(change, spec, annotations, requests):
-    old = marked(pod("old", "a", "ReplicaSet/web", **spec), "annotations", annotations)
+    old = with_metadata(pod("old", "a", "ReplicaSet/web", **spec), "annotations", annotations)
     after = changed(cluster(node("a"), workload("ReplicaSet", "web"), old), change).snapshot
     assert pod_requests(after.pods[-1]) == requests
 

@@ -12,7 +12,7 @@ from support.builders.combined_rounds import side_by_side
 from support.builders.core import budget, cluster, group, node
 from support.generators.eviction_limits import tiny_limits
 from support.generators.rounds import tiny
-from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, components_of, solved
+from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, components_of, solve_in_components
 from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
@@ -168,7 +168,9 @@ def test_limits_often_worsen_optimum_of_generated_rounds():
 def test_decomposition_respects_round_wide_limit(limits, seed):
     combined = side_by_side(tiny(2 * seed), tiny(2 * seed + 1), name=f"limited-two-{seed}")
     snapshot = replace(combined, limits=limits)
-    check_same(snapshot, solved(snapshot, NEVER_SPLIT), solved(snapshot, ALWAYS_SPLIT))
+    check_same(
+        snapshot, solve_in_components(snapshot, NEVER_SPLIT), solve_in_components(snapshot, ALWAYS_SPLIT)
+    )
 
 
 def test_only_binding_limit_couples_components():

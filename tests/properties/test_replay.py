@@ -4,7 +4,7 @@ import pytest
 from support.applicable import require, retry_until_applicable
 from support.assertions.expected_optima import high, low
 from support.assertions.plans import OPTIONS
-from support.assertions.tampering import Tampering, lists, steps, tier
+from support.assertions.tampering import Tampering, set_fields, steps, tier
 from support.builders.core import budget, cluster, node
 from support.generators.rounds import small
 
@@ -85,26 +85,28 @@ TAMPERINGS = [
         "default/r is bound and evicted in the same round",
     ),
     Tampering(
-        "a binding is not listed", lists(bindings=lambda _: ()), "bindings and nominations do not match"
+        "a binding is not listed", set_fields(bindings=lambda _: ()), "bindings and nominations do not match"
     ),
     Tampering(
         "a binding without a step",
-        lists(bindings=lambda plan: (*plan.bindings, Binding(pod="default/q", node="b"))),
+        set_fields(bindings=lambda plan: (*plan.bindings, Binding(pod="default/q", node="b"))),
         "bindings and nominations do not match",
     ),
     Tampering(
         "a nomination to another node",
-        lists(nominations=lambda _: (Nomination(pod="default/p", node="b", victims=("default/v",)),)),
+        set_fields(nominations=lambda _: (Nomination(pod="default/p", node="b", victims=("default/v",)),)),
         "bindings and nominations do not match",
     ),
-    Tampering("an eviction is not listed", lists(evictions=lambda _: ()), "evictions do not match"),
+    Tampering("an eviction is not listed", set_fields(evictions=lambda _: ()), "evictions do not match"),
     Tampering(
         "an eviction listed twice",
-        lists(evictions=lambda plan: plan.evictions * 2),
+        set_fields(evictions=lambda plan: plan.evictions * 2),
         "evictions do not match",
     ),
     Tampering(
-        "an unscheduled pod is not listed", lists(unschedulable=lambda _: ()), "unschedulable does not match"
+        "an unscheduled pod is not listed",
+        set_fields(unschedulable=lambda _: ()),
+        "unschedulable does not match",
     ),
     Tampering("an overstated tier value", tier(0, value=2), "do not match the recomputed values"),
     Tampering(
@@ -112,13 +114,15 @@ TAMPERINGS = [
     ),
     Tampering("a tier of the other sense", tier(1, sense="max"), "do not match the recomputed values"),
     Tampering(
-        "a tier is missing", lists(tiers=lambda plan: plan.tiers[1:]), "do not match the recomputed values"
+        "a tier is missing",
+        set_fields(tiers=lambda plan: plan.tiers[1:]),
+        "do not match the recomputed values",
     ),
     Tampering("a bound that the plan beats", tier(0, bound=0), "has value 1 beyond its bound 0"),
     Tampering("an empty step", steps(*STEPS, Step()), "step 4 must specify exactly one action"),
     Tampering(
         "a nomination listed as a binding",
-        lists(
+        set_fields(
             bindings=lambda plan: (*plan.bindings, Binding(pod="default/p", node="a")),
             nominations=lambda _: (),
         ),
@@ -126,27 +130,27 @@ TAMPERINGS = [
     ),
     Tampering(
         "a binding listed twice",
-        lists(bindings=lambda plan: plan.bindings * 2),
+        set_fields(bindings=lambda plan: plan.bindings * 2),
         "bindings and nominations do not match",
     ),
     Tampering(
         "a nomination without its victim",
-        lists(nominations=lambda _: (Nomination(pod="default/p", node="a"),)),
+        set_fields(nominations=lambda _: (Nomination(pod="default/p", node="a"),)),
         "nominations do not match the steps",
     ),
     Tampering(
         "an eviction with the wrong preemptor",
-        lists(evictions=lambda _: (Eviction(pod="default/v", node="a", preemptor="default/r"),)),
+        set_fields(evictions=lambda _: (Eviction(pod="default/v", node="a", preemptor="default/r"),)),
         "node or preemptor does not match",
     ),
     Tampering(
         "an eviction on another node",
-        lists(evictions=lambda _: (Eviction(pod="default/v", node="b", preemptor="default/p"),)),
+        set_fields(evictions=lambda _: (Eviction(pod="default/v", node="b", preemptor="default/p"),)),
         "node or preemptor does not match",
     ),
     Tampering(
         "a reported violation that does not occur",
-        lists(
+        set_fields(
             evictions=lambda plan: tuple(
                 e.model_copy(update={"violates": ("default/none",)}) for e in plan.evictions
             )
@@ -155,7 +159,7 @@ TAMPERINGS = [
     ),
     Tampering(
         "a reported fallback that does not occur",
-        lists(
+        set_fields(
             fallbacks=lambda _: (
                 Fallback(pod="default/p", topology_key="zone", criteria=(), applied=True, skew=2, max_skew=1),
             )
@@ -170,7 +174,7 @@ TAMPERINGS = [
     Tampering("a tier at its bound marked unproven", tier(0, proven=False), "proven flag contradicts"),
     Tampering(
         "a status that contradicts the tiers",
-        lists(status=lambda _: "FEASIBLE"),
+        set_fields(status=lambda _: "FEASIBLE"),
         "status FEASIBLE does not follow",
     ),
 ]

@@ -2,7 +2,7 @@
 
 import pytest
 from support.assertions.plans import OPTIONS
-from support.assertions.tampering import Tampering, lists, steps
+from support.assertions.tampering import Tampering, set_fields, steps
 from support.builders.core import cluster, group, node, pod
 from support.builders.devices import DRIVER, claim, device_class, gpu, request, slice_, slice_on, user
 
@@ -44,7 +44,7 @@ X, Y = allocation("x", "a", ("a", "g0")), allocation("y", "b", ("b", "g0"))
 
 
 def allocations(*entries):
-    return lists(allocations=lambda _: entries)
+    return set_fields(allocations=lambda _: entries)
 
 
 def combined(*changes):
@@ -147,21 +147,27 @@ TAMPERINGS = [
         "pod group default/g is in more than one domain of rack: r1, r2",
     ),
     Tampering(
-        "a placement is not listed", lists(placements=lambda _: ()), "placements do not match the domains"
+        "a placement is not listed",
+        set_fields(placements=lambda _: ()),
+        "placements do not match the domains",
     ),
     Tampering(
         "a placement is listed twice",
-        lists(placements=lambda plan: plan.placements * 2),
+        set_fields(placements=lambda plan: plan.placements * 2),
         "placements do not match the domains",
     ),
     Tampering(
         "another domain",
-        lists(placements=lambda _: (Placement(pod_group="default/g", key="rack", domain="r2", scheduled=2),)),
+        set_fields(
+            placements=lambda _: (Placement(pod_group="default/g", key="rack", domain="r2", scheduled=2),)
+        ),
         "placements do not match the domains",
     ),
     Tampering(
         "another number of members",
-        lists(placements=lambda _: (Placement(pod_group="default/g", key="rack", domain="r1", scheduled=3),)),
+        set_fields(
+            placements=lambda _: (Placement(pod_group="default/g", key="rack", domain="r1", scheduled=3),)
+        ),
         "placements do not match the domains",
     ),
 ]
@@ -173,7 +179,7 @@ def plan():
     solved = solve(ROUND, OPTIONS)
     assert len(solved.placed()) == 2
     bindings = (Binding(pod="default/m", node="a"), Binding(pod="default/n", node="b"))
-    return combined(steps(*STEPS), allocations(X, Y), lists(bindings=lambda _: bindings))(solved)
+    return combined(steps(*STEPS), allocations(X, Y), set_fields(bindings=lambda _: bindings))(solved)
 
 
 def test_untampered_plan_replays(plan):

@@ -13,7 +13,7 @@ from support.generators.whole_groups import (
     tiny_wholes,
     tiny_wholes_in_trees,
 )
-from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, components_of, solved
+from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, components_of, solve_in_components
 from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
@@ -94,14 +94,16 @@ def test_generated_rounds_often_evict_whole_groups():
 @pytest.mark.parametrize("seed", range(few_or_all(15, 40)))
 def test_decomposition_of_combined_rounds_keeps_optimum(seed):
     snapshot = side_by_side(tiny_wholes(2 * seed), tiny_wholes(2 * seed + 1), name=f"wholes-{seed}")
-    unsplit, split = solved(snapshot, NEVER_SPLIT), solved(snapshot, ALWAYS_SPLIT)
+    unsplit, split = solve_in_components(snapshot, NEVER_SPLIT), solve_in_components(snapshot, ALWAYS_SPLIT)
     check_same(snapshot, unsplit, split)
 
 
 @pytest.mark.parametrize("seed", range(1000, 1000 + few_or_all(15, 40)))
 def test_decomposition_of_single_round_keeps_optimum(seed):
     snapshot = tiny_wholes(seed)
-    check_same(snapshot, solved(snapshot, NEVER_SPLIT), solved(snapshot, ALWAYS_SPLIT))
+    check_same(
+        snapshot, solve_in_components(snapshot, NEVER_SPLIT), solve_in_components(snapshot, ALWAYS_SPLIT)
+    )
 
 
 @dataclass(frozen=True)

@@ -11,21 +11,21 @@ import zlib
 _ALL = False
 
 
-def sweep_all(*, wanted: bool) -> None:
+def sweep_all(*, enabled: bool) -> None:
     """Choose between samples and whole sweeps, before tests are collected."""
     global _ALL
-    _ALL = wanted
+    _ALL = enabled
 
 
-def few_or_all(few: int, every: int) -> int:
-    """Return the number of rounds to run: `few` normally, and `every` in a full sweep."""
-    assert few < every, "a sample is smaller than the whole"
-    return every if _ALL else few
+def few_or_all(few: int, full: int) -> int:
+    """Return the number of rounds to run: `few` normally, and `full` in a full sweep."""
+    assert few < full, "a sample is smaller than the whole"
+    return full if _ALL else few
 
 
-def seeds(few: int, every: int, *, first: int = 0) -> range:
-    """Return `few` consecutive seeds, or `every` in a full sweep."""
-    return range(first, first + few_or_all(few, every))
+def seeds(few: int, full: int, *, first: int = 0) -> range:
+    """Return `few` consecutive seeds, or `full` in a full sweep."""
+    return range(first, first + few_or_all(few, full))
 
 
 def cases(sweeps):

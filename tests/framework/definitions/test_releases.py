@@ -2,7 +2,7 @@
 
 from dataclasses import fields
 
-from support.docs.release_tables import PAGE, RULES, current
+from support.docs.release_tables import PAGE, RULES, updated_page
 
 from kubestow.framework.definitions.default_plugins import PLUGINS
 from kubestow.framework.definitions.releases import PROPOSED_GATES, RELEASES, Release
@@ -13,7 +13,7 @@ from kubestow.models.kubernetes.kube_version import KubeVersion
 def test_release_page_is_current():
     """`make release-tables` brings it up to date."""
     page = PAGE.read_text(encoding="utf-8")
-    assert page == current(page), f"{PAGE.name} is stale: make release-tables"
+    assert page == updated_page(page), f"{PAGE.name} is stale: make release-tables"
 
 
 def test_every_release_rule_has_table_row():

@@ -8,7 +8,7 @@ from support.builders.storage import (
     claim,
     csi_driver,
     csi_node,
-    free,
+    storage_capacity,
     storage_class,
     volume,
 )
@@ -201,18 +201,30 @@ def test_missing_volume_is_reported_by_volume_zone_first():
     "reports, expected",
     [
         pytest.param([], {"a": FULL, "b": FULL}, id="no capacity without a CSIStorageCapacity"),
-        pytest.param([free(1, zone="z1")], {"a": FULL, "b": FULL}, id="too little"),
-        pytest.param([free(2, zone="z1")], {"b": FULL}, id="enough in one zone"),
-        pytest.param([free(1, zone="z1"), free(2, zone="z1")], {"b": FULL}, id="one report suffices"),
+        pytest.param([storage_capacity(1, zone="z1")], {"a": FULL, "b": FULL}, id="too little"),
+        pytest.param([storage_capacity(2, zone="z1")], {"b": FULL}, id="enough in one zone"),
         pytest.param(
-            [free(5, largest=1, zone="z1")], {"a": FULL, "b": FULL}, id="maximum volume size is too small"
+            [storage_capacity(1, zone="z1"), storage_capacity(2, zone="z1")],
+            {"b": FULL},
+            id="one report suffices",
         ),
         pytest.param(
-            [free(1, largest=2, zone="z1")], {"b": FULL}, id="maximum volume size overrides capacity"
+            [storage_capacity(5, largest=1, zone="z1")],
+            {"a": FULL, "b": FULL},
+            id="maximum volume size is too small",
         ),
-        pytest.param([free(5)], {"a": FULL, "b": FULL}, id="capacity without a topology matches no node"),
         pytest.param(
-            [free(5, storage="wait", zone="z1")], {"a": FULL, "b": FULL}, id="capacity of another class"
+            [storage_capacity(1, largest=2, zone="z1")],
+            {"b": FULL},
+            id="maximum volume size overrides capacity",
+        ),
+        pytest.param(
+            [storage_capacity(5)], {"a": FULL, "b": FULL}, id="capacity without a topology matches no node"
+        ),
+        pytest.param(
+            [storage_capacity(5, storage="wait", zone="z1")],
+            {"a": FULL, "b": FULL},
+            id="capacity of another class",
         ),
     ],
 )

@@ -1,6 +1,6 @@
 import pytest
 from support.builders.core import cluster, composite, group, node
-from support.builders.group_trees import ONE_OF_TWO, TREES, TWO, pods, quorum
+from support.builders.group_trees import ONE_READY_OF_TWO, ROOT_NEEDING_TWO, TREES, pods, quorum
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.composites import above, composites, gang_of, tree_of
@@ -31,7 +31,7 @@ def test_all_groups_of_tree_share_waiting_reason(name):
 
 
 def test_diagnosis_names_incomplete_tree():
-    cluster_index = index_with(TWO, *ONE_OF_TWO)
+    cluster_index = index_with(ROOT_NEEDING_TWO, *ONE_READY_OF_TWO)
     state = State.initial(cluster_index)
     diagnoses = [diagnose(cluster_index, state, i) for i in cluster_index.pending]
     assert {(item.message, item.blocked_by) for item in diagnoses} == {(quorum("root"), ("GangScheduling",))}
@@ -46,7 +46,7 @@ def test_diagnosis_names_incomplete_tree():
     ],
 )
 def test_groups_are_independent_without_tree_support(options):
-    cluster_index = index_with(TWO, *ONE_OF_TWO, **options)
+    cluster_index = index_with(ROOT_NEEDING_TWO, *ONE_READY_OF_TWO, **options)
     assert waiting_reasons(cluster_index) == {
         "x": None,
         "y": "waiting for minCount pods from a gang to appear in scheduling queue",

@@ -1,10 +1,18 @@
 """The greedy baseline against fixed samples of cycles recorded from the real kube-scheduler, by release."""
 
 import pytest
-from support.assertions.recorded_traces import SAMPLES, computed_trace, cycle, group, number, recorded, traces
+from support.assertions.recorded_traces import (
+    SAMPLES,
+    computed_trace,
+    normalised_cycle,
+    normalised_group,
+    recorded,
+    trace_id,
+    traces,
+)
 
 TRACES = [
-    pytest.param(version, path, id=f"{version}/{number(path)}")
+    pytest.param(version, path, id=f"{version}/{trace_id(path)}")
     for version in SAMPLES
     for path in traces(version)
 ]
@@ -13,8 +21,10 @@ TRACES = [
 @pytest.mark.parametrize("version, path", TRACES)
 def test_every_cycle_matches_real_scheduler(version, path):
     real, actual = recorded(path), computed_trace(version, path)
-    assert list(map(cycle, actual["cycles"])) == list(map(cycle, real["cycles"]))
-    assert list(map(group, actual.get("groups", []))) == list(map(group, real.get("groups", [])))
+    assert list(map(normalised_cycle, actual["cycles"])) == list(map(normalised_cycle, real["cycles"]))
+    assert list(map(normalised_group, actual.get("groups", []))) == list(
+        map(normalised_group, real.get("groups", []))
+    )
     assert actual.get("gated", []) == real.get("gated", [])
 
 

@@ -6,7 +6,7 @@ import kubernetes_validate
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.docs.family_table import PAGE, current
+from support.docs.family_table import PAGE, updated_page
 
 import kubestow as ks
 from kubestow.instances.generators.registry import FAMILIES, generate
@@ -232,8 +232,8 @@ def test_defaults_are_in_range(family):
 def test_generators_page_matches_registry():
     """`make families` brings it up to date."""
     text = PAGE.read_text(encoding="utf-8")
-    assert current(text) == text, "docs/reference/generators.md is stale: make families"
-    assert current(text.replace("| `density` | 0.7 |", "| `density` | 0.6 |")) == text
+    assert updated_page(text) == text, "docs/reference/generators.md is stale: make families"
+    assert updated_page(text.replace("| `density` | 0.7 |", "| `density` | 0.6 |")) == text
 
 
 @pytest.mark.parametrize("seed", range(3))

@@ -16,7 +16,7 @@ from support.generators.groups import tiny_groups
 from support.generators.guards import tiny_guards
 from support.generators.rounds import small
 from support.generators.volumes import tiny_volumes
-from support.runners.apply import Client, UnexpectedResponse, cluster_of, faults, run_script
+from support.runners.apply import Client, UnexpectedResponse, cluster_of, differences_from_plan, run_script
 
 from kubestow.instances import catalogue
 from kubestow.planners.apply.requests import requests_of
@@ -120,7 +120,7 @@ def apply_requests(server, plan):
     """Send a plan's requests and return the refused evictions."""
     with serving(server) as address:
         client = Client(address)
-        client.carry_out([item.document() for item in requests_of(plan)])
+        client.execute([item.document() for item in requests_of(plan)])
     return client.refused
 
 
@@ -128,7 +128,7 @@ def assert_applies_as_planned(documents, plan):
     """Assert that the final state and the number of refused evictions match the plan."""
     server = ApiServer(documents)
     refused = apply_requests(server, plan)
-    assert not list(faults(server, plan, documents))
+    assert not list(differences_from_plan(server, plan, documents))
     assert len(refused) == sum(touched.refused for touched in plan.objects.pods)
 
 
@@ -197,7 +197,7 @@ def test_script_applies_plan_with_kubectl(name, tmp_path):
         assert server.log == []
         real = run_script(text, address, tmp_path, KUBECTL, apply=True)
     assert real.returncode == 0, real.stderr
-    assert not list(faults(server, plan, documents))
+    assert not list(differences_from_plan(server, plan, documents))
 
 
 @pytest.mark.slow
@@ -216,7 +216,7 @@ def test_script_survives_lost_write_responses(name, tmp_path):
     with serving(server) as address:
         result = run_script(text, address, tmp_path, lossy_kubectl(tmp_path), apply=True)
     assert result.returncode == 0, result.stderr
-    assert not list(faults(server, plan, documents))
+    assert not list(differences_from_plan(server, plan, documents))
 
 
 def change(documents, kind, name, **fields):

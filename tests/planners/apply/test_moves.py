@@ -7,7 +7,7 @@ from itertools import accumulate
 
 import pytest
 from click.testing import CliRunner
-from support.control_plane.objects import HOST, ZONE, apart, bare, node, selector
+from support.control_plane.objects import HOST, ZONE, anti_affinity, bare_pod, node, selector
 
 import kubestow as ks
 from kubestow.cli import main
@@ -19,7 +19,7 @@ from kubestow.reports.changes.execution import execution_lines
 
 
 def pod(name, cpu, on=None, owner="ReplicaSet", **spec):
-    item = bare(name, cpu, nodeName=on, **spec)
+    item = bare_pod(name, cpu, nodeName=on, **spec)
     reference = {"apiVersion": "apps/v1", "kind": owner, "name": name, "uid": "owner", "controller": True}
     item["metadata"] |= {"uid": f"uid-{name}", "ownerReferences": [reference] if owner else []}
     return item | {"status": {"phase": "Running" if on else "Pending"}}
@@ -142,7 +142,9 @@ def test_pods_that_swap_nodes_are_evicted_together(load):
 
 @pytest.mark.parametrize("key, blockers", [(HOST, []), (ZONE, ["0"])])
 def test_anti_affinity_waits_for_the_old_pod_only_within_its_domain(load, key, blockers):
-    answer = ks.drain(load(node("n1"), node("n2"), pod("a", 1, "n1", **apart("a", key))), ["n1"]).to_dict()
+    answer = ks.drain(
+        load(node("n1"), node("n2"), pod("a", 1, "n1", **anti_affinity("a", key))), ["n1"]
+    ).to_dict()
     assert [arguments[3:] for arguments in operations(answer, "place")] == [blockers]
 
 

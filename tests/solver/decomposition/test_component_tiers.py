@@ -7,7 +7,7 @@ from support.assertions.plans import OPTIONS, check_same
 from support.builders.core import budget, cluster, group, node, pod
 from support.builders.devices import alternative as other
 from support.builders.devices import claim, device_class, first_of, gpu, slice_on, user
-from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, components_of, solved
+from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, components_of, solve_in_components
 
 from kubestow.models import tiers
 from kubestow.models.tiers import DESIRED_COUNT, FALLBACK, FIRST_AVAILABLE, PREFERRED_TOPOLOGY
@@ -121,7 +121,10 @@ def round_of(objects):
 def check(objects, tier, value, options):
     snapshot = round_of(objects)
     assert len(components_of(snapshot, options.prefer)) > 1
-    whole, split = solved(snapshot, NEVER_SPLIT, options), solved(snapshot, ALWAYS_SPLIT, options)
+    whole, split = (
+        solve_in_components(snapshot, NEVER_SPLIT, options),
+        solve_in_components(snapshot, ALWAYS_SPLIT, options),
+    )
     assert [t.name for t in whole.tiers] == [t.name for t in split.tiers]
     assert whole.status == split.status == "OPTIMAL"
     check_same(snapshot, whole, split)

@@ -10,7 +10,13 @@ from support.builders.core import budget, cluster, group, node, pod
 from support.builders.storage import claim, storage_class
 from support.generators.guards import tiny_guards
 from support.generators.rounds import small, tiny
-from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, components_of, plan_of, solved
+from support.runners.decomposition import (
+    ALWAYS_SPLIT,
+    NEVER_SPLIT,
+    components_of,
+    plan_of,
+    solve_in_components,
+)
 from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
@@ -26,7 +32,7 @@ from kubestow.solver.plans.replay import replay
 )
 def test_independent_rounds_have_sum_of_values(make, seed):
     snapshot = side_by_side(make(2 * seed), make(2 * seed + 1), name=f"two-{seed}")
-    whole, split = solved(snapshot, NEVER_SPLIT), solved(snapshot, ALWAYS_SPLIT)
+    whole, split = solve_in_components(snapshot, NEVER_SPLIT), solve_in_components(snapshot, ALWAYS_SPLIT)
     check_same(snapshot, whole, split)
 
 
@@ -35,7 +41,11 @@ def test_independent_rounds_have_sum_of_values(make, seed):
 def test_preference_tiers_add_up_across_components(prefer, seed):
     snapshot = side_by_side(tiny(seed), tiny(seed + 500), name=f"{prefer}-{seed}")
     options = replace(OPTIONS, prefer=prefer)
-    check_same(snapshot, solved(snapshot, NEVER_SPLIT, options), solved(snapshot, ALWAYS_SPLIT, options))
+    check_same(
+        snapshot,
+        solve_in_components(snapshot, NEVER_SPLIT, options),
+        solve_in_components(snapshot, ALWAYS_SPLIT, options),
+    )
 
 
 def test_independent_rounds_are_split():
@@ -49,7 +59,9 @@ def test_random_round_has_consistent_bounds_when_split(seed):
     snapshot = small(1000 + seed)
     options = replace(OPTIONS, work_limit=2)
     check_bounds_agree(
-        snapshot, solved(snapshot, NEVER_SPLIT, options), solved(snapshot, ALWAYS_SPLIT, options)
+        snapshot,
+        solve_in_components(snapshot, NEVER_SPLIT, options),
+        solve_in_components(snapshot, ALWAYS_SPLIT, options),
     )
 
 
@@ -58,8 +70,8 @@ def test_random_round_has_consistent_bounds_when_split(seed):
 def test_bounds_of_timed_out_components_admit_optimum(seed):
     """A bound of a tier holds for every plan that has the values of the tiers above."""
     snapshot = side_by_side(small(seed), small(seed + 300), name=f"hurried-{seed}")
-    best = solved(snapshot, NEVER_SPLIT, replace(OPTIONS, work_limit=5))
-    limited = solved(snapshot, ALWAYS_SPLIT, replace(OPTIONS, work_limit=0.001))
+    best = solve_in_components(snapshot, NEVER_SPLIT, replace(OPTIONS, work_limit=5))
+    limited = solve_in_components(snapshot, ALWAYS_SPLIT, replace(OPTIONS, work_limit=0.001))
     for tier, reached in zip(limited.tiers, best.tiers, strict=True):
         admits = tier.bound >= reached.value if tier.sense == "max" else tier.bound <= reached.value
         assert admits, failure_report(snapshot, f"{tier} excludes {reached}", plan=limited)
@@ -72,7 +84,7 @@ def test_bounds_of_timed_out_components_admit_optimum(seed):
 def test_interrupt_keeps_plans_and_bounds_of_all_components(seed):
     """The current component gives its incumbent, the rest give greedy's plan, and bounds stay valid."""
     snapshot = side_by_side(small(seed), small(seed + 40), tiny(seed), name=f"interrupted-{seed}")
-    best = solved(snapshot, NEVER_SPLIT, replace(OPTIONS, work_limit=5))
+    best = solve_in_components(snapshot, NEVER_SPLIT, replace(OPTIONS, work_limit=5))
     index = build_cluster(snapshot)
     greedy, value = greedy_outcome(index)
 
@@ -201,7 +213,7 @@ def test_a_round_is_split_only_if_greedy_leaves_something_to_gain(pods, split, m
     calls = []
     monkeypatch.setattr("kubestow.solver.decomposition.search.find_parts", lambda *_: calls.append(1) or ())
     nodes, pending = pool("a", pods=pods - 1)
-    plan = solved(cluster(*nodes, pending, pod("other").req(cpu="1")), ALWAYS_SPLIT)
+    plan = solve_in_components(cluster(*nodes, pending, pod("other").req(cpu="1")), ALWAYS_SPLIT)
     assert (plan.status, bool(calls)) == ("OPTIMAL", split)
 
 

@@ -6,7 +6,7 @@ import pytest
 from support.assertions.plans import OPTIONS
 from support.builders.combined_rounds import side_by_side
 from support.builders.core import cluster, node, pod
-from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, solved
+from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, solve_in_components
 from support.runners.search_params import only_methods
 
 from kubestow.encoders.build import build_problem
@@ -238,8 +238,8 @@ def test_wrong_component_bound_raises(above, monkeypatch):
 
     monkeypatch.setattr(decomposition, "search_part", wrong)
     with pytest.raises(BoundContradiction, match="the plan attains"):
-        solved(TWO_COMPONENTS, ALWAYS_SPLIT)
-    assert solved(TWO_COMPONENTS, NEVER_SPLIT).status == "OPTIMAL"
+        solve_in_components(TWO_COMPONENTS, ALWAYS_SPLIT)
+    assert solve_in_components(TWO_COMPONENTS, NEVER_SPLIT).status == "OPTIMAL"
 
 
 WITH_FALLBACK = cluster(

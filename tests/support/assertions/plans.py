@@ -59,15 +59,13 @@ def check_optimal(snapshot, options=OPTIONS):
             snapshot, "greedy's inadmissible outcome is not better"
         )
     actual = {tier.name: tier.value for tier in optimal.tiers}
-    differing = next((name for name in names if actual[name] != expected[name]), None)
-    assert differing is None, failure_report(
-        snapshot,
-        f"{differing}: the plan has {actual[differing]}, the exhaustive search {expected[differing]}"
-        if differing
-        else "",
-        best,
-        optimal,
-    )
+    for name in names:
+        assert actual[name] == expected[name], failure_report(
+            snapshot,
+            f"{name}: the plan has {actual[name]}, the exhaustive search {expected[name]}",
+            best,
+            optimal,
+        )
     open_tiers = [tier.name for tier in optimal.tiers if not tier.proven or tier.bound != tier.value]
     assert not open_tiers, failure_report(snapshot, f"not proven: {open_tiers}", best, optimal)
     assert optimal.status == "OPTIMAL"
@@ -133,9 +131,9 @@ def costs_of(plan, values):
     return tuple(-values[t.name] if t.sense == "max" else values[t.name] for t in plan.tiers)
 
 
-def failure_report(snapshot, fault, best=None, plan=None):
+def failure_report(snapshot, problem, best=None, plan=None):
     """Return a failure message that includes the round's manifest, so that it can be reproduced."""
-    lines = [f"{snapshot.name}: {fault}"]
+    lines = [f"{snapshot.name}: {problem}"]
     if plan is not None:
         lines.append(f"plan:  {[step.model_dump() for step in plan.steps]}")
         lines += [f"       {t.name} = {t.value}, bound {t.bound}" for t in plan.tiers if t.value or t.bound]

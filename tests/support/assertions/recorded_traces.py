@@ -11,7 +11,7 @@ from kubestow.models.kubernetes.kube_version import KubeVersion
 from support.paths import DATA
 
 SAMPLES = {KubeVersion.V1_34: DATA / "conformance", KubeVersion.V1_36: DATA / "conformance-1.36"}
-DEVICE = ("request", "driver", "pool", "device", "consumedCapacity")
+DEVICE_FIELDS = ("request", "driver", "pool", "device", "consumedCapacity")
 
 GATES = {
     "n-podwise": FeatureGates.parse(
@@ -26,7 +26,7 @@ def traces(version):
     return sorted(SAMPLES[version].glob("*/*.trace.json.gz"))
 
 
-def number(path):
+def trace_id(path):
     """Return the test id of a trace: its family and its number."""
     return f"{path.parent.name}/{path.name[:3]}"
 
@@ -39,16 +39,16 @@ def recorded(path):
 def computed_trace(version, path):
     """Compute the trace of a recorded instance; fall back to an earlier sample's instance file."""
     name = path.name.replace("trace", "instance")
-    places = [path.with_name(name), *(folder / path.parent.name / name for folder in SAMPLES.values())]
+    candidates = [path.with_name(name), *(folder / path.parent.name / name for folder in SAMPLES.values())]
     gates = GATES.get(path.parent.name, FeatureGates())
-    snapshot = load_snapshot(next(place for place in places if place.exists()))
+    snapshot = load_snapshot(next(file for file in candidates if file.exists()))
     return trace(replace(snapshot, kube_version=version, feature_gates=gates))
 
 
-def cycle(entry):
+def normalised_cycle(entry):
     """Return a pod's cycle without the parts that vary between runs or were not recorded.
 
-    The text of an error, the device fields that `DEVICE` does not list, and scores of zero are dropped.
+    Error texts, device fields that are not in `DEVICE_FIELDS`, and scores of zero are dropped.
     """
     normalised = {
         name: value for name, value in entry.items() if not (name == "message" and entry.get("error"))
@@ -63,17 +63,19 @@ def cycle(entry):
         normalised["allocations"] = [
             {
                 "claim": claim["claim"],
-                "devices": [tuple(map(device.get, DEVICE)) for device in claim["devices"]],
+                "devices": [tuple(map(device.get, DEVICE_FIELDS)) for device in claim["devices"]],
             }
             for claim in entry["allocations"]
         ]
     return normalised
 
 
-def group(entry):
+def normalised_group(entry):
     """Return a group's cycle without error texts, and with each placement's nodes sorted."""
     normalised = {
         name: value for name, value in entry.items() if name != "message" or entry["result"] != "error"
     }
-    normalised["placements"] = [{**place, "nodes": sorted(place["nodes"])} for place in entry["placements"]]
+    normalised["placements"] = [
+        {**placement, "nodes": sorted(placement["nodes"])} for placement in entry["placements"]
+    ]
     return normalised

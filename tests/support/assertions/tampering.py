@@ -23,7 +23,7 @@ def steps(*new_steps):
     return lambda plan: plan.model_copy(update={"steps": new_steps})
 
 
-def lists(**fields):
+def set_fields(**fields):
     """Return a change that sets each named field of a plan to the result of a function of the plan."""
     return lambda plan: plan.model_copy(update={name: make(plan) for name, make in fields.items()})
 

@@ -132,7 +132,7 @@ def _request_fields(*expressions, of="gpu", count=None, mode=None, tolerate=(), 
 
 
 def request(name, *expressions, admin=False, **fields):
-    """Build a request for devices that match every expression."""
+    """Build a request for devices that match every expression; `admin` sets adminAccess."""
     return {"name": name, "exactly": {**_request_fields(*expressions, **fields), "adminAccess": admin}}
 
 
@@ -153,11 +153,11 @@ def model(*values):
 
 
 def _devices(requests, match, distinct, over):
-    def full(name):
+    def qualified(name):
         return name if "/" in name else f"{DRIVER}/{name}"
 
-    constraints = [{"matchAttribute": full(match), "requests": list(over)}] if match else []
-    constraints += [{"distinctAttribute": full(distinct), "requests": list(over)}] if distinct else []
+    constraints = [{"matchAttribute": qualified(match), "requests": list(over)}] if match else []
+    constraints += [{"distinctAttribute": qualified(distinct), "requests": list(over)}] if distinct else []
     return {"devices": {"requests": list(requests), "constraints": constraints}}
 
 

@@ -4,10 +4,12 @@ from support.builders.core import composite, group, pod
 
 
 def quorum(name):
+    """Return the waiting reason of a tree with too few ready children."""
     return f'waiting for composite pod group "{name}" tree to meet quorum'
 
 
 def invalid(text):
+    """Return the waiting reason of an invalid tree."""
     return f"invalid pod group hierarchy: {text}"
 
 
@@ -15,8 +17,8 @@ def pods(name, count):
     return pod(f"{name}-pod").member(name).times(count)
 
 
-TWO = composite("root", gang=2)
-ONE_OF_TWO = (
+ROOT_NEEDING_TWO = composite("root", gang=2)
+ONE_READY_OF_TWO = (
     group("x", gang=2, parent="root"),
     group("y", gang=2, parent="root"),
     pods("x", 2),
@@ -27,22 +29,30 @@ CHAIN = (composite("a"), composite("b", parent="a"), composite("c", parent="b"))
 # Each case has its objects, and the reason why all its PodGroups wait (None if they do not).
 TREES = {
     "a tree with as many ready children as its root needs is tried": (
-        (composite("root", gang=1), *ONE_OF_TWO),
+        (composite("root", gang=1), *ONE_READY_OF_TWO),
         None,
     ),
-    "tree with too few ready children waits entirely": ((TWO, *ONE_OF_TWO), quorum("root")),
-    "without a gang at the root one ready child is enough": ((composite("root"), *ONE_OF_TWO), None),
+    "tree with too few ready children waits entirely": (
+        (ROOT_NEEDING_TWO, *ONE_READY_OF_TWO),
+        quorum("root"),
+    ),
+    "without a gang at the root one ready child is enough": ((composite("root"), *ONE_READY_OF_TWO), None),
     "a group without a gang is always ready": (
-        (TWO, group("x", gang=2, parent="root"), group("y", parent="root"), pods("x", 2)),
+        (ROOT_NEEDING_TWO, group("x", gang=2, parent="root"), group("y", parent="root"), pods("x", 2)),
         None,
     ),
     "gang child without pods is not ready": (
-        (TWO, group("x", gang=2, parent="root"), group("y", gang=1, parent="root"), pods("x", 2)),
+        (
+            ROOT_NEEDING_TWO,
+            group("x", gang=2, parent="root"),
+            group("y", gang=1, parent="root"),
+            pods("x", 2),
+        ),
         quorum("root"),
     ),
     "running and gated members count": (
         (
-            TWO,
+            ROOT_NEEDING_TWO,
             group("x", gang=2, parent="root"),
             group("y", gang=2, parent="root"),
             pods("x", 2),
@@ -53,7 +63,7 @@ TREES = {
     ),
     "readiness is counted level by level": (
         (
-            TWO,
+            ROOT_NEEDING_TWO,
             composite("left", gang=2, parent="root"),
             composite("right", parent="root"),
             group("x", gang=1, parent="left"),

@@ -19,8 +19,8 @@ def cluster(*objects, **options):
     return snapshot_of(objects, feature_gates=FeatureGates.parse("DRAWorkloadResourceClaims=true"), **options)
 
 
-def marked(item, field, values):
-    """Add labels or annotations."""
+def with_metadata(item, field, values):
+    """Return the manifest with `values` added to a metadata field: `labels` or `annotations`."""
     return {**item, "metadata": {**item["metadata"], field: item["metadata"].get(field, {}) | values}}
 
 
@@ -55,6 +55,7 @@ def limit_range(**item):
 
 
 def gang(size, **spec):
+    """Return the PodGroup `gang`, whose members must share a zone."""
     spec |= {
         "schedulingPolicy": {"gang": {"minCount": size}},
         "schedulingConstraints": {"topology": [{"key": ZONE}]},
@@ -102,11 +103,12 @@ def disk(mode="ReadWriteOnce"):
         manifest(
             "PersistentVolume", "v", spec={"capacity": {"storage": "1Gi"}, "accessModes": [mode], "csi": csi}
         ),
-        marked(claim, "annotations", {"pv.kubernetes.io/bind-completed": "yes"}),
+        with_metadata(claim, "annotations", {"pv.kubernetes.io/bind-completed": "yes"}),
     ]
 
 
 def offer(name, cpu="4", template=(), **more):
+    """Return an entry of a NodeGroups file."""
     return {
         "name": name,
         "template": {"labels": {"pool": name}, "allocatable": {"cpu": cpu}, **dict(template)},
@@ -115,6 +117,7 @@ def offer(name, cpu="4", template=(), **more):
 
 
 def offers(*groups):
+    """Return the catalogue of these node groups."""
     return read_catalogue("groups.yaml", {"nodeGroups": list(groups)})
 
 

@@ -17,7 +17,7 @@ def steps(text):
     """
 
     def key(name):
-        return f"default/{name.replace(chr(39), '-moved')}"
+        return "default/" + name.replace("'", "-moved")
 
     parsed = []
     for tokens in (part.split() for part in text.split(",")):

@@ -66,6 +66,8 @@ def claim(
         The labels that its volume must have.
     owner : str, optional
         The UID of the pod that owns it, as for an ephemeral volume.
+    deleted, block : bool
+        Whether it has a deletion timestamp, and whether its volume mode is Block.
     """
     annotations = {}
     if to is not None and complete:
@@ -121,6 +123,8 @@ def volume(
         `namespace/name` of the claim that it is reserved for.
     handle : str, optional
         Its CSI volume handle.
+    deleted, block : bool
+        Whether it has a deletion timestamp, and whether its volume mode is Block.
     """
     spec = {
         "capacity": {"storage": f"{size}Gi"},
@@ -171,12 +175,12 @@ def csi_node(name, *, migrated=(), **limits):
 
 
 def csi_driver(*, capacity=False, required=False):
-    """Build the CSIDriver, optionally with capacity tracking or as required on the pod's node."""
+    """Build the CSIDriver; `capacity` sets storageCapacity, and `required` preventPodSchedulingIfMissing."""
     spec = {"storageCapacity": capacity, "preventPodSchedulingIfMissing": required}
     return CSIDriver.model_validate({"metadata": {"name": DRIVER}, "spec": spec})
 
 
-def free(size, *, storage="make", largest=None, **labels):
+def storage_capacity(size, *, storage="make", largest=None, **labels):
     """Build a CSIStorageCapacity for the nodes with these labels; without labels it covers no node."""
     return CSIStorageCapacity.model_validate(
         {

@@ -28,6 +28,7 @@ def pod_spec(cpu="1", **spec):
 
 
 def pod(name, on="", owner="", cpu="1", phase="", terminating=False, created="", labels=(), **spec):
+    """Return a pod with the label `app: web`. It runs on node `on`, or is pending if that is empty."""
     more = {"labels": {"app": "web", **dict(labels)}}
     if terminating:
         more["deletionTimestamp"] = NOW

@@ -24,6 +24,7 @@ def poll_until(condition, seconds=90):
 
 
 def collection(kind, version="v1", namespace=NAMESPACE):
+    """Return the API path of all objects of a kind."""
     name = kind.lower()
     plural = f"{name}es" if name.endswith("s") else f"{name[:-1]}ies" if name.endswith("y") else f"{name}s"
     scope = "" if kind in CLUSTER_SCOPED or not namespace else f"namespaces/{namespace}/"

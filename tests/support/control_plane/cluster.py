@@ -92,6 +92,7 @@ class Cluster:
         ]
 
     def held(self):
+        """Return the nodes that have a script's `kubestow/hold` taint."""
         return [n["metadata"]["name"] for n in self.api.list("Node") if "kubestow/hold" in str(n["spec"])]
 
     def leftovers(self):
@@ -105,6 +106,7 @@ class Cluster:
         ]
 
     def kubestow(self, *arguments, code=0):
+        """Run a kubestow command, check its exit code, and return its output."""
         result = CliRunner().invoke(main, list(map(str, arguments)), env=self.plane.environment)
         assert result.exit_code == code, result.output
         return result.stdout

@@ -32,7 +32,7 @@ def selector(app):
     return {"matchLabels": {"app": app}}
 
 
-def apart(app, key=HOST):
+def anti_affinity(app, key=HOST):
     """Return the pod fields of a required anti-affinity; such pods are always steered."""
     terms = [{"topologyKey": key, "labelSelector": selector(app)}]
     return {"affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}}
@@ -55,7 +55,7 @@ def workload(name, cpu, replicas=1, kind="Deployment", extra=None, **pod_spec):
     return resource("apps/v1", kind, name, spec={"selector": selector(name), **spec})
 
 
-def bare(name, cpu, **spec):
+def bare_pod(name, cpu, **spec):
     return workload(name, cpu, kind="Pod", **spec)
 
 

@@ -6,7 +6,7 @@ To update them:
 """
 
 from kubestow.instances.generators.registry import FAMILIES
-from support.docs.marked_page import command, replaced
+from support.docs.marked_page import replace_between_marks, run_generator
 from support.paths import ROOT
 
 PAGE = ROOT / "docs/reference/generators.md"
@@ -26,10 +26,10 @@ def tables():
     return "\n".join([*lines, "", ""])
 
 
-def current(page):
+def updated_page(page):
     """Return the page with its tables up to date."""
-    return replaced(page, MARK, tables())
+    return replace_between_marks(page, MARK, tables())
 
 
 if __name__ == "__main__":
-    command(PAGE, __doc__.partition("\n")[0], current)
+    run_generator(PAGE, __doc__.partition("\n")[0], updated_page)

@@ -12,7 +12,7 @@ from collections import defaultdict
 from functools import cache
 from pathlib import Path
 
-from support.docs.marked_page import command, replaced
+from support.docs.marked_page import replace_between_marks, run_generator
 
 ROOT = Path(__file__).parents[3]
 PAGE = ROOT / "docs" / "architecture.md"
@@ -84,8 +84,7 @@ def graph(root: Path = ROOT) -> Graph:
     imports: Graph = {}
     for module in all_modules:
         targets = set()
-        for node in _internal_imports(file_of(module, root), root):
-            base, names = node
+        for base, names in _internal_imports(file_of(module, root), root):
             for name in names:
                 full = f"{base}.{name}" if base else name
                 targets.add(full if full in all_modules else base)
@@ -118,10 +117,7 @@ def _internal_imports(file: Path, root: Path) -> list[tuple[str, list[str]]]:
 
 def package_of(module: str) -> str:
     """Return the subpackage that contains a module, or the module itself if it is in none."""
-    parts = module.split(".")
-    if len(parts) > 1 and (ROOT / parts[0] / parts[1]).is_dir():
-        return ".".join(parts[:2])
-    return module if len(parts) == 1 else f"{parts[0]}.{parts[1]}"
+    return ".".join(module.split(".")[:2])
 
 
 def package_graph(edges: Graph) -> Graph:
@@ -169,9 +165,8 @@ def reduced_graph(edges: Graph) -> Graph:
     """Return the edges of the diagram: the transitive reduction of the top-level graph."""
     boxes: Graph = {box_of(module): set() for module in edges}
     for module in edges.keys() - {"__init__"}:
-        boxes[box_of(module)] |= {box_of(target) for target in edges[module] - {"__init__"}} - {
-            box_of(module)
-        }
+        imported_boxes = {box_of(target) for target in edges[module] - {"__init__"}}
+        boxes[box_of(module)] |= imported_boxes - {box_of(module)}
     return {
         box: {
             target
@@ -192,8 +187,8 @@ def picture(edges: Graph) -> str:
 
 def with_picture(page: str, edges: Graph) -> str:
     """Return the page with its diagram up to date."""
-    return replaced(page, MARK, picture(edges))
+    return replace_between_marks(page, MARK, picture(edges))
 
 
 if __name__ == "__main__":
-    command(PAGE, __doc__.partition("\n")[0], lambda page: with_picture(page, graph()))
+    run_generator(PAGE, __doc__.partition("\n")[0], lambda page: with_picture(page, graph()))

@@ -29,6 +29,7 @@ def masked(text):
 
 
 def updated(block):
+    """Return a console block, with its command's current output if the one shown is outdated."""
     output = run(block[1]).stdout
     return block[0] if masked(output) == masked(block[2]) else f"```console\n$ {block[1]}\n{output}```"
 

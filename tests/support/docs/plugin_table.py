@@ -14,7 +14,7 @@ from kubestow.framework.definitions import names
 from kubestow.framework.definitions.default_plugins import PLUGINS
 from kubestow.framework.index import queue_order
 from kubestow.framework.plugins import FACTORIES, scheduling_gates
-from support.docs.marked_page import command, replaced
+from support.docs.marked_page import replace_between_marks, run_generator
 from support.paths import ROOT
 
 PAGE = ROOT / "docs/reference/plugins.md"
@@ -52,14 +52,14 @@ def reasons(page):
     return dict(re.findall(r"^\| (\w+) \| [^|]* \| (.*) \| [^|]* \|$", table, flags=re.MULTILINE))
 
 
-def current(page):
+def updated_page(page):
     """Return the page with its table up to date; a new plugin has no reasons yet."""
     existing = reasons(page)
     lines = [
         f"| {name} | {weight} | {existing.get(name, NONE)} | `{file}` |\n" for name, weight, file in rows()
     ]
-    return replaced(page, MARK, HEAD + "".join(lines))
+    return replace_between_marks(page, MARK, HEAD + "".join(lines))
 
 
 if __name__ == "__main__":
-    command(PAGE, __doc__.partition("\n")[0], current)
+    run_generator(PAGE, __doc__.partition("\n")[0], updated_page)

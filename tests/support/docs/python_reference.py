@@ -58,6 +58,7 @@ def default_text(value, node):
 
 
 def signature(function, name, *, method=False):
+    """Format a function's signature under `name`; for a `method`, omit the first parameter."""
     node, parameters = definition(function), inspect.signature(function).parameters
     args = node.args
     positional = [*args.posonlyargs, *args.args]
@@ -69,10 +70,13 @@ def signature(function, name, *, method=False):
             return ast.unparse(arg)
         return f"{ast.unparse(arg)} = {default_text(parameters[arg.arg].default, default)}"
 
-    parts = [*map(text, args.posonlyargs), *["/"][: len(args.posonlyargs)], *map(text, args.args)]
+    parts = [*map(text, args.posonlyargs), "/"] if args.posonlyargs else []
+    parts += map(text, args.args)
     if args.vararg or args.kwonlyargs:
         parts.append(f"*{text(args.vararg) if args.vararg else ''}")
-    parts += [*map(text, args.kwonlyargs), *([f"**{text(args.kwarg)}"] if args.kwarg else [])]
+    parts += map(text, args.kwonlyargs)
+    if args.kwarg:
+        parts.append(f"**{text(args.kwarg)}")
     parts = parts[1:] if method else parts
     returns = f" -> {ast.unparse(node.returns)}" if node.returns and node.name != "__init__" else ""
     line = f"{name}({', '.join(parts)}){returns}"

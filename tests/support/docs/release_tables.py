@@ -9,7 +9,7 @@ from kubestow.framework.definitions.default_plugins import PLUGINS
 from kubestow.framework.definitions.releases import PROPOSED_GATES, RELEASES
 from kubestow.framework.definitions.workload_cycles import WorkloadCycle
 from kubestow.models.kubernetes.features import KNOWN_GATES
-from support.docs.marked_page import command, replaced
+from support.docs.marked_page import replace_between_marks, run_generator
 from support.paths import ROOT
 
 PAGE = ROOT / "docs" / "releases.md"
@@ -47,7 +47,9 @@ def cell_text(value):
 def weight_of(release, plugin):
     """Return a plugin's weight in a release, a dash if it does not score, or `absent`."""
     entry = release.plugins.get(plugin)
-    return "absent" if entry is None else str(entry.weight) if entry.weight else "–"
+    if entry is None:
+        return "absent"
+    return str(entry.weight) if entry.weight else "–"
 
 
 def default_of(release, gate):
@@ -92,10 +94,10 @@ def tables():
     )
 
 
-def current(page):
+def updated_page(page):
     """Return the page with its tables up to date."""
-    return replaced(page, MARK, tables())
+    return replace_between_marks(page, MARK, tables())
 
 
 if __name__ == "__main__":
-    command(PAGE, __doc__.partition("\n")[0], current)
+    run_generator(PAGE, __doc__.partition("\n")[0], updated_page)

@@ -63,9 +63,10 @@ def page_of(snapshot, name, seconds):
     plans = {"optimal": comparison.optimal, "greedy": comparison.greedy}
     index = build_cluster(snapshot)
     rounds = Rounds(
-        {by: plan.model_copy(update={"instance": name}) for by, plan in plans.items()}, comparison
+        {scheduler: plan.model_copy(update={"instance": name}) for scheduler, plan in plans.items()},
+        comparison,
     )
-    return round_page(rounds, {by: reopen(index, plan) for by, plan in plans.items()})
+    return round_page(rounds, {scheduler: reopen(index, plan) for scheduler, plan in plans.items()})
 
 
 if __name__ == "__main__":

@@ -78,7 +78,7 @@ class ApiServer:
                 if discovery is not None:
                     return 200, discovery
                 plural, key, subresource = self._parse(path)
-                answer = self._answer(method, plural, key, subresource, content_type, body)
+                answer = self._dispatch(method, plural, key, subresource, content_type, body)
                 if method != "GET":
                     self.log.append((method, plural, key, subresource))
                 return answer
@@ -87,14 +87,14 @@ class ApiServer:
                 status = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure"}
                 return code, {**status, "message": str(error), "reason": REASONS[code], "code": code}
 
-    def _answer(self, method, plural, key, subresource, content_type, body):
-        done = {"kind": "Status", "apiVersion": "v1", "status": "Success", "code": 201}
+    def _dispatch(self, method, plural, key, subresource, content_type, body):
+        success = {"kind": "Status", "apiVersion": "v1", "status": "Success", "code": 201}
         if (method, subresource) == ("POST", "eviction"):
             self._evict(key, body)
-            return 201, done
+            return 201, success
         if (method, subresource) == ("POST", "binding"):
             self._bind(key, body)
-            return 201, done
+            return 201, success
         if method == "POST":
             return 201, self._create(plural, body)
         item = self._find(plural, key)
@@ -176,9 +176,9 @@ class ApiServer:
         if changed["metadata"].get("uid") != item["metadata"].get("uid"):
             raise ApiError(409, "Precondition failed: UID")
         fields = set(item) | set(changed)
-        touched = {name for name in fields if item.get(name) != changed.get(name)}
-        if not touched <= ({"status"} if subresource == "status" else {"metadata", "spec"}):
-            raise ApiError(422, f"{sorted(touched)} cannot be changed here")
+        changed_fields = {name for name in fields if item.get(name) != changed.get(name)}
+        if not changed_fields <= ({"status"} if subresource == "status" else {"metadata", "spec"}):
+            raise ApiError(422, f"{sorted(changed_fields)} cannot be changed here")
         if plural == "resourceclaims":
             self._check_devices(key, item, changed)
         self.objects[plural, key] = changed
@@ -263,7 +263,8 @@ class ApiServer:
             e["resourceClaimName"] for e in item["spec"].get("resourceClaims", ()) if "resourceClaimName" in e
         ]
         names += [e["resourceClaimName"] for e in status.get("resourceClaimStatuses", ())]
-        names += [e["resourceClaimName"] for e in (status.get("extendedResourceClaimStatus"),) if e]
+        if extended := status.get("extendedResourceClaimStatus"):
+            names.append(extended["resourceClaimName"])
         for name in names:
             claim = self._find("resourceclaims", f"{namespace}/{name}")["status"]
             users = {user["uid"] for user in claim.get("reservedFor", ()) if user["resource"] == "pods"}

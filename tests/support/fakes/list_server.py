@@ -197,10 +197,8 @@ class Handler(BaseHTTPRequestHandler):
             return
         kind = next(k for v, k, _ in cluster.served() if v == version and plural(k) == resource)
         items = cluster.of(kind, namespace)
-        start, limit = (
-            int(query.get("continue", "0:").split(":")[0]),
-            int(query.get("limit", len(items) or 1)),
-        )
+        start = int(query.get("continue", "0:").split(":")[0])
+        limit = int(query.get("limit", len(items) or 1))
         meta = {"resourceVersion": "7"}
         if start + limit < len(items):
             meta["continue"] = f"{start + limit}:"

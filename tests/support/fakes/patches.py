@@ -3,7 +3,7 @@
 from copy import deepcopy
 
 JSON_PATCH = "application/json-patch+json"
-KEYS = {"reservedFor": "uid", "conditions": "type"}
+MERGE_KEYS = {"reservedFor": "uid", "conditions": "type"}
 """The merge key of each list; lists of strings are merged as sets."""
 
 
@@ -42,7 +42,7 @@ def json_patch(document, operations):
 def strategic_merge(document, patch):
     """Apply a strategic merge patch.
 
-    Maps are merged field by field, finalizers as a set, and the lists in `KEYS` by their merge key.
+    Maps are merged field by field, finalizers as a set, and the lists in `MERGE_KEYS` by their merge key.
     """
     merged = dict(deepcopy(document))
     for name, value in patch.items():
@@ -51,8 +51,8 @@ def strategic_merge(document, patch):
             merged.pop(name, None)
         elif isinstance(value, dict):
             merged[name] = strategic_merge(old or {}, value)
-        elif name in KEYS:
-            key = KEYS[name]
+        elif name in MERGE_KEYS:
+            key = MERGE_KEYS[name]
             entries = {entry[key]: entry for entry in (*(old or ()), *value)}
             merged[name] = list(entries.values())
         elif name == "finalizers":

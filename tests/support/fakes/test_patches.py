@@ -18,8 +18,11 @@ def claim(*consumers):
     meta = {"name": "c", "namespace": "d", "uid": "u", "finalizers": ["a/b"]}
     spec = {"devices": {}}
     return {
-        **{"apiVersion": "resource.k8s.io/v1beta1", "kind": "ResourceClaim"},
-        **{"metadata": meta, "spec": spec, "status": status},
+        "apiVersion": "resource.k8s.io/v1beta1",
+        "kind": "ResourceClaim",
+        "metadata": meta,
+        "spec": spec,
+        "status": status,
     }
 
 
@@ -35,8 +38,11 @@ def volume(**spec):
 FREE = {"capacity": {"storage": "1Gi"}}
 CLAIM_REF = {"namespace": "d", "name": "c"}
 POD = {
-    **{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p", "namespace": "d"}},
-    **{"spec": {}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}},
+    "apiVersion": "v1",
+    "kind": "Pod",
+    "metadata": {"name": "p", "namespace": "d"},
+    "spec": {},
+    "status": {"conditions": [{"type": "Ready", "status": "True"}]},
 }
 
 
@@ -84,7 +90,7 @@ CASES = [
 
 
 def sorted_lists(value):
-    """Sort lists, whose order a merge does not settle."""
+    """Sort lists, since a merge does not define their order."""
     if isinstance(value, dict):
         return {name: sorted_lists(item) for name, item in value.items() if item != {}}
     return sorted(map(sorted_lists, value), key=json.dumps) if isinstance(value, list) else value

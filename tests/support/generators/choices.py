@@ -2,20 +2,22 @@
 
 
 class Choices:
-    """A source of random choices, and the optional features ("kinds") that one round uses.
+    """A source of random choices, and the optional features that one round uses.
 
-    `shares` maps each kind to the probability that a round uses it.
+    `probabilities` maps each feature to the probability that a round uses it.
     """
 
-    def __init__(self, rng, shares):
+    def __init__(self, rng, probabilities):
         self.rng = rng
-        self.kinds = {kind for kind, share in shares.items() if self.chance(share)}
+        self.features = {
+            feature for feature, probability in probabilities.items() if self.chance(probability)
+        }
 
-    def uses(self, kind):
-        return kind in self.kinds
+    def uses(self, feature):
+        return feature in self.features
 
-    def chance(self, share):
-        return self.rng.random() < share
+    def chance(self, probability):
+        return self.rng.random() < probability
 
     def pick(self, *choices):
         return self.rng.choice(choices)

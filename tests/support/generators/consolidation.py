@@ -27,13 +27,13 @@ def tiny_consolidation(seed):
     """Return the cluster of a seed, and the catalogue of nodes that can be added."""
     rng = Random(f"consolidate/{seed}")
     snapshot = moves_round(seed, waiting=rng.random() < 0.5)
-    nodes = tuple(_sized(item, rng.choice(["s", "l", "l", None])) for item in snapshot.nodes)
+    nodes = tuple(_with_size_label(item, rng.choice(["s", "l", "l", None])) for item in snapshot.nodes)
     groups = [_group(rng, "s", ["1", "2"], [1, 1.5]), _group(rng, "l", ["3", "4"], [2, 2.5, 3.25])]
     catalogue = read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": groups})
     return replace(snapshot, nodes=nodes), catalogue
 
 
-def _sized(item, size):
+def _with_size_label(item, size):
     if size is None:
         return item
     labels = {**item.metadata.labels, "size": size}
@@ -64,7 +64,7 @@ def best_costs(snapshot, catalogue):
     sizes = {item.name: item.metadata.labels.get("size") for item in snapshot.nodes}
     zones = {item.name: item.metadata.labels["topology.kubernetes.io/zone"] for item in snapshot.nodes}
     offers = {offer.group: offer for offer in catalogue.offers}
-    owned = {n: size for n, size in sizes.items() if size and offers[size].zone in ("", zones[n])}
+    group_by_node = {n: size for n, size in sizes.items() if size and offers[size].zone in ("", zones[n])}
     limits = {item.name: item.maximum for item in catalogue.limits}
     provisioning = build_request(
         snapshot, catalogue, apply_changes, MoveOptions(), "", SolveOptions()
@@ -72,7 +72,7 @@ def best_costs(snapshot, catalogue):
     best = None
     for counts in product(range(MAX_NEW_NODES + 1), repeat=len(catalogue.offers)):
         if any(
-            n > _max_new_nodes(offer, limits, owned)
+            n > _max_new_nodes(offer, limits, group_by_node)
             for n, offer in zip(counts, catalogue.offers, strict=True)
         ):
             continue
@@ -84,8 +84,8 @@ def best_costs(snapshot, catalogue):
         )
 
         def costs_of_end_state(state, admitted, cluster=cluster, new_price=new_price, levels=levels):
-            busy = {cluster.node_names[n] for n in state.node_of.tolist() if n >= 0}
-            price = sum(offers[size].price for n, size in owned.items() if n in busy)
+            nodes_in_use = {cluster.node_names[n] for n in state.node_of.tolist() if n >= 0}
+            price = sum(offers[size].price for n, size in group_by_node.items() if n in nodes_in_use)
             placed = [cluster.pods[i].priority for i in admitted]
             return (*(-placed.count(level) for level in levels), new_price + price)
 
@@ -95,10 +95,10 @@ def best_costs(snapshot, catalogue):
     return best
 
 
-def _max_new_nodes(offer, limits, owned):
+def _max_new_nodes(offer, limits, group_by_node):
     """Return how many nodes of an offer can be added to the existing ones."""
     maximum = limits[offer.group]
-    existing = list(owned.values()).count(offer.group)
+    existing = list(group_by_node.values()).count(offer.group)
     return min(offer.stock, MAX_NEW_NODES if maximum is None else max(maximum - existing, 0))
 
 

@@ -42,28 +42,28 @@ TINY = Size(nodes=(1, 2, 2, 3, 4), running=(0, 1, 2, 3), pending=(1, 2, 3, 3, 4,
 MAX_DEVICES = 6
 """The maximum number of devices in a tiny round."""
 
-KINDS = {
+FEATURES = {
     "network": 0.35,
     "models": 0.6,
     "links": 0.6,
     "taints": 0.25,
-    "rules": 0.1,
+    "rules": 0.1,  # DeviceTaintRules
     "partitions": 0.25,
     "shares": 0.25,
     "per device": 0.1,
-    "all": 0.2,
-    "first": 0.45,
+    "all": 0.2,  # allocationMode All
+    "first": 0.45,  # firstAvailable
     "match": 0.4,
     "distinct": 0.2,
     "admin": 0.15,
-    "common": 0.45,
-    "held": 0.5,
-    "idle": 0.35,
+    "common": 0.45,  # claims that several pods use
+    "held": 0.5,  # running pods with devices
+    "idle": 0.35,  # allocated claims that may be deallocated
     "from template": 0.2,
     "extended": 0.2,
     "missing": 0.08,
     "outdated": 0.08,
-    "unguarded": 0.05,
+    "unguarded": 0.05,  # selectors that fail on a missing attribute
 }
 """The share of rounds that use each kind of device or claim."""
 
@@ -106,15 +106,15 @@ def mixed(rng, size, name, *, max_devices=MAX_DEVICES):
 
 
 class _DeviceGenerator(Choices):
-    def __init__(self, rng, bare, max_devices):
-        super().__init__(rng, KINDS)
-        self.base = bare
-        self.remaining = max_devices
+    def __init__(self, rng, base_round, max_devices):
+        super().__init__(rng, FEATURES)
+        self.base = base_round
+        self.devices_left = max_devices
         self.objects = []
-        self.stock = {}
+        self.devices_by_node = {}
         self.free = {}
-        self.recipes = {}
-        self.count = 0
+        self.claims_by_template = {}
+        self.claim_count = 0
 
     def snapshot(self):
         """Add devices to the nodes, then claims to the pods, and return the round."""
@@ -123,12 +123,12 @@ class _DeviceGenerator(Choices):
         if self.uses("extended"):
             self.objects.append(device_class("served", f'device.driver == "{DRIVER}"', serves=GPU))
         for node in self.base.nodes:
-            self._local(node.name)
-        self._network()
+            self._add_local_devices(node.name)
+        self._add_network_devices()
         if self.uses("rules"):
             self.objects.append(taint_rule("rule", "worn", "NoSchedule", device=self.pick("g0", "g1")))
         self.groups = {group.key: group for group in self.base.pod_groups}
-        self.pool = self._common() if self.uses("common") or self.uses("idle") else []
+        self.shared_claims = self._add_shared_claims() if self.uses("common") or self.uses("idle") else []
         pods = tuple(self._pod(pod) for pod in self.base.pods)
         fields = {"pod_groups": tuple(self.groups.values())}
         parts = {field: [] for field in FIELDS.values()}
@@ -139,27 +139,31 @@ class _DeviceGenerator(Choices):
 
     # -- devices --
 
-    def _local(self, node):
-        if self.uses("partitions") and self.remaining >= 3 and self.chance(0.5):
-            self._partitions(node)
+    def _add_local_devices(self, node):
+        if self.uses("partitions") and self.devices_left >= 3 and self.chance(0.5):
+            self._add_partitions(node)
             return
-        number = min(self.remaining, self.pick(0, 1, 2, 2, 3))
-        self.remaining -= number
+        number = min(self.devices_left, self.pick(0, 1, 2, 2, 3))
+        self.devices_left -= number
         devices = [self._device(f"g{k}") for k in range(number)]
         if self.uses("per device") and devices and self.chance(0.6):
-            places = [self.pick({"nodeName": node}, {"nodeName": node}, {"allNodes": True}) for _ in devices]
-            devices = [device | place for device, place in zip(devices, places, strict=True)]
+            locations = [
+                self.pick({"nodeName": node}, {"nodeName": node}, {"allNodes": True}) for _ in devices
+            ]
+            devices = [device | location for device, location in zip(devices, locations, strict=True)]
             self.objects.append(slice_(f"{node}-each", *devices, pool=node, perDeviceNodeSelection=True))
         elif devices:
             self.objects.append(slice_on(node, *devices, of=self.pick(1, 1, 1, 1, 1, 1, 2)))
         if self.uses("outdated") and devices and self.chance(0.5):
             old = gpu("old", model="a", link=0)
             self.objects.append(slice_on(node, old, name=f"{node}-old", generation=0))
-        self.stock[node] = [(node, device) for device in devices if device.get("nodeName", node) == node]
+        self.devices_by_node[node] = [
+            (node, device) for device in devices if device.get("nodeName", node) == node
+        ]
 
-    def _partitions(self, node):
+    def _add_partitions(self, node):
         """Add a card that can be allocated whole or in halves."""
-        self.remaining -= 3
+        self.devices_left -= 3
         takes = {"full": "4", "half-0": "2", "half-1": self.pick("2", "2", "3")}
         devices = [
             self._device(f"{name}", takes={"card": {"memory": amount}}) for name, amount in takes.items()
@@ -170,17 +174,17 @@ class _DeviceGenerator(Choices):
         else:
             self.objects.append(slice_on(node, *devices, of=2))
             self.objects.append(slice_(f"{node}-counters", pool=node, of=2, counters=counters, nodeName=node))
-        self.stock[node] = [(node, device) for device in self.rng.sample(devices, 1)]
+        self.devices_by_node[node] = [(node, device) for device in self.rng.sample(devices, 1)]
 
-    def _network(self):
-        number = min(self.remaining, self.pick(1, 2)) if self.uses("network") else 0
+    def _add_network_devices(self):
+        number = min(self.devices_left, self.pick(1, 2)) if self.uses("network") else 0
         if not number:
             return
-        self.remaining -= number
+        self.devices_left -= number
         devices = [self._device(f"n{k}") for k in range(number)]
         zones = [node.metadata.labels.get(KEYS["zone"]) for node in self.base.nodes]
-        where = self.pick({"nodeSelector": zone(self.pick(*zones) or "z1")}, {"allNodes": True})
-        self.objects.append(slice_("net", *devices, **where))
+        location = self.pick({"nodeSelector": zone(self.pick(*zones) or "z1")}, {"allNodes": True})
+        self.objects.append(slice_("net", *devices, **location))
 
     def _device(self, name, **more):
         fields = {}
@@ -212,7 +216,7 @@ class _DeviceGenerator(Choices):
     # -- requests --
 
     def _claim_spec(self, admin=True):
-        """Choose what a claim asks for: requests and constraints."""
+        """Choose a claim's requests and constraints; `admin` allows requests with adminAccess."""
         requests = [self._request(f"r{k}", admin) for k in range(self.pick(1, 1, 1, 1, 2))]
         fields = {}
         names = [item["name"] for item in requests]
@@ -244,8 +248,8 @@ class _DeviceGenerator(Choices):
         return request(name, *expressions, **request_fields)
 
     def _request_spec(self):
-        fine = "fine" if self.uses("models") else "gpu"
-        request_fields = {"of": self.pick("gpu", "gpu", "gpu", fine)}
+        selective_class = "fine" if self.uses("models") else "gpu"
+        request_fields = {"of": self.pick("gpu", "gpu", "gpu", selective_class)}
         expressions = (
             (self._model(self.pick("a", "a", "b")),) if self.uses("models") and self.chance(0.3) else ()
         )
@@ -261,11 +265,11 @@ class _DeviceGenerator(Choices):
 
     # -- claims that several pods may use --
 
-    def _common(self):
+    def _add_shared_claims(self):
         names = []
         for k in range(self.pick(1, 1, 2)):
             name = f"common-{k}"
-            if self.uses("idle") and self.chance(0.6) and self._idle(name):
+            if self.uses("idle") and self.chance(0.6) and self._add_idle_claim(name):
                 names.append(name)
             elif self.uses("common"):
                 requests, fields = self._claim_spec()
@@ -273,10 +277,10 @@ class _DeviceGenerator(Choices):
                 names.append(name)
         return names
 
-    def _idle(self, name):
+    def _add_idle_claim(self, name):
         """Add an allocated claim that is reserved for a pending pod, a running pod or no pod."""
         node = self.pick(*(node.name for node in self.base.nodes))
-        allocation = self._take(node)
+        allocation = self._take_device(node)
         if allocation is None:
             return False
         pending = [
@@ -289,9 +293,9 @@ class _DeviceGenerator(Choices):
         self.objects.append(claim(name, request("r"), has=[allocation], at=node, users=users))
         return True
 
-    def _take(self, node):
+    def _take_device(self, node):
         """Take a node's next free device, and return it as an entry of `claim(has=...)`, or None."""
-        free = self.free.setdefault(node, list(self.stock.get(node, ())))
+        free = self.free.setdefault(node, list(self.devices_by_node.get(node, ())))
         if not free:
             return None
         pool, device = free.pop()
@@ -313,26 +317,26 @@ class _DeviceGenerator(Choices):
         if pod.spec.node_name:
             return self._running(pod)
         template = pod.name.partition("-")[0]
-        if template not in self.recipes:
-            self.recipes[template] = self._recipe() if self.chance(0.75) else []
+        if template not in self.claims_by_template:
+            self.claims_by_template[template] = self._choose_claims() if self.chance(0.75) else []
         entries, statuses = [], []
-        for k, (source, content) in enumerate(self.recipes[template]):
+        for k, (source, content) in enumerate(self.claims_by_template[template]):
             entry, status = self._entry(pod, f"e{k}", source, content)
             entries.append(entry)
             statuses += status
-        return self._with(pod, entries, statuses)
+        return self._with_claims(pod, entries, statuses)
 
     def _running(self, pod):
-        allocation = self._take(pod.spec.node_name) if self.uses("held") and self.chance(0.6) else None
+        allocation = self._take_device(pod.spec.node_name) if self.uses("held") and self.chance(0.6) else None
         if allocation is None:
             return pod
         name = f"of-{pod.name}"
         self.objects.append(
             claim(name, request("r"), has=[allocation], at=pod.spec.node_name, users=[pod.name])
         )
-        return self._with(pod, [PodResourceClaim(name="e0", resource_claim_name=name)], [])
+        return self._with_claims(pod, [PodResourceClaim(name="e0", resource_claim_name=name)], [])
 
-    def _with(self, pod, entries, statuses):
+    def _with_claims(self, pod, entries, statuses):
         return pod.model_copy(
             update={
                 "spec": pod.spec.model_copy(update={"resource_claims": tuple(entries)}),
@@ -340,15 +344,21 @@ class _DeviceGenerator(Choices):
             }
         )
 
-    def _recipe(self):
+    def _choose_claims(self):
         """Choose the claims of a pod; all copies of its template get the same."""
-        sources = (
-            ["own"] * 3 + ["common"] * 2 * bool(self.pool) + ["from template"] * self.uses("from template")
-        )
-        sources += ["group"] * 2 if self.groups else []
+        # Repeated entries are more likely. "own" is a claim that only this pod uses.
+        sources = ["own"] * 3
+        if self.shared_claims:
+            sources += ["common"] * 2
+        if self.uses("from template"):
+            sources.append("from template")
+        if self.groups:
+            sources += ["group"] * 2
         entries = []
         for source in (self.pick(*sources) for _ in range(self.pick(1, 1, 1, 1, 2))):
-            entries.append((source, self.pick(*self.pool) if source == "common" else self._claim_spec()))
+            entries.append(
+                (source, self.pick(*self.shared_claims) if source == "common" else self._claim_spec())
+            )
         return entries
 
     def _entry(self, pod, entry, source, content):
@@ -358,10 +368,10 @@ class _DeviceGenerator(Choices):
         reference = pod.spec.scheduling_group
         group = self.groups.get(f"{pod.namespace}/{reference.pod_group_name}") if reference else None
         if source == "group" and group is not None:
-            return self._of_group(group, entry, content)
+            return self._group_claim_entry(group, entry, content)
         requests, fields = content
-        self.count += 1
-        name = f"own-{self.count}"
+        self.claim_count += 1
+        name = f"own-{self.claim_count}"
         if not (self.uses("missing") and self.chance(0.3)):
             owner = pod.name if source == "from template" else None
             self.objects.append(claim(name, *requests, owner=owner, **fields))
@@ -370,7 +380,7 @@ class _DeviceGenerator(Choices):
             return template_entry, [PodResourceClaimStatus(name=entry, resource_claim_name=name)]
         return PodResourceClaim(name=entry, resource_claim_name=name), []
 
-    def _of_group(self, group, entry, content):
+    def _group_claim_entry(self, group, entry, content):
         """Return an entry for a claim of the pod's group, which all members share."""
         name = f"of-{group.name}-{entry}"
         item = PodResourceClaim(name=entry, resource_claim_name=name)

@@ -14,8 +14,17 @@ from support.generators.guards import guard_round
 from support.generators.rounds import TINY, generate
 from support.generators.whole_groups import whole_group_round
 
-NUMBERS = (None, None, 0, 1, 1, 2)
-NAMED = ("app=x", "app=y", "app in (x, y)", "tier=front", "!app", "default:app=x", "other:", "default:tier")
+LIMIT_VALUES = (None, None, 0, 1, 1, 2)
+PROTECTED_SELECTORS = (
+    "app=x",
+    "app=y",
+    "app in (x, y)",
+    "tier=front",
+    "!app",
+    "default:app=x",
+    "other:",
+    "default:tier",
+)
 
 
 def tiny_limits(seed):
@@ -31,5 +40,9 @@ def limited(rng, name):
     make = rng.choice(
         (guard_round, guard_round, whole_group_round, lambda rng, name: generate(rng, TINY, name))
     )
-    never = tuple(PodSelector.parse(text) for text in rng.sample(NAMED, rng.choice((0, 0, 1, 1, 2))))
-    return replace(make(rng, name), limits=EvictionLimits(rng.choice(NUMBERS), rng.choice(NUMBERS), never))
+    protected = tuple(
+        PodSelector.parse(text) for text in rng.sample(PROTECTED_SELECTORS, rng.choice((0, 0, 1, 1, 2)))
+    )
+    return replace(
+        make(rng, name), limits=EvictionLimits(rng.choice(LIMIT_VALUES), rng.choice(LIMIT_VALUES), protected)
+    )

@@ -23,7 +23,7 @@ from support.generators.choices import Choices
 from support.generators.groups import BLOCK, RACK, ROW, TINY
 from support.generators.rounds import SMALL, generate
 
-KINDS = {
+FEATURES = {
     "gang": 0.8,
     "middle": 0.5,
     "two roots": 0.2,
@@ -59,15 +59,15 @@ def tree_round(rng, size, name):
 class TreeGenerator(Choices):
     """Puts pods of a round in trees of groups, and nodes in racks in blocks."""
 
-    def __init__(self, rng, bare):
-        super().__init__(rng, KINDS)
-        self.base = bare
+    def __init__(self, rng, base_round):
+        super().__init__(rng, FEATURES)
+        self.base = base_round
 
     def snapshot(self):
         """Return the round with its trees."""
         self.leaves = ["w", "x", "y", "z"][: self.pick(2, 2, 3, 4)]
-        self.count = dict.fromkeys(self.leaves, 0)
-        self.level = self.pick(0, 1, 5)
+        self.member_counts = dict.fromkeys(self.leaves, 0)
+        self.priority = self.pick(0, 1, 5)
         pods = tuple(self._pod(pod) for pod in self.base.pods)
         return replace(
             self.base,
@@ -95,13 +95,14 @@ class TreeGenerator(Choices):
         if self.chance(0.15):
             return pod
         name = self.pick(*self.leaves)
-        self.count[name] += 1
+        self.member_counts[name] += 1
         change = {"scheduling_group": PodSchedulingGroup(pod_group_name=name)}
         if not pod.spec.node_name and not (self.uses("mixed priorities") and self.chance(0.3)):
-            change["priority"] = self.level
+            change["priority"] = self.priority
         return pod.model_copy(update={"spec": pod.spec.model_copy(update=change)})
 
     def _policy(self, maximum):
+        """Return a gang's minimum, usually at most `maximum`, or None for the basic policy."""
         if self.uses("gang") and self.chance(0.8):
             return max(1, maximum - self.pick(0, 0, 0, 1, 1, 2, -1))
         return None
@@ -110,23 +111,25 @@ class TreeGenerator(Choices):
         return [self.pick(*choices)] if self.uses("topology") and self.chance(0.6) else []
 
     def _groups(self):
-        self.parents = ["root", "other"] if self.uses("two roots") else ["root"]
-        self.middles = {"left": self.pick(*self.parents), "right": "root"} if self.uses("middle") else {}
-        self.children = dict.fromkeys([*self.parents, *self.middles], 0)
-        for parent in self.middles.values():
-            self.children[parent] += 1
+        self.roots = ["root", "other"] if self.uses("two roots") else ["root"]
+        self.intermediate_parents = (
+            {"left": self.pick(*self.roots), "right": "root"} if self.uses("middle") else {}
+        )
+        self.child_counts = dict.fromkeys([*self.roots, *self.intermediate_parents], 0)
+        for parent in self.intermediate_parents.values():
+            self.child_counts[parent] += 1
         names = [*self.leaves, *(["nobody"] if self.uses("empty child") else [])]
         for name in names:
-            parent = self.pick(*self.parents, *self.middles, *self.middles)
+            parent = self.pick(*self.roots, *self.intermediate_parents, *self.intermediate_parents)
             if self.uses("outside") and self.chance(0.3):
                 parent = None
             else:
-                self.children[parent] += 1
-            min_count = self._policy(self.count.get(name, 1))
+                self.child_counts[parent] += 1
+            min_count = self._policy(self.member_counts.get(name, 1))
             yield group(name, *self._keys(RACK, RACK, BLOCK, ROW), gang=min_count, parent=parent)
 
     def _composites(self):
-        for name in (*self.parents, *self.middles):
+        for name in (*self.roots, *self.intermediate_parents):
             keys = self._keys(BLOCK, BLOCK, RACK, ROW)
-            min_count = self._policy(self.children[name])
-            yield composite(name, *keys, gang=min_count, parent=self.middles.get(name))
+            min_count = self._policy(self.child_counts[name])
+            yield composite(name, *keys, gang=min_count, parent=self.intermediate_parents.get(name))

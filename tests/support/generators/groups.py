@@ -25,7 +25,7 @@ RACK, BLOCK, ROW = "rack", "block", "row"
 
 TINY = Size(nodes=(2, 3, 4, 4), running=(0, 1, 2, 3, 4), pending=(2, 3, 4, 5, 6), apps=2, cores=4)
 
-KINDS = {
+FEATURES = {
     "gang": 0.75,
     "topology": 0.75,
     "nested": 0.3,
@@ -63,17 +63,17 @@ def group_round(rng, size, name):
 class GroupGenerator(Choices):
     """Puts pods of a round in groups, and nodes in racks."""
 
-    def __init__(self, rng, bare):
-        super().__init__(rng, KINDS)
-        self.base = bare
+    def __init__(self, rng, base_round):
+        super().__init__(rng, FEATURES)
+        self.base = base_round
 
     def snapshot(self):
         """Return the round with its groups."""
         self.names = ["g", "h"][: self.pick(1, 2, 2)]
         self.replicas = self.uses("replicas")
-        self.levels = {}
-        self.chosen = {}
-        self.count = dict.fromkeys(self.names, 0)
+        self.priority_by_group = {}
+        self.group_by_template = {}
+        self.member_counts = dict.fromkeys(self.names, 0)
         pods = tuple(self._pod(pod) for pod in self.base.pods)
         specs = {
             name: self._rules(name) for name in self.names if not (self.uses("waiting") and self.chance(0.3))
@@ -102,7 +102,7 @@ class GroupGenerator(Choices):
         name = self._group_of(pod)
         if name is None:
             return pod
-        self.count[name] += 1
+        self.member_counts[name] += 1
         if self.replicas:
             replica = self.pick("0", "0", "1")
             change = {
@@ -111,7 +111,7 @@ class GroupGenerator(Choices):
         else:
             change = {"scheduling_group": PodSchedulingGroup(pod_group_name=name)}
         if self.uses("one priority") and not pod.spec.node_name:
-            change["priority"] = self.levels.setdefault(name, pod.spec.priority or 0)
+            change["priority"] = self.priority_by_group.setdefault(name, pod.spec.priority or 0)
         return pod.model_copy(update={"spec": pod.spec.model_copy(update=change)})
 
     def _group_of(self, pod):
@@ -124,17 +124,17 @@ class GroupGenerator(Choices):
         if gated:
             return self.pick(*self.names) if self.uses("gated") else None
         template = pod.name.partition("-")[0]
-        if template not in self.chosen:
-            self.chosen[template] = self.pick(*self.names) if self.chance(0.85) else None
-        if self.chosen[template] is not None and self.chance(0.1):
+        if template not in self.group_by_template:
+            self.group_by_template[template] = self.pick(*self.names) if self.chance(0.85) else None
+        if self.group_by_template[template] is not None and self.chance(0.1):
             return self.pick(None, *self.names)
-        return self.chosen[template]
+        return self.group_by_template[template]
 
     def _rules(self, name):
         """Return the spec fields for a group's policy and constraints."""
         spec = {}
         if self.uses("gang") and self.chance(0.8):
-            min_count = self.count[name] - self.pick(0, 0, 0, 1, 1, 2, 3, -1)
+            min_count = self.member_counts[name] - self.pick(0, 0, 0, 1, 1, 2, 3, -1)
             spec["schedulingPolicy"] = {"gang": {"minCount": max(1, min_count)}}
         else:
             desired = self.pick(1, 2, 3, 4, 6) if self.uses("desired") else None
@@ -159,7 +159,8 @@ def tiny_equivalent_gangs(seed):
     nodes = [node(f"n{k}", cpu=cpu, memory="4Gi").label(rack=f"r{k // 2}") for k, cpu in enumerate(cores)]
     hosts = rng.sample(range(4), rng.randint(0, 2))
     running = [pod(f"v{k}").req(cpu="1").priority(rng.choice((0, 5))).on(f"n{k}") for k in hosts]
-    names, cpus = "ghi"[: 3 - bool(running)], rng.choice(("11", "11", "12", "22"))
+    names = "gh" if running else "ghi"
+    cpus = rng.choice(("11", "11", "12", "22"))  # the requests of each gang's two members
     members = [
         pod(f"{name}{k}").req(cpu=cpu, memory=memory).priority(10).member(name)
         for name, memory in zip(names, rng.choices(("100Mi", "1Gi", "1Gi", "3Gi"), k=3), strict=False)

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 from support.builders.core import budget, cluster, group, node, pod
 
-LEVELS = (10, 20, 30)
+PRIORITIES = (10, 20, 30)
 GUARDS = (None, None, 15, 20, 25, 30, 30, 35)
 SHAPES = ("plain", "plain", "gang", "spread")
 
@@ -35,8 +35,8 @@ def guard_round(rng, name):
     racks = {n: rng.choice(("r1", "r1", "r2")) for n in names}
     nodes = [node(n, zone=racks[n], cpu=str(cores[n])).label(rack=racks[n]) for n in names]
     running = _running(rng, cores)
-    levels = rng.sample(LEVELS, rng.choice((2, 2, 3)))
-    pending, groups = _pending(rng, levels, names, shape)
+    priorities = rng.sample(PRIORITIES, rng.choice((2, 2, 3)))
+    pending, groups = _pending(rng, priorities, names, shape)
     budgets = [
         _maybe_disrupted(rng, budget(f"b{k}", labels, allowed=rng.choice((0, 0, 0, 1, 1, 2))), running)
         for k, labels in enumerate(
@@ -58,11 +58,11 @@ def _running(rng, cores):
     return rng.sample(pods, min(len(pods), 5))
 
 
-def _pending(rng, levels, names, shape):
+def _pending(rng, priorities, names, shape):
     pods = []
     for k in range(rng.choice((2, 3, 3, 4))):
         item = pod(f"p{k}").label(app=rng.choice("xyz")).req(cpu=rng.choice(("1", "1", "1", "2")))
-        item = item.priority(levels[k % len(levels)]).created(rng.randint(1, 9))
+        item = item.priority(priorities[k % len(priorities)]).created(rng.randint(1, 9))
         if rng.random() < 0.15:
             item = item.never()
         if rng.random() < 0.3:
@@ -73,7 +73,8 @@ def _pending(rng, levels, names, shape):
     if shape != "gang":
         return pods, []
     members = [
-        pod(f"m{k}").label(app="m").req(cpu="1").priority(rng.choice(levels)).member("g") for k in range(2)
+        pod(f"m{k}").label(app="m").req(cpu="1").priority(rng.choice(priorities)).member("g")
+        for k in range(2)
     ]
     return [*pods[:3], *members], [group("g", *rng.choice(((), ("rack",))), gang=2)]
 

@@ -4,6 +4,7 @@ Each takes the documents of a round and a `random.Random`, and returns new docum
 `from_documents` convert between a snapshot and its documents.
 """
 
+import math
 from copy import deepcopy
 from fractions import Fraction
 
@@ -13,14 +14,14 @@ from kubestow.instances.manifests import snapshot_of
 from kubestow.models.kubernetes.quantity import parse_quantity
 from support.builders.core import NOW, manifest
 
-SCALED = ("cpu", "memory", "ephemeral-storage")
+SCALED_RESOURCES = ("cpu", "memory", "ephemeral-storage")
 FACTOR = 1_000_003
 """The scale factor of all amounts; a prime, so that no other factor divides it out."""
 
 ZONE_SEPARATOR = "__"
 """Separates the zones in a volume's label."""
 
-NOT_WHEN_BOUND = ("resourceClaims", "schedulingGates")
+PENDING_ONLY_FIELDS = ("resourceClaims", "schedulingGates")
 
 TOP_PRIORITY = 2_000_000_000
 """A priority above all others. A running pod with this priority is never a victim, and adds no tier."""
@@ -53,8 +54,10 @@ def renamed(documents, rng):
     numbers = rng.sample(range(1000), len(tokens))
     names = {token: f"x{number:03}" for token, number in zip(tokens, numbers, strict=True)}
     for document in documents:
+        if document["kind"] != "Pod":
+            continue
         # The name of an ephemeral volume's claim contains the pod's name.
-        for volume in document["spec"].get("volumes", ()) if document["kind"] == "Pod" else ():
+        for volume in document["spec"].get("volumes", ()):
             pod, volume_name = document["metadata"]["name"], volume["name"]
             names[f"{pod}-{volume_name}"] = f"{names[pod]}-{volume_name}"
     return _replaced(documents, names)
@@ -101,12 +104,12 @@ def scaled(documents, rng):
     return copies
 
 
-def _scale(amounts, more):
-    for name in SCALED:
+def _scale(amounts, remainder):
+    for name in SCALED_RESOURCES:
         if name in amounts:
             unit = Fraction(1, 1000) if name == "cpu" else 1
             units = parse_quantity(str(amounts[name])) / unit
-            total = (-(-units // 1)) * FACTOR + more()
+            total = math.ceil(units) * FACTOR + remainder()
             amounts[name] = f"{total}m" if name == "cpu" else str(total)
 
 
@@ -116,7 +119,7 @@ def _scale(amounts, more):
 def padded(documents, rng):
     """Add irrelevant objects: a node that accepts no pod, finished pods, a namespace and an unknown kind."""
     pods = [item for item in documents if item["kind"] == "Pod"]
-    useless = [
+    extra_objects = [
         {
             "apiVersion": "v1",
             "kind": "Node",
@@ -135,15 +138,15 @@ def padded(documents, rng):
     ]
     for k, item in enumerate(rng.sample(pods, min(3, len(pods)))):
         meta = {**item["metadata"], "name": f"finished-{k}"}
-        spec = {name: value for name, value in item["spec"].items() if name not in NOT_WHEN_BOUND}
+        spec = {name: value for name, value in item["spec"].items() if name not in PENDING_ONLY_FIELDS}
         spec["nodeName"] = item["spec"].get("nodeName", "useless")
         status = {"phase": rng.choice(["Succeeded", "Failed"])}
-        useless.append({**item, "metadata": meta, "spec": spec, "status": status})
-    return shuffled([*documents, *useless], rng)
+        extra_objects.append({**item, "metadata": meta, "spec": spec, "status": status})
+    return shuffled([*documents, *extra_objects], rng)
 
 
 def _running_pod(namespace, pod):
-    """Return a pod that runs on the node `useless`, in the given namespace."""
+    """Return a pod that runs on the node `extra_objects`, in the given namespace."""
     return {
         "apiVersion": "v1",
         "kind": "Pod",

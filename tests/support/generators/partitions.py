@@ -18,9 +18,8 @@ def _slices(rng, name):
         for k in range(rng.choice([2, 3, 4]))
     ]
     counters = {"card": {"memory": rng.choice("344")}}
-    return slice_on(name, *devices, of=2), slice_(
-        f"{name}-n", pool=name, of=2, counters=counters, nodeName=name
-    )
+    counter_slice = slice_(f"{name}-n", pool=name, of=2, counters=counters, nodeName=name)
+    return slice_on(name, *devices, of=2), counter_slice
 
 
 def partitioned_objects(seed):

@@ -33,7 +33,7 @@ CONFIG_KEYS = {
     "reserve": "reserve",
     "pre_bind": "preBind",
 }
-BOUND = {"DynamicResources": ("reserve", "preBind")}
+DISABLED_WITH_FILTER = {"DynamicResources": ("reserve", "preBind")}
 
 GENERATORS = (tiny, tiny_groups, tiny_devices, tiny_mixed, tiny_volumes)
 
@@ -50,8 +50,8 @@ def tiny_gated(seed):
     snapshot = rng.choice(GENERATORS)(seed)
     if rng.random() < 0.3:
         snapshot = profiled(rng, snapshot)
-    off = rng.sample(sorted(KNOWN_GATES), rng.choice((1, 1, 2, 3, 6, 12)))
-    return replace(snapshot, feature_gates=FeatureGates(frozenset(off)))
+    disabled_gates = rng.sample(sorted(KNOWN_GATES), rng.choice((1, 1, 2, 3, 6, 12)))
+    return replace(snapshot, feature_gates=FeatureGates(frozenset(disabled_gates)))
 
 
 def profiled(rng, snapshot):
@@ -61,38 +61,40 @@ def profiled(rng, snapshot):
     if len(names) > 1 and rng.random() < 0.4:
         profiles[0] = {"schedulerName": names[0]}
     configuration = KubeSchedulerConfiguration.model_validate({"profiles": profiles})
-    chosen = {}
+    scheduler_by_group = {}
 
-    def scheduled(item):
+    def with_scheduler(item):
         """Choose a pod's scheduler. A group's members mostly share one, since its cycle fails otherwise."""
         if item.spec.scheduler_name != "default-scheduler":
             return item
         name = rng.choice(names)
         group = item.spec.scheduling_group
         if group is not None and rng.random() < 0.95:
-            name = chosen.setdefault((item.namespace, group.pod_group_name), name)
+            name = scheduler_by_group.setdefault((item.namespace, group.pod_group_name), name)
         spec = item.spec.model_copy(update={"scheduler_name": name})
         return item.model_copy(update={"spec": spec})
 
-    pods = tuple(map(scheduled, snapshot.pods))
+    pods = tuple(map(with_scheduler, snapshot.pods))
     return replace(snapshot, pods=pods, configuration=configuration, name=f"{snapshot.name}-profiled")
 
 
 def _profile(rng, name):
     plugins = {}
     for _ in range(rng.choice((1, 1, 2, 2, 3))):
-        _switch(rng, plugins)
+        _change_plugins(rng, plugins)
     profile = {"schedulerName": name, "plugins": plugins}
     if rng.random() < 0.4:
         profile["pluginConfig"] = _arguments(rng)
     return profile
 
 
-def _switch(rng, plugins):
-    def off(point, plugin):
+def _change_plugins(rng, plugins):
+    """Make one random change to a profile's `plugins`."""
+
+    def disable(point, plugin):
         plugins.setdefault(point, {}).setdefault("disabled", []).append({"name": plugin})
 
-    def on(point, plugin):
+    def enable(point, plugin):
         enabled = plugins.setdefault(point, {}).setdefault("enabled", [])
         if {"name": plugin} not in enabled:
             enabled.append({"name": plugin})
@@ -100,33 +102,34 @@ def _switch(rng, plugins):
     kind = rng.randrange(10)
     plugin = rng.choice(FILTERS if rng.random() < 0.8 else PLUGINS)
     if kind < 4:
-        off("multiPoint", plugin)
+        disable("multiPoint", plugin)
     elif kind < 7:
         points = [point for point in ENTRIES[plugin].points if point in CONFIG_KEYS]
         weight = [5 if point == "filter" else 1 for point in sorted(points)]
         [point] = rng.choices(sorted(points), weight)
-        for config_key in (
-            {CONFIG_KEYS[point], *BOUND.get(plugin, ())} if point == "filter" else {CONFIG_KEYS[point]}
-        ):
-            off(config_key, plugin)
+        config_keys = {CONFIG_KEYS[point]}
+        if point == "filter":
+            config_keys.update(DISABLED_WITH_FILTER.get(plugin, ()))
+        for config_key in config_keys:
+            disable(config_key, plugin)
     elif kind == 7:
         point = rng.choice(("filter", "postFilter", "score", "preBind", "reserve"))
-        off(point, "*")
+        disable(point, "*")
         if point == "score":
-            off("preScore", "*")
+            disable("preScore", "*")
         if point == "filter":
             for enabled_plugin in rng.sample(FILTERS, rng.randint(0, 6)):
-                on("filter", enabled_plugin)
+                enable("filter", enabled_plugin)
     elif kind == 8:
-        off("multiPoint", "*")
+        disable("multiPoint", "*")
         for enabled_plugin in (
             "PrioritySort",
             "DefaultBinder",
             *rng.sample(PLUGINS, rng.randint(4, len(PLUGINS))),
         ):
-            on("multiPoint", enabled_plugin)
+            enable("multiPoint", enabled_plugin)
     else:
-        on("filter", plugin if plugin in FILTERS else "NodeName")
+        enable("filter", plugin if plugin in FILTERS else "NodeName")
 
 
 def _arguments(rng):

@@ -27,7 +27,7 @@ from support.generators.choices import Choices
 from support.oracle.exhaustive import best_plan
 
 ZONE = "topology.kubernetes.io/zone"
-SHARES = {
+FEATURES = {
     "spread": 0.5,
     "affinity": 0.3,
     "daemons": 0.3,
@@ -52,7 +52,7 @@ class PurchaseRound:
 
 def tiny_purchase(seed):
     """Return the round of a seed."""
-    draw = Choices(Random(seed), SHARES)
+    draw = Choices(Random(seed), FEATURES)
     existing = [
         node(f"here-{k}", cpu=draw.pick("1", "2"), zone=draw.pick("a", "b"))
         for k in range(draw.pick(0, 1, 2))
@@ -63,16 +63,16 @@ def tiny_purchase(seed):
         if draw.chance(0.4)
     ]
     pending = [_pending_pod(draw, k) for k in range(draw.pick(1, 2, 3, 3, 4))]
-    more = []
+    other_objects = []
     if draw.uses("gang"):
         keys = draw.pick((), ("zone",))
-        more.append(group("g", *keys, gang=draw.pick(2, 2, 3)))
+        other_objects.append(group("g", *keys, gang=draw.pick(2, 2, 3)))
         pending = [item.member("g") if draw.chance(0.7) else item for item in pending]
     if draw.uses("devices"):
         users = [k for k in range(len(pending)) if draw.chance(0.6)]
-        more += [device_class("gpu"), *(claim(f"c{k}", request("r")) for k in users)]
+        other_objects += [device_class("gpu"), *(claim(f"c{k}", request("r")) for k in users)]
         pending = [_using(item, f"c{k}") if k in users else item for k, item in enumerate(pending)]
-    snapshot = cluster(*existing, *running, *pending, *more, name=f"purchase-{seed}")
+    snapshot = cluster(*existing, *running, *pending, *other_objects, name=f"purchase-{seed}")
     if draw.uses("daemons"):
         snapshot = replace(snapshot, daemon_sets=(_daemons(draw),))
     return PurchaseRound(

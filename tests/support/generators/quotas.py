@@ -43,8 +43,8 @@ def kueue_job(name, queue, count=1, cpu=1, priority=0, on=(), flavor="any", crea
             "resourceUsage": {"cpu": str(cpu * len(on))},
         }
         item["status"] = {"admission": {"clusterQueue": queue, "podSetAssignments": [assignment]}}
-    marks = {KUEUE + "workload": name}
-    return [item, *(cpu_pod(f"{name}-{k}", cpu, node, annotations=marks) for k, node in enumerate(on))]
+    annotations = {KUEUE + "workload": name}
+    return [item, *(cpu_pod(f"{name}-{k}", cpu, node, annotations=annotations) for k, node in enumerate(on))]
 
 
 def kai_queue(name, limit=-1, quota=-1, parent=None):
@@ -55,13 +55,13 @@ def kai_queue(name, limit=-1, quota=-1, parent=None):
 
 
 def kai_job(name, queue, count=1, cpu=1, priority=0, on=(), minimum=None):
-    marks, spec = {"pod-group-name": name}, {"schedulerName": "kai-scheduler", "priority": priority}
+    annotations, spec = {"pod-group-name": name}, {"schedulerName": "kai-scheduler", "priority": priority}
     return [
         obj(
             "scheduling.run.ai/v2alpha2", "PodGroup", name, queue=queue, minMember=minimum or len(on) or count
         ),
         *(
-            cpu_pod(f"{name}-{k}", cpu, node, annotations=marks, **spec)
+            cpu_pod(f"{name}-{k}", cpu, node, annotations=annotations, **spec)
             for k, node in enumerate(on or [None] * count)
         ),
     ]

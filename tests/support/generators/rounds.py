@@ -52,14 +52,14 @@ FAMILIES = {
     "budgets": 0.6,
     "guards": 0.25,
     "terminating": 0.25,
-    "never": 0.15,
+    "never": 0.15,  # preemptionPolicy Never
     "memory": 0.15,
     "extended": 0.1,
-    "slots": 0.25,
+    "slots": 0.25,  # nodes that allow few pods
     "unlabelled": 0.25,
     "namespaces": 0.15,
-    "waiting": 0.15,
-    "lopsided": 0.2,
+    "waiting": 0.15,  # gated pods, and pods of another scheduler
+    "lopsided": 0.2,  # one large node and several small ones
     "soft constraints": 0.15,
 }
 """The share of rounds that use each family."""
@@ -75,12 +75,12 @@ def small(seed):
     return generate(Random(seed), SMALL, f"small-{seed}")
 
 
-def _steered(size, name):
+def _strategy(size, name):
     return st.randoms(use_true_random=False).map(lambda rng: generate(rng, size, name))
 
 
-tiny_rounds = _steered(TINY, "tiny")
-small_rounds = _steered(SMALL, "small")
+tiny_rounds = _strategy(TINY, "tiny")
+small_rounds = _strategy(SMALL, "small")
 
 
 def generate(rng, size, name, *, frequency=1.0):
@@ -95,17 +95,19 @@ class _Generator:
     def __init__(self, rng, size, frequency):
         self.rng = rng
         self.size = size
-        self.families = {family for family, share in FAMILIES.items() if self.chance(share * frequency)}
-        self.levels = sorted(rng.sample((-5, 0, 10, 100), rng.randint(1, 3)))
-        self.low = (-10, -10, *self.levels) if self.chance(0.7) else self.levels
+        self.families = {
+            family for family, probability in FAMILIES.items() if self.chance(probability * frequency)
+        }
+        self.priorities = sorted(rng.sample((-5, 0, 10, 100), rng.randint(1, 3)))
+        self.running_priorities = (-10, -10, *self.priorities) if self.chance(0.7) else self.priorities
         self.cores = self.pick(2, size.cores)
         self.apps = rng.sample(APPS, rng.randint(1, size.apps))
 
     def uses(self, family):
         return family in self.families
 
-    def chance(self, share):
-        return self.rng.random() < share
+    def chance(self, probability):
+        return self.rng.random() < probability
 
     def pick(self, *choices):
         return self.rng.choice(choices)
@@ -114,8 +116,8 @@ class _Generator:
         nodes = self._nodes()
         running = self._running()
         pending = self._pending()
-        spaces = [namespace("other", team="blue")] if self.uses("namespaces") else []
-        return cluster(nodes, running, pending, self._budgets(), spaces, name=name)
+        namespace_objects = [namespace("other", team="blue")] if self.uses("namespaces") else []
+        return cluster(nodes, running, pending, self._budgets(), namespace_objects, name=name)
 
     # -- nodes --
 
@@ -162,7 +164,7 @@ class _Generator:
             free_capacity[0] -= milli
             free_capacity[1] -= 1
             item = self._labelled(f"v{k}").on(name).started(self.rng.randint(1, 9))
-            item = item.priority(self.pick(*self.low))
+            item = item.priority(self.pick(*self.running_priorities))
             if milli:
                 item = item.req(cpu=f"{milli}m")
             if self.uses("guards") and self.chance(0.5):
@@ -196,7 +198,7 @@ class _Generator:
         return builders
 
     def _template(self):
-        item = self._labelled("p").priority(self.pick(*self.levels, self.levels[-1]))
+        item = self._labelled("p").priority(self.pick(*self.priorities, self.priorities[-1]))
         if self.chance(0.85):
             item = item.req(cpu=f"{self.pick(500, 1000, 1000, 1500, 2000)}m")
         if self.uses("memory"):
@@ -233,12 +235,12 @@ class _Generator:
         if change == 2 and spread:
             return base.changed(lambda d: d["spec"].pop("topologySpreadConstraints"))
         if change == 3:
-            return base.priority(self.pick(*self.levels))
+            return base.priority(self.pick(*self.priorities))
         return base.req(cpu="1")
 
     def _labelled(self, name):
-        space = "other" if self.uses("namespaces") and self.chance(0.3) else "default"
-        item = pod(name, namespace=space)
+        pod_namespace = "other" if self.uses("namespaces") and self.chance(0.3) else "default"
+        item = pod(name, namespace=pod_namespace)
         if self.chance(0.92):
             item = item.label(app=self.pick(*self.apps), tier=self.pick("front", "back"))
         return item
@@ -261,6 +263,7 @@ class _Generator:
 
     def _spread(self, item, name):
         labels = {"app": self.pick(*self.apps)}
+        # "own" selects the pod's own labels, "nothing" is no selector, and "anything" an empty one.
         select = self.pick("own", "own", "own", "own", "app", "app", "tier", "nothing", "anything")
         criteria = ()
         if self.uses("fallback") and self.chance(0.7):
@@ -278,9 +281,9 @@ class _Generator:
             "node_taints": self.pick("Ignore", "Ignore", "Honor"),
             "fallback": criteria,
         }
-        chosen = {"app": labels, "tier": {"tier": "front"}, "nothing": None, "anything": {}}
+        selectors = {"app": labels, "tier": {"tier": "front"}, "nothing": None, "anything": {}}
         if select != "own":
-            fields["select"] = chosen[select]
+            fields["select"] = selectors[select]
         elif self.chance(0.1):
             fields |= {"select": labels, "match_label_keys": ("tier",)}
         return item.spread(name, **fields)

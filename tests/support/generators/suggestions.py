@@ -56,15 +56,17 @@ def suggestion_question(seed, max_series=4):
     subject, equivalent = rng.choice(subjects)
     options = SuggestOptions(others_may_wait=rng.random() < 0.4, costs=StepCosts(max_skew=2, budget=1))
 
-    def few(menu):
+    def reduce_menu(menu):
         names = sorted(menu.series)
         chosen = set(rng.sample(names, min(max_series, len(names))))
         return Menu(tuple(step for step in menu.steps if step.series in chosen))
 
-    return question_of(snapshot, before, subject, equivalent, options, OPTIONS, apply_changes, 60.0, few)
+    return question_of(
+        snapshot, before, subject, equivalent, options, OPTIONS, apply_changes, 60.0, reduce_menu
+    )
 
 
-def sets_of(menu):
+def step_sets(menu):
     """Return every set of steps that has at most one step of each series, cheapest first."""
     by_series = [[None, *(s for s in menu.steps if s.series == name)] for name in menu.series]
     chosen = [tuple(step for step in each if step is not None) for each in product(*by_series)]
@@ -85,12 +87,12 @@ def helps(question, steps):
     )
 
 
-def faults(question):
+def answer_errors(question):
     """Return the errors that an exhaustive search finds in the answer, and the answer's kind."""
     question.run(lambda *_: None)
     answer, errors = question.answer(), []
     cheapest = None
-    for steps in sets_of(question.menu):
+    for steps in step_sets(question.menu):
         cost = sum(step.cost for step in steps)
         if cheapest is not None and cost > cheapest:
             break

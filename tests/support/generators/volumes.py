@@ -24,14 +24,14 @@ from support.builders.storage import (
     claim,
     csi_driver,
     csi_node,
-    free,
+    storage_capacity,
     storage_class,
     volume,
 )
 from support.generators.choices import Choices
 from support.generators.rounds import SMALL, TINY, ZONES, generate
 
-KINDS = {
+FEATURES = {
     "static": 0.7,
     "provisioned": 0.4,
     "bound": 0.5,
@@ -67,23 +67,23 @@ def volume_round(rng, size, name):
 
 
 class _VolumeGenerator(Choices):
-    def __init__(self, rng, bare):
-        super().__init__(rng, KINDS)
-        self.base = bare
-        self.nodes = [node.name for node in bare.nodes]
+    def __init__(self, rng, base_round):
+        super().__init__(rng, FEATURES)
+        self.base = base_round
+        self.nodes = [node.name for node in base_round.nodes]
         self.storage = [WAIT, MAKE, NOW, storage_class("both", zones=self.pick(None, ZONES[:1], ZONES[1:]))]
-        self.recipes = {}
-        self.count = 0
+        self.volumes_by_template = {}
+        self.claim_count = 0
 
     def snapshot(self):
         """Give every pod its volumes, then add the CSINodes and storage capacities."""
-        self.pool = [f"shared-{k}" for k in range(self.rng.randint(1, 2))]
-        for space in ("default", "other"):
-            for name in self.pool:
-                self._pooled(name, space)
+        self.shared_claims = [f"shared-{k}" for k in range(self.rng.randint(1, 2))]
+        for namespace in ("default", "other"):
+            for name in self.shared_claims:
+                self._add_shared_claim(name, namespace)
         pods = tuple(self._pod(pod) for pod in self.base.pods)
-        self._free_volumes()
-        self._nodes()
+        self._add_unbound_volumes()
+        self._add_limits_and_capacities()
         parts = {field: [] for field in FIELDS.values()}
         for item in self.storage:
             parts[FIELDS[type(item)]].append(item)
@@ -92,59 +92,64 @@ class _VolumeGenerator(Choices):
 
     # -- claims that several pods may use --
 
-    def _pooled(self, name, space):
+    def _add_shared_claim(self, name, namespace):
         exclusive = self.uses("exclusive") and self.chance(0.7)
         modes = ("ReadWriteOncePod",) if exclusive else ("ReadWriteOnce",)
         kind = self.pick("bound", "bound", "wait", "both", "make")
         if kind == "bound":
-            self._bound(name, space, modes)
+            self._add_bound_claim(name, namespace, modes)
         else:
-            self.storage.append(claim(name, self.pick(1, 2), kind, namespace=space, modes=modes))
+            self.storage.append(claim(name, self.pick(1, 2), kind, namespace=namespace, modes=modes))
 
-    def _bound(self, name, space="default", modes=("ReadWriteOnce",)):
+    def _add_bound_claim(self, name, namespace="default", modes=("ReadWriteOnce",)):
         """Add a claim with the volume that it is bound to."""
-        full = f"{space}-{name}"
-        places = {"on": self.rng.sample(self.nodes, self.rng.randint(1, len(self.nodes)))}
+        volume_name = f"{namespace}-{name}"
+        location = {"on": self.rng.sample(self.nodes, self.rng.randint(1, len(self.nodes)))}
         if self.chance(0.5):
-            places = {"zones": self.rng.sample(ZONES, 2)} if self.chance(0.5) else {}
+            location = {"zones": self.rng.sample(ZONES, 2)} if self.chance(0.5) else {}
         labels = {"topology.kubernetes.io/zone": self.pick("z1", "z1__z2")} if self.chance(0.2) else {}
-        self.storage.append(claim(name, 1, "make", namespace=space, modes=modes, to=full))
+        self.storage.append(claim(name, 1, "make", namespace=namespace, modes=modes, to=volume_name))
         self.storage.append(
             volume(
-                full,
+                volume_name,
                 1,
                 "make",
                 modes=modes,
-                to=f"{space}/{name}",
+                to=f"{namespace}/{name}",
                 phase="Bound",
-                handle=full,
+                handle=volume_name,
                 labels=labels,
-                **places,
+                **location,
             )
         )
         if self.uses("attachments") and self.chance(0.5):
-            self.storage.append(attachment(self.pick(*self.nodes), full))
+            self.storage.append(attachment(self.pick(*self.nodes), volume_name))
 
     # -- pods --
 
     def _pod(self, pod):
         template = pod.name.partition("-")[0]
-        if template not in self.recipes:
+        if template not in self.volumes_by_template:
             running = bool(pod.spec.node_name)
-            self.recipes[template] = self._recipe(running) if self.chance(0.5 if running else 0.75) else []
+            self.volumes_by_template[template] = (
+                self._choose_volumes(running) if self.chance(0.5 if running else 0.75) else []
+            )
         volumes = [
-            Volume.model_validate({"name": f"v{k}"} | self._source(pod, *ingredient))
-            for k, ingredient in enumerate(self.recipes[template])
+            Volume.model_validate({"name": f"v{k}"} | self._source(pod, *volume_choice))
+            for k, volume_choice in enumerate(self.volumes_by_template[template])
         ]
         return pod.model_copy(update={"spec": pod.spec.model_copy(update={"volumes": tuple(volumes)})})
 
-    def _recipe(self, running):
+    def _choose_volumes(self, running):
         """Choose the volumes of a pod; all copies of its template get the same."""
+        # Multiplying a list by a Boolean includes it only if the round uses that feature.
         kinds = [("bound",)] * (self.uses("bound") or running)
         if not running:
             kinds += [("wait", self.pick(1, 2, 4)), ("both", self.pick(1, 2))] * self.uses("static")
             kinds += [("make", self.pick(1, 2))] * self.uses("provisioned")
-        kinds += [("shared", self.pick(*self.pool))] * (self.uses("shared") or self.uses("exclusive"))
+        kinds += [("shared", self.pick(*self.shared_claims))] * (
+            self.uses("shared") or self.uses("exclusive")
+        )
         kinds += [("disk", self.pick("d1", "d2"), self.chance(0.5))] * self.uses("disks")
         return [self.rng.choice(kinds) for _ in range(self.pick(1, 1, 2))] if kinds else []
 
@@ -153,15 +158,15 @@ class _VolumeGenerator(Choices):
             return {"persistentVolumeClaim": {"claimName": details[0]}}
         if kind == "disk":
             return {"gcePersistentDisk": {"pdName": details[0], "readOnly": details[1]}}
-        self.count += 1
-        name = f"own-{self.count}"
+        self.claim_count += 1
+        name = f"own-{self.claim_count}"
         if kind == "bound":
-            self._bound(name, pod.namespace)
+            self._add_bound_claim(name, pod.namespace)
         else:
-            self._unbound_claim(name, pod.namespace, kind, details[0])
+            self._add_unbound_claim(name, pod.namespace, kind, details[0])
         return {"persistentVolumeClaim": {"claimName": name}}
 
-    def _unbound_claim(self, name, space, kind, size):
+    def _add_unbound_claim(self, name, namespace, kind, size):
         details = {}
         if self.chance(0.15):
             details["select"] = {"media": "ssd"}
@@ -169,26 +174,26 @@ class _VolumeGenerator(Choices):
             details["selected"] = self.pick(*self.nodes)
         if self.chance(0.03):
             kind = "now"
-        self.storage.append(claim(name, size, kind, namespace=space, **details))
+        self.storage.append(claim(name, size, kind, namespace=namespace, **details))
         if self.uses("reserved") and self.chance(0.4):
             place = [self.pick(*self.nodes)]
-            self.storage.append(volume(f"for-{name}", size, kind, on=place, to=f"{space}/{name}"))
+            self.storage.append(volume(f"for-{name}", size, kind, on=place, to=f"{namespace}/{name}"))
 
     # -- unbound volumes, and nodes --
 
-    def _free_volumes(self):
+    def _add_unbound_volumes(self):
         if not self.uses("static"):
             return
         for k in range(self.rng.randint(1, 5)):
-            places = {"on": [self.pick(*self.nodes)]}
+            location = {"on": [self.pick(*self.nodes)]}
             if self.chance(0.3):
-                places = {"zones": [self.pick(*ZONES)]} if self.chance(0.5) else {}
+                location = {"zones": [self.pick(*ZONES)]} if self.chance(0.5) else {}
             modes = ("ReadWriteOncePod",) if self.chance(0.3) else ("ReadWriteOnce",)
             labels = {"media": self.pick("ssd", "hdd")}
             size, kind = self.pick(1, 2, 2, 4, 5), self.pick("wait", "wait", "wait", "both")
-            self.storage.append(volume(f"free-{k}", size, kind, labels=labels, modes=modes, **places))
+            self.storage.append(volume(f"free-{k}", size, kind, labels=labels, modes=modes, **location))
 
-    def _nodes(self):
+    def _add_limits_and_capacities(self):
         if self.uses("limits"):
             self.storage += [
                 csi_node(name, volumes=self.pick(0, 1, 1, 2, 2, 3)) for name in self.nodes if self.chance(0.8)
@@ -196,5 +201,6 @@ class _VolumeGenerator(Choices):
         if self.uses("capacity"):
             self.storage.append(csi_driver(capacity=True))
             self.storage += [
-                free(self.pick(1, 2, 5), storage=self.pick("make", "both"), zone=zone) for zone in ZONES
+                storage_capacity(self.pick(1, 2, 5), storage=self.pick("make", "both"), zone=zone)
+                for zone in ZONES
             ]

@@ -19,7 +19,7 @@ from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.kubernetes.scheduling import WorkloadTemplateReference
 from support.builders.core import budget, cluster, composite, group, node, pod, workload
 
-LEVELS = (10, 20, 30)
+PRIORITIES = (10, 20, 30)
 GUARDS = (None, None, None, None, 15, 20, 30, 35)
 MAX_PODS = 7
 """The maximum number of pods, small enough for the exhaustive search."""
@@ -47,43 +47,46 @@ def all_whole(snapshot):
 
 def tiny_wholes_in_trees(seed):
     """Return the tiny round of a seed, its PodGroups below one CompositePodGroup."""
-    rng, bare = Random(seed), tiny_wholes(seed)
+    rng, base_round = Random(seed), tiny_wholes(seed)
     change = {
         "parent_composite_pod_group_name": "root",
         "workload_ref": WorkloadTemplateReference(workload_name="w", template_name="t"),
     }
-    parts = tuple(
-        item.model_copy(update={"spec": item.spec.model_copy(update=change)}) for item in bare.pod_groups
+    pod_groups = tuple(
+        item.model_copy(update={"spec": item.spec.model_copy(update=change)})
+        for item in base_round.pod_groups
     )
     root = composite(
         "root", *(("rack",) if rng.random() < 0.2 else ()), gang=rng.choice((None, 1, 1, 2, 2, 3))
     )
     return replace(
-        bare,
-        name=f"{bare.name}-in-a-tree",
+        base_round,
+        name=f"{base_round.name}-in-a-tree",
         kube_version=KubeVersion.V1_37,
-        pod_groups=parts,
+        pod_groups=pod_groups,
         composite_pod_groups=(root,),
     )
 
 
 def tiny_whole_trees(seed):
     """Return the tiny round of a seed in a tree of which the root, or a group below it, is evicted whole."""
-    rng, bare = Random(seed), tiny_wholes_in_trees(seed)
-    [root] = bare.composite_pod_groups
+    rng, base_round = Random(seed), tiny_wholes_in_trees(seed)
+    [root] = base_round.composite_pod_groups
     inner = composite("inner", gang=rng.choice((None, 1)), parent="root", disruptionMode="all")
-    everything = rng.random() < 0.5
-    below = {"w", "u", "g"} if rng.random() < 0.3 else {"w", "u"}
+    root_is_whole = rng.random() < 0.5
+    inner_children = {"w", "u", "g"} if rng.random() < 0.3 else {"w", "u"}
     change = {"parent_composite_pod_group_name": "inner"}
-    parts = tuple(
+    pod_groups = tuple(
         item.model_copy(update={"spec": item.spec.model_copy(update=change)})
-        if item.metadata.name in below
+        if item.metadata.name in inner_children
         else item
-        for item in bare.pod_groups
+        for item in base_round.pod_groups
     )
-    mode = {"disruption_mode": "all" if everything else "single"}
+    mode = {"disruption_mode": "all" if root_is_whole else "single"}
     top = root.model_copy(update={"spec": root.spec.model_copy(update=mode)})
-    return replace(bare, name=f"{bare.name}-whole", pod_groups=parts, composite_pod_groups=(top, inner))
+    return replace(
+        base_round, name=f"{base_round.name}-whole", pod_groups=pod_groups, composite_pod_groups=(top, inner)
+    )
 
 
 def whole_group_round(rng, name):
@@ -101,9 +104,9 @@ class _WholeGroupGenerator:
         self.cores = {n: rng.randint(1, 3 if len(self.names) < 3 else 2) for n in self.names}
         self.replicas = self.chance(0.1)
 
-    def chance(self, share):
-        """Return True with probability `share`."""
-        return self.rng.random() < share
+    def chance(self, probability):
+        """Return True with probability `probability`."""
+        return self.rng.random() < probability
 
     def snapshot(self, name):
         """Put the round together."""
@@ -113,7 +116,10 @@ class _WholeGroupGenerator:
             for k, n in enumerate(self.names)
         ]
         labels = rng.sample(({"app": "x"}, {"app": "y"}, {"tier": "front"}), rng.choice((0, 1, 1, 2)))
-        budgets = [budget(f"b{k}", by, allowed=rng.choice((0, 0, 1, 1, 2))) for k, by in enumerate(labels)]
+        budgets = [
+            budget(f"b{k}", selector, allowed=rng.choice((0, 0, 1, 1, 2)))
+            for k, selector in enumerate(labels)
+        ]
         running = self._running()
         pending = self._pending()[: MAX_PODS - len(running)]
         return cluster(nodes, running, pending, budgets, self._groups(), name=name)
@@ -153,19 +159,22 @@ class _WholeGroupGenerator:
 
     def _pending(self):
         rng = self.rng
-        levels = rng.sample(LEVELS, rng.choice((1, 2, 2, 3)))
+        priorities = rng.sample(PRIORITIES, rng.choice((1, 2, 2, 3)))
         gang = rng.choice((0, 0, 2, 2, 3))
         pods = [
-            self._incoming(f"p{k}").priority(levels[k % len(levels)]) for k in range(rng.choice((1, 1, 2, 3)))
+            self._incoming(f"p{k}").priority(priorities[k % len(priorities)])
+            for k in range(rng.choice((1, 1, 2, 3)))
         ]
-        level = rng.choice(levels)
+        level = rng.choice(priorities)
         pods += [
-            self._incoming(f"m{k}").priority(level if self.chance(0.8) else rng.choice(levels)).member("g")
+            self._incoming(f"m{k}")
+            .priority(level if self.chance(0.8) else rng.choice(priorities))
+            .member("g")
             for k in range(gang)
         ]
         if self.chance(0.3):
-            more = self._member(self._incoming("more"), "w").priority(rng.choice((0, *levels)))
-            pods.insert(rng.randint(0, len(pods)), more)
+            new_member = self._member(self._incoming("more"), "w").priority(rng.choice((0, *priorities)))
+            pods.insert(rng.randint(0, len(pods)), new_member)
         return pods
 
     def _incoming(self, name):

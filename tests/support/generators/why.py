@@ -48,42 +48,40 @@ def round_with_queried_group(seed):
     return replace(snapshot, asked=keys), name
 
 
-def faults(snapshot, name=None):
+def answer_errors(snapshot, name=None):
     """Return the errors that an exhaustive search finds in the answer, and the answer's kind.
 
     The subject is the group `name`, or by default the first queried pod.
     """
     answer = placeable(snapshot, OPTIONS).verdict
     is_placeable = places_any(build_cluster(snapshot))
-    errors = (
-        []
-        if (answer is Verdict.YES) == is_placeable
-        else [f"placeable is {answer.value}, some plan: {is_placeable}"]
-    )
+    errors = []
+    if (answer is Verdict.YES) != is_placeable:
+        errors.append(f"placeable is {answer.value}, some plan: {is_placeable}")
     cluster = build_cluster(snapshot)
     subject = find_subject(cluster, name or snapshot.asked[0])
     reasons = reasons_of(subject)
-    counted = core_by_counting(subject, reasons)
-    if counted is not None and is_placeable:
-        errors.append(f"counting rules out what a plan does: {[reason.text for reason in counted]}")
+    counting_core = core_by_counting(subject, reasons)
+    if counting_core is not None and is_placeable:
+        errors.append(f"counting excludes an existing plan: {[reason.text for reason in counting_core]}")
     rows = domain_counts(subject, reasons)
-    for key in {row["key"] for row in rows} if is_placeable else ():
-        if all(row["short"] for row in rows if row["key"] == key):
-            errors.append(f"no domain of {key!r} has room by counting, and some plan has one")
+    for key in {row["key"] for row in rows}:
+        if is_placeable and all(row["short"] for row in rows if row["key"] == key):
+            errors.append(f"no domain of {key!r} has capacity by counting, and some plan has one")
     if is_placeable or errors:
         return errors, "placed"
-    core = find_core(snapshot, reasons, OPTIONS, counted)
+    core = find_core(snapshot, reasons, OPTIONS, counting_core)
     if not core.proven:
         errors.append("the core is not proven")
 
-    def plan_while(active):
+    def placeable_under(active):
         relaxed = [reason for reason in reasons if reason not in active]
         return places_any(build_cluster(lifted(snapshot, relaxed)))
 
-    if plan_while(core.reasons):
+    if placeable_under(core.reasons):
         errors.append(f"no core: {[reason.text for reason in core.reasons]}")
     for reason in core.reasons:
-        if not plan_while([item for item in core.reasons if item is not reason]):
+        if not placeable_under([item for item in core.reasons if item is not reason]):
             errors.append(f"needless: {reason.text}")
     by_counting = counting_proof(subject, core.reasons) or counting_proof_of_group(subject, core.reasons)
     return errors, "counted" if by_counting else "searched"

@@ -7,7 +7,7 @@ valid if `framework.dra.checker` accepts it; neither the allocator nor an encode
 
 from itertools import combinations_with_replacement, product
 
-from kubestow.framework.dra import checker_capacity as checker_sums
+from kubestow.framework.dra import checker_capacity
 from kubestow.framework.dra.allocation import reread
 from kubestow.framework.dra.capacity import capacities, consumption
 from kubestow.framework.dra.checker import Checker, NewAllocation
@@ -23,8 +23,8 @@ class AllocationEnumerator:
         self.cluster = cluster
         self.index = device_index(cluster)
         self._checker = Checker(cluster.snapshot)
-        self._served = self._checker.devices
-        self._static_cache = {}
+        self._published = self._checker.devices
+        self._device_list_cache = {}
         self._consumption_cache = {}
         if self.index is not None:
             _ = self.index.specs  # puts taints on the devices
@@ -65,24 +65,26 @@ class AllocationEnumerator:
     def _of_claim(self, state, key, claim, node):
         """Return the allocations of one claim on its own, from devices that no other claim holds."""
         allocations = []
-        for results in self._static(state, claim, node):
+        for results in self._device_lists(state, claim, node):
             documents = [self._document(k, *result) for k, result in enumerate(results)]
             allocation = reread(documents, self._device.__getitem__, self.cluster.node_names[node])
-            if not self._taken_by_others(state, allocation):
+            if not self._is_in_use(state, allocation):
                 allocations.append(allocation)
-        return [self._renamed(key, allocation) for allocation in allocations]
+        return [self._with_unique_share_ids(key, allocation) for allocation in allocations]
 
-    def _static(self, state, claim, node):
+    def _device_lists(self, state, claim, node):
         """Return the device lists that selectors, taints and constraints allow.
 
         Each entry of a list is (request name, device request, device id).
         """
-        key = (claim.model_dump_json(), node, self._shares_now(state, claim))
-        if key not in self._static_cache:
+        key = (claim.model_dump_json(), node, self._share_usage_key(state, claim))
+        if key not in self._device_list_cache:
             choices = [self._of_request(state, request, node) for request in claim.requests]
             lists = [sum(chosen, ()) for chosen in product(*choices)]
-            self._static_cache[key] = [results for results in lists if self._is_valid(claim, results, node)]
-        return self._static_cache[key]
+            self._device_list_cache[key] = [
+                results for results in lists if self._is_valid(claim, results, node)
+            ]
+        return self._device_list_cache[key]
 
     def _of_request(self, state, request, node):
         alternatives = [(request.name, request.exactly)] if request.exactly is not None else []
@@ -90,9 +92,9 @@ class AllocationEnumerator:
         for name, device_request in alternatives:
             eligible = [
                 id_
-                for id_, served in self._served.accessible(self._node(node)).items()
-                if self._served.matches(device_request, served)
-                and checker_sums.has_capacities(device_request, served)
+                for id_, served in self._published.accessible(self._node(node)).items()
+                if self._published.matches(device_request, served)
+                and checker_capacity.has_capacities(device_request, served)
             ]
             if device_request.allocation_mode == "All":
                 eligible = [
@@ -128,7 +130,7 @@ class AllocationEnumerator:
             document["consumedCapacity"] = {n: format_quantity(amount) for n, amount in amounts.items()}
         return document
 
-    def _renamed(self, key, allocation):
+    def _with_unique_share_ids(self, key, allocation):
         """Prefix the share ids of an allocation with the claim's key, to make them unique."""
         results = tuple(
             type(r)(r.request, r.id, r.admin, f"{key} {r.share}" if r.share else "", r.consumed)
@@ -146,7 +148,7 @@ class AllocationEnumerator:
     # -- usage by other claims --
 
     def _shared(self, id_):
-        return self._served.shared(self._device[id_].spec)
+        return self._published.shared(self._device[id_].spec)
 
     def _has_capacity(self, state, device_request, id_):
         """Whether a shared device has enough left."""
@@ -157,7 +159,7 @@ class AllocationEnumerator:
         capacity = capacities(self._device[id_].spec, id_[0])
         return all(used.get(name, 0) + amount <= capacity[name].value for name, amount in amounts.items())
 
-    def _shares_now(self, state, claim):
+    def _share_usage_key(self, state, claim):
         """Return a cache key for the shared devices that a request for all devices would count."""
         alternatives = [
             device_request
@@ -170,7 +172,7 @@ class AllocationEnumerator:
         shared = [device.identity for id_, device in self._device.items() if self._shared(id_)]
         return tuple(tuple(state.claims.consumed(identity).items()) for identity in shared)
 
-    def _taken_by_others(self, state, allocation):
+    def _is_in_use(self, state, allocation):
         return any(
             not result.admin and state.claims.in_use(self._device[result.id].identity)
             for result in allocation.results
@@ -181,10 +183,8 @@ class AllocationEnumerator:
         if not new_allocations:
             return True
         in_use = state.claims.allocations
-        if any(
-            True
-            for _ in checker_sums.faults(self._served, {**in_use, **new_allocations}, list(new_allocations))
-        ):
+        all_allocations = {**in_use, **new_allocations}
+        if list(checker_capacity.faults(self._published, all_allocations, list(new_allocations))):
             return False
         return self._are_compatible(state, new_allocations) and self._in_order(state, new_allocations)
 

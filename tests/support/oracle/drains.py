@@ -14,7 +14,10 @@ from kubestow.models.moves import MoveOptions
 
 
 class DrainOracle:
-    """Searches all orders of the steps of one drain."""
+    """Searches all orders of the steps of one drain.
+
+    A state is (positions, cordoned nodes, drained nodes). A pod's position is (node, evicted, moved).
+    """
 
     def __init__(self, snapshot, nodes, rolling):
         before = build_cluster(snapshot)
@@ -34,55 +37,55 @@ class DrainOracle:
             return False
         start = tuple((self.cluster.pods[old].initial_node, False, False) for old in self.originals)
         cordoned = frozenset() if self.rolling else self.nodes
-        todo, seen = [(start, cordoned, frozenset())], set()
-        while todo:
-            drain_state = todo.pop()
+        stack, seen = [(start, cordoned, frozenset())], set()
+        while stack:
+            drain_state = stack.pop()
             if drain_state in seen:
                 continue
             seen.add(drain_state)
             if self._is_finished(*drain_state):
                 return True
-            todo.extend(self._next(*drain_state))
+            stack.extend(self._successors(*drain_state))
         return False
 
-    def _is_finished(self, places, cordoned, done):
-        if any(evicted for _, evicted, _ in places):
+    def _is_finished(self, positions, cordoned, drained):
+        if any(evicted for _, evicted, _ in positions):
             return False
         if self.rolling:
-            return done == self.nodes
-        return not any(node in self.nodes for node, _, _ in places)
+            return drained == self.nodes
+        return not any(node in self.nodes for node, _, _ in positions)
 
-    def _next(self, places, cordoned, done):
-        state = self._state(places)
+    def _successors(self, positions, cordoned, drained):
+        state = self._state(positions)
         for k, old in enumerate(self.originals):
-            node, evicted, moved = places[k]
+            node, evicted, moved = positions[k]
             if evicted:
                 new = self.replacement[old]
                 for n in range(self.cluster.n_nodes):
                     if n not in cordoned and self._accepts(state, new, n):
-                        yield self._with(places, k, (n, False, True)), cordoned, done
-            elif node in cordoned and self._budgets_hold(self._with(places, k, (node, True, moved))):
-                yield self._with(places, k, (node, True, moved)), cordoned, done
+                        yield self._replaced(positions, k, (n, False, True)), cordoned, drained
+            elif node in cordoned and self._budgets_hold(self._replaced(positions, k, (node, True, moved))):
+                yield self._replaced(positions, k, (node, True, moved)), cordoned, drained
         if self.rolling:
             for n in cordoned:
-                if not any(node == n and not evicted for node, evicted, _ in places):
-                    yield places, cordoned - {n}, done | {n}
+                if not any(node == n and not evicted for node, evicted, _ in positions):
+                    yield positions, cordoned - {n}, drained | {n}
             if len(cordoned) < self.rolling:
-                for n in self.nodes - cordoned - done:
-                    yield places, cordoned | {n}, done
+                for n in self.nodes - cordoned - drained:
+                    yield positions, cordoned | {n}, drained
 
     @staticmethod
-    def _with(places, k, place):
-        return (*places[:k], place, *places[k + 1 :])
+    def _replaced(positions, k, position):
+        return (*positions[:k], position, *positions[k + 1 :])
 
-    def _state(self, places):
+    def _state(self, positions):
         """Build the framework's state for these positions of the pods."""
         cluster = self.cluster
         state = State(cluster)
         for i in cluster.bound:
             if i not in self.replacement and not cluster.pods[i].terminating:
                 state.place(i, cluster.pods[i].initial_node)
-        for old, (node, evicted, moved) in zip(self.originals, places, strict=True):
+        for old, (node, evicted, moved) in zip(self.originals, positions, strict=True):
             if not evicted:
                 state.place(self.replacement[old] if moved else old, node)
         return state
@@ -91,9 +94,11 @@ class DrainOracle:
         passes = framework_for(self.cluster, new).filter_node(state, new, node).ok
         return passes and nodes_for_member(self.cluster, state, new)[node]
 
-    def _budgets_hold(self, places):
+    def _budgets_hold(self, positions):
         evicted = [
-            self.cluster.pods[old] for old, place in zip(self.originals, places, strict=True) if place[1]
+            self.cluster.pods[old]
+            for old, position in zip(self.originals, positions, strict=True)
+            if position[1]
         ]
         for budget in self.cluster.snapshot.pod_disruption_budgets:
             covered = [

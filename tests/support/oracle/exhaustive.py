@@ -46,8 +46,8 @@ from support.oracle.group_valuation import nodes_of_preemptors
 from support.oracle.tree_valuation import Trees
 from support.oracle.valuation import level_of, tiers_of, weight_of
 
-PRESENT, MARKED, OWED, PAID = range(4)
-"""The status of a possible victim; OWED means that it has left but has no preemptor yet."""
+PRESENT, MARKED, NEEDS_PREEMPTOR, PREEMPTED = range(4)
+"""The status of a possible victim. The last two mean that it has left."""
 
 
 @dataclass(frozen=True)
@@ -102,7 +102,7 @@ class _PlanSearch:
         self.state = State.initial(cluster)
         self.devices = Devices(cluster, self.state)
         self.allotments = AllocationEnumerator(cluster)
-        self.leaving = {v for v in cluster.bound if _leaves_by_itself(cluster, v)}
+        self.awaitable = {v for v in cluster.bound if _leaves_by_itself(cluster, v)}
         self.moves = []
         self.seen = set()
         self.feasible = {}
@@ -190,7 +190,9 @@ class _PlanSearch:
     def _may_preempt(self, pod, victim):
         preemptor = self.cluster.pods[pod]
         outranks = preemptor.priority > self.cluster.pods[victim].priority
-        return preemptor.preempts and (outranks or victim in self.leaving) and self._queues_allow(pod, victim)
+        return (
+            preemptor.preempts and (outranks or victim in self.awaitable) and self._queues_allow(pod, victim)
+        )
 
     def _queues_allow(self, pod, victim):
         queueing, target = self.cluster.pods[pod].pod.spec.queueing, self.cluster.pods[victim]
@@ -200,29 +202,29 @@ class _PlanSearch:
             return queueing is not None and target.pod.spec.queueing.victim_class in queueing.preempts
         return queueing is None or target.priority < queueing.evicts_below
 
-    def _has_preemptor(self, victim, waiting, begun=frozenset()):
-        """Whether a waiting pod could be a victim's preemptor; gangs in `begun` serve no further victims."""
+    def _has_preemptor(self, victim, pending_counts, started=frozenset()):
+        """Whether a pending pod could be a victim's preemptor; members of `started` gangs cannot."""
         return any(
-            waiting[c]
+            pending_counts[c]
             and any(self.reachable[c][n] for n in self.preemptor_nodes[victim])
             and self._may_preempt(pods[0], victim)
-            and self.gangs[c] not in begun
+            and self.gangs[c] not in started
             for c, pods in enumerate(self.classes)
         )
 
     def _is_protected(self, victim):
         """Whether an eviction limit protects a pod. Pods that are already terminating are not protected."""
         info, limits = self.cluster.pods[victim], self.cluster.snapshot.limits
-        named = any(pods.matches(info.namespace, info.labels) for pods in limits.never)
-        return named and not info.terminating
+        matches_selector = any(pods.matches(info.namespace, info.labels) for pods in limits.never)
+        return matches_selector and not info.terminating
 
     def _exceeds_eviction_limit(self):
         """Whether more pods have been marked or removed than the eviction limit allows."""
         limit = self.cluster.snapshot.limits.evictions
         pods = self.cluster.pods
         evicted = sum(
-            fate != PRESENT and not pods[v].terminating
-            for v, fate in zip(self.victims, self.status, strict=True)
+            status != PRESENT and not pods[v].terminating
+            for v, status in zip(self.victims, self.status, strict=True)
         )
         return limit is not None and evicted > limit
 
@@ -257,17 +259,17 @@ class _PlanSearch:
         self.seen.add(state_key)
         if self._exceeds_eviction_limit() or not self._can_improve():
             return
-        if MARKED not in self.status and OWED not in self.status:
-            self._consider()
+        if MARKED not in self.status and NEEDS_PREEMPTOR not in self.status:
+            self._record_plan()
         for c, pods in enumerate(self.classes):
             if self.n_pending[c]:
                 pod = pods[-self.n_pending[c]]
                 for n in self._feasible(c, pod):
                     for new_allocations in self._possible_allocations(c, pod, n):
                         self._bind(c, pod, n, new_allocations)
-        begun = self._gangs_with_bound_member()
+        started = self._gangs_with_bound_member()
         for k, v in enumerate(self.victims):
-            if self.status[k] in (PRESENT, MARKED) and self._has_preemptor(v, self.n_pending, begun):
+            if self.status[k] in (PRESENT, MARKED) and self._has_preemptor(v, self.n_pending, started):
                 self._move(k, v)
         for claim in self.devices.idle(self.state):
             self._deallocate(claim)
@@ -277,7 +279,8 @@ class _PlanSearch:
 
     def _feasible(self, c, pod):
         """Return the nodes on which a pod passes every filter in the current state."""
-        physical = tuple(min(fate, OWED) for fate in self.status)
+        # Filters do not distinguish the two statuses of a victim that has left.
+        physical = tuple(min(status, NEEDS_PREEMPTOR) for status in self.status)
         key = (c, tuple(map(tuple, self.counts)), physical, self._bindings())
         if key not in self.feasible:
             check = framework_for(self.cluster, pod).filter_node
@@ -293,7 +296,7 @@ class _PlanSearch:
         return self.allocation_cache[key]
 
     def _bind(self, c, pod, n, new_allocations):
-        fate = list(self.status)
+        saved_status = list(self.status)
         self.state.place(pod, n, new_allocations)
         self.n_pending[c] -= 1
         self.counts[c][n] += 1
@@ -302,14 +305,14 @@ class _PlanSearch:
         self.moves.append(Bind(pod, n))
         for k, v in enumerate(self.victims):
             if (
-                self.status[k] == OWED
+                self.status[k] == NEEDS_PREEMPTOR
                 and n in self.preemptor_nodes[v]
                 and self._may_preempt(pod, v)
                 and self.gangs[c] not in self.started_gangs[k]
             ):
-                self.status[k] = PAID
+                self.status[k] = PREEMPTED
         self.visit()
-        self.status = fate
+        self.status = saved_status
         self.moves.pop()
         del self.placed[pod]
         for key in new_allocations:
@@ -320,7 +323,8 @@ class _PlanSearch:
 
     def _move(self, k, v):
         """Mark a victim or let it leave. Do both at once if no spread constraint counts it."""
-        fate, begun, steps, before = self.status[k], self.started_gangs[k], len(self.moves), self.state
+        status, started = self.status[k], self.started_gangs[k]
+        steps, before = len(self.moves), self.state
         self.state = before.copy()
         terminating = bool(self.state.terminating[v])
         if not terminating:
@@ -329,13 +333,13 @@ class _PlanSearch:
         if terminating or not self.needs_mark[k]:
             self.state.remove(v)
             self.moves.append(Leave(v))
-            self.status[k], self.started_gangs[k] = OWED, self._gangs_with_bound_member()
+            self.status[k], self.started_gangs[k] = NEEDS_PREEMPTOR, self._gangs_with_bound_member()
         else:
             self.status[k] = MARKED
         self.visit()
         del self.moves[steps:]
         self.state = before
-        self.status[k], self.started_gangs[k] = fate, begun
+        self.status[k], self.started_gangs[k] = status, started
 
     def _deallocate(self, claim):
         before = self.state
@@ -351,8 +355,14 @@ class _PlanSearch:
     def _can_improve(self):
         """Whether placing all remaining pods without another eviction would beat the best plan."""
         for k, v in enumerate(self.victims):
-            begun = self.started_gangs[k] if self.status[k] == OWED else self._gangs_with_bound_member()
-            if self.status[k] in (MARKED, OWED) and not self._has_preemptor(v, self.n_pending, begun):
+            started = (
+                self.started_gangs[k]
+                if self.status[k] == NEEDS_PREEMPTOR
+                else self._gangs_with_bound_member()
+            )
+            if self.status[k] in (MARKED, NEEDS_PREEMPTOR) and not self._has_preemptor(
+                v, self.n_pending, started
+            ):
                 return False
         pods = self.cluster.pods
         max_placed = Counter(pods[i].priority for i in self.placed)
@@ -380,10 +390,10 @@ class _PlanSearch:
         return tuple(optimistic.get(name, 0) for name in self.names) < self.best_costs
 
     def _tiers(self):
-        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PAID}
+        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PREEMPTED}
         return tiers_of(self.cluster, self.placed, evicted, self.prefer, self.allocations)
 
-    def _consider(self):
+    def _record_plan(self):
         tiers = self._tiers()
         if tiers is not None and costs(tiers) < self.best_costs:
             self.best, self.best_costs = tiers, costs(tiers)
@@ -397,6 +407,6 @@ class _Enumeration(_PlanSearch):
         super().__init__(cluster, "none", by_class=True)
         self.plans, self.best_costs = [self.best], (float("inf"),)
 
-    def _consider(self):
+    def _record_plan(self):
         if (tiers := self._tiers()) is not None:
             self.plans.append(tiers)

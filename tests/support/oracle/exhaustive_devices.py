@@ -19,7 +19,9 @@ class Devices:
         self.index = device_index(cluster) if state.claims is not None else None
         self.private_claims = {} if self.index is None else self._find_private_claims(state)
         numbers = {}
-        self._kind = {i: numbers.setdefault(self._signature(i), len(numbers)) for i in cluster.pending}
+        self._class_number = {
+            i: numbers.setdefault(self._signature(i), len(numbers)) for i in cluster.pending
+        }
 
     def _find_private_claims(self, state):
         users = {}
@@ -45,7 +47,7 @@ class Devices:
 
     def equivalence_key(self, i):
         """Return a number that is equal for interchangeable pending pods."""
-        return self._kind[i]
+        return self._class_number[i]
 
     def _signature(self, i):
         info = self.cluster.pods[i]
@@ -75,14 +77,18 @@ class Devices:
         If no pending pod names the claim, any profile with that PostFilter is enough.
         """
         cluster = self.cluster
-        frees = {
+        profile_deallocates = {
             name: all(
                 "DynamicResources" in p.points[point] for point in ("pre_filter", "filter", "post_filter")
             )
             for name, p in cluster.profiles.items()
         }
-        naming = [i for i in cluster.pending if key in self._claim_keys(i)]
-        return any(frees[cluster.pods[i].scheduler] for i in naming) if naming else any(frees.values())
+        users_of_claim = [i for i in cluster.pending if key in self._claim_keys(i)]
+        return (
+            any(profile_deallocates[cluster.pods[i].scheduler] for i in users_of_claim)
+            if users_of_claim
+            else any(profile_deallocates.values())
+        )
 
     def _claim_keys(self, i):
         try:
@@ -94,7 +100,7 @@ class Devices:
         """Return the devices of each allocated claim, as a hashable value."""
         if self.index is None:
             return ()
-        return tuple(sorted((k, _anonymous(a)) for k, a in state.claims.allocations.items()))
+        return tuple(sorted((k, _without_share_ids(a)) for k, a in state.claims.allocations.items()))
 
     def key(self, state, placed, new_allocations):
         """Return the volume bindings and allocations as a hashable value.
@@ -106,8 +112,12 @@ class Devices:
             return volumes
         private_keys = {key for keys in self.private_claims.values() for key in keys}
         private_keys |= {f"{self.cluster.pods[i].key}-extended-resources" for i in placed}
-        rest = tuple(
-            sorted((k, _anonymous(a)) for k, a in state.claims.allocations.items() if k not in private_keys)
+        shared_allocations = tuple(
+            sorted(
+                (k, _without_share_ids(a))
+                for k, a in state.claims.allocations.items()
+                if k not in private_keys
+            )
         )
         reserved = tuple(
             sorted(
@@ -119,11 +129,13 @@ class Devices:
         equivalent = []
         for i, n in placed.items():
             keys = [*self.private_claims.get(i, ()), f"{self.cluster.pods[i].key}-extended-resources"]
-            devices = tuple(_anonymous(new_allocations[key]) for key in keys if key in new_allocations)
+            devices = tuple(
+                _without_share_ids(new_allocations[key]) for key in keys if key in new_allocations
+            )
             if devices:
-                equivalent.append((self._kind[i], n, devices))
-        return volumes, rest, reserved, tuple(sorted(equivalent))
+                equivalent.append((self._class_number[i], n, devices))
+        return volumes, shared_allocations, reserved, tuple(sorted(equivalent))
 
 
-def _anonymous(allocation):
+def _without_share_ids(allocation):
     return tuple((r.request, r.id, r.admin, bool(r.share), r.consumed) for r in allocation.results)

@@ -20,7 +20,8 @@ from kubestow.framework.rules.eviction_budgets import charged
 from kubestow.framework.state.state import State
 from kubestow.models.lifecycle.daemons import is_daemon, is_mirror
 
-STAYS, MARKED, AWAY = "stays", "marked", "away"
+STAYS, MARKED, AWAY, REPLACED = "stays", "marked", "away", "replaced"
+"""The status of a movable pod. AWAY means that it has left and its replacement is pending."""
 
 
 @dataclass(frozen=True)
@@ -43,6 +44,10 @@ def best_moves(cluster, successors, goal, *, most=None, memory=False):
     goal : str or callable
         A goal of docs/rebalance.md, or a function that computes a plan's costs from the final state and the
         newly scheduled pods.
+    most : int, optional
+        The maximum number of moves.
+    memory : bool
+        Whether the bytes of memory moved are a last tier.
     """
     search = _MoveSearch(cluster, dict(successors), goal, most, memory)
     search.visit()
@@ -69,13 +74,13 @@ class _MoveSearch:
         if key in self.seen:
             return
         self.seen.add(key)
-        if all(fate not in (MARKED, AWAY) for fate in self.status.values()):
-            self._consider()
+        if all(status not in (MARKED, AWAY) for status in self.status.values()):
+            self._record_plan()
         for v in self.successors:
             if self.status[v] == MARKED:
-                self._try(v, AWAY)
+                self._advance(v, AWAY)
             elif self.status[v] == STAYS and self._may_evict(v):
-                self._try(v, MARKED)
+                self._advance(v, MARKED)
         for i in (*self.pending, *(self.successors[v] for v, f in self.status.items() if f == AWAY)):
             if i in self.placement:
                 continue
@@ -83,10 +88,13 @@ class _MoveSearch:
                 if self._passes(i, n):
                     self._bind(i, n)
 
-    def _try(self, v, fate):
+    def _advance(self, v, status):
         before, old = self.state.copy(), self.status[v]
-        self.state.mark(v) if fate == MARKED else self.state.remove(v)
-        self.status[v] = fate
+        if status == MARKED:
+            self.state.mark(v)
+        else:
+            self.state.remove(v)
+        self.status[v] = status
         self.visit()
         self.status[v] = old
         self.state = before
@@ -97,7 +105,7 @@ class _MoveSearch:
         self.placement[i] = n
         v = self.origin.get(i)
         if v is not None:
-            self.status[v] = "back"
+            self.status[v] = REPLACED
         self.visit()
         if v is not None:
             self.status[v] = AWAY
@@ -105,10 +113,10 @@ class _MoveSearch:
         self.state = before
 
     def _may_evict(self, v):
-        if sum(fate != STAYS for fate in self.status.values()) >= self.max_moves:
+        if sum(status != STAYS for status in self.status.values()) >= self.max_moves:
             return False
         for budget in charged(self.cluster, v):
-            away = [w for w, fate in self.status.items() if fate in (MARKED, AWAY)]
+            away = [w for w, status in self.status.items() if status in (MARKED, AWAY)]
             if sum(budget in charged(self.cluster, w) for w in away) >= budget.allowed:
                 return False
         return True
@@ -121,17 +129,17 @@ class _MoveSearch:
             return False
         return framework_for(self.cluster, i).filter_node(self.state, i, n).ok
 
-    def _consider(self):
-        moved = [v for v, fate in self.status.items() if fate == "back"]
+    def _record_plan(self):
+        moved = [v for v, status in self.status.items() if status == REPLACED]
         if any(True for _ in faults_of_groups(self.cluster, self.placement, moved)):
             return
         memory = self.cluster.resources.index("memory")
         bytes_moved = sum(int(self.cluster.usage[v][memory]) for v in moved)
-        costs = (*self._gain(), len(moved), *([bytes_moved] if self.memory else []))
+        costs = (*self._goal_costs(), len(moved), *([bytes_moved] if self.memory else []))
         if self.best is None or costs < self.best:
             self.best = costs
 
-    def _gain(self):
+    def _goal_costs(self):
         cluster = self.cluster
         node_of = self.state.node_of
         if callable(self.goal):
@@ -148,8 +156,8 @@ class _MoveSearch:
             return (sum(load > 0 for load in loads),)
         if self.goal == "spread":
             return (sum(load**2 for load in loads),)
-        busy = {int(node_of[i]) for i in running if not self._goes_with_its_node(i)}
-        return (len(busy) - cluster.n_nodes,)
+        nodes_in_use = {int(node_of[i]) for i in running if not self._goes_with_its_node(i)}
+        return (len(nodes_in_use) - cluster.n_nodes,)
 
     def _skew(self, running):
         """Return the total excess over maxSkew. Supports only `matchLabels`, with every node eligible."""

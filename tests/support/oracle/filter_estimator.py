@@ -33,15 +33,15 @@ class Filters:
         while (extended := self._limits.with_one_node([offer], current)) != current:
             names = self._provisioning.names(extended)[offer][counts[offer] :]
             cluster, state = self._cluster(extended, {**placed, **new_placements})
-            rest = _decreasing(cluster, [i for i in cluster.pending if state.node_of[i] < 0])
-            if (remaining := first_fit(cluster, state, rest, [cluster.node_index[names[-1]]])) == rest:
+            unplaced = _decreasing(cluster, [i for i in cluster.pending if state.node_of[i] < 0])
+            if (
+                remaining := first_fit(cluster, state, unplaced, [cluster.node_index[names[-1]]])
+            ) == unplaced:
                 break
             new_placements = {pod: node for pod, node in _placed(cluster, state).items() if pod not in placed}
-            current, option = (
-                extended,
-                ExpansionOption(
-                    offer, extended, len(names), new_placements, waste(cluster, state, set(names))
-                ),
+            current = extended
+            option = ExpansionOption(
+                offer, extended, len(names), new_placements, waste(cluster, state, set(names))
             )
             if not remaining:
                 break

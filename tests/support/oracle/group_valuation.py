@@ -20,18 +20,18 @@ def is_broken(cluster, placed, evicted):
     """
     if any(not evicted_with(cluster, v) <= set(evicted) for v in evicted):
         return True
-    gaining = [group for group, _ in _gaining(cluster, placed)]
+    growing = [group for group, _ in _groups_with_new_members(cluster, placed)]
     if any(
-        _breaks(cluster, group, final_members(group, cluster, placed, evicted))
+        _breaks_group_rules(cluster, group, final_members(group, cluster, placed, evicted))
         or not _leaving_with(cluster, group).isdisjoint(evicted)
-        for group in gaining
+        for group in growing
     ):
         return True
     trees = Trees(cluster.snapshot)
-    if not trees.inner or not gaining:
+    if not trees.inner or not growing:
         return False
     node_of = {g.key: list(final_members(g, cluster, placed, evicted).values()) for g in groups(cluster)}
-    return trees.is_broken(node_of, {g.key for g in gaining}, lambda n, key: _label(cluster, n, key))
+    return trees.is_broken(node_of, {g.key for g in growing}, lambda n, key: _label(cluster, n, key))
 
 
 def evicted_with(cluster, v):
@@ -76,7 +76,7 @@ def _is_evicted_whole(cluster, group):
     return spec is not None and spec.disruption_mode == "all"
 
 
-def _breaks(cluster, group, final):
+def _breaks_group_rules(cluster, group, final):
     if group.waits is not None or (group.min_count is not None and len(final) < group.min_count):
         return True
     for key in group.topology_keys:
@@ -89,9 +89,8 @@ def _breaks(cluster, group, final):
 def final_members(group, cluster, placed, evicted):
     """Return the final node of each member, omitting evicted and gated ones."""
     stays = {i: cluster.pods[i].initial_node for i in group.members if cluster.pods[i].initial_node >= 0}
-    return {i: n for i, n in stays.items() if i not in evicted} | {
-        i: placed[i] for i in group.members if i in placed
-    }
+    new_members = {i: placed[i] for i in group.members if i in placed}
+    return {i: n for i, n in stays.items() if i not in evicted} | new_members
 
 
 def has_preferences(cluster):
@@ -103,7 +102,7 @@ def preferred_excess(cluster, placed, evicted):
     """Count the domains of preferred keys that groups occupy, beyond the first of each."""
     return sum(
         len({_label(cluster, n, key) for n in final_members(group, cluster, placed, evicted).values()}) - 1
-        for group, _ in _gaining(cluster, placed)
+        for group, _ in _groups_with_new_members(cluster, placed)
         for key in group.preferred_keys
     )
 
@@ -111,7 +110,7 @@ def preferred_excess(cluster, placed, evicted):
 def desired_shortfall(cluster, placed, evicted):
     """Count the desired future members for which a group's domain has no free capacity."""
     total = 0
-    for group, new in _gaining(cluster, placed):
+    for group, new in _groups_with_new_members(cluster, placed):
         if group.desired_count is None or not group.topology_keys:
             continue
         final = final_members(group, cluster, placed, evicted)
@@ -154,7 +153,7 @@ def _spare_slots(cluster, placed, evicted, template_pod, n):
     return spare
 
 
-def _gaining(cluster, placed):
+def _groups_with_new_members(cluster, placed):
     for group in groups(cluster):
         new = [i for i in group.members if i in placed]
         if new:

@@ -7,13 +7,15 @@ from ortools.sat.python import cp_model
 def holds(rows, values):
     """Whether values satisfy every row that is in force."""
     activities = rows.terms.times(values)
-    literals = rows.literals.row, rows.literals.column, rows.literals.value
+    literals = rows.literals
     enforced = np.ones(len(rows.floor), dtype=bool)
-    enforced[literals[0][values[literals[1]] != literals[2]]] = False
+    is_false = values[literals.column] != literals.value
+    enforced[literals.row[is_false]] = False
     return bool((~enforced | ((activities >= rows.floor) & (activities <= rows.ceiling))).all())
 
 
 def best(model, cost):
+    """Return the minimum of a cost vector over a model, and a solution that attains it."""
     variables = [model.get_int_var_from_proto_index(k) for k in range(len(cost))]
     model.minimize(cp_model.LinearExpr.weighted_sum(variables, cost.tolist()))
     solver = cp_model.CpSolver()

@@ -52,6 +52,7 @@ class EndStates:
     """Iterates over all reachable end states.
 
     A state has one entry for each pod: STAYS, AWAY (evicted), or the node of its replacement.
+    While a gang has some replacements bound but is below its minimum, no pod may be evicted.
     """
 
     def __init__(self, snapshot, drained=""):
@@ -65,25 +66,26 @@ class EndStates:
 
     def __iter__(self):
         """Yield the nodes in use and the moved pods of each end state."""
-        todo, seen = [((STAYS,) * len(self.pods), False)], set()
-        while todo:
-            if (visit_key := todo.pop()) in seen:
+        stack, seen = [((STAYS,) * len(self.pods), False)], set()
+        while stack:
+            if (visit_key := stack.pop()) in seen:
                 continue
             seen.add(visit_key)
-            positions, forming = visit_key
-            if AWAY not in positions and not forming:
+            positions, gang_incomplete = visit_key
+            if AWAY not in positions and not gang_incomplete:
                 yield (
                     set(self.nodes(positions)),
                     [p for p, n in zip(self.pods, positions, strict=True) if n >= 0],
                 )
             for k, place in enumerate(positions):
-                if place == STAYS and not forming and self.may_evict(positions, k):
-                    todo.append(((*positions[:k], AWAY, *positions[k + 1 :]), False))
-                for n in self.targets(positions, k) if place == AWAY else ():
+                if place == STAYS and not gang_incomplete and self.may_evict(positions, k):
+                    stack.append(((*positions[:k], AWAY, *positions[k + 1 :]), False))
+                if place != AWAY:
+                    continue
+                is_member = self.pods[k].spec.scheduling_group
+                for n in self.targets(positions, k):
                     after = (*positions[:k], n, *positions[k + 1 :])
-                    todo.append(
-                        (after, self.below_quorum(after) if self.pods[k].spec.scheduling_group else forming)
-                    )
+                    stack.append((after, self.below_quorum(after) if is_member else gang_incomplete))
 
     def nodes(self, positions, field="containers"):
         """The node of each placed pod that has a field in its spec."""
@@ -111,6 +113,7 @@ class EndStates:
         )
 
     def targets(self, positions, k):
+        """Yield the nodes to which pod k's replacement may be bound."""
         state, spec = State.initial(self.cluster, nominations=True), self.pods[k].spec
         for j, n in enumerate(positions):
             if n != STAYS:
@@ -118,12 +121,13 @@ class EndStates:
             if n >= 0:
                 state.place(self.new[j], n)
         zones = [item.metadata.labels[ZONE] for item in self.snapshot.nodes]
+        replacement = self.new[k]
+        volume_nodes = set(self.nodes(positions, "volumes"))
+        gang_zones = {zones[m] for m in self.nodes(positions, "scheduling_group")}
         for n in (
-            framework_for(self.cluster, self.new[k]).bindable(state, self.new[k], nominated=True).tolist()
+            framework_for(self.cluster, replacement).bindable(state, replacement, nominated=True).tolist()
         ):
-            detached = spec.volumes and set(self.nodes(positions, "volumes")) - {n}
-            split = spec.scheduling_group and {
-                zones[m] for m in self.nodes(positions, "scheduling_group")
-            } - {zones[n]}
-            if n != self.initial_nodes[k] and not detached and not split:
+            volume_elsewhere = spec.volumes and volume_nodes - {n}
+            splits_gang = spec.scheduling_group and gang_zones - {zones[n]}
+            if n != self.initial_nodes[k] and not volume_elsewhere and not splits_gang:
                 yield n

@@ -1,6 +1,6 @@
-"""Whether any admissible plan of a tiny round places one of some pods, found by trying all plans."""
+"""Exhaustive searches for plans of a tiny round that place one of the queried pods."""
 
-from support.oracle.exhaustive import MARKED, OWED, PAID, _PlanSearch, costs
+from support.oracle.exhaustive import MARKED, NEEDS_PREEMPTOR, PREEMPTED, _PlanSearch, costs
 from support.oracle.valuation import tiers_of
 
 
@@ -18,15 +18,21 @@ class _PlacementSearch(_PlanSearch):
 
     def _can_improve(self):
         for k, v in enumerate(self.victims):
-            begun = self.started_gangs[k] if self.status[k] == OWED else self._gangs_with_bound_member()
-            if self.status[k] in (MARKED, OWED) and not self._has_preemptor(v, self.n_pending, begun):
+            started = (
+                self.started_gangs[k]
+                if self.status[k] == NEEDS_PREEMPTOR
+                else self._gangs_with_bound_member()
+            )
+            if self.status[k] in (MARKED, NEEDS_PREEMPTOR) and not self._has_preemptor(
+                v, self.n_pending, started
+            ):
                 return False
         return True
 
-    def _consider(self):
+    def _record_plan(self):
         if self._queried.isdisjoint(self.placed):
             return
-        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PAID}
+        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PREEMPTED}
         if tiers_of(self.cluster, self.placed, evicted, "none", self.allocations) is not None:
             raise _PlanFound
 
@@ -47,8 +53,8 @@ class _QuerySearch(_PlacementSearch):
         super().__init__(cluster)
         self.best_costs = (0, *self.best_costs)
 
-    def _consider(self):
-        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PAID}
+    def _record_plan(self):
+        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PREEMPTED}
         tiers = tiers_of(self.cluster, self.placed, evicted, "none", self.allocations)
         if tiers is None:
             return
@@ -76,8 +82,8 @@ class _SuggestionSearch(_PlacementSearch):
     def _equivalence_key(self, i):
         return i in self._protected, super()._equivalence_key(i)
 
-    def _consider(self):
-        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PAID}
+    def _record_plan(self):
+        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PREEMPTED}
         tiers = tiers_of(self.cluster, self.placed, evicted, "none", self.allocations)
         if tiers is None:
             return
@@ -85,8 +91,8 @@ class _SuggestionSearch(_PlacementSearch):
         if vector < self.best_costs:
             self.best_costs = vector
         pending = {i for i in self._protected if self.cluster.pods[i].initial_node < 0}
-        good = not self._queried.isdisjoint(self.placed) and pending <= self.placed.keys()
-        if good and self._protected.isdisjoint(evicted):
+        places_required_pods = not self._queried.isdisjoint(self.placed) and pending <= self.placed.keys()
+        if places_required_pods and self._protected.isdisjoint(evicted):
             self.best_helpful = vector if self.best_helpful is None else min(vector, self.best_helpful)
 
 

@@ -81,7 +81,7 @@ def by_definition(cluster, placed, evicted, allocations=()):
     return None if tiers is None else {name: value for name, (_, value) in tiers.items() if value}
 
 
-def by_vector(cluster, placed, evicted, moves=None, allocations=()):
+def by_solver(cluster, placed, evicted, moves=None, allocations=()):
     if moves is None:
         marked = [v for v in evicted if not cluster.pods[v].terminating]
         moves = [
@@ -102,7 +102,7 @@ def test_both_valuations_agree_on_the_best_plan(make, seed):
     cluster = build_cluster(make(seed))
     best = best_plan(cluster)
     placed, evicted = bound_nodes(best.moves), pods_leaving(best.moves)
-    values = by_vector(cluster, placed, evicted, best.moves, best.allocations)
+    values = by_solver(cluster, placed, evicted, best.moves, best.allocations)
     assert values == by_definition(cluster, placed, evicted, best.allocations)
 
 
@@ -116,10 +116,10 @@ def test_both_valuations_agree_on_any_end_state(seed):
     evicted = {v for k, v in enumerate(cluster.bound) if (k + seed) % 2}
     highest = max(cluster.pods[i].priority for i in cluster.pending)
     evicted = {v for v in evicted if cluster.pods[v].priority < highest}
-    assert by_vector(cluster, placed, evicted) == by_definition(cluster, placed, evicted)
+    assert by_solver(cluster, placed, evicted) == by_definition(cluster, placed, evicted)
 
 
-def used(snapshot):
+def families_in(snapshot):
     """Which families a round uses, as its manifest shows."""
     text = manifest(snapshot)
     cluster = build_cluster(snapshot)
@@ -141,32 +141,34 @@ def used(snapshot):
         "foreign": "other-scheduler",
         "minDomains": "minDomains",
         "policies": "nodeTaintsPolicy: Honor",
-        "paid": "disruptedPods",
+        "disrupted pods": "disruptedPods",
         "namespaces": "namespace: other",
         "soft": "ScheduleAnyway",
     }
     families = {name for name, word in markers.items() if word in text}
-    if any(len(cluster.domains(key).values) and not cluster.domains(key).present.all() for key in KEYS):
+    if any(
+        len(cluster.domains(key).values) and not cluster.domains(key).present.all() for key in TOPOLOGY_KEYS
+    ):
         families.add("unlabelled")
     if any(info.terms.required_anti_affinity for info in cluster.pods if info.initial_node >= 0):
         families.add("running anti-affinity")
     lowest = min((cluster.pods[v].priority for v in cluster.bound), default=0)
     if cluster.bound and any(cluster.pods[i].priority > lowest for i in cluster.pending):
         families.add("victims")
-    return families | set(_pairs(cluster))
+    return families | set(_interactions(cluster))
 
 
-def _pairs(cluster):
+def _interactions(cluster):
     """Yield the names of the interactions between two objects that occur in a round."""
-    carried = [(i, c) for i in cluster.pending for c in hard_constraints(cluster, i)]
-    for i, c in carried:
+    constraints = [(i, c) for i in cluster.pending for c in hard_constraints(cluster, i)]
+    for i, c in constraints:
         if c.selector is not None and c.selector.requirements and not c.self_match:
             yield "selector of others"
         if any(
             not hard_constraints(cluster, j) and spread_matches(cluster, c, i, j) for j in cluster.pending
         ):
             yield "matching without the constraint"
-    for (i, a), (j, b) in combinations(carried, 2):
+    for (i, a), (j, b) in combinations(constraints, 2):
         if replace(a, max_skew=0) == replace(b, max_skew=0):
             same_nodes = (eligible_nodes(cluster, i, a) == eligible_nodes(cluster, j, b)).all()
             if a.max_skew != b.max_skew and same_nodes:
@@ -181,16 +183,16 @@ def _pairs(cluster):
             yield "self affinity"
 
 
-KEYS = ("topology.kubernetes.io/zone", "kubernetes.io/hostname")
+TOPOLOGY_KEYS = ("topology.kubernetes.io/zone", "kubernetes.io/hostname")
 
 
 @pytest.mark.parametrize("make", [tiny, small])
 @pytest.mark.slow
 def test_generator_covers_every_family(make):
-    """Of 300 rounds at least ten use each family; a family that fades from the generator is noticed here."""
+    """At least ten of 300 rounds use each family."""
     counts = {}
     for seed in range(300):
-        for family in used(make(seed)):
+        for family in families_in(make(seed)):
             counts[family] = counts.get(family, 0) + 1
     assert len(counts) == 29
     assert {family: count for family, count in counts.items() if count < 10} == {}
@@ -198,15 +200,15 @@ def test_generator_covers_every_family(make):
 
 @pytest.mark.slow
 def test_tiny_rounds_cover_hard_cases():
-    """There are evictions, violations, fallbacks that cost, and greedy outcomes that are no plan."""
-    counts = {"evicted": 0, "violations": 0, "fallback": 0, "left out": 0, "greedy inadmissible": 0}
+    """The rounds include evictions, violations, fallback costs and inadmissible greedy outcomes."""
+    counts = {"evicted": 0, "violations": 0, "fallback": 0, "unscheduled": 0, "greedy inadmissible": 0}
     for seed in range(300):
         cluster = build_cluster(tiny(seed))
         tiers = best_plan(cluster).tiers
         for word in counts:
             counts[word] += any(name.startswith(word) and value for name, (_, value) in tiers.items())
         placed = sum(value for name, (_, value) in tiers.items() if name.startswith("scheduled"))
-        counts["left out"] += placed < len(cluster.pending)
+        counts["unscheduled"] += placed < len(cluster.pending)
         counts["greedy inadmissible"] += not greedy_outcome(cluster)[0].admissible
     assert {word: count for word, count in counts.items() if not count} == {}
 

@@ -11,17 +11,14 @@ class Trees:
     """The trees of a snapshot; empty where its release serves none."""
 
     def __init__(self, snapshot):
-        served = str(snapshot.kube_version) == "1.37" and not snapshot.feature_gates.off & {
-            "CompositePodGroup",
-            "GangScheduling",
-            "GenericWorkload",
-        }
+        required_gates = {"CompositePodGroup", "GangScheduling", "GenericWorkload"}
+        served = str(snapshot.kube_version) == "1.37" and not snapshot.feature_gates.off & required_gates
         self.inner = {item.key: item for item in snapshot.composite_pod_groups} if served else {}
         self.leaves = {item.key: item for item in snapshot.pod_groups}
-        self.below = defaultdict(list)
+        self.children = defaultdict(list)
         for kind, items in (("inner", self.inner), ("leaves", self.leaves)):
             for key, item in items.items():
-                self.below[self._parent(item)].append((kind, key))
+                self.children[self._parent(item)].append((kind, key))
         self.topology = "TopologyAwareWorkloadScheduling" not in snapshot.feature_gates.off
 
     def _parent(self, item):
@@ -37,38 +34,38 @@ class Trees:
             key = self._parent(self.inner[key])
         return ancestors
 
-    def is_broken(self, where, gaining, label):
+    def is_broken(self, nodes_by_group, growing, label):
         """Whether an ancestor of a group with new members has too few started children, or spans two domains.
 
         Parameters
         ----------
-        where : dict
+        nodes_by_group : dict
             Maps each PodGroup to the nodes of its members in the end state.
-        gaining : set
+        growing : set
             PodGroups with new members.
         label : callable
             Returns a node's label value, given the node's index and a key.
         """
-        for key in {above for leaf in gaining for above in self.path(leaf)}:
-            if not self._is_started("inner", key, where):
+        for key in {above for leaf in growing for above in self.path(leaf)}:
+            if not self._is_started("inner", key, nodes_by_group):
                 return True
-            nodes = [n for leaf in self._leaves_below(key) for n in where.get(leaf, ())]
+            nodes = [n for leaf in self._leaves_below(key) for n in nodes_by_group.get(leaf, ())]
             for item in self.inner[key].spec.scheduling_constraints.topology if self.topology else ():
                 domains = {label(n, item.key) for n in nodes}
                 if len(domains) > 1 or None in domains:
                     return True
         return False
 
-    def _is_started(self, kind, key, where):
+    def _is_started(self, kind, key, nodes_by_group):
         if kind == "leaves":
             gang = self.leaves[key].spec.scheduling_policy.gang
-            return len(where.get(key, ())) >= (gang.min_count if gang else 1)
+            return len(nodes_by_group.get(key, ())) >= (gang.min_count if gang else 1)
         gang = self.inner[key].spec.scheduling_policy.gang
-        started = sum(self._is_started(*child, where) for child in self.below[key])
+        started = sum(self._is_started(*child, nodes_by_group) for child in self.children[key])
         return started >= (gang.min_group_count if gang else 1)
 
     def _leaves_below(self, key):
-        for kind, child in self.below[key]:
+        for kind, child in self.children[key]:
             if kind == "leaves":
                 yield child
             else:

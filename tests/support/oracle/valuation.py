@@ -64,7 +64,7 @@ def tiers_of(cluster, placed, removed, prefer="none", allocations=()):
         return None
     pods = cluster.pods
     evicted = [v for v in removed if not pods[v].terminating]
-    tiers = best_of_levels(cluster, placed, evicted)
+    tiers = best_level_tiers(cluster, placed, evicted)
     if tiers is None:
         return None
     tiers["fallback"] = "min", fallback_excess(cluster, placed, removed)
@@ -78,7 +78,7 @@ def tiers_of(cluster, placed, removed, prefer="none", allocations=()):
     return tiers
 
 
-def best_of_levels(cluster, placed, evicted):
+def best_level_tiers(cluster, placed, evicted):
     """Return the tiers of all levels for the best choice of violating victims, or None if there is none.
 
     A choice is valid if each violating victim has a preemptor that reaches its guard, the other victims fit
@@ -86,12 +86,13 @@ def best_of_levels(cluster, placed, evicted):
     """
     charged = {v: [b for b in budgets(cluster) if b.charges(cluster, v)] for v in evicted}
     covered = [v for v in evicted if charged[v]]
-    free = [v for v in covered if _may_violate(cluster, placed, v)]
+    may_violate = [v for v in covered if _may_violate(cluster, placed, v)]
     max_violations = cluster.snapshot.limits.violations
+    max_size = len(may_violate) if max_violations is None else min(len(may_violate), max_violations)
     candidates = [
-        of_levels(cluster, placed, evicted, frozenset(chosen))
-        for size in range(min(len(free), len(free) if max_violations is None else max_violations) + 1)
-        for chosen in combinations(free, size)
+        level_tiers(cluster, placed, evicted, frozenset(chosen))
+        for size in range(max_size + 1)
+        for chosen in combinations(may_violate, size)
         if all(
             sum(b in charged[v] for v in covered if v not in chosen) <= b.allowed for b in budgets(cluster)
         )
@@ -99,7 +100,7 @@ def best_of_levels(cluster, placed, evicted):
     return min(candidates, key=_cost_vector, default=None)
 
 
-def of_levels(cluster, placed, evicted, violating):
+def level_tiers(cluster, placed, evicted, violating):
     """Return the tiers of all levels for one choice of violating victims."""
     pods = cluster.pods
     tiers = {}
@@ -152,7 +153,7 @@ def excess_of(cluster, placed, removed, constraints_of):
     for i in placed:
         for constraint in constraints_of(cluster, i):
             mask = eligible_nodes(cluster, i, constraint)
-            same = (
+            group_key = (
                 constraint.namespace,
                 constraint.topology_key,
                 constraint.selector,
@@ -160,11 +161,11 @@ def excess_of(cluster, placed, removed, constraints_of):
                 constraint.min_domains,
                 mask.tobytes(),
             )
-            groups.setdefault(same, (constraint, mask, []))[2].append(i)
+            groups.setdefault(group_key, (constraint, mask, []))[2].append(i)
     return sum(_excess(cluster, placed, removed, *group) for group in groups.values())
 
 
-def _excess(cluster, placed, removed, constraint, mask, carriers):
+def _excess(cluster, placed, removed, constraint, mask, constrained_pods):
     def domain(n):
         return cluster.nodes[n].metadata.labels.get(constraint.topology_key)
 
@@ -182,12 +183,12 @@ def _excess(cluster, placed, removed, constraint, mask, carriers):
         if n in eligible and counts(i):
             totals[domain(n)] += 1
     minimum = min(totals.values()) if len(totals) >= constraint.min_domains and totals else 0
-    received = {domain(placed[i]) for i in carriers}
-    over = sum(max(0, totals[d] - minimum - constraint.max_skew) for d in received & totals.keys())
+    received = {domain(placed[i]) for i in constrained_pods}
+    excess = sum(max(0, totals[d] - minimum - constraint.max_skew) for d in received & totals.keys())
     # A node without the key costs one more than a domain that contains every matching pod.
     worst = max(0, sum(1 for i in (*running, *cluster.pending) if counts(i)) - constraint.max_skew)
-    unlabelled = [i for i in carriers if domain(placed[i]) is None and requires_all_keys(cluster, i)]
-    return over + len(unlabelled) * (worst + 1)
+    unlabelled = [i for i in constrained_pods if domain(placed[i]) is None and requires_all_keys(cluster, i)]
+    return excess + len(unlabelled) * (worst + 1)
 
 
 def alternative_ranks(cluster, allocations):
@@ -231,10 +232,10 @@ def soft_points(cluster, placed, removed):
         for i, n in placed.items()
     )
 
-    def written_soft(cluster, i):
+    def schedule_anyway_constraints(cluster, i):
         return [c for c in soft_constraints(cluster, i) if c.when == "ScheduleAnyway"]
 
-    return points - 2 * 100 * excess_of(cluster, placed, removed, written_soft)
+    return points - 2 * 100 * excess_of(cluster, placed, removed, schedule_anyway_constraints)
 
 
 def _node_points(cluster, i, n):
@@ -285,15 +286,16 @@ PREFERENCES = {
 
 
 def weight_of(cluster, placed, level):
-    by, pods = cluster.snapshot.weight_by, cluster.pods
+    """Return the placed pods' weight at a priority: their CPU, an annotation, or one per pod or gang."""
+    weight_by, pods = cluster.snapshot.weight_by, cluster.pods
     level_pods = [pods[i] for i in placed if pods[i].priority == level]
-    if by == "cpu":
+    if weight_by == "cpu":
         return sum(info.request[0] for info in level_pods)
-    if by == "annotation:worth":
+    if weight_by == "annotation:worth":
         return sum(int(info.pod.metadata.annotations.get("worth", 1)) for info in level_pods)
     gangs = [g for g in groups(cluster) if g.min_count]
     started = [
         g for g in gangs if len(g.running) < g.min_count <= len(g.running) + len({*g.members} & {*placed})
     ]
-    alone = sum(all(info.index not in g.members for g in gangs) for info in level_pods)
-    return alone + sum(max(pods[i].priority for i in g.pending) == level for g in started)
+    single_pods = sum(all(info.index not in g.members for g in gangs) for info in level_pods)
+    return single_pods + sum(max(pods[i].priority for i in g.pending) == level for g in started)

@@ -23,14 +23,10 @@ def with_uids(documents):
         meta = item.setdefault("metadata", {})
         name = f"{item['kind']} {meta.get('namespace', 'default')}/{meta['name']}"
         meta.setdefault("uid", str(uuid.uuid5(uuid.NAMESPACE_URL, name)))
-    uids = {
-        (
-            item["kind"].lower() + "s",
-            item["metadata"].get("namespace", "default"),
-            item["metadata"]["name"],
-        ): (item["metadata"]["uid"])
-        for item in documents
-    }
+    uids = {}
+    for item in documents:
+        meta = item["metadata"]
+        uids[item["kind"].lower() + "s", meta.get("namespace", "default"), meta["name"]] = meta["uid"]
     for item in documents:
         namespace = item["metadata"].get("namespace", "default")
         for user in (item.get("status") or {}).get("reservedFor", ()):
@@ -48,10 +44,12 @@ def cluster_of(text, folder, **options):
     file = folder / "cluster.json"
     file.write_text("\n".join(map(json.dumps, documents)))
     snapshot = load_snapshot(file, **options)
-    allowed = {b.key: b.status for b in snapshot.pod_disruption_budgets}
+    pdb_statuses = {b.key: b.status for b in snapshot.pod_disruption_budgets}
     for item in documents:
         if item["kind"] == "PodDisruptionBudget":
-            status = allowed[f"{item['metadata'].get('namespace', 'default')}/{item['metadata']['name']}"]
+            status = pdb_statuses[
+                f"{item['metadata'].get('namespace', 'default')}/{item['metadata']['name']}"
+            ]
             item.setdefault("status", {})["disruptionsAllowed"] = status.disruptions_allowed
     return documents, snapshot
 
@@ -67,58 +65,58 @@ class Client:
         self._connection = HTTPConnection(urlsplit(address).netloc, timeout=30)
         self.refused = []
 
-    def ask(self, verb, path, content_type=None, body=None):
+    def send(self, verb, path, content_type=None, body=None):
         headers = {"Content-Type": content_type} if content_type else {}
         text = None if body is None else json.dumps(body)
         self._connection.request(METHODS[verb], path, text, headers)
-        answer = self._connection.getresponse()
-        return answer.status, json.loads(answer.read())
+        response = self._connection.getresponse()
+        return response.status, json.loads(response.read())
 
-    def carry_out(self, documents):
+    def execute(self, documents):
         with closing(self._connection):
-            self._carry_out(documents)
+            self._execute(documents)
 
-    def _carry_out(self, documents):
-        last = None
+    def _execute(self, documents):
+        last_eviction_code = None
         for item in documents:
-            if item.get("onlyAfter", last) != last:
+            if item.get("onlyAfter", last_eviction_code) != last_eviction_code:
                 continue
             if item["wait"] is not None:
                 self._wait(item)
                 continue
-            code, answer = self.ask(item["verb"], item["path"], item.get("contentType"), item["body"])
+            code, response = self.send(item["verb"], item["path"], item.get("contentType"), item["body"])
             if item["action"] == "evict":
-                last = code
+                last_eviction_code = code
             if code == item.get("mayAnswer"):
                 self.refused.append(item["path"])
-            elif code >= 300 or not _has(answer, item.get("expect") or {}):
-                raise UnexpectedResponse(f"{item['about']}: {code} {answer.get('message')}")
+            elif code >= 300 or not _contains(response, item.get("expect") or {}):
+                raise UnexpectedResponse(f"{item['about']}: {code} {response.get('message')}")
 
     def _wait(self, item):
         for _ in range(MAX_POLLS):
-            code, answer = self.ask("get", item["path"])
-            if _wait_is_over(item["wait"], code, answer):
+            code, response = self.send("get", item["path"])
+            if _wait_is_over(item["wait"], code, response):
                 return
         raise UnexpectedResponse(f"{item['about']}: it does not happen")
 
 
-def _wait_is_over(wait, code, answer):
+def _wait_is_over(wait, code, response):
     if wait["until"] == "gone":
-        return code == 404 or answer["metadata"]["uid"] != wait["uid"]
+        return code == 404 or response["metadata"]["uid"] != wait["uid"]
     if wait["until"] == "deallocated":
-        return code == 404 or not answer.get("status", {}).get("allocation")
-    return "pv.kubernetes.io/bind-completed" in answer["metadata"].get("annotations", {})
+        return code == 404 or not response.get("status", {}).get("allocation")
+    return "pv.kubernetes.io/bind-completed" in response["metadata"].get("annotations", {})
 
 
-def _has(answer, expect):
+def _contains(response, expect):
     return all(
-        _has(answer.get(name, {}), value) if isinstance(value, dict) else answer.get(name) == value
+        _contains(response.get(name, {}), value) if isinstance(value, dict) else response.get(name) == value
         for name, value in expect.items()
     )
 
 
 def run_script(text, address, folder, kubectl, *, apply):
-    """Run a script with the real kubectl."""
+    """Run a script with the real kubectl; without `apply`, it is a dry run."""
     config = {
         "apiVersion": "v1",
         "kind": "Config",
@@ -142,7 +140,7 @@ def run_script(text, address, folder, kubectl, *, apply):
     )
 
 
-def faults(server, plan, before):
+def differences_from_plan(server, plan, before):
     """Yield each difference between the cluster and the plan's end state."""
     placed, removed = plan.placed(), {step.leave for step in plan.steps if step.leave}
     for item in before:
@@ -162,7 +160,7 @@ def faults(server, plan, before):
     devices_by_claim = {}
     for claim in server.all("ResourceClaim"):
         results = claim.get("status", {}).get("allocation", {}).get("devices", {}).get("results", ())
-        devices_by_claim[_owned_name(claim)] = [(r["driver"], r["pool"], r["device"]) for r in results]
+        devices_by_claim[_name_in_plan(claim)] = [(r["driver"], r["pool"], r["device"]) for r in results]
     for allocation in plan.allocations:
         devices = [(d["driver"], d["pool"], d["device"]) for d in allocation["devices"]]
         if devices_by_claim.get(allocation["claim"]) != devices:
@@ -175,7 +173,7 @@ def faults(server, plan, before):
             yield f"{claim.claim}: its volume is made for another node than {claim.node}"
 
 
-def _owned_name(claim):
+def _name_in_plan(claim):
     """Return a claim's name in the plan; a claim for extended resources is named after its pod."""
     meta = claim["metadata"]
     if "resource.kubernetes.io/extended-resource-claim" in meta.get("annotations", {}):

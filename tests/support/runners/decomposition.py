@@ -22,13 +22,13 @@ ALWAYS_SPLIT = 1
 """A minimum component weight at which every decomposable round is decomposed."""
 
 
-def solved(snapshot, least, options=OPTIONS):
+def solve_in_components(snapshot, min_weight, options=OPTIONS):
     """Solve a round with components of at least this weight, and replay the plan."""
     cluster = build_cluster(snapshot)
     greedy, _ = greedy_outcome(cluster, options.prefer)
     with metering() if options.work_limit else nullcontext():
         options = replace(options, time_limit=options.work_limit or options.time_limit)
-        result = search_round(cluster, greedy, options, None, monotonic(), min_weight=least)
+        result = search_round(cluster, greedy, options, None, monotonic(), min_weight=min_weight)
     plan = plan_of(cluster, result)
     replay(cluster, plan, options.prefer)
     return plan

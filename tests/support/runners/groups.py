@@ -17,7 +17,7 @@ from support.runners.moves import format_moves
 
 
 def profile(**args):
-    """Write a KubeSchedulerConfiguration with arguments of GangScheduling."""
+    """Return a KubeSchedulerConfiguration with these arguments of GangScheduling."""
     return {"profiles": [{"pluginConfig": [{"name": "GangScheduling", "args": args}]}]}
 
 

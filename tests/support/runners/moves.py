@@ -7,7 +7,7 @@ from kubestow.framework.state.moves import Bind, Deallocate, Leave, Mark
 def format_moves(cluster, moves):
     """Moves as `bind p n`, `mark v`, `leave v`, `deallocate default/c`."""
 
-    def words(move):
+    def format_move(move):
         match move:
             case Bind(pod, node):
                 return f"bind {cluster.pods[pod].pod.name} {cluster.node_names[node]}"
@@ -18,4 +18,4 @@ def format_moves(cluster, moves):
             case Deallocate(claim):
                 return f"deallocate {claim_keys(cluster)[claim]}"
 
-    return [words(move) for move in moves]
+    return [format_move(move) for move in moves]

@@ -36,15 +36,15 @@ class Run:
 
 def overfull(run, capacity):
     """Return the log entries after which a node's requests exceed `capacity` CPUs."""
-    put = (e.action.objects for e in run.simulation.scenario.events if isinstance(e.action, Put))
-    every = [*run.simulation.scenario.snapshot.pods, *(item for items in put for item in items)]
+    added = (e.action.objects for e in run.simulation.scenario.events if isinstance(e.action, Put))
+    objects = [*run.simulation.scenario.snapshot.pods, *(item for items in added for item in items)]
     requests = {
         item.key: sum(c.resources.requests["cpu"] for c in item.spec.containers)
-        for item in every
+        for item in objects
         if isinstance(item, Pod)
     }
     used = Counter()
-    for pod in every:
+    for pod in objects:
         if isinstance(pod, Pod) and pod.spec.node_name:
             used[pod.spec.node_name] += requests[pod.key]
     entries = []

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from support.control_plane.objects import bare, node, workload
+from support.control_plane.objects import bare_pod, node, workload
 
 import kubestow as ks
 from kubestow.models.inputs.changes import LIKE, AddNodes, ChangeSet, CordonNode, DeletePod
@@ -18,7 +18,7 @@ def test_an_invalid_name_appears_only_in_comments(name):
 
 
 def test_injected_fields_are_not_written_to_template(tmp_path):
-    pod = bare("web-0", 4000, tolerations=[{"key": "injected", "operator": "Exists"}])
+    pod = bare_pod("web-0", 4000, tolerations=[{"key": "injected", "operator": "Exists"}])
     pod["spec"]["containers"].append({"name": "proxy", "resources": {"requests": {"cpu": "1"}}})
     owner = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "web", "controller": True}
     pod["metadata"]["ownerReferences"] = [owner]

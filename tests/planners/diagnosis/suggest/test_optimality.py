@@ -1,7 +1,7 @@
 """The cheapest suggestions are validated against exhaustive search on tiny rounds."""
 
 import pytest
-from support.generators.suggestions import faults, suggestion_question
+from support.generators.suggestions import answer_errors, suggestion_question
 from support.sweeps import few_or_all
 
 SAMPLE = (14, 17, 200, 205, 206, 213, 215, 221, 225, 230, 232, 235)
@@ -18,4 +18,4 @@ def test_cheapest_steps_match_exhaustive_search(seed):
     question = suggestion_question(seed)
     if question is None or seed in UNDECIDED:
         pytest.skip("no pod is left unscheduled that could be asked about")
-    assert faults(question)[0] == []
+    assert answer_errors(question)[0] == []

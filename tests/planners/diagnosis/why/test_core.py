@@ -7,7 +7,7 @@ from support.builders.core import budget, cluster, composite, group, node, pod
 from support.builders.devices import claim, device_class, gpu, model, request, slice_on, user
 from support.builders.storage import WAIT, bound
 from support.builders.storage import claim as volume_claim
-from support.generators.why import OPTIONS, faults, round_with_queried_group, round_with_queried_pod
+from support.generators.why import OPTIONS, answer_errors, round_with_queried_group, round_with_queried_pod
 from support.paths import EXTERNAL_DATA
 from support.sweeps import few_or_all
 
@@ -338,7 +338,7 @@ def test_unknown_or_running_subject_raises(name, message):
 def test_pod_core_matches_exhaustive_search(seed, kind):
     snapshot = round_with_queried_pod(seed)
     assert snapshot is not None, "no pod is pending; choose another seed"
-    assert faults(snapshot) == ([], kind)
+    assert answer_errors(snapshot) == ([], kind)
 
 
 @pytest.mark.parametrize(
@@ -348,14 +348,16 @@ def test_pod_core_matches_exhaustive_search(seed, kind):
 def test_group_core_matches_exhaustive_search(seed, kind):
     query = round_with_queried_group(seed)
     assert query is not None, "no group is pending; choose another seed"
-    assert faults(*query) == ([], kind)
+    assert answer_errors(*query) == ([], kind)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("start", range(300, few_or_all(320, 340), 20))
 def test_group_cores_match_exhaustive_search_on_many_seeds(start):
     problems = {
-        seed: faults(*query) for seed in range(start, start + 20) if (query := round_with_queried_group(seed))
+        seed: answer_errors(*query)
+        for seed in range(start, start + 20)
+        if (query := round_with_queried_group(seed))
     }
     assert {seed: errors for seed, (errors, _) in problems.items() if errors} == {}
     assert {kind for _, kind in problems.values()} - {"placed"}
@@ -365,7 +367,7 @@ def test_group_cores_match_exhaustive_search_on_many_seeds(start):
 @pytest.mark.parametrize("start", range(100, few_or_all(140, 300), 20))
 def test_pod_cores_match_exhaustive_search_on_many_seeds(start):
     answers = {
-        seed: faults(snapshot)
+        seed: answer_errors(snapshot)
         for seed in range(start, start + 20)
         if (snapshot := round_with_queried_pod(seed))
     }
