@@ -24,7 +24,7 @@ CASES = [
         {"b"},
     ),
     Case("no slot left", cluster(node("a", pods="1"), node("b"), pod("v").on("a"), pod("p")), {"b"}),
-    Case("a node that states no slots has none", cluster(node("a", pods="0"), pod("p")), set()),
+    Case("a node with zero pod slots", cluster(node("a", pods="0"), pod("p")), set()),
     Case(
         "an over-committed node rejects a request for that resource",
         cluster(node("a", cpu="1"), node("b"), pod("v").req(cpu="2").on("a"), pod("p").req(cpu="1m")),
@@ -41,7 +41,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "two that fit alone and not together",
+        "two pods that fit separately but not together",
         cluster(node("a", cpu="3"), node("b", cpu="2"), pod("p").req(cpu="2"), pod("q").req(cpu="2")),
         {"ab", "ba"},
         TWO_PODS,

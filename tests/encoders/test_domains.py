@@ -2,6 +2,7 @@
 
 from collections import Counter
 from dataclasses import replace
+from itertools import combinations
 
 import pytest
 from ortools.sat.python import cp_model
@@ -26,13 +27,13 @@ def leaf(name, count, *keys, cpu="1", parent="root"):
 
 
 def masters(*objects):
-    """Each model by domains of a round."""
+    """Return the domain relaxation's models for a round."""
     problem = build_problem(build_cluster(cluster(NODES, *objects, release="1.37")))
     return [make() for make in domain_masters(problem)]
 
 
 def optimum(master, model=None):
-    """The most pods that a model lets groups place, and the (group, domain) pairs that place them."""
+    """Return a model's maximum number of placed members, and the (group, domain) pairs that attain it."""
     model = master.model if model is None else model
     terms = next(iter(master.grouped.values()), Terms())
     model.maximize(terms.expression())
@@ -43,7 +44,7 @@ def optimum(master, model=None):
 
 
 def bounds(*objects):
-    """Each model's bound of the pods that groups place."""
+    """Return each model's bound on the placed members."""
     return [optimum(master)[0] for master in masters(*objects)]
 
 
@@ -194,10 +195,8 @@ def test_exclusion_applies_to_all_equivalent_groups():
     ids = {name: index for index, name in enumerate(group.name for group in groups(master.problem.cluster))}
     model = master.model.clone()
     domains = sorted({domain for _, domain in master.counts})
-    for one in domains:
-        for other in domains:
-            if one < other:
-                master.exclude(model, [(ids["p"], one), (ids["q"], other)])
+    for first, second in combinations(domains, 2):
+        master.exclude(model, [(ids["p"], first), (ids["q"], second)])
     placed, pairs = optimum(master, model)
     assert placed == 2
     assert len({domain for _, domain in pairs}) == 1
@@ -222,9 +221,9 @@ def test_merging_equivalent_groups_keeps_bound(seed):
         placed, pairs = optimum(merged_master)
         assert placed == optimum(separate_master)[0]
         assert max(Counter(index for index, _ in pairs).values(), default=1) == 1
-        assert {(index, domain) for index, domain in pairs} <= allowed(separate_master)
+        assert {(index, domain) for index, domain in pairs} <= allowed_pairs(separate_master)
 
 
-def allowed(master):
+def allowed_pairs(master):
     """The (group, domain) pairs of a model with a type for each group."""
     return {(master.types[t].first.index, domain) for t, domain in master.counts}

@@ -20,7 +20,7 @@ class Case:
     name: str
     snapshot: Snapshot
     placed: dict[str, str]
-    left: tuple[str, ...]
+    evicted: tuple[str, ...]
     admitted: bool
     tiers: dict[str, int] = field(default_factory=dict)
 
@@ -182,7 +182,7 @@ def test_model_admits_only_valid_evictions(case):
     """The model admits the evictions, at these values of the tiers."""
     cluster = build_cluster(case.snapshot)
     placed = {cluster.pod_index[f"default/{name}"]: cluster.node_index[n] for name, n in case.placed.items()}
-    victims = [cluster.pod_index[f"default/{name}"] for name in case.left]
+    victims = [cluster.pod_index[f"default/{name}"] for name in case.evicted]
     assert admits(cluster, placed, victims, case.tiers) == case.admitted
 
 

@@ -60,7 +60,6 @@ ROUNDS = {
 @pytest.mark.slow
 @pytest.mark.parametrize("snapshot", ROUNDS.values(), ids=ROUNDS)
 def test_minimum_fallback_cost_matches_definition(snapshot):
-    """Whatever node each pod is on, the cheapest value that the model admits is the definition's."""
     cluster = build_cluster(snapshot)
     assert cluster.pending
     placements = [

@@ -96,7 +96,7 @@ ROUNDS = {
 
 
 def end_states(cluster):
-    """Yield every way to place the pods or not that no rule forbids, with its end state."""
+    """Yield each valid placement of some or all pending pods, with its end state."""
     nodes = range(cluster.n_nodes + 1)
     for chosen in product(nodes, repeat=len(cluster.pending)):
         placed = {i: n for i, n in zip(cluster.pending, chosen, strict=True) if n < cluster.n_nodes}
@@ -111,15 +111,15 @@ def end_states(cluster):
 @pytest.mark.parametrize("name", ROUNDS)
 def test_preference_cost_agrees_in_framework_model_and_oracle(name):
     cluster = build_cluster(ROUNDS[name])
-    tier, value, defined = (
+    tier, framework_cost, oracle_cost = (
         (tiers.DESIRED_COUNT, desired_count_shortfall, desired_shortfall)
         if name.startswith("desiredCount")
         else (tiers.PREFERRED_TOPOLOGY, preferred_topology_excess, preferred_excess)
     )
     costs = []
-    for placed, end in end_states(cluster):
-        cost = value(cluster, end, placed)
-        assert cost == defined(cluster, placed, ())
+    for placed, end_state in end_states(cluster):
+        cost = framework_cost(cluster, end_state, placed)
+        assert cost == oracle_cost(cluster, placed, ())
         assert cost == next(k for k in count() if admits(cluster, placed, (), {tier: k})), placed
         costs.append(cost)
     assert costs
@@ -130,13 +130,17 @@ def test_sample_rounds_have_varying_costs():
     """Guards the comparison above against rounds in which every cost is equal."""
     for name in ("desiredCount: exceeds capacity", "preferred: two racks"):
         cluster = build_cluster(ROUNDS[name])
-        value = desired_count_shortfall if name.startswith("d") else preferred_topology_excess
-        assert len({value(cluster, end, placed) for placed, end in end_states(cluster)}) > 1
+        framework_cost = (
+            desired_count_shortfall if name.startswith("desiredCount") else preferred_topology_excess
+        )
+        assert (
+            len({framework_cost(cluster, end_state, placed) for placed, end_state in end_states(cluster)}) > 1
+        )
 
 
 # name -> (nodes, placements, shortfall)
 SHORTFALLS = {
-    "nobody comes": (RACKS, {}, 0),
+    "no member is placed": (RACKS, {}, 0),
     "r1 fits four": (RACKS, {"m-0": "a"}, 1),
     "r2 fits three": (RACKS, {"m-0": "b"}, 2),
     "placed members are not counted twice": (RACKS, {"m-0": "a", "m-1": "a"}, 1),
@@ -147,11 +151,11 @@ SHORTFALLS = {
 def test_desired_count_shortfall_matches_worked_examples(name):
     nodes, placed, shortfall = SHORTFALLS[name]
     cluster_ = build_cluster(cluster(nodes, group("g", "rack", desired=5), member.times(2)))
-    end = State.initial(cluster_)
+    end_state = State.initial(cluster_)
     node_of = {cluster_.pod_index[f"default/{p}"]: cluster_.node_index[n] for p, n in placed.items()}
     for i, n in node_of.items():
-        end.place(i, n)
-    assert desired_count_shortfall(cluster_, end, node_of) == shortfall
+        end_state.place(i, n)
+    assert desired_count_shortfall(cluster_, end_state, node_of) == shortfall
 
 
 @pytest.mark.parametrize(
@@ -161,8 +165,8 @@ def test_desired_count_shortfall_matches_worked_examples(name):
 )
 def test_preferred_topology_counts_domains_beyond_first(nodes, excess):
     cluster_ = build_cluster(cluster(RACKS, group("g", **PREFER_RACK), member.times(3)))
-    end = State.initial(cluster_)
+    end_state = State.initial(cluster_)
     node_of = {i: cluster_.node_index[n] for i, n in zip(cluster_.pending, nodes, strict=False)}
     for i, n in node_of.items():
-        end.place(i, n)
-    assert preferred_topology_excess(cluster_, end, node_of) == excess
+        end_state.place(i, n)
+    assert preferred_topology_excess(cluster_, end_state, node_of) == excess

@@ -1,4 +1,4 @@
-"""Host ports, for the filter NodePorts and for the model."""
+"""The NodePorts filter and the model allow the same placements."""
 
 import pytest
 from support.builders.core import cluster, node, pod

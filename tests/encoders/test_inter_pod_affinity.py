@@ -1,6 +1,7 @@
-"""Required affinity and anti-affinity, for the filter InterPodAffinity and for the model.
+"""The InterPodAffinity filter and the model allow the same placements.
 
-Where orders and evictions matter the rows are in tests/properties."""
+Cases in which the order of steps or an eviction matters are in tests/properties.
+"""
 
 import pytest
 from support.builders.core import cluster, namespace, node, pod
@@ -51,7 +52,7 @@ CASES = [
     Case(
         "match on a node without the key satisfies no term",
         cluster(node("a"), node("b", zone="z2"), other.named("v").on("a"), web.affinity("zone")),
-        # a pod on a node without the key adds to no pair, so the cluster has no match and p may start
+        # a pod on a node without the key is in no domain, so p counts as the first matching pod
         {"b"},
     ),
     Case(
@@ -77,7 +78,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "term selects a match in another namespace",
+        "a term without namespaces ignores a match in another namespace",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2"),
@@ -190,7 +191,7 @@ CASES = [
                 namespace_selector={"matchExpressions": [{"key": "team", "operator": "DoesNotExist"}]},
             ),
         ),
-        # upstream asks the kept selector about no labels
+        # upstream also matches the namespace selector against an empty label set
         {"b"},
     ),
 ]

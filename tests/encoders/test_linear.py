@@ -22,16 +22,17 @@ amounts = st.one_of(
 
 @st.composite
 def rows(draw):
-    """Coefficients, uppers of the variables, and a right side that is on the edge of some assignment."""
+    """Draw coefficients, upper bounds of the variables, and a right-hand side that is nearly tight."""
     count = draw(st.integers(1, 4))
     coefficients = draw(st.lists(amounts, min_size=count, max_size=count))
     uppers = draw(st.lists(st.integers(1, 3), min_size=count, max_size=count))
     point = [draw(st.integers(0, upper)) for upper in uppers]
-    edge = sum(c * x for c, x in zip(coefficients, point, strict=True))
-    return coefficients, uppers, edge + draw(st.sampled_from([-1, 0, 1, GI, -GI]))
+    activity = sum(c * x for c, x in zip(coefficients, point, strict=True))
+    return coefficients, uppers, activity + draw(st.sampled_from([-1, 0, 1, GI, -GI]))
 
 
 def model_of(row, *, enforced):
+    """Return a model with the row, its variables and, if `enforced`, the row's enforcement literal."""
     coefficients, uppers, bound = row
     model = cp_model.CpModel()
     variables = [model.new_int_var(0, upper, f"x{k}") for k, upper in enumerate(uppers)]
@@ -65,7 +66,7 @@ def all_solutions(model, variables):
     return collector.solutions
 
 
-edges = [
+EDGE_CASES = [
     ([1, 1], [3, 3], -1),
     ([-3], [2], -6),
     ([2**31 - 1, 1], [1, 1], 2**31 - 1),
@@ -76,14 +77,14 @@ edges = [
 ]
 
 
-def with_edges(test):
-    for row in edges:
+def with_edge_cases(test):
+    for row in EDGE_CASES:
         test = example(row=row)(test)
     return test
 
 
 @pytest.mark.slow
-@with_edges
+@with_edge_cases
 @settings(max_examples=150)
 @given(row=rows())
 def test_row_solutions_match_brute_force(row):
@@ -91,7 +92,7 @@ def test_row_solutions_match_brute_force(row):
     assert all_solutions(model, variables) == satisfying(row)
 
 
-@with_edges
+@with_edge_cases
 @settings(max_examples=150)
 @given(row=rows())
 @pytest.mark.slow
@@ -104,13 +105,14 @@ def test_conditional_row_binds_only_when_enforced(row):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("presolve", [True, False])
-@with_edges
+@with_edge_cases
 @settings(max_examples=60)
 @given(row=rows())
 def test_conditional_row_optimum_matches_brute_force(presolve, row):
-    """Enforcement pays more than any assignment, so it is chosen wherever the row can hold at all."""
+    """The objective rewards enforcement above all, so the row is enforced whenever it can hold."""
     model, variables, when = model_of(row, enforced=True)
-    model.maximize(sum((k + 1) * v for k, v in enumerate(variables)) + 100 * when)
+    objective = sum((k + 1) * v for k, v in enumerate(variables)) + 100 * when
+    model.maximize(objective)
     solver = cp_model.CpSolver()
     solver.parameters.num_workers = 1
     solver.parameters.cp_model_presolve = presolve
@@ -118,9 +120,7 @@ def test_conditional_row_optimum_matches_brute_force(presolve, row):
     assert solver.solve(model) == cp_model.OPTIMAL
     enforced_values = [100 + sum((k + 1) * v for k, v in enumerate(x)) for x in satisfying(row)]
     unenforced_value = sum((k + 1) * upper for k, upper in enumerate(row[1]))
-    assert solver.value(sum((k + 1) * v for k, v in enumerate(variables)) + 100 * when) == max(
-        [unenforced_value, *enforced_values]
-    )
+    assert solver.value(objective) == max([unenforced_value, *enforced_values])
 
 
 @pytest.mark.parametrize("enforced", [False, True])

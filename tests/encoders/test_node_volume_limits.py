@@ -20,7 +20,7 @@ CASES = [
     ),
     Case("limit of zero", cluster(A, B, csi_node("a", volumes=0), X, pod("p").claim("x")), {"b"}),
     Case(
-        "two of one class with volumes of their own",
+        "two pods of one class with separate volumes",
         cluster(A, B, csi_node("a", volumes=1), X, Y, pod("p").claim("x"), pod("q").claim("y")),
         {"ab", "ba", "bb"},
         TWO_PODS,
@@ -133,7 +133,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "drivers have limits of their own",
+        "each driver has its own limit",
         cluster(
             A,
             csi_node("a", volumes=1, other=0),

@@ -1,4 +1,4 @@
-"""Gangs and required topology keys, for the rules of a round's end and for their rows in the model."""
+"""The end-state rules and the model allow the same placements of gangs and topology-constrained groups."""
 
 from dataclasses import dataclass
 from itertools import product
@@ -18,15 +18,15 @@ member = pod("m").priority(10).member("g")
 
 @dataclass(frozen=True)
 class Case:
-    """A row: a round, who leaves, and where its waiting pods may end, in the queue's order.
+    """A round, its victims, and the allowed placements of its pending pods.
 
-    Each element of `allowed` is a letter for each pod: its node, or "-" where it is not placed.
+    Each element of `allowed` has one letter per pod in queue order: its node, or "-" if it stays pending.
     """
 
     name: str
     snapshot: Snapshot
     allowed: set[str]
-    left: tuple[str, ...] = ()
+    evicted: tuple[str, ...] = ()
 
     def title(self):
         """Name the row in pytest's output."""
@@ -56,7 +56,7 @@ def by_encoder(case):
 
 def _allowed_placements(case, is_allowed):
     cluster = build_cluster(case.snapshot)
-    victims = [cluster.pod_index[f"default/{name}"] for name in case.left]
+    victims = [cluster.pod_index[f"default/{name}"] for name in case.evicted]
     names = (*cluster.node_names, "-")
     return {
         "".join(names[n] for n in nodes)
@@ -70,13 +70,13 @@ def _allowed_placements(case, is_allowed):
 
 
 def combinations_of(pattern, nodes="abx-"):
-    """Give every combination of letters, one set of them for each pod."""
+    """Return all placements that match a pattern, which lists each pod's nodes; "*" means all `nodes`."""
     return {"".join(word) for word in product(*(nodes if letters == "*" else letters for letters in pattern))}
 
 
 # Low-priority members, one on each rack.
 VICTIMS = [pod(f"v{n}").priority(0).member("g").on(n) for n in "ab"]
-WHOLE = group("g", disruptionMode="PodGroup")
+WHOLE_GROUP = group("g", disruptionMode="PodGroup")
 
 CASES = [
     Case(
@@ -136,7 +136,7 @@ CASES = [
         {"--"},
     ),
     Case(
-        "one rack for all, and none without the label",
+        "all members share a rack, and avoid the node without the label",
         cluster(NODES, group("g", "rack"), member.times(2)),
         {"--", "a-", "-a", "aa", "b-", "-b", "bb"},
     ),
@@ -166,7 +166,7 @@ CASES = [
         {"--", "a-", "-a", "aa", "b-", "-b", "bb"},
     ),
     Case(
-        "crossing keys meet in single nodes",
+        "crossing keys confine the group to one node",
         cluster(
             [node(n).label(rack=r, row=w) for n, r, w in (("a", "1", "1"), ("b", "1", "2"), ("c", "2", "1"))],
             group("g", "rack", "row", gang=2),
@@ -218,51 +218,55 @@ CASES = [
     ),
     Case(
         "a group is evicted whole for a pod on any of its nodes",
-        cluster(NODES, WHOLE, *VICTIMS, pod("p").priority(20)),
+        cluster(NODES, WHOLE_GROUP, *VICTIMS, pod("p").priority(20)),
         {"a", "b"},
         ("va", "vb"),
     ),
     Case(
         "a whole group is not evicted in part",
-        cluster(NODES, WHOLE, *VICTIMS, pod("p").priority(20)),
+        cluster(NODES, WHOLE_GROUP, *VICTIMS, pod("p").priority(20)),
         set(),
         ("va",),
     ),
     Case(
         "several members on a node leave together",
-        cluster(NODES, WHOLE, VICTIMS[0].times(2), pod("p").priority(20)),
+        cluster(NODES, WHOLE_GROUP, VICTIMS[0].times(2), pod("p").priority(20)),
         set(),
         ("va-0",),
     ),
     Case(
         "one important member protects the whole group",
-        cluster(NODES, WHOLE, VICTIMS[0], VICTIMS[1].priority(20), pod("p").priority(20)),
+        cluster(NODES, WHOLE_GROUP, VICTIMS[0], VICTIMS[1].priority(20), pod("p").priority(20)),
         set(),
         ("va", "vb"),
     ),
     Case(
         "each member needs a preemptor of higher priority",
         cluster(
-            NODES, WHOLE, VICTIMS[0], VICTIMS[1].priority(15), [pod(f"p{k}").priority(k) for k in (10, 20)]
+            NODES,
+            WHOLE_GROUP,
+            VICTIMS[0],
+            VICTIMS[1].priority(15),
+            [pod(f"p{k}").priority(k) for k in (10, 20)],
         ),
         combinations_of(["ab", "abx-"]),
         ("va", "vb"),
     ),
     Case(
         "terminating member leaves without its group",
-        cluster(NODES, WHOLE, VICTIMS[0].terminating(), VICTIMS[1], pod("p").priority(20)),
+        cluster(NODES, WHOLE_GROUP, VICTIMS[0].terminating(), VICTIMS[1], pod("p").priority(20)),
         {"a"},
         ("va",),
     ),
     Case(
         "an evicted group gains no member",
-        cluster(NODES[:2], WHOLE, *VICTIMS, pod("p").priority(20), member),
+        cluster(NODES[:2], WHOLE_GROUP, *VICTIMS, pod("p").priority(20), member),
         {"a-", "b-"},
         ("va", "vb"),
     ),
     Case(
         "without its gate a group is evicted pod by pod",
-        cluster(NODES, WHOLE, *VICTIMS, pod("p").priority(20), gates="WorkloadAwarePreemption=false"),
+        cluster(NODES, WHOLE_GROUP, *VICTIMS, pod("p").priority(20), gates="WorkloadAwarePreemption=false"),
         {"a"},
         ("va",),
     ),
@@ -284,5 +288,4 @@ CASES = [
 @pytest.mark.parametrize("engine", [by_rules, by_encoder])
 @pytest.mark.parametrize("case", CASES, ids=Case.title)
 def test_rules_and_model_allow_same_group_placements(engine, case):
-    """Rules and encoder agree on where a group's members may end."""
     assert engine(case) == case.allowed

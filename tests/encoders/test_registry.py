@@ -1,4 +1,4 @@
-"""Order and membership live in the two registries and nowhere else."""
+"""The registries of encoders and preferences are complete, and few other modules import an encoder."""
 
 import sys
 from pathlib import Path
@@ -13,8 +13,8 @@ from kubestow.framework.definitions import names
 from kubestow.framework.plugins import FACTORIES, FilterPlugin, StaticFilter
 from kubestow.models.tiers import PREFERENCES as NAMES_OF_PREFERENCES
 
-#: Modules of encoders/ that are no family: what families stand on.
-FOUNDATION = {
+# The modules of encoders/ that are shared code, not a constraint family.
+SHARED_MODULES = {
     "cliques",
     "context",
     "build",
@@ -44,24 +44,27 @@ ALLOWED_IMPORTS = {
     ("planners.disruption.rebalance.spread_rows", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.disruption.rebalance.spread_rows", "encoders.topology_spread"): "bounds the final counts",
     ("encoders.excess", "encoders.topology_spread"): "groups and counts of soft and fallen-back spread",
-    ("encoders.fallback", "encoders.topology_spread"): "a fallen-back constraint ties what a hard one does",
+    ("encoders.fallback", "encoders.topology_spread"): "fallen-back and hard spread couple the same nodes",
     (
         "encoders.preferences.scores",
         "encoders.topology_spread",
-    ): "a soft constraint ties what a hard one does",
-    ("encoders.preferences.scores", "encoders.inter_pod_affinity"): "so does a soft term",
+    ): "soft and hard spread couple the same nodes",
+    (
+        "encoders.preferences.scores",
+        "encoders.inter_pod_affinity",
+    ): "soft and hard terms couple the same nodes",
     ("encoders.desired_count", "encoders.pod_groups"): "literals of a group that starts and its domains",
     ("encoders.preferred_topology", "encoders.pod_groups"): "literal of a group that starts",
     ("encoders.domains.group_types", "encoders.pod_groups"): "which classes belong to a group",
     ("encoders.domains.tree", "encoders.pod_groups"): "which classes belong to a group",
-    ("encoders.composite_pod_groups", "encoders.pod_groups"): "literals of the groups that a tree stands on",
+    ("encoders.composite_pod_groups", "encoders.pod_groups"): "literals of the groups in a tree",
     ("solver.search.domain_relaxation", "encoders.pod_groups"): "which classes belong to a group",
     ("planners.disruption.rebalance.assignment", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.disruption.rebalance.decoding", "encoders.moves"): "finds the pods that a class replaces",
     (
         "planners.disruption.rebalance.evenness",
         "encoders.moves",
-    ): "the same pods and places, summed over the nodes",
+    ): "sums the same moves over the nodes",
     (
         "planners.disruption.rebalance.exhaustive_order",
         "encoders.moves",
@@ -72,12 +75,12 @@ ALLOWED_IMPORTS = {
     ("api.legacy", "encoders.node_volume_limits"): "a function of an earlier release",
     ("api.legacy", "encoders.devices.order"): "a function of an earlier release",
     ("api.legacy", "encoders.volume_binding"): "a function of an earlier release",
-    ("planners.packing.aggregate.pools", "encoders.topology_spread"): "the same groups of carriers",
+    ("planners.packing.aggregate.pools", "encoders.topology_spread"): "groups pods by spread constraint",
     ("solver.arrays.capacities", "encoders.volume_binding"): "the local volumes that claims compete for",
     ("solver.arrays.model", "encoders.inter_pod_affinity"): "the classes that can never bind",
     ("solver.arrays.costs", "encoders.eviction"): "the budgets that can bind",
     ("planners.certificates.by_node.export", "encoders.eviction"): "the budgets that can bind",
-    ("solver.arrays.counters", "encoders.topology_spread"): "the same groups of carriers",
+    ("solver.arrays.counters", "encoders.topology_spread"): "groups pods by spread constraint",
     (
         "planners.capacity.provision.sample",
         "encoders.topology_spread",
@@ -85,11 +88,11 @@ ALLOWED_IMPORTS = {
     (
         "planners.capacity.provision.tally",
         "encoders.topology_spread",
-    ): "what a constraint counts in each domain",
+    ): "a constraint's count in each domain",
     ("solver.model.device_solution", "encoders.devices.assignment"): "devices of a solution are read back",
     ("solver.model.device_solution", "encoders.devices.variables"): "devices of a solution are read back",
     ("solver.model.round_model", "encoders.devices.variables"): "a nogood holds the devices that were chosen",
-    ("solver.model.variable_index", "encoders.devices.variables"): "what a solution keeps of devices",
+    ("solver.model.variable_index", "encoders.devices.variables"): "the device variables of a solution",
 }
 """Imports of a family from outside its package and the registry, with the reason for each."""
 
@@ -103,10 +106,10 @@ def modules(package):
 
 
 def test_every_family_is_listed_once():
-    """A new file in encoders/ is a family with a line in ENCODERS, or a foundation that says so here."""
+    """A new module in encoders/ must be listed in ENCODERS or in SHARED_MODULES."""
     listed = [family.encode.__module__.removeprefix("kubestow.encoders.") for family in ENCODERS]
     assert len(listed) == len(set(listed))
-    assert set(listed) == modules(kubestow.encoders) - FOUNDATION
+    assert set(listed) == modules(kubestow.encoders) - SHARED_MODULES
 
 
 def test_every_family_is_named_after_a_plugin():

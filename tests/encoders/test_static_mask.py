@@ -1,6 +1,7 @@
-"""Filters that do not depend on what is placed reach the model as a mask, made by the framework's plugins.
+"""Filters that do not depend on placed pods reach the model as a mask from the framework's plugins.
 
-Names, taints and node affinity share that mask by design, so these rows only say that it arrives."""
+The filter and the model share that mask, so these cases only check that the model receives it.
+"""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -23,7 +24,7 @@ CASES = [
     ),
     Case("a label that no node has", cluster(node("a"), pod("p").select(disk="ssd")), set()),
     Case(
-        "a taint, untolerated and only preferred",
+        "NoSchedule rejects a node, and PreferNoSchedule does not",
         cluster(
             node("a").taint("k", "v"),
             node("b").taint("k", "v", effect="PreferNoSchedule"),

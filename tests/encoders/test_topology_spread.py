@@ -1,6 +1,7 @@
-"""Hard topology spread, for the filter PodTopologySpread and for the model.
+"""The PodTopologySpread filter and the model allow the same placements.
 
-Where orders and evictions matter the rows are in tests/properties."""
+Cases in which an eviction matters are in tests/properties.
+"""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -33,7 +34,7 @@ CASES = [
         {"a", "b"},
     ),
     Case(
-        "one more would be too many",
+        "one more pod would exceed maxSkew",
         cluster(node("a", zone="z1"), node("b", zone="z2"), other.named("v").on("a"), web.spread("zone")),
         {"b"},
     ),
@@ -110,7 +111,7 @@ CASES = [
             other.named("v").on("a"),
             pod("p").label(app="api").spread("zone", select={"app": "web"}),
         ),
-        # 1 + 0 - 0
+        # the skew on a stays 1, since p itself is not counted
         {"a", "b"},
     ),
     Case(
@@ -181,7 +182,7 @@ CASES = [
         set(),
     ),
     Case(
-        "a tainted node counts unless taints are honoured",
+        "a tainted node counts for a pod that ignores taints",
         cluster(
             node("a", zone="z1"),
             node("b", zone="z2").taint("k"),
@@ -233,7 +234,7 @@ def test_filter_and_model_allow_same_nodes(engine, case):
 
 
 def test_spread_groups_are_cached_per_constraint_kind():
-    """Decomposition and encoding ask for the same groups; those of other constraints are others."""
+    """Decomposition and encoding share the groups of hard constraints; other kinds are cached separately."""
     problem = build_problem(build_cluster(cluster(node("a", zone="z1"), web.spread("zone"))))
     groups = spread_groups(problem, hard_constraints)
     assert len(groups) == 1

@@ -1,4 +1,4 @@
-"""Volumes to bind, for the filter VolumeBinding and for the flow of volumes in the model."""
+"""The VolumeBinding filter and the model's volume flow allow the same placements."""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -41,7 +41,7 @@ CASES = [
         {"a"},
     ),
     Case(
-        "free storage is not used up",
+        "provisioning does not consume storage capacity",
         round_(
             csi_driver(capacity=True),
             storage_capacity(1, zone="z1"),
@@ -153,7 +153,7 @@ def test_filter_and_model_allow_same_nodes(engine, case):
 
 
 def test_model_admits_matching_that_smallest_first_misses():
-    """x may take either volume and takes v, the only one for y: there is a matching, and no order has it."""
+    """Claim x fits both volumes but takes v, the only one that y fits, unless y is bound first."""
     x = claim("x", 1, modes=("ReadWriteMany",))
     y = claim("y", 1, select={"media": "ssd"})
     v = volume("v", 1, labels={"media": "ssd"}, modes=("ReadWriteOnce", "ReadWriteMany"))
@@ -161,7 +161,7 @@ def test_model_admits_matching_that_smallest_first_misses():
     case = Case("", cluster(node("a"), WAIT, x, y, v, w, P, Q), set(), TWO_PODS)
     assert by_filter(case) == {"aa"}  # y first, then x takes w
     z = claim("z", 1, modes=("ReadWriteMany",))
-    # now p brings x and z: the smaller volumes go to the first in order of size, whatever the order of pods
+    # With both claims in one pod, x is matched first and takes v. The model still finds the matching.
     two_claim_pod = pod("p").claim("x", "y")
     snapshot = cluster(node("a"), WAIT, x, y, z, v, w, two_claim_pod)
     cluster_index = build_cluster(snapshot)

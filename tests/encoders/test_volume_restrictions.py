@@ -1,4 +1,4 @@
-"""Disks and ReadWriteOncePod claims, for the filter VolumeRestrictions and for its rows in the model."""
+"""The VolumeRestrictions filter and the model agree on disks and ReadWriteOncePod claims."""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -110,7 +110,7 @@ def test_eviction_frees_disk_and_exclusive_claim(holder, victims, allowed):
         )
     )
     index = {info.pod.name: info.index for info in cluster_index.pods}
-    # q is a preemptor wherever p is none
+    # q goes to node a, so the victims have a preemptor even if p goes elsewhere
     admitted = {
         name
         for name, n in cluster_index.node_index.items()

@@ -18,14 +18,14 @@ RACKS = [
 
 
 def gangs(number, size, *keys, cpu="2"):
-    """Return like gangs, none of which has more members than it needs."""
+    """Return `number` equivalent gangs, each with exactly minCount members."""
     member = pod("m").req(cpu=cpu).priority(10)
     members = [member.named(f"g{k}-{i}").member(f"g{k}") for k in range(number) for i in range(size)]
     return [*members, *(group(f"g{k}", *keys, gang=size, version="v1alpha2") for k in range(number))]
 
 
 def rows(*objects):
-    """Return the right sides of the rows of whole gangs, by the row's name."""
+    """Return the right-hand side of each all-or-nothing row, by its name."""
     ctx = Context(build_problem(build_cluster(cluster(*objects))))
     pod_groups.encode(ctx)
     named = {row.name: row.linear.domain[1] for row in ctx.model.proto.constraints if row.name}
@@ -38,7 +38,9 @@ def rows(*objects):
     "objects, expected",
     [
         pytest.param(
-            [*RACKS, *gangs(4, 2)], {"gangs[default/g0]": 3, "beside[default/g0,cpu]": 6}, id="alike"
+            [*RACKS, *gangs(4, 2)],
+            {"gangs[default/g0]": 3, "beside[default/g0,cpu]": 6},
+            id="equivalent gangs",
         ),
         pytest.param(
             [*RACKS, *gangs(4, 2, "rack")],
@@ -75,7 +77,7 @@ def test_gang_rows_have_expected_bounds(objects, expected):
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(16))
 def test_gang_rows_keep_the_optimum(seed):
-    """All tiers are those of the exhaustive search: racks, evictions and other levels beside the gangs."""
+    """The rounds combine the gangs with racks, evictions and other priorities."""
     rng = Random(seed)
     nodes = [node(f"n{k}", cpu=rng.choice("345")).label(rack=rng.choice("rs")) for k in range(3)]
     running = [

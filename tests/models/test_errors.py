@@ -1,3 +1,5 @@
+"""The messages and exit codes of errors."""
+
 import pytest
 
 from kubestow.models.errors import BoundContradiction, InputError, InternalError, KubestowError

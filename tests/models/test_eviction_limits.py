@@ -47,7 +47,9 @@ def test_invalid_selector_raises(text, message):
         pytest.param(EvictionLimits(evictions=0), True, True, id="zero evictions protect every pod"),
         pytest.param(EvictionLimits(evictions=1), True, False, id="a positive limit protects no pod"),
         pytest.param(EvictionLimits(violations=0), True, False, id="zero violations protect no pod"),
-        pytest.param(EvictionLimits(never=(PodSelector("app=web"),)), True, True, id="named"),
+        pytest.param(
+            EvictionLimits(never=(PodSelector("app=web"),)), True, True, id="selector matches the pod"
+        ),
         pytest.param(
             EvictionLimits(never=(PodSelector("app=db"),)), True, False, id="selector matches other pods"
         ),

@@ -46,26 +46,26 @@ def parse_pair(first, second):
     ],
 )
 def test_equal_parts_are_shared_between_pods(name):
-    first, second, alone = parse_pair(pod("p"), pod("q"))
-    assert second == alone
+    first, second, uncached = parse_pair(pod("p"), pod("q"))
+    assert second == uncached
     assert getattr(second.spec, name) is getattr(first.spec, name)
-    assert getattr(alone.spec, name) is not getattr(first.spec, name)
+    assert getattr(uncached.spec, name) is not getattr(first.spec, name)
 
 
 def test_labels_and_owners_are_shared_and_names_are_not():
-    first, second, alone = parse_pair(pod("p"), pod("q"))
-    assert second.metadata == alone.metadata
+    first, second, uncached = parse_pair(pod("p"), pod("q"))
+    assert second.metadata == uncached.metadata
     assert second.metadata.labels is first.metadata.labels
     assert second.metadata.owner_references is first.metadata.owner_references
     assert (first.name, second.name) == ("p", "q")
 
 
 def test_containers_differing_in_ignored_fields_are_shared():
-    first, second, alone = parse_pair(
+    first, second, uncached = parse_pair(
         pod(containers=[CONTAINER | {"volumeMounts": [{"name": "token-1"}]}]),
         pod(containers=[CONTAINER | {"volumeMounts": [{"name": "token-2"}]}]),
     )
-    assert second == alone
+    assert second == uncached
     assert second.spec.containers is first.spec.containers
 
 
@@ -78,7 +78,9 @@ def test_containers_differing_in_ignored_fields_are_shared():
             id="container with another restart policy",
         ),
         pytest.param(
-            {"containers": [CONTAINER]}, {"containers": [CONTAINER, CONTAINER | {"name": "d"}]}, id="one more"
+            {"containers": [CONTAINER]},
+            {"containers": [CONTAINER, CONTAINER | {"name": "d"}]},
+            id="an additional container",
         ),
         pytest.param({"nodeSelector": {"a": "null"}}, {"nodeSelector": {"a": None}}, id="a null"),
         pytest.param({"nodeSelector": {"a": ""}}, {"nodeSelector": {}}, id="empty value and empty map"),
@@ -87,13 +89,13 @@ def test_containers_differing_in_ignored_fields_are_shared():
     ],
 )
 def test_parts_that_differ_are_not_confused(earlier, later):
-    first, second, alone = parse_pair(pod(**earlier), pod(**later))
-    assert second == alone
+    first, second, uncached = parse_pair(pod(**earlier), pod(**later))
+    assert second == uncached
     assert second.spec != first.spec
 
 
 @pytest.mark.parametrize(
-    "right, wrong",
+    "valid, invalid",
     [
         pytest.param({"nodeSelector": {"a": "1"}}, {"nodeSelector": {"a": 1}}, id="a number for a string"),
         pytest.param(
@@ -114,11 +116,11 @@ def test_parts_that_differ_are_not_confused(earlier, later):
         ),
     ],
 )
-def test_invalid_part_gives_same_error_with_warm_cache(right, wrong):
+def test_invalid_part_gives_same_error_with_warm_cache(valid, invalid):
     cache = ParseCache()
-    read(Pod, pod(**right), "f", cache)
-    with pytest.raises(InputError) as among_others:
-        read(Pod, pod(**wrong), "f", cache)
-    with pytest.raises(InputError) as alone:
-        read(Pod, pod(**wrong), "f")
-    assert str(among_others.value) == str(alone.value)
+    read(Pod, pod(**valid), "f", cache)
+    with pytest.raises(InputError) as with_cache:
+        read(Pod, pod(**invalid), "f", cache)
+    with pytest.raises(InputError) as uncached:
+        read(Pod, pod(**invalid), "f")
+    assert str(with_cache.value) == str(uncached.value)

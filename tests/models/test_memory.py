@@ -1,3 +1,5 @@
+"""Context managers that pause the garbage collector."""
+
 import gc
 
 import pytest

@@ -1,3 +1,5 @@
+"""The Kubernetes models read every API version's spelling, with the API server's defaults."""
+
 from datetime import UTC, datetime, timedelta, timezone
 
 import pytest
@@ -63,7 +65,7 @@ def test_fields_are_read_in_the_apis_spelling_and_unknown_ones_ignored():
     assert (port.container_port, port.host_ip, port.protocol) == (80, "10.0.0.1", "TCP")
 
 
-def test_null_is_absent():
+def test_null_field_is_treated_as_absent():
     pod = Pod.model_validate(
         {
             "metadata": {"name": "p", "labels": None, "creationTimestamp": None},
@@ -138,7 +140,7 @@ def test_allocatable_defaults_to_capacity():
 
 
 @pytest.mark.parametrize(
-    "text, moment",
+    "text, expected",
     [
         ("2026-03-01T08:00:00Z", datetime(2026, 3, 1, 8, tzinfo=UTC)),
         ("2026-03-01T08:00:00+02:00", datetime(2026, 3, 1, 6, tzinfo=UTC)),
@@ -149,16 +151,16 @@ def test_allocatable_defaults_to_capacity():
     ],
     ids=str,
 )
-def test_times_are_read_into_utc(text, moment):
-    read = parse_timestamp(text)
-    assert read == moment
-    assert read.tzinfo is UTC
+def test_times_are_read_into_utc(text, expected):
+    parsed = parse_timestamp(text)
+    assert parsed == expected
+    assert parsed.tzinfo is UTC
 
 
 @pytest.mark.parametrize(
     "text", ["2026-03-01", "2026-03-01 08:00:00Z", "2026-03-01T08:00:00", "now", 3, None]
 )
-def test_other_spellings_of_a_time_are_refused(text):
+def test_malformed_time_raises(text):
     with pytest.raises(ValueError, match="is not a time"):
         parse_timestamp(text)
 
@@ -166,7 +168,7 @@ def test_other_spellings_of_a_time_are_refused(text):
 @pytest.mark.parametrize(
     "text", ["2026-13-01T08:00:00Z", "2026-02-30T08:00:00Z", "9999-12-31T23:59:59-23:00"]
 )
-def test_a_time_that_does_not_exist_is_refused(text):
+def test_nonexistent_date_raises(text):
     with pytest.raises(ValueError, match="not a valid date"):
         parse_timestamp(text)
 
@@ -189,7 +191,7 @@ def test_durations_are_read_into_seconds(text, seconds):
 
 
 @pytest.mark.parametrize("text", ["", "10", "5 minutes", "s", "1d", None, True])
-def test_other_spellings_of_a_duration_are_refused(text):
+def test_malformed_duration_raises(text):
     with pytest.raises(ValueError, match="is not a duration"):
         parse_duration(text)
 
@@ -226,7 +228,7 @@ def test_every_spelling_of_a_groups_workload_is_read(reference):
 
 
 @pytest.mark.parametrize(
-    "mode, read",
+    "mode, parsed",
     [
         ({"single": {}}, "single"),
         ({"all": {}}, "all"),
@@ -236,8 +238,8 @@ def test_every_spelling_of_a_groups_workload_is_read(reference):
     ],
     ids=str,
 )
-def test_every_spelling_of_the_disruption_mode_is_read(mode, read):
-    assert group(disruptionMode=mode).disruption_mode == read
+def test_every_spelling_of_the_disruption_mode_is_read(mode, parsed):
+    assert group(disruptionMode=mode).disruption_mode == parsed
 
 
 @pytest.mark.parametrize(
@@ -267,8 +269,8 @@ def _requests(version, *requests, kind=ResourceClaim):
     raw = {"apiVersion": f"resource.k8s.io/{version}", "spec": spec}
     if kind is ResourceClaimTemplate:
         raw["spec"] = {"spec": spec}
-    read = kind.model_validate(raw).spec
-    return (read.spec if kind is ResourceClaimTemplate else read).devices.requests
+    parsed = kind.model_validate(raw).spec
+    return (parsed.spec if kind is ResourceClaimTemplate else parsed).devices.requests
 
 
 SHAPES = [
@@ -291,9 +293,9 @@ SHAPES = [
 @pytest.mark.parametrize(
     "version, request_, exact", [row[1:] for row in SHAPES], ids=[row[0] for row in SHAPES]
 )
-def test_a_claim_has_the_shape_of_its_own_version(version, request_, exact, kind):
-    (read,) = _requests(version, request_, kind=kind)
-    assert (read.exactly is not None) == exact
+def test_claim_is_read_in_shape_of_its_api_version(version, request_, exact, kind):
+    (parsed,) = _requests(version, request_, kind=kind)
+    assert (parsed.exactly is not None) == exact
 
 
 NULLS = [
@@ -344,9 +346,9 @@ def test_devices_of_v1beta1_get_the_shape_of_v1():
         "basic": {"attributes": {"model": {"string": "a"}}, "capacity": {"mem": {"value": "1Gi"}}},
     }
     spec = {"driver": "x", "pool": {"name": "p"}, "nodeName": "n", "devices": [device]}
-    (read,) = ResourceSlice.model_validate({"spec": spec}).spec.devices
-    assert read.attributes["model"].string_value == "a"
-    assert read.capacity["mem"].value == 2**30
+    (parsed,) = ResourceSlice.model_validate({"spec": spec}).spec.devices
+    assert parsed.attributes["model"].string_value == "a"
+    assert parsed.capacity["mem"].value == 2**30
 
 
 def test_a_capacity_may_be_a_bare_quantity():
@@ -355,7 +357,7 @@ def test_a_capacity_may_be_a_bare_quantity():
     assert ResourceSlice.model_validate({"spec": spec}).spec.devices[0].capacity["mem"].value == 2**30
 
 
-def test_arguments_are_typed_by_the_plugins_name():
+def test_plugin_args_are_typed_by_plugin_name():
     config = KubeSchedulerConfiguration.model_validate(
         {
             "profiles": [
@@ -429,7 +431,7 @@ def test_every_kind_is_listed_under_its_own_name():
         ("ConfigMap", "v1", False),
     ],
 )
-def test_kinds_are_told_apart_by_their_api_group(kind, version, built_in):
+def test_kinds_are_distinguished_by_api_group(kind, version, built_in):
     assert (find_kind(kind, version) in KINDS.values()) is built_in
 
 

@@ -87,7 +87,7 @@ BLANKS = st.sampled_from(["", " ", "\t "])
 
 
 @st.composite
-def written(draw):
+def requirement_and_text(draw):
     """Draw a requirement and one of its spellings."""
     key, blank = draw(KEYS), draw(BLANKS)
     match draw(st.sampled_from(["In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt", "=", "!="])):
@@ -105,12 +105,12 @@ def written(draw):
             return requirement(key, operator, (value,)), f"{key}{blank}{sign}{blank}{value}"
         case operator:
             values = draw(st.lists(VALUES, min_size=1, max_size=3))
-            inside = f",{blank}".join(values)
-            return requirement(key, operator, tuple(values)), f"{key} {operator.lower()}{blank}({inside})"
+            value_list = f",{blank}".join(values)
+            return requirement(key, operator, tuple(values)), f"{key} {operator.lower()}{blank}({value_list})"
 
 
 @pytest.mark.slow
-@given(st.lists(written(), max_size=4), st.dictionaries(KEYS, VALUES))
+@given(st.lists(requirement_and_text(), max_size=4), st.dictionaries(KEYS, VALUES))
 def test_formatted_requirements_parse_back(parts, labels):
     """Compare both the parsed requirements and their matches."""
     selector = parse_selector(",".join(text for _, text in parts))

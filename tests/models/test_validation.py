@@ -10,7 +10,7 @@ from kubestow.models.validation.creation import NEW_RULES
 MAIN = {"containers": [{"name": "main"}]}
 
 
-def item(kind, spec=None, **fields):
+def parse_object(kind, spec=None, **fields):
     raw = {"kind": kind, "apiVersion": "v1", "metadata": {"name": "x"}, **fields}
     if spec is not None:
         raw["spec"] = spec
@@ -38,7 +38,7 @@ GPU = {"resourceClaims": [{"name": "g", "resourceClaimName": "c"}]}
 POOL = {"driver": "d", "pool": {"name": "p"}}
 
 
-def main(**fields):
+def main_container(**fields):
     return {"containers": [{"name": "main", **fields}]}
 
 
@@ -75,11 +75,11 @@ def tolerating(**fields):
     return {**MAIN, "tolerations": [{"key": "a", **fields}]}
 
 
-def tolerated(*tolerations):
+def claim_tolerating(*tolerations):
     return claim({"exactly": {"deviceClassName": "g", "tolerations": list(tolerations)}})
 
 
-def rolling(**fields):
+def rolling_update(**fields):
     return {
         "selector": {"matchLabels": {"a": "b"}},
         "strategy": {"rollingUpdate": fields},
@@ -94,7 +94,7 @@ def device(**fields):
     return {**POOL, "allNodes": True, "devices": [{"name": "d", **fields}]}
 
 
-def shared(**policy):
+def shared_device(**policy):
     capacity = {"memory": {"value": 8 * GI, "requestPolicy": policy}}
     return device(allowMultipleAllocations=True, capacity=capacity)
 
@@ -103,17 +103,19 @@ ACCEPTED = [
     ("minimal pod", "Pod", MAIN),
     ("uppercase name", "Pod", MAIN, {"metadata": {"name": "P1", "namespace": "Team-A"}}),
     ("an owner without a uid", "Pod", MAIN, {"metadata": {"name": "p", "ownerReferences": [OWNER]}}),
-    ("extended resource without limit", "Pod", main(resources={"requests": {"x.com/gpu": "1"}})),
+    ("extended resource without limit", "Pod", main_container(resources={"requests": {"x.com/gpu": "1"}})),
     (
         "request equal to limit",
         "Pod",
-        main(resources={"requests": {"cpu": "1"}, "limits": {"cpu": "1000m"}}),
+        main_container(resources={"requests": {"cpu": "1"}, "limits": {"cpu": "1000m"}}),
     ),
-    ("a container port without a host port", "Pod", main(ports=[{"containerPort": 65535}])),
+    ("a container port without a host port", "Pod", main_container(ports=[{"containerPort": 65535}])),
     (
         "one host port for two protocols",
         "Pod",
-        main(ports=[{"containerPort": 1, "hostPort": 5, "protocol": kind} for kind in ("TCP", "UDP")]),
+        main_container(
+            ports=[{"containerPort": 1, "hostPort": 5, "protocol": kind} for kind in ("TCP", "UDP")]
+        ),
     ),
     (
         "hard and soft constraint on one topology key",
@@ -121,8 +123,8 @@ ACCEPTED = [
         MAIN
         | {
             "topologySpreadConstraints": [
-                {"topologyKey": "zone", "maxSkew": 1, "whenUnsatisfiable": way}
-                for way in ("DoNotSchedule", "ScheduleAnyway")
+                {"topologyKey": "zone", "maxSkew": 1, "whenUnsatisfiable": action}
+                for action in ("DoNotSchedule", "ScheduleAnyway")
             ]
         },
     ),
@@ -156,11 +158,14 @@ ACCEPTED = [
     ),
     ("system priority", "Pod", {**MAIN, "priority": 2_000_001_000}),
     ("a negative priority", "Pod", {**MAIN, "priority": -5}),
-    ("a claim that a container uses", "Pod", main(resources={"claims": [{"name": "g"}]}) | GPU),
+    ("a claim that a container uses", "Pod", main_container(resources={"claims": [{"name": "g"}]}) | GPU),
     (
         "one container uses two requests of a claim",
         "Pod",
-        main(resources={"claims": [{"name": "g", "request": which} for which in "xy"]}) | GPU,
+        main_container(
+            resources={"claims": [{"name": "g", "request": request_name} for request_name in "xy"]}
+        )
+        | GPU,
     ),
     (
         "one taint key with two effects",
@@ -324,7 +329,7 @@ ACCEPTED = [
         MAIN,
         {"metadata": {"name": "p", "annotations": {"A.B/C": "?"}}},
     ),
-    ("restart policies of containers", "Pod", main(restartPolicy="OnFailure")),
+    ("restart policies of containers", "Pod", main_container(restartPolicy="OnFailure")),
     (
         "Gt beyond 64 bits",
         "Pod",
@@ -362,13 +367,13 @@ ACCEPTED = [
     (
         "an address with leading zeros",
         "Pod",
-        main(ports=[{"containerPort": 1, "hostPort": 1, "hostIP": "010.0.0.1"}]),
+        main_container(ports=[{"containerPort": 1, "hostPort": 1, "hostIP": "010.0.0.1"}]),
     ),
-    ("an IPv6 address", "Pod", main(ports=[{"containerPort": 1, "hostPort": 1, "hostIP": "::1"}])),
+    ("an IPv6 address", "Pod", main_container(ports=[{"containerPort": 1, "hostPort": 1, "hostIP": "::1"}])),
     (
         "same host port on specific and wildcard address",
         "Pod",
-        main(
+        main_container(
             ports=[
                 {"containerPort": 1, "hostPort": 5},
                 {"containerPort": 2, "hostPort": 5, "hostIP": "10.0.0.2"},
@@ -383,11 +388,11 @@ ACCEPTED = [
             "initContainers": [{"name": "b", "ports": [{"containerPort": 1, "hostPort": 1}]}],
         },
     ),
-    ("duplicate container port", "Pod", main(ports=[{"containerPort": 1}, {"containerPort": 1}])),
+    ("duplicate container port", "Pod", main_container(ports=[{"containerPort": 1}, {"containerPort": 1}])),
     (
         "resource in kubernetes.io domain",
         "Pod",
-        main(resources={"limits": {"deviceclass.resource.kubernetes.io/gpu": 1}}),
+        main_container(resources={"limits": {"deviceclass.resource.kubernetes.io/gpu": 1}}),
     ),
     ("uppercase scheduling gate", "Pod", {**MAIN, "schedulingGates": [{"name": "Foo"}]}),
     ("arbitrary schedulerName", "Pod", {**MAIN, "schedulerName": "A_B"}),
@@ -397,7 +402,7 @@ ACCEPTED = [
         {**MAIN, "volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "A B"}}]},
     ),
     ("arbitrary capacity names", "Node", None, {"status": {"capacity": {"a b": 1, "foo": 2}}}),
-    ("maxSurge far above 100%", "Deployment", rolling(maxSurge="200000%")),
+    ("maxSurge far above 100%", "Deployment", rolling_update(maxSurge="200000%")),
     ("a Job that restarts on failure", "Job", {"template": {"spec": {**MAIN, "restartPolicy": "OnFailure"}}}),
     (
         "v1alpha2 basic group with disruptionMode PodGroup",
@@ -417,7 +422,7 @@ ACCEPTED = [
         {"provisioner": "P.io/x", "reclaimPolicy": "", "allowedTopologies": []},
     ),
     ("negative maximumVolumeSize", "CSIStorageCapacity", None, CAPACITY),
-    ("device toleration with empty key", "ResourceClaim", tolerated({"value": "x"})),
+    ("device toleration with empty key", "ResourceClaim", claim_tolerating({"value": "x"})),
     (
         "matchAttribute with uppercase domain",
         "ResourceClaim",
@@ -436,22 +441,22 @@ ACCEPTED = [
         "ResourceSlice",
         device(bindingConditions=["A"], bindingFailureConditions=["B"]),
     ),
-    ("requestPolicy with validValues", "ResourceSlice", shared(default=GI, validValues=[GI, 2 * GI])),
+    ("requestPolicy with validValues", "ResourceSlice", shared_device(default=GI, validValues=[GI, 2 * GI])),
     (
         "requestPolicy with stepped range",
         "ResourceSlice",
-        shared(default=GI, validRange={"min": GI, "max": 3 * GI, "step": GI}),
+        shared_device(default=GI, validRange={"min": GI, "max": 3 * GI, "step": GI}),
     ),
-    ("requestPolicy with only a default", "ResourceSlice", shared(default=GI)),
+    ("requestPolicy with only a default", "ResourceSlice", shared_device(default=GI)),
     (
         "requestPolicy with fractional step",
         "ResourceSlice",
-        shared(default="1", validRange={"min": "500m", "step": "300m"}),
+        shared_device(default="1", validRange={"min": "500m", "step": "300m"}),
     ),
     (
         "a range beyond the capacity",
         "ResourceSlice",
-        shared(default=GI, validRange={"min": GI, "max": 9 * GI}),
+        shared_device(default=GI, validRange={"min": GI, "max": 9 * GI}),
     ),
     (
         "requestPolicy on exclusive device",
@@ -464,12 +469,12 @@ ACCEPTED = [
 @pytest.mark.parametrize("row", ACCEPTED, ids=[row[0] for row in ACCEPTED])
 def test_unusual_valid_object_has_no_errors(row):
     _, kind, spec, *fields = row
-    new = item(kind, spec, **(fields[0] if fields else {}))
+    new = parse_object(kind, spec, **(fields[0] if fields else {}))
     assert [*creation_errors(new), *object_errors(new)] == []
 
 
 def test_all_errors_of_object_are_listed():
-    pod = item("Pod", spread(maxSkew=0, minDomains=-1, whenUnsatisfiable="ScheduleAnyway"))
+    pod = parse_object("Pod", spread(maxSkew=0, minDomains=-1, whenUnsatisfiable="ScheduleAnyway"))
     assert [error.field for error in object_errors(pod)] == [
         "spec.topologySpreadConstraints[0].maxSkew",
         "spec.topologySpreadConstraints[0].minDomains",
@@ -479,7 +484,7 @@ def test_all_errors_of_object_are_listed():
 
 def test_first_error_is_raised_with_file_object_and_field():
     with pytest.raises(InputError) as caught:
-        check(item("PriorityClass", value=1_000_000_001), "f.yaml")
+        check(parse_object("PriorityClass", value=1_000_000_001), "f.yaml")
     error = caught.value
     assert (error.file, error.object, error.field) == ("f.yaml", "PriorityClass x", "value")
     assert error.message == "must be at most 1000000000, not 1000000001"

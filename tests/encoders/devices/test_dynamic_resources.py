@@ -1,7 +1,7 @@
-"""Which pods can have their devices together, for the filter DynamicResources and for the model.
+"""The DynamicResources filter and the model allow the same placements.
 
-The filter's allocator takes the first devices that it finds; with every order of binding tried, it gets
-wherever the model says that devices suffice.
+The filter's allocator takes the first devices that it finds. When every binding order is tried, it still
+reaches each placement that the model allows in these cases.
 """
 
 import pytest
@@ -33,8 +33,11 @@ CARD = {"card": {"memory": "4"}}
 FULL = gpu("full", takes=CARD, model="full")
 HALVES = [gpu(f"half-{k}", takes={"card": {"memory": "2"}}, model="half") for k in range(2)]
 SHARED = gpu("g0", shared=True, capacity={"memory": "4"})
-HELD = [claim("held", has=[("r", "a", "g0")], at="a", users=["v"]), user("v", "held").on("a")]
-SHARE_HOLDER = [claim("held", has=[("r", "a", "g0", {"shareID": "s"})], at="a", users=["v"]), HELD[1]]
+EXCLUSIVE_HOLDER = [claim("held", has=[("r", "a", "g0")], at="a", users=["v"]), user("v", "held").on("a")]
+SHARE_HOLDER = [
+    claim("held", has=[("r", "a", "g0", {"shareID": "s"})], at="a", users=["v"]),
+    EXCLUSIVE_HOLDER[1],
+]
 
 
 def capacity_claim(amount, name="x"):
@@ -347,7 +350,7 @@ CASES = [
         set(),
     ),
     Case(
-        "counters in a slice of their own",
+        "counters in a separate slice",
         cluster(
             A,
             GPU,
@@ -446,7 +449,9 @@ CASES = [
     ),
     Case(
         "no share of a device that was allocated exclusively",
-        cluster(A, B, GPU, slice_on("a", SHARED), slice_on("b", SHARED), *HELD, capacity_claim("1"), p),
+        cluster(
+            A, B, GPU, slice_on("a", SHARED), slice_on("b", SHARED), *EXCLUSIVE_HOLDER, capacity_claim("1"), p
+        ),
         {"b"},
     ),
     Case(
@@ -606,13 +611,13 @@ CASES = [
         TWO_PODS,
     ),
     Case(
-        "more than a claim can hold",
+        "mode All with more devices than a claim can hold",
         cluster(
             A, GPU, slice_on("a", *(gpu(f"g{k}") for k in range(33))), claim("x", request("r", mode="All")), p
         ),
         set(),
     ),
-    # -- the first that can be had --
+    # -- firstAvailable --
     Case(
         "the second alternative",
         cluster(
@@ -776,7 +781,7 @@ def test_filter_and_model_allow_same_nodes(engine, case):
     assert engine(case) == case.allowed
 
 
-# name -> (objects, the least sum of ranks with all pods on the node)
+# name -> (objects, the minimum sum of alternative ranks with all pods on the node)
 RANKS = {
     "the first choice": (
         [
@@ -834,17 +839,16 @@ def test_model_finds_minimum_first_available_rank(name):
     objects, min_rank = RANKS[name]
     cluster_ = build_cluster(cluster(A, GPU, *objects))
     placed = dict.fromkeys(cluster_.pending, 0)
-    assert [k for k in range(min_rank + 1) if admits(cluster_, placed, (), {"firstAvailable": k})] == [
-        min_rank
-    ]
+    feasible_ranks = [k for k in range(min_rank + 1) if admits(cluster_, placed, (), {"firstAvailable": k})]
+    assert feasible_ranks == [min_rank]
 
 
 def allocated_claim(*users):
     return claim("held", has=[("r", "a", "g0")], at="a", users=users)
 
 
-# name -> (objects, victims, whether p may have the device then)
-LEAVING = {
+# name -> (objects, victims, whether p can then use the device)
+RELEASE_CASES = {
     "only user is evicted": ([allocated_claim("v"), user("v", "held").priority(0).on("a")], ["v"], True),
     "only user stays": ([allocated_claim("v"), user("v", "held").priority(0).on("a")], [], False),
     "one of two users is evicted": (
@@ -852,7 +856,7 @@ LEAVING = {
         ["v"],
         False,
     ),
-    "both leave": (
+    "both users are evicted": (
         [allocated_claim("v", "w"), [user(n, "held").priority(0).on("a") for n in "vw"]],
         ["v", "w"],
         True,
@@ -871,9 +875,9 @@ LEAVING = {
 }
 
 
-@pytest.mark.parametrize("name", LEAVING)
+@pytest.mark.parametrize("name", RELEASE_CASES)
 def test_a_device_is_free_once_its_users_have_left(name):
-    objects, victims, free = LEAVING[name]
+    objects, victims, is_free = RELEASE_CASES[name]
     cluster_ = build_cluster(cluster(A, GPU, slice_on("a", gpu("g0")), X, p.priority(10), *objects))
     evicted = [cluster_.pod_index[f"default/{v}"] for v in victims]
-    assert admits(cluster_, {cluster_.pod_index["default/p"]: 0}, evicted) == free
+    assert admits(cluster_, {cluster_.pod_index["default/p"]: 0}, evicted) == is_free

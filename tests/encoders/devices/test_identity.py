@@ -24,9 +24,9 @@ from kubestow.solver.ordering.sequencer import Sequencer
 A, GPU = node("a"), device_class()
 p, q = user("p", "x"), user("q", "y")
 LINKED = [gpu("g0", link=0), gpu("g1", link=1), gpu("g2", link=0)]
-ALL = first_of("r", alternative("all", mode="All"), alternative("one"))
+ALL_OR_ONE = first_of("r", alternative("all", mode="All"), alternative("one"))
 
-# name -> (the node's devices, claims and pods, whether it matters)
+# name -> (the node's devices, claims and pods, whether device identity matters)
 ROUNDS = {
     "one each": ([gpu("g0"), gpu("g1")], [claim("x"), claim("y"), p, q], False),
     "fixed count with matchAttribute": (LINKED, [claim("x", request("r", count=2), match="link"), p], False),
@@ -42,10 +42,14 @@ ROUNDS = {
         True,
     ),
     "selector that does not fail": ([gpu("g0", model="m")], [claim("x", request("r", model("m"))), p], False),
-    "mode All with devices that may not match": (LINKED, [claim("x", ALL, match="link"), p], True),
-    "mode All with matching devices": (LINKED[::2], [claim("x", ALL, match="link"), p], False),
-    "mode All with devices that are not distinct": (LINKED, [claim("x", ALL, distinct="link"), p], True),
-    "mode All without the attribute": ([gpu("g0")], [claim("x", ALL, match="link"), p], True),
+    "mode All with devices that may not match": (LINKED, [claim("x", ALL_OR_ONE, match="link"), p], True),
+    "mode All with matching devices": (LINKED[::2], [claim("x", ALL_OR_ONE, match="link"), p], False),
+    "mode All with devices that are not distinct": (
+        LINKED,
+        [claim("x", ALL_OR_ONE, distinct="link"), p],
+        True,
+    ),
+    "mode All without the attribute": ([gpu("g0")], [claim("x", ALL_OR_ONE, match="link"), p], True),
     "an extended resource": (
         [gpu("g0"), gpu("g1")],
         [device_class("served", serves="example.com/gpu"), pod("p").req({"example.com/gpu": "1"})],
@@ -68,7 +72,7 @@ def problem_of(name):
 
 
 @pytest.mark.parametrize("name", ROUNDS)
-def test_each_device_is_own_kind_if_identity_matters(name):
+def test_devices_are_not_merged_if_identity_matters(name):
     devices = problem_of(name).devices
     matters = ROUNDS[name][2]
     assert devices.distinct_devices == matters

@@ -1,3 +1,5 @@
+"""Priority admission: pods and PodGroups get their priority fields from PriorityClasses."""
+
 import pytest
 
 from kubestow.models.errors import InputError
@@ -99,7 +101,7 @@ def test_complete_pod_is_returned_unchanged():
     [
         pytest.param([], {}, None, id="unset without a default class"),
         pytest.param([DEFAULT], {}, 7, id="unset with a default class"),
-        pytest.param([DEFAULT], {"priority": 0}, 0, id="0 is stated"),
+        pytest.param([DEFAULT], {"priority": 0}, 0, id="an explicit 0 is kept"),
     ],
 )
 def test_pod_group_without_class_gets_default_priority(classes, spec, priority):

@@ -1,3 +1,5 @@
+"""A PodDisruptionBudget without a status gets the one that the disruption controller would compute."""
+
 from datetime import UTC, datetime
 
 import pytest
@@ -27,7 +29,7 @@ def pods(number, **fields):
     return [pod(f"p{index}", **fields) for index in range(number)]
 
 
-def scaled(model, name, replicas, owner=None):
+def controller(model, name, replicas, owner=None):
     owners = [{"kind": owner[0], "name": owner[1], "controller": True}] if owner else []
     meta = {"name": name, "ownerReferences": owners}
     return model.model_validate({"metadata": meta, "spec": {"replicas": replicas}})
@@ -42,15 +44,15 @@ def budget(*, status=None, selector=None, **spec):
     return PodDisruptionBudget.model_validate(raw)
 
 
-def filled(item, items, **controllers):
+def computed_status(item, items, **controllers):
     (with_status,) = fill_status([item], items, Scales(**controllers), NOW)
     return with_status.status
 
 
-RS = ("ReplicaSet", "r")
-FOUR = {"replica_sets": [scaled(ReplicaSet, "r", 4)]}
+REPLICA_SET = ("ReplicaSet", "r")
+SCALE_OF_FOUR = {"replica_sets": [controller(ReplicaSet, "r", 4)]}
 
-ALLOWED = [
+CASES = [
     ("integer minAvailable", {"minAvailable": 2}, pods(3), {}, 1),
     ("fewer pods than minAvailable", {"minAvailable": 5}, pods(3), {}, 0),
     ("percentage minAvailable is rounded up", {"minAvailable": "50%"}, pods(5), {}, 2),
@@ -60,25 +62,37 @@ ALLOWED = [
     ("all pods may be unavailable", {"maxUnavailable": "100%"}, pods(3), {}, 3),
     ("a budget with neither field allows nothing", {}, pods(3), {}, 0),
     ("a budget that selects no pods allows nothing", {"maxUnavailable": 1}, [], {}, 0),
-    ("missing replicas are unavailable", {"maxUnavailable": 1}, pods(3, owner=RS), FOUR, 0),
-    ("percentage refers to the owner's scale", {"minAvailable": "50%"}, pods(3, owner=RS), FOUR, 1),
-    ("integer minAvailable ignores the owner", {"minAvailable": 2}, pods(3, owner=RS), FOUR, 1),
-    ("a missing owner's scale is its pod count", {"maxUnavailable": 1}, pods(3, owner=RS), {}, 1),
+    ("missing replicas are unavailable", {"maxUnavailable": 1}, pods(3, owner=REPLICA_SET), SCALE_OF_FOUR, 0),
+    (
+        "percentage refers to the owner's scale",
+        {"minAvailable": "50%"},
+        pods(3, owner=REPLICA_SET),
+        SCALE_OF_FOUR,
+        1,
+    ),
+    (
+        "integer minAvailable ignores the owner",
+        {"minAvailable": 2},
+        pods(3, owner=REPLICA_SET),
+        SCALE_OF_FOUR,
+        1,
+    ),
+    ("a missing owner's scale is its pod count", {"maxUnavailable": 1}, pods(3, owner=REPLICA_SET), {}, 1),
     (
         "a ReplicaSet's scale is its Deployment's",
         {"maxUnavailable": 2},
-        pods(3, owner=RS),
+        pods(3, owner=REPLICA_SET),
         {
-            "replica_sets": [scaled(ReplicaSet, "r", 9, ("Deployment", "d"))],
-            "deployments": [scaled(Deployment, "d", 4)],
+            "replica_sets": [controller(ReplicaSet, "r", 9, ("Deployment", "d"))],
+            "deployments": [controller(Deployment, "d", 4)],
         },
         1,
     ),
     (
         "two owners add up",
         {"maxUnavailable": 1},
-        [*pods(3, owner=RS), pod("s", owner=("StatefulSet", "s"))],
-        {**FOUR, "stateful_sets": [scaled(StatefulSet, "s", 1)]},
+        [*pods(3, owner=REPLICA_SET), pod("s", owner=("StatefulSet", "s"))],
+        {**SCALE_OF_FOUR, "stateful_sets": [controller(StatefulSet, "s", 1)]},
         0,
     ),
     (
@@ -128,22 +142,22 @@ ALLOWED = [
 
 
 @pytest.mark.parametrize(
-    "spec, items, controllers, allowed", [row[1:] for row in ALLOWED], ids=[row[0] for row in ALLOWED]
+    "spec, items, controllers, allowed", [row[1:] for row in CASES], ids=[row[0] for row in CASES]
 )
 def test_disruptions_allowed_is_computed_from_pods(spec, items, controllers, allowed):
-    assert filled(budget(**spec), items, **controllers).disruptions_allowed == allowed
+    assert computed_status(budget(**spec), items, **controllers).disruptions_allowed == allowed
 
 
 def test_a_missing_selector_selects_nothing():
     item = PodDisruptionBudget.model_validate({"metadata": {"name": "b"}, "spec": {"maxUnavailable": 1}})
-    assert filled(item, pods(2)).expected_pods == 0
+    assert computed_status(item, pods(2)).expected_pods == 0
 
 
 def test_disrupted_pod_is_unavailable_for_two_minutes():
     fresh = {"disruptedPods": {"p0": "2026-03-01T11:58:30Z"}}
     stale = {"disruptedPods": {"p0": "2026-03-01T11:57:30Z"}}
-    assert filled(budget(minAvailable=1, status=fresh), pods(2)).disruptions_allowed == 0
-    assert filled(budget(minAvailable=1, status=stale), pods(2)).disruptions_allowed == 1
+    assert computed_status(budget(minAvailable=1, status=fresh), pods(2)).disruptions_allowed == 0
+    assert computed_status(budget(minAvailable=1, status=stale), pods(2)).disruptions_allowed == 1
 
 
 def test_existing_status_is_kept():

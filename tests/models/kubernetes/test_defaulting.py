@@ -1,3 +1,5 @@
+"""Pods get the API server's defaults: requests, host ports and merged label keys."""
+
 import pytest
 
 from kubestow.models.kubernetes.defaulting import default_pod
@@ -41,8 +43,8 @@ POD_LEVEL = [
     "resources, expected", [row[1:] for row in POD_LEVEL], ids=[row[0] for row in POD_LEVEL]
 )
 def test_pod_level_requests_are_defaulted(resources, expected):
-    two = [container({"cpu": "1"}), {**container(limits={"cpu": "2"}), "name": "b"}]
-    defaulted = default_pod(pod({"containers": two, "resources": resources}))
+    containers = [container({"cpu": "1"}), {**container(limits={"cpu": "2"}), "name": "b"}]
+    defaulted = default_pod(pod({"containers": containers, "resources": resources}))
     assert defaulted.spec.resources.requests == expected
 
 
@@ -88,7 +90,7 @@ def test_label_keys_of_preferred_terms_are_merged():
     assert not item.pod_affinity_term.label_selector.matches({"rev": "1"})
 
 
-def test_merging_twice_changes_nothing():
+def test_merging_label_keys_twice_changes_nothing():
     once = default_pod(pod(anti_affinity(matchLabelKeys=["rev"]), labels=LABELS))
     assert default_pod(once) is once
 

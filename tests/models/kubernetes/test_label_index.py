@@ -11,13 +11,13 @@ NAMESPACES = [f"ns{k}" for k in range(20)]
 
 
 def random_selector(random):
-    def one():
+    def random_requirement():
         operator = random.choice(("In", "In", "NotIn", "Exists", "DoesNotExist"))
         values = tuple(random.sample("xyz", random.randint(1, 2))) if operator.endswith("In") else ()
         return requirement(random.choice("abc"), operator, values)
 
     scope = random.choice((None, *(frozenset(random.sample(NAMESPACES, size)) for size in (1, 3, 18))))
-    return scope, compile_requirements(tuple(one() for _ in range(random.randint(0, 3))))
+    return scope, compile_requirements(tuple(random_requirement() for _ in range(random.randint(0, 3))))
 
 
 @pytest.mark.parametrize("seed", range(3))

@@ -1,3 +1,5 @@
+"""Label selectors and node selectors match as in Kubernetes."""
+
 import pytest
 
 from kubestow.models.kubernetes.label_selectors import (
@@ -95,7 +97,11 @@ def expression(key, operator, *values):
 NODES = [
     ("no terms match no node", [], False),
     ("an empty term matches no node", [term()], False),
-    ("one term holds", [term(expression("disk", "In", "hdd")), term(expression("disk", "In", "ssd"))], True),
+    (
+        "one matching term is enough",
+        [term(expression("disk", "In", "hdd")), term(expression("disk", "In", "ssd"))],
+        True,
+    ),
     (
         "conditions of a term are all needed",
         [term(expression("disk", "In", "ssd"), expression("zone", "Exists"))],
@@ -121,7 +127,7 @@ NODES = [
         [term(expression("disk", "NotIn", "no blanks"))],
         False,
     ),
-    ("In without values does not parse", [term(expression("disk", "NotIn"))], False),
+    ("NotIn without values does not parse", [term(expression("disk", "NotIn"))], False),
     (
         "a term that does not parse leaves the others alone",
         [term(expression("cores", "Gt", "many")), term(expression("disk", "Exists"))],
@@ -137,9 +143,10 @@ def test_node_selector_terms_match_labels_and_fields(terms, matches):
 
 
 def test_term_that_upstream_cannot_parse_is_flagged():
-    assert NodeSelectorTerm.model_validate(term(expression("cores", "Lt", "x"))).compiled.unparsable
-    assert not NodeSelectorTerm.model_validate(term(expression("cores", "Lt", "3"))).compiled.unparsable
-    assert NodeSelectorTerm.model_validate(
-        term(expression("cores", "Lt", "-3"))
-    ).compiled.unparsable  # no label value
-    assert not NodeSelectorTerm.model_validate(term()).compiled.unparsable
+    def is_unparsable(*expressions):
+        return NodeSelectorTerm.model_validate(term(*expressions)).compiled.unparsable
+
+    assert is_unparsable(expression("cores", "Lt", "x"))
+    assert not is_unparsable(expression("cores", "Lt", "3"))
+    assert is_unparsable(expression("cores", "Lt", "-3"))  # "-3" is not a valid label value
+    assert not is_unparsable()

@@ -1,3 +1,5 @@
+"""Resource quantities are parsed, rounded and formatted exactly."""
+
 from decimal import Decimal
 from fractions import Fraction
 
@@ -114,7 +116,7 @@ def test_bare_numbers_are_read_by_their_spelling(value, number):
     "text, milli, units",
     [("1", 1000, 1), ("100m", 100, 1), ("0.1m", 1, 1), ("1500m", 1500, 2), ("0", 0, 0), ("-500m", -500, 0)],
 )
-def test_rounding_goes_up(text, milli, units):
+def test_milli_and_unit_conversions_round_up(text, milli, units):
     quantity = parse_quantity(text)
     assert (milli_ceil(quantity), unit_ceil(quantity)) == (milli, units)
 

@@ -1,3 +1,5 @@
+"""A pod's effective requests, for filtering and for scoring."""
+
 import pytest
 
 from kubestow.models.kubernetes.defaulting import default_pod
@@ -52,7 +54,7 @@ REQUESTS = [
         {"memory": 2},
     ),
     (
-        "a limit that becomes the request, and the overhead, are rounded up alike",
+        "a limit that becomes the request, and the overhead, are also rounded up",
         default_pod(
             pod(
                 {"name": "a", "resources": {"limits": {"cpu": "0.1m"}}},
@@ -128,6 +130,7 @@ def test_pending_pod_requests_follow_upstream_rules(item, expected):
 
 
 def resized(*, actual, allocated=None, infeasible=False):
+    """Return the status of a pod that is being resized; `infeasible` means that the kubelet refused."""
     status = {"name": "main", "resources": {"requests": actual}, "allocatedResources": allocated or {}}
     conditions = (
         [{"type": "PodResizePending", "status": "True", "reason": "Infeasible"}] if infeasible else []
@@ -175,7 +178,7 @@ RUNNING = [
         {"cpu": 3000},
     ),
     (
-        "a plain init container is not resized",
+        "a regular init container is not resized",
         pod(
             container(cpu="1"),
             inits=[init("i", cpu="2")],

@@ -1,3 +1,5 @@
+"""Parsing and ordering of semantic versions."""
+
 import pytest
 
 from kubestow.models.kubernetes.semver import parse_version

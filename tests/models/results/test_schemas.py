@@ -24,7 +24,7 @@ SCRIPT = {
         {"at": 1, "op": "fail", "pod": "default/me", "plugins": ["NodeName"]},
     ],
 }
-PRINTED = [
+COMMANDS = [
     ("a plan with evictions and an unscheduled pod", "plan", "solve guard-service"),
     ("a plan with devices and volumes", "plan", "solve why-four-wait"),
     ("a plan with groups and their domains", "plan", "solve rack-linked-cards"),
@@ -80,23 +80,23 @@ def strict(node):
     return [strict(item) for item in node] if isinstance(node, list) else node
 
 
-def printed(line):
+def json_output(line):
     result = CliRunner().invoke(main, [*line.split(), "-o", "json"])
     assert result.exit_code == 0, result.output
     return json.loads(result.stdout)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name, command", [row[1:] for row in PRINTED], ids=[row[0] for row in PRINTED])
+@pytest.mark.parametrize("name, command", [row[1:] for row in COMMANDS], ids=[row[0] for row in COMMANDS])
 def test_command_output_matches_schema(name, command):
-    jsonschema.validate(printed(command), strict(schema(name)))
+    jsonschema.validate(json_output(command), strict(schema(name)))
 
 
 def test_hint_and_queue_output_match_schemas(tmp_path):
     (tmp_path / "case.jsonl").write_text(json.dumps(CASE) + "\n")
-    jsonschema.validate(printed(f"hints {tmp_path / 'case.jsonl'}"), strict(schema("hint")))
+    jsonschema.validate(json_output(f"hints {tmp_path / 'case.jsonl'}"), strict(schema("hint")))
     (tmp_path / "script.json").write_text(json.dumps([SCRIPT]))
-    for replayed in printed(f"queue {tmp_path / 'script.json'}"):
+    for replayed in json_output(f"queue {tmp_path / 'script.json'}"):
         jsonschema.validate(replayed, schema("queue"))  # a script may have extra fields
 
 
@@ -104,20 +104,20 @@ def test_hint_and_queue_output_match_schemas(tmp_path):
 def test_study_session_and_report_match_schemas(tmp_path):
     (tmp_path / "study.yaml").write_text("{instances: [guard-service], variants: [{name: a}, {name: b}]}")
     session = f"study {tmp_path / 'study.yaml'} --into {tmp_path / 'out'} --rows csv -q"
-    jsonschema.validate(printed(session), strict(schema("study-session")))
-    jsonschema.validate(printed(f"study-report {tmp_path / 'out'}"), strict(schema("study-report")))
+    jsonschema.validate(json_output(session), strict(schema("study-session")))
+    jsonschema.validate(json_output(f"study-report {tmp_path / 'out'}"), strict(schema("study-report")))
 
 
 def test_check_output_matches_schema(tmp_path):
-    (tmp_path / "why.json").write_text(json.dumps(printed("explain why-four-wait render --why")))
-    findings = printed(f"check {tmp_path / 'why.json'} why-four-wait")
+    (tmp_path / "why.json").write_text(json.dumps(json_output("explain why-four-wait render --why")))
+    findings = json_output(f"check {tmp_path / 'why.json'} why-four-wait")
     jsonschema.validate(findings, strict(schema("check")))
 
 
 @pytest.mark.parametrize("name", DOCUMENTS)
 def test_every_schema_is_tested(name):
     tested_separately = {"check", "hint", "queue", "study-session", "study-report"}
-    assert name in {row[1] for row in PRINTED} | tested_separately
+    assert name in {row[1] for row in COMMANDS} | tested_separately
 
 
 @pytest.mark.parametrize("name", DOCUMENTS)
