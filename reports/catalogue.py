@@ -1,4 +1,7 @@
-"""Terminal reports that list and describe the bundled examples, scenarios and generator families."""
+"""Terminal reports that list and describe the bundled examples, scenarios and generator families.
+
+An `entry` is the catalogue's description of one example or scenario, as printed by `-o json`.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +25,9 @@ def list_report(
     """Return the list of instances and scenarios."""
     rows = [(entry["name"], entry["title"], ", ".join(entry["needs"])) for entry in entries]
     scenario_rows = [(entry["name"], entry["title"]) for entry in scenarios]
+    instances = section("Bundled instances", ("name", "title", "needs"), rows, max_rows=len(rows))
     return Group(
-        *section("Bundled instances", ("name", "title", "needs"), rows, max_rows=len(rows))[1:],
+        *instances[1:],  # without the blank line that precedes a section
         *section("Bundled scenarios (kubestow simulate)", ("name", "title"), scenario_rows),
     )
 
@@ -50,7 +54,7 @@ def story_report(entry: Mapping[str, Any]) -> RenderableType:
         Text.assemble((entry["name"], "bold"), ": ", entry["title"]),
         Text(""),
         Text(entry["story"]),
-        *section("Expected result", columns, rows, (1, 2, 3, 4)),
+        *section("Expected result", columns, rows, right_aligned=(1, 2, 3, 4)),
         *_version_hint(entry["kubeVersion"]),
         Text(""),
         Text(f"source: {entry['source']}", style="dim"),
@@ -69,9 +73,10 @@ def _outcome_cells(outcome: Mapping[str, int]) -> tuple[str, ...]:
 
 
 def families_report(families: Collection[GeneratorFamily]) -> RenderableType:
-    """Return the list of families."""
+    """Return the list of generator families."""
     rows = [(family.name, family.title) for family in families]
-    return Group(*section("Generator families", ("name", "title"), rows, max_rows=len(rows))[1:])
+    table = section("Generator families", ("name", "title"), rows, max_rows=len(rows))
+    return Group(*table[1:])  # without the blank line that precedes a section
 
 
 def parameters_report(family: GeneratorFamily) -> RenderableType:

@@ -1,4 +1,4 @@
-"""Prometheus metrics of rounds, and their HTTP server."""
+"""Export the results of repeated scheduling rounds as Prometheus metrics, and serve them over HTTP."""
 
 from __future__ import annotations
 
@@ -117,8 +117,11 @@ class Metrics(Collector):
         for name, value in self._values.items():
             help_text, label = GAUGES[name]
             gauge = GaugeMetricFamily(name, help_text, labels=[label] if label else [])
-            for key, number in value.items() if isinstance(value, dict) else [("", value)]:
-                gauge.add_metric([key] if label else [], number)
+            if isinstance(value, dict):
+                for label_value, number in value.items():
+                    gauge.add_metric([label_value], number)
+            else:
+                gauge.add_metric([], value)
             yield gauge
         for name, help_text in COUNTERS.items():
             yield CounterMetricFamily(name, help_text, value=self._counts[name])

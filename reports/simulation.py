@@ -16,7 +16,7 @@ _MAX_NOTES: Final = 10
 
 _INITIAL_DELAY: Final = 2.0
 _UPDATE_INTERVAL: Final = {True: 0.5, False: 10.0}
-"""Seconds between two lines, on a terminal and elsewhere."""
+"""Seconds between two progress lines, by whether the output is a terminal."""
 
 _ROWS: Final[tuple[tuple[str, Callable[[Mapping[str, Any]], Any]], ...]] = (
     ("pods created", lambda run: run["pods"]["created"]),
@@ -55,13 +55,14 @@ def simulation_report(document: Mapping[str, Any]) -> RenderableType:
     span = f"{int(minutes)} min {seconds:g} s of virtual time, seed {document['seed']}"
     texts = dict.fromkeys(note for run in runs.values() for note in run["notes"])
     notes = [Text(f"note: {text}") for text in texts]
-    first, hidden = truncate(notes, _MAX_NOTES)
+    first_notes, hidden = truncate(notes, _MAX_NOTES)
+    omitted = [Text(f"and {hidden} more notes (--all shows them)")] if hidden else []
     return Group(
         title,
         *(Text(f"  {name}: {_outcome(run)}", style="bold") for name, run in runs.items()),
         Text(span, style="dim"),
-        *section("Outcome", ("", *runs), rows, range(1, len(runs) + 1)),
-        Details(notes, [*first, *([Text(f"and {hidden} more notes (--all shows them)")] if hidden else [])]),
+        *section("Outcome", ("", *runs), rows, right_aligned=range(1, len(runs) + 1)),
+        Details(notes, [*first_notes, *omitted]),
     )
 
 
@@ -91,15 +92,15 @@ class SimulationProgress:
         self._name = name
         self._end = end
         self._start = time.monotonic()
-        self._next = self._start + _INITIAL_DELAY
+        self._next_update = self._start + _INITIAL_DELAY
 
     def __call__(self, now: float) -> None:
         """Record the virtual time."""
         wall_time = time.monotonic()
-        if wall_time < self._next:
+        if wall_time < self._next_update:
             return
         terminal = self._console.is_terminal
-        self._next = wall_time + _UPDATE_INTERVAL[terminal]
+        self._next_update = wall_time + _UPDATE_INTERVAL[terminal]
         share = min(1.0, now / self._end) if self._end else 1.0
         seconds = wall_time - self._start
         line = f"{seconds:.0f} s  {self._name}: {now:.0f} of {self._end:.0f} s simulated ({share:.0%})"
@@ -107,5 +108,5 @@ class SimulationProgress:
 
     def close(self) -> None:
         """Clear the live line."""
-        if self._console.is_terminal and self._next > self._start + _INITIAL_DELAY:
+        if self._console.is_terminal and self._next_update > self._start + _INITIAL_DELAY:
             self._console.print(Text(" " * 70), end="\r")

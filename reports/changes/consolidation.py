@@ -1,4 +1,4 @@
-"""The report of `kubestow provision --consolidate`."""
+"""The terminal report of `kubestow provision --consolidate`, which replaces nodes with cheaper ones."""
 
 from rich.console import Group, RenderableType
 from rich.text import Text
@@ -25,7 +25,7 @@ def consolidation_report(answer: Consolidation) -> RenderableType:
         *_tiers(answer),
         *_moves(plan),
         *_bindings(plan),
-        *section("Unscheduled pods", ("pod",), [(pod,) for pod in answer.waiting], (), "pods"),
+        *section("Unscheduled pods", ("pod",), [(pod,) for pod in answer.waiting], plural_noun="pods"),
         *_unmovable(answer),
         *protected_section(answer.protected),
         *assumptions_section(answer.assumptions),
@@ -46,6 +46,7 @@ def _step_summary(plan: ConsolidationPlan) -> str:
 
 
 def _new_nodes(plan: ConsolidationPlan) -> list[RenderableType]:
+    # The plan binds a replacement for each moved pod, but users know the pod by its original name.
     original = {move.replacement: move.pod for move in plan.moves}
     rows = [
         (
@@ -58,12 +59,20 @@ def _new_nodes(plan: ConsolidationPlan) -> list[RenderableType]:
         for item in plan.bought
         for name, pods in item.nodes.items()
     ]
-    return section("Nodes to buy", ("node", "group", "zone", "price", "pods"), rows, (3,), "nodes")
+    return section(
+        "Nodes to buy",
+        ("node", "group", "zone", "price", "pods"),
+        rows,
+        right_aligned=(3,),
+        plural_noun="nodes",
+    )
 
 
 def _removed_nodes(plan: ConsolidationPlan) -> list[RenderableType]:
     rows = [(item.node, item.group, item.zone or "-", format_amount(item.price)) for item in plan.returned]
-    return section("Nodes to remove", ("node", "group", "zone", "price"), rows, (3,), "nodes")
+    return section(
+        "Nodes to remove", ("node", "group", "zone", "price"), rows, right_aligned=(3,), plural_noun="nodes"
+    )
 
 
 def _tiers(answer: Consolidation) -> list[RenderableType]:
@@ -78,19 +87,19 @@ def _tiers(answer: Consolidation) -> list[RenderableType]:
         for tier, baseline in zip(answer.optimal.tiers, answer.heuristic.tiers, strict=True)
     ]
     columns = ("tier", "value", "bound", "one node at a time", "proof")
-    return section("Tiers, most important first", columns, rows, (1, 2, 3))
+    return section("Tiers, most important first", columns, rows, right_aligned=(1, 2, 3))
 
 
 def _moves(plan: ConsolidationPlan) -> list[RenderableType]:
     rows = [(move.pod, move.source, move.target) for move in plan.moves]
-    return section("Moves", ("pod", "from", "to"), rows, (), "moves")
+    return section("Moves", ("pod", "from", "to"), rows, plural_noun="moves")
 
 
 def _bindings(plan: ConsolidationPlan) -> list[RenderableType]:
     rows = [(each.pod, each.node) for each in plan.bindings]
-    return section("Newly scheduled pods", ("pod", "node"), rows, (), "pods")
+    return section("Newly scheduled pods", ("pod", "node"), rows, plural_noun="pods")
 
 
 def _unmovable(answer: Consolidation) -> list[RenderableType]:
     rows = [(each.pod, each.node, each.reason) for each in answer.unmovable]
-    return section("Unmovable pods", ("pod", "node", "reason"), rows, (), "pods")
+    return section("Unmovable pods", ("pod", "node", "reason"), rows, plural_noun="pods")

@@ -1,4 +1,8 @@
-"""The report of `kubestow drain`."""
+"""The terminal report of `kubestow drain`.
+
+The *baseline* is what happens if the nodes are drained one by one in name order, without a plan. A *stage* is
+a set of nodes that are drained together, and a *batch* is a set of pods that are evicted together.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -86,15 +90,15 @@ def _obstacles(answer: Drain) -> list[RenderableType]:
         )
         for obstacle in answer.obstacles
     ]
-    columns = ("node", "pods", "why", "remedy")
-    column_count = len(columns) if any(row[-1] for row in rows) else len(columns) - 1
-    rows = [row[:column_count] for row in rows]
+    columns: tuple[str, ...] = ("node", "pods", "why", "remedy")
+    if not any(obstacle.remedies for obstacle in answer.obstacles):
+        columns = columns[:-1]
+        rows = [row[:-1] for row in rows]
     parts = section(
         "Why no order exists" if answer.verdict == "impossible" else "Obstacles",
-        columns[:column_count],
+        columns,
         rows,
-        (),
-        "obstacles",
+        plural_noun="obstacles",
         row_groups=[
             RowGroup(obstacle.nodes, ("", *row[2:]))
             for obstacle, row in zip(answer.obstacles, rows, strict=True)
@@ -107,7 +111,7 @@ def _obstacles(answer: Drain) -> list[RenderableType]:
 
 
 def describe_obstacle(obstacle: Obstacle) -> str:
-    """Describe an obstacle."""
+    """Return why an obstacle prevents the drain, for the table of obstacles."""
     shortage = obstacle.shortage
     match obstacle.kind:
         case "unmovable":
@@ -142,19 +146,28 @@ def _stages(answer: Drain) -> list[RenderableType]:
         )
         for number, stage in enumerate(answer.stages, 1)
     ]
-    return section("Stages", ("", "nodes", "batches", "moves"), rows, (0, 2, 3), "stages")
+    return section(
+        "Stages", ("", "nodes", "batches", "moves"), rows, right_aligned=(0, 2, 3), plural_noun="stages"
+    )
 
 
 def _moves(answer: Drain) -> list[RenderableType]:
     rows = list(_move_rows(answer))
-    columns = ("stage", "batch", "pod", "from", "to")
-    first = 0 if answer.rolling else 1
+    if answer.rolling:
+        return section(
+            "Moves by batch",
+            ("stage", "batch", "pod", "from", "to"),
+            rows,
+            right_aligned=(0, 1),
+            plural_noun="moves",
+        )
+    without_stage = [row[1:] for row in rows]  # there is only one stage
     return section(
         "Moves by batch",
-        columns[first:],
-        [row[first:] for row in rows],
-        range(2 - first),
-        "moves",
+        ("batch", "pod", "from", "to"),
+        without_stage,
+        right_aligned=(0,),
+        plural_noun="moves",
     )
 
 
@@ -169,7 +182,7 @@ def _baseline_failures(baseline: DrainBaseline) -> list[RenderableType]:
     rows = [(pod.pod, pod.node, f"evicted; then {pod.message}") for pod in baseline.stranded]
     rows += [(pod.pod, pod.node, f"PDB {pod.budget} refuses its eviction") for pod in baseline.refused]
     columns = ("pod", "node", "blocked by")
-    return section("Failures of a drain in name order", columns, rows, (), "pods")
+    return section("Failures of a drain in name order", columns, rows, plural_noun="pods")
 
 
 def _unmoved_pods(answer: Drain) -> list[RenderableType]:
@@ -179,4 +192,4 @@ def _unmoved_pods(answer: Drain) -> list[RenderableType]:
     ]
     row_groups = [RowGroup((row[0],), ("", *row[2:])) for row in rows]
     columns = ("pod", "node", "why", "blocks the drain")
-    return section("Pods that stay", columns, rows, (), "pods", row_groups=row_groups)
+    return section("Pods that stay", columns, rows, plural_noun="pods", row_groups=row_groups)

@@ -12,7 +12,7 @@ from ..terminal.text import listed
 
 
 def execution_lines(answer: MoveAnswer) -> Iterator[Text]:
-    """Yield the lines, if the answer has anything to apply."""
+    """Yield the closing lines; there are none if the answer has nothing to apply."""
     if not (execution := answer.execution):
         return
     yield Text()

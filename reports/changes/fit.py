@@ -1,4 +1,7 @@
-"""The report of `kubestow fit`."""
+"""The terminal report of `kubestow fit`: how many more copies of a pod or workload the cluster can take.
+
+*Greedy* is the simulated kube-scheduler, whose count is shown next to the optimal one.
+"""
 
 from rich.console import Group, RenderableType
 from rich.text import Text
@@ -53,15 +56,18 @@ def _proof(answer: Fit) -> str:
 
 def _nodes(answer: Fit) -> list[RenderableType]:
     """Return a row for each node that takes copies with either scheduler."""
-    best, greedy = ({n.node: n.pods for n in fitting.nodes} for fitting in (answer.optimal, answer.greedy))
+    best = {entry.node: entry.pods for entry in answer.optimal.nodes}
+    greedy = {entry.node: entry.pods for entry in answer.greedy.nodes}
     nodes = sorted(best.keys() | greedy.keys())
     rows = [(name, str(best.get(name, 0)), str(greedy.get(name, 0))) for name in nodes]
-    return section("New pods per node", ("node", "most", "greedy"), rows, (1, 2), "nodes")
+    return section(
+        "New pods per node", ("node", "most", "greedy"), rows, right_aligned=(1, 2), plural_noun="nodes"
+    )
 
 
 def _evictions(best: Fitting) -> list[RenderableType]:
     rows = [(e.pod, e.node, e.preemptor or "", ", ".join(e.violates)) for e in best.evictions]
-    return section("Evictions", ("pod", "node", "preemptor", "violates"), rows, (), "evictions")
+    return section("Evictions", ("pod", "node", "preemptor", "violates"), rows, plural_noun="evictions")
 
 
 def _next_copy_rejections(answer: Fit) -> list[RenderableType]:

@@ -32,7 +32,8 @@ def provision_report(answer: Provision) -> RenderableType:
 
 def _headlines(answer: Provision) -> list[RenderableType]:
     """Lead with the purchase that works under kube-scheduler."""
-    best, greedy = _headline(answer), f"kube-scheduler by itself places {answer.greedy_scheduled}"
+    best = _headline(answer)
+    greedy = f"kube-scheduler by itself places {answer.greedy_scheduled}"
     if answer.greedy_scheduled is not None and answer.greedy_scheduled >= answer.purchase.scheduled:
         greedy = "kube-scheduler by itself places fewer of the higher priorities"
     if not answer.needs_steering:
@@ -78,6 +79,7 @@ def proof_status(tiers: tuple[PurchaseTier, ...]) -> str:
 
 
 def _saving(answer: Provision) -> list[RenderableType]:
+    """Compare the price with the baselines, which are Cluster Autoscaler's estimates with each expander."""
     if answer.saved is None:
         text = "the baselines below place fewer pods" if answer.heuristics else ""
     elif answer.saved:
@@ -92,20 +94,24 @@ def _groups(title: str, purchase: Purchase) -> list[RenderableType]:
         (item.group, item.zone or "-", str(item.count), format_amount(item.price), format_amount(item.cost))
         for item in purchase.bought
     ]
-    return section(title, ("group", "zone", "nodes", "each", "price"), rows, (2, 3, 4), "groups")
+    return section(
+        title,
+        ("group", "zone", "nodes", "each", "price"),
+        rows,
+        right_aligned=(2, 3, 4),
+        plural_noun="groups",
+    )
 
 
 def _nodes(answer: Provision) -> list[RenderableType]:
-    purchase, title = (
-        answer.purchase,
-        "Pods on new nodes" + (", with steering" if answer.needs_steering else ""),
-    )
+    purchase = answer.purchase
+    title = "Pods on new nodes" + (", with steering" if answer.needs_steering else "")
     rows = [
         (name, str(len(pods)), PodNames(", ".join(pods) or "-"))
         for item in purchase.bought
         for name, pods in item.nodes.items()
     ]
-    return section(title, ("node", "pods", "names"), rows, (1,), "nodes")
+    return section(title, ("node", "pods", "names"), rows, right_aligned=(1,), plural_noun="nodes")
 
 
 def _tiers(answer: Provision) -> list[RenderableType]:
@@ -119,7 +125,7 @@ def _tiers(answer: Provision) -> list[RenderableType]:
         for tier in answer.tiers
     ]
     title = f"Tiers{' with steering' if answer.needs_steering else ''}, most important first"
-    return section(title, ("tier", "value", "bound", "proof"), rows, (1, 2))
+    return section(title, ("tier", "value", "bound", "proof"), rows, right_aligned=(1, 2))
 
 
 def _heuristics(answer: Provision) -> list[RenderableType]:
@@ -134,7 +140,7 @@ def _heuristics(answer: Provision) -> list[RenderableType]:
         for item in answer.heuristics
     ]
     columns = ("expander", "price", "nodes", "pods placed", "order")
-    return section("Cluster Autoscaler estimate", columns, rows, (1, 2, 3))
+    return section("Cluster Autoscaler estimate", columns, rows, right_aligned=(1, 2, 3))
 
 
 def _purchase_text(new_nodes: tuple[BoughtNodes, ...]) -> str:
@@ -145,16 +151,16 @@ def _purchase_text(new_nodes: tuple[BoughtNodes, ...]) -> str:
 def _unscheduled(answer: Provision) -> list[RenderableType]:
     reasons = {item.pod: item.message for item in answer.plan.unschedulable}
     rows = [(pod, reasons.get(pod, "")) for pod in answer.waiting]
-    return section("Unscheduled pods", ("pod", "kube-scheduler's message"), rows, (), "pods")
+    return section("Unscheduled pods", ("pod", "kube-scheduler's message"), rows, plural_noun="pods")
 
 
 def _rejections(answer: Provision) -> list[RenderableType]:
     rows = [(listed(item.pods, 2), listed(item.offers, 3), item.reason) for item in answer.refusals]
-    return section("Why no offer helps them", ("pods", "offers", "reason"), rows, (), "reasons")
+    return section("Why no offer helps them", ("pods", "offers", "reason"), rows, plural_noun="reasons")
 
 
 def format_tier_value(tier: PurchaseTier, value: float) -> str:
-    """Return a value or a bound of a tier."""
+    """Format a tier's value or bound: a price with decimals, anything else as an integer."""
     return format_amount(value) if tier.name == "price" else f"{value:.0f}"
 
 

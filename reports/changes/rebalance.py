@@ -1,4 +1,8 @@
-"""The report of `kubestow rebalance`."""
+"""The terminal report of `kubestow rebalance`.
+
+It shows the optimal moves next to those of a simple heuristic, the *baseline*. The *front* is the Pareto
+front between the number of moves and what they gain.
+"""
 
 from collections import Counter
 from collections.abc import Iterable
@@ -36,7 +40,9 @@ def rebalance_report(answer: Rebalance, view: View = EVERYTHING) -> RenderableTy
 
 def protected_section(nodes: Iterable[Protected]) -> list[RenderableType]:
     """Return the table of protected nodes."""
-    return section("Protected nodes", ("node", "reason"), [(n.node, n.reason) for n in nodes], (), "nodes")
+    return section(
+        "Protected nodes", ("node", "reason"), [(n.node, n.reason) for n in nodes], plural_noun="nodes"
+    )
 
 
 def _headline(answer: Rebalance) -> list[RenderableType]:
@@ -49,11 +55,11 @@ def _headline(answer: Rebalance) -> list[RenderableType]:
     elif best.freed:
         effects.append(f"{count(len(best.freed), 'node')} emptied")
     proof = "proven optimal" if best.proven else _gap(answer)
-    replayed = f"{answer.stats.wall_seconds:.1f} s, replayed in {count(len(best.steps), 'step')}"
+    effort = f"{answer.stats.wall_seconds:.1f} s, replayed in {count(len(best.steps), 'step')}"
     return [
         Text.assemble((answer.instance, "bold"), f": {answer.goal}{limit}"),
         Text(", ".join(effects), style="bold green" if best.proven else "bold"),
-        Text(f"{proof}, {replayed}"),
+        Text(f"{proof}, {effort}"),
     ]
 
 
@@ -67,6 +73,7 @@ def _gap(answer: Rebalance) -> str:
 
 
 def _amount(answer: Rebalance, tier: Tier, value: int) -> str:
+    """Format a tier's value or bound. Prices are stored as multiples of the answer's `price_unit`."""
     if tier.name == tiers.PRICE and answer.price_unit is not None:
         return str(value * Decimal(answer.price_unit))
     return str(value)
@@ -85,7 +92,7 @@ def _tiers(answer: Rebalance) -> list[RenderableType]:
         if tier.value or baseline.value or tier.bound or tier.sense == "max"
     ]
     columns = ("tier", "value", "bound", answer.rule, "")
-    return section("Tiers, most important first", columns, rows, (1, 2, 3), "tiers")
+    return section("Tiers, most important first", columns, rows, right_aligned=(1, 2, 3), plural_noun="tiers")
 
 
 def _front(answer: Rebalance) -> list[RenderableType]:
@@ -100,7 +107,13 @@ def _front(answer: Rebalance) -> list[RenderableType]:
     for name in names:
         columns += [name, "bound"]
     numeric_columns = range(len(columns))
-    return section("Gain for each number of moves", (*columns, ""), rows, numeric_columns, "points")
+    return section(
+        "Gain for each number of moves",
+        (*columns, ""),
+        rows,
+        right_aligned=numeric_columns,
+        plural_noun="points",
+    )
 
 
 def _is_informative(front: tuple[FrontPoint, ...], name: str) -> bool:
@@ -129,7 +142,7 @@ def _moves(best: Rebalancing, view: View) -> list[RenderableType]:
         for move in moves
     ]
     columns = ("pod", *view.pod_columns, "from", "to", *view.node_columns)
-    return section("Moves", columns, rows, view.numbers, "moves")
+    return section("Moves", columns, rows, right_aligned=view.numbers, plural_noun="moves")
 
 
 def _bindings(best: Rebalancing, view: View) -> list[RenderableType]:
@@ -138,7 +151,7 @@ def _bindings(best: Rebalancing, view: View) -> list[RenderableType]:
         (each.pod, *view.pod_cells(each.pod), each.node, *view.node_cells(each.node)) for each in bindings
     ]
     columns = ("pod", *view.pod_columns, "node", *view.node_columns)
-    return section("Newly scheduled pods", columns, rows, view.numbers, "pods")
+    return section("Newly scheduled pods", columns, rows, right_aligned=view.numbers, plural_noun="pods")
 
 
 def _freed(answer: Rebalance, view: View) -> list[RenderableType]:
@@ -158,4 +171,4 @@ def _unmovable(answer: Rebalance, view: View) -> list[RenderableType]:
         for each in pods
     ]
     columns = ("pod", *view.pod_columns, "node", *view.node_columns, "reason")
-    return section("Unmovable pods", columns, rows, view.numbers, "pods")
+    return section("Unmovable pods", columns, rows, right_aligned=view.numbers, plural_noun="pods")

@@ -1,4 +1,8 @@
-"""The report of `kubestow explain`."""
+"""The terminal report of `kubestow explain POD`, rendered from its JSON document.
+
+It shows one scheduling cycle of the pod: the result, the scores of the feasible nodes, and for the other
+nodes the reasons for rejection and whether preemption would help.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -27,7 +31,7 @@ def explain_report(document: Mapping[str, Any], view: View = EVERYTHING) -> Rend
     )
 
 
-def _headline(document: Mapping[str, Any], fitting: int, nodes: int) -> list[RenderableType]:
+def _headline(document: Mapping[str, Any], feasible_count: int, node_count: int) -> list[RenderableType]:
     result, position = document["result"], document["place"]
     queue = (
         "before all others"
@@ -45,8 +49,8 @@ def _headline(document: Mapping[str, Any], fitting: int, nodes: int) -> list[Ren
         )
     ]
     scope = f" of {document['placement']}" if "placement" in document else ""
-    if fitting:
-        lines.append(Text(f"It fits on {fitting} of {count(nodes, 'node')}{scope}."))
+    if feasible_count:
+        lines.append(Text(f"It fits on {feasible_count} of {count(node_count, 'node')}{scope}."))
     if document["message"]:
         lines.append(Text(document["message"]))
     if "queueStatus" in document:
@@ -95,7 +99,7 @@ def _feasible_nodes(nodes: Sequence[Mapping[str, Any]], view: View) -> list[Rend
     ]
     columns = ("node", *view.node_columns, *(("score", "score breakdown") if scored else ()), "")
     numbers = (columns.index("score"),) if scored else ()
-    return section("Feasible nodes, best first", columns, rows, numbers, "nodes")
+    return section("Feasible nodes, best first", columns, rows, right_aligned=numbers, plural_noun="nodes")
 
 
 def _score_breakdown(scores: Mapping[str, int]) -> str:
@@ -104,23 +108,23 @@ def _score_breakdown(scores: Mapping[str, int]) -> str:
 
 def _rejected_nodes(nodes: Sequence[Mapping[str, Any]], view: View) -> list[RenderableType]:
     """List the rejected nodes. Those with equal reasons share a row, except in wide tables."""
-    nodes_by_reason: dict[tuple[str, ...], list[Mapping[str, Any]]] = {}
+    nodes_by_row: dict[tuple[str, str, str], list[Mapping[str, Any]]] = {}
     for node in nodes:
-        node_cells = (node["node"], *view.node_cells(node["node"])) if view.wide else ()
-        nodes_by_reason.setdefault(
-            (*node_cells, _rejection_text(node), _eviction(node["preemption"])), []
-        ).append(node)
-    evicting = any(eviction for *_, eviction in nodes_by_reason)
+        name_if_wide = node["node"] if view.wide else ""
+        key = (name_if_wide, _rejection_text(node), _eviction(node["preemption"]))
+        nodes_by_row.setdefault(key, []).append(node)
+    has_preemption = any(eviction for _, _, eviction in nodes_by_row)
     rows, row_groups = [], []
-    for (*node_cells_of_row, reasons, eviction), group in nodes_by_reason.items():
+    for (_, reasons, eviction), group in nodes_by_row.items():
         names = [node["node"] for node in group]
-        preemption_cell = [eviction] if evicting else []
-        rows.append((view.listed(names, 4), *node_cells_of_row[1:], reasons, *preemption_cell))
+        preemption_cell = [eviction] if has_preemption else []
+        rows.append((view.listed(names, 4), *view.node_cells(names[0]), reasons, *preemption_cell))
+        # A table that is too long merges the rows whose first rejection is the same.
         blanks = ("",) * len(view.node_columns)
         row_groups.append(RowGroup(names, (*blanks, _reasons(group[0]), *("" for _ in preemption_cell))))
-    columns = ("nodes", *view.node_columns, "why not", *(["preemption"] if evicting else []))
+    columns = ("nodes", *view.node_columns, "why not", *(["preemption"] if has_preemption else []))
     title = "Rejected nodes, nearest miss first"
-    return section(title, columns, rows, (), "kinds of nodes", row_groups=row_groups, noun="node")
+    return section(title, columns, rows, plural_noun="kinds of nodes", row_groups=row_groups, noun="node")
 
 
 def _reasons(rejection: Mapping[str, Any]) -> str:
@@ -128,6 +132,7 @@ def _reasons(rejection: Mapping[str, Any]) -> str:
 
 
 def _rejection_text(node: Mapping[str, Any]) -> str:
+    """Describe the first filter that rejects a node, and then the other filters that would reject it too."""
     lines: list[str] = []
     for rejection in (node, *node["also"]):
         lines.append(_reasons(rejection))

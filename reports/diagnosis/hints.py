@@ -1,4 +1,8 @@
-"""The report of `kubestow hints`."""
+"""The terminal report of `kubestow hints`.
+
+A *case* is a pod that a plugin has rejected, together with a change to one object. Its *verdict* says whether
+the plugin's queueing hint requeues the pod after that change.
+"""
 
 from collections.abc import Sequence
 
@@ -50,8 +54,11 @@ def _change(case: HintCase) -> str:
     item = case.new if case.new is not None else case.old
     if item is None:
         return "an object of a kind that the scheduler does not watch"
-    verb = "added" if case.old is None else "deleted" if case.new is None else "updated"
-    return f"{_object_name(item)} {verb}"
+    if case.old is None:
+        return f"{_object_name(item)} added"
+    if case.new is None:
+        return f"{_object_name(item)} deleted"
+    return f"{_object_name(item)} updated"
 
 
 def _object_name(item: KubeObject) -> str:

@@ -27,6 +27,7 @@ _COMMANDS: Final = {
     "constraint": "suggest {source} {pod}",
     "gang": "explain {source} {pod} --why",
 }
+"""The command to suggest for each kind of cause. Other kinds get `explain`."""
 
 
 def next_command(cause: PendingCause, source: str = "INSTANCE") -> str:
@@ -73,6 +74,7 @@ def causes_section(
     """Return a section with the causes that affect the most pods.
 
     The scheduling order is always listed if it is a cause, because fixing it needs no change to the cluster.
+    `comparing` is set in the report of `kubestow compare`, which then does not suggest running itself.
     """
     filtered = (cause.model_copy(update={"pods": tuple(view.shown(cause.pods))}) for cause in causes)
     ranked = sorted((cause for cause in filtered if cause.pods), key=lambda cause: -len(cause.pods))
@@ -93,6 +95,7 @@ def causes_section(
                 Text(f"    next: {next_command(cause, view.source)}", no_wrap=True, overflow="ignore")
             )
     if hidden := len(ranked) - len(shown):
-        pods = count(sum(len(c.pods) for c in ranked) - sum(len(c.pods) for c in shown), "pod")
+        hidden_pods = sum(len(cause.pods) for cause in ranked) - sum(len(cause.pods) for cause in shown)
+        pods = count(hidden_pods, "pod")
         lines.append(Text(f"  and {pods} with {count(hidden, 'other cause')} (--all shows them)", "dim"))
     return lines

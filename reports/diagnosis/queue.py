@@ -1,4 +1,8 @@
-"""The report of `kubestow queue`."""
+"""The terminal report of `kubestow queue`, rendered from its JSON documents.
+
+A *script* is a sequence of operations on kube-scheduler's queue. Its document has a `trace` with the contents
+of each sub-queue after every step.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -20,6 +24,7 @@ def queue_report(documents: Sequence[Mapping[str, Any]], view: View = EVERYTHING
     columns = ("at", "step", "active", "backoff", "unschedulable", "in flight")
     for document in documents:
         title = document["name"] + (f": {document['what']}" if document.get("what") else "")
+        steps = [step for step in document["trace"] if not _pod(step) or view.shows(_pod(step))]
         rows = [
             (
                 f"{step['at']:g}",
@@ -29,10 +34,9 @@ def queue_report(documents: Sequence[Mapping[str, Any]], view: View = EVERYTHING
                 view.listed(_unschedulable(step, view)),
                 view.listed(_keys(step["inFlight"], view)),
             )
-            for step in document["trace"]
-            if not (pod := _pod(step)) or view.shows(pod)
+            for step in steps
         ]
-        parts.extend(section(title, columns, rows, (0,), "steps"))
+        parts.extend(section(title, columns, rows, right_aligned=(0,), plural_noun="steps"))
     return Group(*parts)
 
 
@@ -49,7 +53,7 @@ def _short_name(key: str) -> str:
 
 
 def _pod(step: Mapping[str, Any]) -> str:
-    """Return the pod that a step is about, or nothing."""
+    """Return the key of the pod that a step is about, or an empty string if there is none."""
     if step["op"] == "event":
         item = step.get("new") or step["old"]
         return _key(item) if item["kind"] == "Pod" else ""
@@ -99,7 +103,7 @@ def _backing_off(step: Mapping[str, Any], view: View) -> list[str]:
 
 
 def _unschedulable(step: Mapping[str, Any], view: View) -> list[str]:
-    gates = dict(entry.rsplit(":", 1) for entry in step["gated"])
+    gates = dict(entry.rsplit(":", 1) for entry in step["gated"])  # each entry is `pod:plugin`
     return [
         f"{_short_name(key)} (gated by {gates[key]})" if key in gates else _short_name(key)
         for key in view.shown(step["unschedulable"])

@@ -1,4 +1,9 @@
-"""The report of `kubestow suggest`."""
+"""The terminal report of `kubestow suggest`, which finds the cheapest changes that let a pending pod run.
+
+There is one *answer* for each subject: a pod group, or a pod that stands for the pods `alike` it. An answer
+has alternative *suggestions*, and each suggestion is a set of *steps*, such as adding a toleration. `menu` is
+the number of steps that the search could choose from.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +40,8 @@ def suggest_report(document: SuggestDocument) -> RenderableType:
         return Text.assemble((f"{document.instance}: ", "bold"), text)
     parts: list[RenderableType] = []
     for number, answer in enumerate(document.answers):
-        parts += [Text(""), Text("")] if number else []
+        if number > 0:
+            parts += [Text(""), Text("")]
         parts += _answer(document, answer)
     if len(document.answers) == 1:
         return Group(*parts, *assumptions_section(document.assumptions))
@@ -64,7 +70,13 @@ def _overview(document: SuggestDocument) -> list[RenderableType]:
     ]
     undecided = any(answer.answer == "open" for answer in document.answers)
     return [
-        *section("Answers", ("subject", "similar pods", "cheapest change found"), rows, (1,), "answers"),
+        *section(
+            "Answers",
+            ("subject", "similar pods", "cheapest change found"),
+            rows,
+            right_aligned=(1,),
+            plural_noun="answers",
+        ),
         Text(""),
         Text("Name a pod or group for its alternatives and kubectl commands, or add --all.", "dim"),
         *([Text(_MORE_TIME, "dim")] if undecided else []),
@@ -116,7 +128,9 @@ def _table(answer: Suggestions) -> list[RenderableType]:
         for number, suggestion in enumerate(answer.suggestions, start=1)
         for position, step in enumerate(suggestion.steps)
     ]
-    return section("Suggested changes", ("", "cost", "step", "of"), rows, (0, 1), "steps")
+    return section(
+        "Suggested changes", ("", "cost", "step", "of"), rows, right_aligned=(0, 1), plural_noun="steps"
+    )
 
 
 def _details(number: int, suggestion: Suggestion) -> list[RenderableType]:

@@ -55,7 +55,7 @@ def headline(document: Mapping[str, Any]) -> str:
         case "placeable":
             sentence = f"{_placement_text(document)}."
         case _:
-            sentence = _headline(document) if document.get("core") else ""
+            sentence = _core_summary(document) if document.get("core") else ""
     claim = f"{_name(document)} {_verdict(document)}"
     return f"{claim}: {sentence}" if sentence else f"{claim}."
 
@@ -169,12 +169,12 @@ def _impossible(document: Mapping[str, Any]) -> list[RenderableType]:
     core = document.get("core", [])
     if not core:
         return [Text("No removable rule blocks it: see `kubestow explain` without --why.")]
-    lines: list[RenderableType] = [Text(_headline(document), "bold")]
+    lines: list[RenderableType] = [Text(_core_summary(document), "bold")]
     rows = [(_rule(row), row["object"], _outcome_without_rule(row)) for row in core]
     title = "Blocking rules; lifting any one lets it run"
     if len(core) == 1:
         title = "Blocking rules"
-    parts = section(title, _RULE_COLUMNS, rows, (), "rules")
+    parts = section(title, _RULE_COLUMNS, rows, plural_noun="rules")
     all_cores = [core, *(other["core"] for other in document.get("otherCores", ()))]
     if any(row["without"]["others"] == "lifted" for rows in all_cores for row in rows):
         parts.append(Text("  * if the rules not listed here are also lifted", "dim"))
@@ -189,7 +189,7 @@ def _other_cores(document: Mapping[str, Any]) -> list[RenderableType]:
     parts: list[RenderableType] = []
     for number, other in enumerate(document.get("otherCores", ()), start=2):
         rows = [(_rule(row), row["object"], _outcome_without_rule(row)) for row in other["core"]]
-        parts += section(f"Set {number} of blocking rules", _RULE_COLUMNS, rows, (), "rules")
+        parts += section(f"Set {number} of blocking rules", _RULE_COLUMNS, rows, plural_noun="rules")
     if "allCores" in document:
         more = "There is no other set." if document["allCores"] else "There may be other sets."
         parts.append(Text(f"\n{more}", "dim"))
@@ -205,15 +205,12 @@ def _outcome_without_rule(row: Mapping[str, Any]) -> str:
     nodes = sorted(set(placed.values()))
     if not nodes:
         return "undecided at the time limit"
-    others = " *" if row["without"]["others"] == "lifted" else ""
-    return (
-        f"goes to {listed(nodes, 3)}"
-        + (f", {listed(evicted, 3)} would be evicted" if evicted else "")
-        + others
-    )
+    evictions = f", {listed(evicted, 3)} would be evicted" if evicted else ""
+    footnote_mark = " *" if row["without"]["others"] == "lifted" else ""
+    return f"goes to {listed(nodes, 3)}{evictions}{footnote_mark}"
 
 
-def _headline(document: Mapping[str, Any]) -> str:
+def _core_summary(document: Mapping[str, Any]) -> str:
     """Summarise the counting proof if there is one, or else the rules."""
     core, proof = document["core"], document["proof"]
     if proof["kind"] == "counting" and (sentence := _counting_summary(core, proof)):
@@ -254,7 +251,7 @@ def _minimum_domains_text(row: Mapping[str, Any]) -> str:
 
 
 def _counting_summary(core: Sequence[Mapping[str, Any]], proof: Mapping[str, Any]) -> str:
-    """Compare the request with the capacity that can be freed; empty without amounts."""
+    """Compare the request with the capacity that can be freed; empty if the proof has no amounts."""
     shortfalls = [row for row in proof["nodes"] if "free" in row]
     if not shortfalls:
         return ""
@@ -262,12 +259,12 @@ def _counting_summary(core: Sequence[Mapping[str, Any]], proof: Mapping[str, Any
     for resource in dict.fromkeys(row["resource"] for row in shortfalls):
         rows = [row for row in shortfalls if row["resource"] == resource]
         free = max(parse_quantity(row["free"]) for row in rows)
-        available, requested = (
-            _amount(resource, value) for value in (free, parse_quantity(rows[0]["wanted"]))
-        )
+        available = _amount(resource, free)
+        requested = _amount(resource, parse_quantity(rows[0]["wanted"]))
         nodes = f"{rows[0]['node']}" if len(rows) == 1 else f"any of {count(len(rows), 'node')}"
         sentences.append(f"{requested} {resource} requested, at most {available} can be freed on {nodes}")
     sentences += [f"{row['object']}: {row['text']}" for row in core if row["kind"] in _VICTIM_RULES]
+    # The `reason` of a node without amounts is the index in the core of the rule that excludes it.
     others = Counter(row["reason"] for row in proof["nodes"] if "free" not in row)
     other_reasons = [
         f"{count(number, 'other node')}: {core[index]['text']}{_minimum_domains_text(core[index])}"
@@ -277,6 +274,7 @@ def _counting_summary(core: Sequence[Mapping[str, Any]], proof: Mapping[str, Any
 
 
 def _amount(resource: str, value: Any) -> str:
+    """Format a parsed quantity, which for CPU is in cores."""
     return readable(resource, int(value * 1000) if resource == "cpu" else int(value))
 
 
@@ -292,7 +290,7 @@ def _counts(counts: Mapping[str, Any]) -> list[RenderableType]:
     title = f"Matching pods by {counts['topologyKey']} (maxSkew {counts['maxSkew']}"
     if len(counts["domains"]) < counts["minDomains"]:
         title += f"; fewer than {counts['minDomains']} domains: the minimum is 0"
-    return section(f"{title})", ("domain", "pods", ""), rows, (1,), "domains")
+    return section(f"{title})", ("domain", "pods", ""), rows, right_aligned=(1,), plural_noun="domains")
 
 
 def _domains(document: Mapping[str, Any]) -> list[RenderableType]:
@@ -308,7 +306,9 @@ def _domains(document: Mapping[str, Any]) -> list[RenderableType]:
         for row in document.get("domains", ())
     ]
     columns = ("domain", "running", "capacity", "needed", "short", "limited by")
-    return section("Domains, nearest miss first", columns, rows, (1, 2, 3), "domains")
+    return section(
+        "Domains, nearest miss first", columns, rows, right_aligned=(1, 2, 3), plural_noun="domains"
+    )
 
 
 def _nodes(document: Mapping[str, Any]) -> list[RenderableType]:
@@ -320,7 +320,7 @@ def _nodes(document: Mapping[str, Any]) -> list[RenderableType]:
         for row in rows
     ]
     columns = ("node", "resource", "requested", "allocatable", "held by pods that stay", "can be free")
-    return section("Capacity", columns, cells, (2, 3, 4, 5), "nodes", 10)
+    return section("Capacity", columns, cells, right_aligned=(2, 3, 4, 5), plural_noun="nodes", max_rows=10)
 
 
 def _proof(document: Mapping[str, Any]) -> RenderableType:

@@ -16,15 +16,16 @@ from .yaml_text import yaml_text
 def as_json(document: Mapping[str, Any] | Sequence[Any], *, compact: bool = False) -> str:
     """Return a document as JSON, indented or on one line."""
     option = orjson.OPT_APPEND_NEWLINE | orjson.OPT_SERIALIZE_NUMPY
-    option |= 0 if compact else orjson.OPT_INDENT_2
-    # Convert input numbers that keep their spelling back to plain numbers.
+    if not compact:
+        option |= orjson.OPT_INDENT_2
+    # `default` converts the input's `SpelledFloat`s, since orjson rejects subclasses of float.
     return orjson.dumps(document, default=float, option=option).decode()
 
 
 def as_yaml(document: Mapping[str, Any] | Sequence[Any]) -> str:
     """Return a document as one YAML document of a stream."""
-    plain = orjson.loads(as_json(document, compact=True))
-    return "---\n" + yaml_text(plain, allow_unicode=True, width=110)
+    json_value = orjson.loads(as_json(document, compact=True))
+    return "---\n" + yaml_text(json_value, allow_unicode=True, width=110)
 
 
 def read_document(file: str, data: bytes) -> dict[str, Any]:
@@ -33,7 +34,7 @@ def read_document(file: str, data: bytes) -> dict[str, Any]:
     Raises
     ------
     InputError
-        If it is not one object.
+        If the data is not a single JSON or YAML object.
     """
     try:
         document = _parse(data)

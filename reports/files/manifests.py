@@ -37,9 +37,9 @@ def write_manifests(
     Raises
     ------
     KubestowError
-        If it cannot be written.
+        If the file cannot be written.
     OSError
-        If standard output cannot.
+        If standard output cannot be written.
     """
     tracked = _with_progress(objects, watch)
     if file_format == "json":
@@ -87,5 +87,5 @@ def _with_progress(
 
 def _document(item: Mapping[str, Any]) -> bytes:
     # The JSON round trip prevents YAML aliases for shared values.
-    plain = orjson.loads(orjson.dumps(item))
-    return yaml_text(plain, allow_unicode=True, explicit_start=True).encode()
+    unshared = orjson.loads(orjson.dumps(item))
+    return yaml_text(unshared, allow_unicode=True, explicit_start=True).encode()

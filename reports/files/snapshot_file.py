@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 _HEAD: Final = b'{"apiVersion":"v1","kind":"List","items":[\n'
 _TAIL: Final = b"\n]}\n"
-_GZIP_WBITS: Final = 31
+_GZIP_WBITS: Final = 31  # zlib's code for the largest window with a gzip header
 _COMPRESSION_LEVEL: Final = 6
 _MAX_MEMORY_BYTES: Final = 16 << 20
 _CHUNK_BYTES: Final = 1 << 20
@@ -61,9 +61,9 @@ def snapshot_file(path: str) -> Iterator[SnapshotFile]:
     Raises
     ------
     KubestowError
-        If it cannot be written.
+        If the file cannot be written.
     OSError
-        If standard output cannot.
+        If standard output cannot be written.
     """
     open_writer = _buffered_writer if path == STANDARD_OUTPUT else partial(compressing_writer, path)
     with output_file(path) as file, open_writer(file) as write:

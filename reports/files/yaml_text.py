@@ -10,6 +10,7 @@ class _Dumper(yaml.CSafeDumper):
     """Also quotes strings that only kubectl reads as numbers or Booleans, such as `08`, `1e3` and `y`."""
 
 
+# PyYAML quotes a string if a resolver would give it another type. The list has the possible first characters.
 _Dumper.add_implicit_resolver(
     "!ambiguous",
     re.compile(r"(?:[yn]|[-+]?(?:0[box][\da-f_]+|(?:\d[\d_]*\.?|\.\d)[\d_]*(?:e[-+]?\d+)?))$", re.IGNORECASE),
@@ -18,6 +19,6 @@ _Dumper.add_implicit_resolver(
 
 
 def yaml_text(*documents: Any, **style: Any) -> str:
-    """Return documents as a YAML stream, with keys in their own order. `style` goes to PyYAML."""
+    """Return documents as a YAML stream, without sorting their keys. `style` goes to PyYAML."""
     text: str = yaml.dump_all(documents, Dumper=_Dumper, sort_keys=False, **style)
     return text

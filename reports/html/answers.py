@@ -1,4 +1,8 @@
-"""Compute the parts of a round's HTML page that need only its plans, not the input cluster."""
+"""Compute the parts of a round's HTML page that need only its plans, not the input cluster.
+
+The results are passed to the template and scripts of the page by `page.round_page`. `plans` maps the name of
+a scheduler or release to its plan.
+"""
 
 from __future__ import annotations
 
@@ -31,16 +35,17 @@ def headlines(rounds: Rounds) -> list[dict[str, Any]]:
             "price": violation_price(plan),
             "steps": len(plan.steps),
             "verified": plan.stats.verified,
-            "warning": "; ".join(
-                [
-                    *([] if plan.stats.admissible else [inadmissible_text(plan)]),
-                    *(f"conditional: {condition_text(item)}" for item in plan.conditions),
-                ]
-            ),
+            "warning": _warning(plan),
             "interrupted": plan.stats.interrupted,
         }
         for name, plan in rounds.plans.items()
     ]
+
+
+def _warning(plan: Plan) -> str:
+    warnings = [] if plan.stats.admissible else [inadmissible_text(plan)]
+    warnings += [f"conditional: {condition_text(item)}" for item in plan.conditions]
+    return "; ".join(warnings)
 
 
 def conclusion(rounds: Rounds) -> str:
@@ -70,7 +75,8 @@ def cause_tables(plans: Mapping[str, Plan]) -> list[Table]:
 def tier_rows(rounds: Rounds) -> list[dict[str, Any]]:
     """Return tiers, most important first: every plan's value, and bound and gap of the plan that has bounds.
 
-    `zero` marks tiers that are at their minimum of 0 in every plan.
+    `first` marks the first tier in which the plans differ, and `zero` marks tiers that are at their minimum
+    of 0 in every plan.
     """
     if rounds.upgrade is not None:
         return _changed_tiers(rounds.upgrade)

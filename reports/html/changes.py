@@ -38,18 +38,22 @@ if TYPE_CHECKING:
     from .reading import Planned
 
 Transfer = tuple[str, str | None, str | None]
-"""A pod with its old and new node."""
+"""A pod, its old node and its new node. None stands for no node."""
 
 
 @dataclass(frozen=True)
 class _Change:
-    """The effect of an answer on the nodes. `added` gives the pool and zone of each new node."""
+    """The effect of an answer on the nodes.
+
+    `added` gives the pool and zone of each new node. `removal_label` says what happens to the `removed`
+    nodes, and `title_suffix` tells the tables of several scenarios apart.
+    """
 
     transfers: list[Transfer]
     added: Mapping[str, tuple[str, str]] = field(default_factory=dict)
     removed: Collection[str] = ()
-    status: str = "removed"
-    suffix: str = ""
+    removal_label: str = "removed"
+    title_suffix: str = ""
 
 
 def content(answer: Planned, snapshot: Snapshot | None) -> tuple[list[str], list[Table | str]]:
@@ -62,14 +66,19 @@ def content(answer: Planned, snapshot: Snapshot | None) -> tuple[list[str], list
     if isinstance(answer, Rebalance | Consolidation):
         body = [_batches(answer.optimal) if isinstance(b, Table) and b.title == "Moves" else b for b in body]
     pods = snapshot.pods if snapshot else ()
-    ignored = {pod.key for pod in pods if _is_ignored(pod)}
+    uncounted = {pod.key for pod in pods if _is_uncounted(pod)}
     initial_nodes = {pod.key: pod.spec.node_name for pod in pods}
     if isinstance(answer, WhatIf):  # scenarios are compared with the outcome of the unchanged round
         initial_nodes |= answer.before.optimal.placed()
         for eviction in answer.before.optimal.evictions:
             initial_nodes.pop(eviction.pod, None)
-    before = Counter(node for pod, node in initial_nodes.items() if node and pod not in ignored)
-    tables = [t for change in _changes(answer) for t in _nodes(change, snapshot, before, ignored) if t.rows]
+    before = Counter(node for pod, node in initial_nodes.items() if node and pod not in uncounted)
+    tables = [
+        table
+        for change in _changes(answer)
+        for table in _nodes(change, snapshot, before, uncounted)
+        if table.rows
+    ]
     leading_blocks = 1 if isinstance(answer, WhatIf) else 0  # its verdict is its first table
     return headline, [*body[:leading_blocks], *tables, *body[leading_blocks:]]
 
@@ -87,7 +96,8 @@ def _report(answer: Planned) -> RenderableType:
     return what_if_report(answer)
 
 
-def _is_ignored(pod: Pod) -> bool:
+def _is_uncounted(pod: Pod) -> bool:
+    """Whether the pod counts omit a pod: it has finished, is terminating, or is a DaemonSet or static pod."""
     return (
         pod.status.phase in ("Succeeded", "Failed")
         or pod.metadata.deletion_timestamp is not None
@@ -100,9 +110,11 @@ def _changes(answer: Planned) -> Iterator[_Change]:
         case Drain():
             moves = [move for stage in answer.stages for batch in stage.batches for move in batch.moves]
             drained = answer.nodes if answer.verdict == "possible" and answer.rolling is None else ()
-            yield _Change([(m.pod, m.source, m.target) for m in moves], removed=drained, status="drained")
+            yield _Change(
+                [(m.pod, m.source, m.target) for m in moves], removed=drained, removal_label="drained"
+            )
         case Rebalance():
-            yield _Change(_transfers(answer.optimal), removed=answer.optimal.freed, status="emptied")
+            yield _Change(_transfers(answer.optimal), removed=answer.optimal.freed, removal_label="emptied")
         case Consolidation():
             plan = answer.optimal
             yield _Change(_transfers(plan), _added(plan.bought), [item.node for item in plan.returned])
@@ -117,7 +129,7 @@ def _changes(answer: Planned) -> Iterator[_Change]:
                     [(p.pod, p.before, p.after) for p in scenario.pods if p.pod not in scenario.daemons],
                     dict.fromkeys(scenario.new_nodes, ("new nodes", UNKNOWN)),
                     scenario.lost_nodes,
-                    suffix=f": {scenario.name}",
+                    title_suffix=f": {scenario.name}",
                 )
 
 
@@ -133,13 +145,13 @@ def _added(new_nodes: Iterable[BoughtNodes]) -> dict[str, tuple[str, str]]:
 
 
 def _nodes(
-    change: _Change, snapshot: Snapshot | None, before: Counter[str], ignored: Collection[str]
+    change: _Change, snapshot: Snapshot | None, before: Counter[str], uncounted: Collection[str]
 ) -> Iterator[Table]:
     """Yield the table of totals by pool and zone, which needs the snapshot, and that of changed nodes."""
-    transfers = [transfer for transfer in change.transfers if transfer[0] not in ignored]
+    transfers = [transfer for transfer in change.transfers if transfer[0] not in uncounted]
     leaving = Counter(old for _, old, _ in transfers if old)
     arriving = Counter(new for _, _, new in transfers if new)
-    status = dict.fromkeys(change.added, "added") | dict.fromkeys(change.removed, change.status)
+    status = dict.fromkeys(change.added, "added") | dict.fromkeys(change.removed, change.removal_label)
     changed = sorted({*status, *leaving, *arriving})
     columns = ["node", "change", "pods leaving", "pods arriving"]
     rows = [[node, status.get(node, ""), str(leaving[node]), str(arriving[node])] for node in changed]
@@ -152,29 +164,39 @@ def _nodes(
         after = before + arriving - leaving
         columns += ["pods before", "pods after"]
         rows = [[*row, str(before[row[0]]), str(after[row[0]])] for row in rows]
-        pools = defaultdict(list)
+        nodes_by_pool = defaultdict(list)
         for node, pool in pool_of.items():
-            pools[pool].append(
-                (node not in change.added, node not in change.removed, before[node], after[node])
+            nodes_by_pool[pool].append(node)
+        pool_rows = []
+        for pool, nodes in sorted(nodes_by_pool.items()):
+            totals = (
+                sum(node not in change.added for node in nodes),
+                sum(node not in change.removed for node in nodes),
+                sum(before[node] for node in nodes),
+                sum(after[node] for node in nodes),
             )
+            pool_rows.append([*pool, *map(str, totals)])
         yield Table(
-            TITLE + change.suffix,
+            TITLE + change.title_suffix,
             ["pool", "zone", "nodes before", "nodes after", "pods before", "pods after"],
-            [[*key, *(str(sum(c)) for c in zip(*pools[key], strict=True))] for key in sorted(pools)],
+            pool_rows,
             range(2, 6),
         )
-    yield Table(f"Changed nodes{change.suffix}", columns, rows, range(2, 6))
+    yield Table(f"Changed nodes{change.title_suffix}", columns, rows, range(2, 6))
 
 
 def _batches(plan: Rebalancing | ConsolidationPlan) -> Table:
     """Return the table of moves. A new batch starts with the first eviction after a binding."""
     moves = {move.pod: move for move in plan.moves}
-    rows, batch, after_binding = [], 0, True
+    rows = []
+    batch = 0
+    after_binding = True
     for step in plan.steps:
         if step.bind:
             after_binding = True
-        elif step.mark or step.leave:
-            batch, after_binding = batch + after_binding, False
+        elif (step.mark or step.leave) and after_binding:
+            batch += 1
+            after_binding = False
         if move := moves.get(step.mark or ""):
             rows.append([str(batch), move.pod, move.source, move.target])
     return Table("Moves by batch", ["batch", "pod", "from", "to"], rows, (0,))

@@ -34,12 +34,12 @@ class LookupTable:
         self._numbers: dict[Hashable, int] = {}
 
     def number(self, value: Hashable) -> int:
-        """Return the value's number."""
+        """Return the index of a value, adding the value if it is new."""
         return self._numbers.setdefault(value, len(self._numbers))
 
     @property
     def values(self) -> list[Any]:
-        """All values by number."""
+        """All values, in the order of their indices."""
         return list(self._numbers)
 
 
@@ -100,7 +100,8 @@ def _pods(cluster: Cluster, states: Mapping[str, State]) -> dict[str, Any]:
     columns: dict[str, list[Any]] = {"pod": [], "priority": [], "group": [], "requests": []}
     for info in cluster.pods:
         group = group_of(cluster, info.index)
-        amounts = (running_pod_requests if info.initial_node >= 0 else pod_requests)(info.pod)
+        is_running = info.initial_node >= 0
+        amounts = running_pod_requests(info.pod) if is_running else pod_requests(info.pod)
         text = ", ".join(f"{readable(resource, number)} {resource}" for resource, number in amounts.items())
         columns["pod"].append(info.key)
         columns["priority"].append(info.priority)
@@ -120,17 +121,11 @@ def totals(cluster: Cluster, states: Mapping[str, State]) -> list[dict[str, Any]
     for r in resources_shown(cluster):
         name = cluster.resources[r]
         allocatable = int(cluster.allocatable[r].sum())
-        rows.append(
-            {
-                "resource": name,
-                "allocatable": _total(name, allocatable),
-                "requested": {
-                    state_name: {"text": _total(name, requested), "share": requested / allocatable}
-                    for state_name, state in states.items()
-                    for requested in (int(state.requested[r].sum()),)
-                },
-            }
-        )
+        by_state = {}
+        for state_name, state in states.items():
+            requested = int(state.requested[r].sum())
+            by_state[state_name] = {"text": _total(name, requested), "share": requested / allocatable}
+        rows.append({"resource": name, "allocatable": _total(name, allocatable), "requested": by_state})
     return rows
 
 
@@ -142,7 +137,10 @@ def _total(resource: str, number: int) -> str:
 
 
 def cluster_of_plans(plans: Mapping[str, Plan]) -> dict[str, Any]:
-    """Return the plans' pods and nodes like `cluster_data`, without resource amounts."""
+    """Return the pods and nodes like `cluster_data` if the input is not available.
+
+    Only the pods and nodes that the plans name are known, and no resource amounts.
+    """
     nodes, pods = LookupTable(), LookupTable()
     for plan in plans.values():
         for pod, node in (*plan.placed().items(), *((e.pod, e.node) for e in plan.evictions)):

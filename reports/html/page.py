@@ -115,7 +115,12 @@ def round_page(
         }
     charts = bool(data["progress"])
     return _page(
-        "round.html.j2", data, variables, charts=charts, states=[BEFORE, *plans], whole=solved is not None
+        "round.html.j2",
+        data,
+        variables,
+        charts=charts,
+        states=[BEFORE, *plans],
+        has_instance=solved is not None,
     )
 
 
@@ -129,7 +134,7 @@ def changes_page(answer: Planned, snapshot: Snapshot | None = None) -> str:
         "notes": answer.notes or (),
         "body": groupby(body, lambda block: isinstance(block, str)),
     }
-    return _page("changes.html.j2", {"kind": "changes"}, variables, whole=snapshot is not None)
+    return _page("changes.html.j2", {"kind": "changes"}, variables, has_instance=snapshot is not None)
 
 
 def study_page(study: Study) -> str:
@@ -186,6 +191,7 @@ def _page(
     charts: bool = False,
     **extra_variables: Any,
 ) -> str:
+    """Render a template. `data` is embedded as JSON for the scripts; the variables are for the template."""
     kind = data["kind"]
     names = ("report.css", "report.js", *_SCRIPTS[kind])
     if charts:

@@ -1,4 +1,4 @@
-"""Summaries of a cluster by node pool and zone."""
+"""Summarise a large cluster by node pool and zone, for the top of an HTML page."""
 
 from __future__ import annotations
 
@@ -28,6 +28,7 @@ _POOL_LABELS: Final = (
     "pool",
     "node.kubernetes.io/instance-type",
 )
+"""The labels that may name a node's pool. The first one that the node has is used."""
 
 
 def pool_and_zone(node: Node) -> tuple[str, str]:

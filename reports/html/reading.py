@@ -138,7 +138,10 @@ class Rounds:
 
 
 Document = Rounds | Study | Simulated
+"""The results that have both a page and figures."""
+
 Planned = Drain | Rebalance | Provision | Consolidation | WhatIf
+"""The results of the planners that change a cluster. They share one kind of page (`changes`)."""
 
 INSTALL: Final = "pip install 'kubestow[report]'"
 """The command that installs the dependencies of pages and figures."""

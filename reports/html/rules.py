@@ -60,7 +60,7 @@ def _spread_row(
         "hard": constraint.is_hard,
         "maxSkew": constraint.max_skew,
         "minDomains": constraint.min_domains,
-        "carriers": len(pods),
+        "carriers": len(pods),  # the pending pods that have this constraint
         "states": by_state,
     }
 
@@ -132,6 +132,7 @@ def _devices(topologies: Mapping[str, Topology]) -> list[dict[str, Any]]:
 
 
 def _located_devices(layout: Topology) -> Iterator[tuple[str, TopologyDevice]]:
+    """Yield each device with the node or domain that it belongs to; empty if it spans several domains."""
     for domain in layout.domains:
         for node in domain.nodes:
             yield from ((node.node, device) for device in node.devices)

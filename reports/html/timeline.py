@@ -23,7 +23,7 @@ EVICTED: Final = "evictions so far"
 WASTED: Final = "failed attempts so far"
 SERIES: Final = (PENDING, BOUND, NODES, EVICTED, WASTED)
 
-#: The fixed effects of each kind of event.
+#: The amounts that each kind of event adds to the series. `_changes` handles events whose effect varies.
 _CHANGES: Final[Mapping[str, tuple[tuple[str, int], ...]]] = {
     "PodCreated": ((PENDING, 1),),
     "PodBound": ((PENDING, -1), (BOUND, 1)),
@@ -42,7 +42,7 @@ class Timeline:
     seconds : list of float
         The distinct times of changes, and the end of the run.
     series : mapping
-        For each of `SERIES` its value from each moment on.
+        For each name in `SERIES`, the value that holds from each entry of `seconds` until the next.
     events : Counter
         How often each kind of event happened.
     """
@@ -52,7 +52,7 @@ class Timeline:
     events: Mapping[str, int]
 
     def document(self) -> dict[str, Any]:
-        """Return it as a JSON value."""
+        """Return the timeline as a JSON value."""
         return {"seconds": self.seconds, "series": dict(self.series)}
 
 

@@ -44,6 +44,7 @@ def locate_devices(cluster: Cluster, state: State, node_domains: Sequence[str | 
     if index is None or state.claims is None:
         return DeviceLocations({}, {}, ())
     inventory = index.inventory
+    # For each device, the names of its holders, and whether this round allocated it to them.
     holders: dict[DeviceId, dict[str, bool]] = {}
     initial_allocations = index.initial_allocations
     for key, allocation in state.claims.allocations.items():
@@ -52,7 +53,7 @@ def locate_devices(cluster: Cluster, state: State, node_domains: Sequence[str | 
         for result in (result for result in allocation.results if not result.admin):
             for name in sorted(names) or [f"claim {key}"]:
                 holders.setdefault(result.id, {})[name] = is_new
-    nodes: dict[int, list[int]] = defaultdict(list)
+    nodes: dict[int, list[int]] = defaultdict(list)  # by device number, the nodes that can access it
     devices: dict[int, Device] = {}
     for n in range(cluster.n_nodes):
         for pool in inventory.view(n).pools:
@@ -103,7 +104,7 @@ def _describe_device(
 
 
 def _is_exhausted(inventory: Inventory, device: Device, allocated: set[int]) -> bool:
-    """Whether a counter of the device is used up by others."""
+    """Whether allocated devices have used too much of a shared counter that this device needs."""
     counters = inventory.counters
     for number, amount in device.counters:
         used = sum((a for i, a in counters.consumers[number].items() if i in allocated), Fraction(0))

@@ -113,7 +113,7 @@ class _SymbolSet:
 
 
 def _letter(k: int) -> str:
-    """Count A to Z, then A2 to Z2 and so on."""
+    """Return the label of the k-th group: A to Z, then A2 to Z2 and so on."""
     cycle = k // len(_LETTERS)
     return _LETTERS[k % len(_LETTERS)] + (str(cycle + 1) if cycle else "")
 
@@ -151,10 +151,8 @@ def _amounts(amounts: Iterable[Amount]) -> str:
 
 
 def _boxes(topology: Topology, symbol_set: _SymbolSet) -> list[RenderableType]:
-    wide, narrow = (
-        [_box(topology.key, domain, contents(domain, symbol_set)) for domain in topology.domains]
-        for contents in (_wide_contents, _narrow_contents)
-    )
+    wide = [_box(topology.key, domain, _wide_contents(domain, symbol_set)) for domain in topology.domains]
+    narrow = [_box(topology.key, domain, _narrow_contents(domain, symbol_set)) for domain in topology.domains]
     parts: list[RenderableType] = [
         Text(""),
         Text(_title(topology), style="bold", no_wrap=True, overflow="ignore"),
@@ -215,7 +213,12 @@ def _devices(devices: Sequence[TopologyDevice], symbol_set: _SymbolSet) -> Text:
 
 
 def _heading(key: str | None, domain: TopologyDomain) -> Text:
-    name = domain.domain if domain.domain is not None else "all" if key is None else "without the label"
+    if domain.domain is not None:
+        name = domain.domain
+    elif key is None:
+        name = "all"
+    else:
+        name = "without the label"
     within = ", ".join(domain.within.values())
     return Text(
         f"{name} ({within})" if within else name, style="bold" if domain.domain is not None else "dim"
@@ -246,7 +249,7 @@ def _rows(topology: Topology, symbol_set: _SymbolSet) -> list[RenderableType]:
             )
         )
     columns = ("domain", "nodes", "requested", "devices allocated", "pods")
-    return section(_title(topology), columns, rows, (1,), "domains")
+    return section(_title(topology), columns, rows, right_aligned=(1,), plural_noun="domains")
 
 
 def _total_amounts(domain: TopologyDomain) -> list[Amount]:
@@ -261,7 +264,7 @@ def _total_amounts(domain: TopologyDomain) -> list[Amount]:
 
 
 def _groups(topology: Topology, symbol_set: _SymbolSet) -> list[RenderableType]:
-    divided = topology.key is not None
+    has_domains = topology.key is not None
     rows: list[Sequence[RenderableType]] = [
         (
             Text(*symbol_set.of_group(group.pod_group, new=True)),
@@ -269,12 +272,16 @@ def _groups(topology: Topology, symbol_set: _SymbolSet) -> list[RenderableType]:
             f"{group.placed} of {group.waiting}",
             str(group.standing),
             "" if group.min_count is None else str(group.min_count),
-            *([listed("without the label" if d is None else d for d in group.domains)] if divided else []),
+            *(
+                [listed("without the label" if d is None else d for d in group.domains)]
+                if has_domains
+                else []
+            ),
         )
         for group in topology.groups
     ]
-    headings = ("", "group", "placed", "on nodes", "minCount", *(["domains"] if divided else []))
-    return section("Pod groups", headings, rows, (2, 3, 4), "groups")
+    headings = ("", "group", "placed", "on nodes", "minCount", *(["domains"] if has_domains else []))
+    return section("Pod groups", headings, rows, right_aligned=(2, 3, 4), plural_noun="groups")
 
 
 def _legend(topology: Topology, symbol_set: _SymbolSet) -> list[RenderableType]:

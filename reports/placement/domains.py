@@ -93,6 +93,8 @@ def _key_counts_by_preference(cluster: Cluster) -> Iterator[Counter[str]]:
 
 
 class _TopologyBuilder:
+    """Builds the `Topology` of a plan's final state for one topology key."""
+
     def __init__(self, cluster: Cluster, state: State, plan: Plan, key: str | None) -> None:
         self._cluster = cluster
         self._state = state
@@ -142,9 +144,8 @@ class _TopologyBuilder:
         common_labels: dict[str, str] = {}
         labels: list[Mapping[str, str]] = [self._cluster.nodes[n].metadata.labels for n in nodes]
         for key in keys:
-            values = {label.get(key) for label in labels}
-            value = values.pop()
-            if key not in (self._key, HOSTNAME) and not values and value is not None:
+            value, *other_values = {node_labels.get(key) for node_labels in labels}
+            if key not in (self._key, HOSTNAME) and not other_values and value is not None:
                 common_labels[key] = value
         return common_labels
 

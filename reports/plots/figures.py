@@ -130,16 +130,15 @@ def tiers(rounds: Rounds) -> Figure:
     axes = figure.add_subplot()
     height = 0.8 / len(rounds.plans)
     for number, name in enumerate(rounds.plans):
-        offsets = [
-            position + (number - (len(rounds.plans) - 1) / 2) * height for position in range(len(rows))
-        ]
+        shift = (number - (len(rounds.plans) - 1) / 2) * height  # centres the plans' bars on the tier's tick
+        offsets = [position + shift for position in range(len(rows))]
         axes.barh(
             offsets, [row["values"][name] for row in rows], height, color=_COLOURS.get(name), label=name
         )
     bounds = [(position, row["bound"]) for position, row in enumerate(rows) if row["bound"] is not None]
     if bounds:
-        marks = [bound for _, bound in bounds], [position for position, _ in bounds]
-        axes.scatter(*marks, marker="|", s=260, color="black", label="bound")
+        positions, values = zip(*bounds, strict=True)
+        axes.scatter(values, positions, marker="|", s=260, color="black", label="bound")
     axes.set_yticks(range(len(rows)), [row["name"] for row in rows])
     axes.invert_yaxis()
     axes.xaxis.set_major_locator(_integer_ticks())
@@ -158,10 +157,11 @@ def progress(rows: Sequence[Mapping[str, Any]]) -> Figure:
     figure = new_figure(width=6.5, height=2.0 * len(rows))
     for position, row in enumerate(rows, start=1):
         axes = figure.add_subplot(len(rows), 1, position)
-        for name, style in (("values", "-"), ("bounds", "--")):
+        for name, label, style, colour in (
+            ("values", "best plan", "-", _COLOURS["optimal"]),
+            ("bounds", "bound", "--", "black"),
+        ):
             points = [(s, v) for s, v in zip(row["seconds"], row[name], strict=True) if v is not None]
-            label = "best plan" if name == "values" else "bound"
-            colour = _COLOURS["optimal"] if name == "values" else "black"
             if points:
                 axes.step(*zip(*points, strict=True), style, where="post", color=colour, label=label)
         axes.set_title(row["tier"], fontsize=9)
@@ -223,8 +223,8 @@ def front(answer: Rebalance) -> Figure:
     all_bounds = [(point.max_moves, point.tiers[0].bound) for point in points]
     bounds = [(limit, bound) for limit, bound in all_bounds if bound is not None]
     if bounds:
-        marks = [limit for limit, _ in bounds], [bound for _, bound in bounds]
-        axes.scatter(*marks, marker="_", s=160, color="black", label="bound")
+        limits, bound_values = zip(*bounds, strict=True)
+        axes.scatter(limits, bound_values, marker="_", s=160, color="black", label="bound")
     axes.set_xlabel("move limit")
     axes.set_ylabel(points[0].tiers[0].name if points else "")
     axes.xaxis.set_major_locator(_integer_ticks())

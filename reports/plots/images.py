@@ -63,10 +63,11 @@ def new_figure(*, width: float, height: float) -> Figure:
 
 
 def add_legend(figure: Figure, handles: Mapping[str, Artist]) -> None:
-    """Put a legend of users' names above the panels."""
-    # The names are set afterwards, because matplotlib drops labels that begin with an underscore.
+    """Put a legend above the panels. Its labels, the keys of `handles`, may be any names chosen by users."""
     longest = max(map(len, handles), default=0)
-    columns = max(1, int(figure.get_figwidth() / (0.7 + 0.08 * longest)))
+    entry_inches = 0.7 + 0.08 * longest  # an estimate: the line sample, plus the characters of the name
+    columns = max(1, int(figure.get_figwidth() / entry_inches))
+    # The names are set afterwards, because matplotlib drops labels that begin with an underscore.
     legend = figure.legend(
         list(handles.values()),
         ["name"] * len(handles),

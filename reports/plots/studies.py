@@ -1,12 +1,15 @@
 """Figures of a study: gaps by swept parameter and by tier, time to proof, and performance profiles.
 
 Curves are drawn without smoothing. A scheduler has the same colour and marker in every figure of a study.
+
+A *share* (`GreedyShare`) is the statistic of one scheduler on one family of instances: how often it is
+optimal, and its mean gap to the optimum.
 """
 
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ...models.errors import KubestowError
 from ...models.tiers import importance
@@ -27,6 +30,9 @@ if TYPE_CHECKING:
 _COLOURS: Final = ("#d55e00", "#0072b2", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#000000")
 _MARKERS: Final = "os^Dv*PX"
 _DASHES: Final = ("-", "--", "-.", ":")
+_MAX_TICKS: Final = 7
+_LOG_SCALE_RATIO: Final = 8
+"""An axis is logarithmic if its largest value is at least this multiple of its smallest."""
 _MAX_PANELS: Final = 30
 _MAX_ROWS_ON_A_PAGE: Final = 40
 
@@ -62,16 +68,26 @@ def images_of(report: StudyReport) -> dict[str, bytes]:
     if len(_tier_rows(report)) > _MAX_ROWS_ON_A_PAGE:
         del titles["gaps"]
     figures |= {
-        title: figure_of(report, name) for name, title in titles.items() if _figure_specs(report)[name][1]
+        title: figure_of(report, name)
+        for name, title in titles.items()
+        if _figure_specs(report)[name].has_data
     }
     return {title: render_figure(figure, ".svg") for title, figure in figures.items()}
 
 
-def _figure_specs(report: StudyReport) -> Mapping[str, tuple[Callable[[StudyReport], Figure], bool, str]]:
+class _Spec(NamedTuple):
+    """How to draw a figure, whether a study has data for it, and what to say if it has none."""
+
+    draw: Callable[[StudyReport], Figure]
+    has_data: bool
+    reason: str
+
+
+def _figure_specs(report: StudyReport) -> Mapping[str, _Spec]:
     return {
-        "survival": (survival, bool(report.survival), "the optimal scheduler has no completed run"),
-        "profiles": (profiles, bool(report.profiles), "needs two variants of the optimal scheduler"),
-        "gaps": (gaps, bool(_tier_rows(report)), "no scheduler is behind in any tier"),
+        "survival": _Spec(survival, bool(report.survival), "the optimal scheduler has no completed run"),
+        "profiles": _Spec(profiles, bool(report.profiles), "needs two variants of the optimal scheduler"),
+        "gaps": _Spec(gaps, bool(_tier_rows(report)), "no scheduler is behind in any tier"),
     }
 
 
@@ -82,9 +98,10 @@ def _line_style(number: int) -> dict[str, Any]:
 def _scheduler_styles(report: StudyReport) -> dict[str, dict[str, Any]]:
     """Return each scheduler's style; greedy always has the first."""
     names = sorted(scored_schedulers(report), key=lambda name: name != "greedy")
+    first_style = 0 if "greedy" in names else 1
     return {
         name: {**_line_style(number), "marker": _MARKERS[number % len(_MARKERS)], "markersize": 5}
-        for number, name in enumerate(names, start="greedy" not in names)
+        for number, name in enumerate(names, start=first_style)
     }
 
 
@@ -111,12 +128,13 @@ def _parameters(report: StudyReport) -> list[str]:
 
 def _panels(report: StudyReport, parameter: str) -> dict[str, list[GreedyShare]]:
     """Group the shares that differ only in a parameter and their scheduler, by title."""
-    several = len({share.variant for share in report.shares}) > 1
+    several_variants = len({share.variant for share in report.shares}) > 1
     panels: dict[str, list[GreedyShare]] = {}
     for share in report.shares:
         if share.family is not None and parameter in share.axes:
             before, _, after = share.family.rpartition(f" {parameter}={share.axes[parameter]}")
-            panels.setdefault(before + after + (f", {share.variant}" if several else ""), []).append(share)
+            title = before + after + (f", {share.variant}" if several_variants else "")
+            panels.setdefault(title, []).append(share)
     return panels
 
 
@@ -172,10 +190,11 @@ def _place_ticks(axes: Axes, values: Sequence[str]) -> dict[str, float]:
     except ValueError:
         positions = {value: float(number) for number, value in enumerate(values)}
     else:
-        if 0 < 8 * min(positions.values()) <= max(positions.values()):
+        lowest, highest = min(positions.values()), max(positions.values())
+        if lowest > 0 and highest >= _LOG_SCALE_RATIO * lowest:
             axes.set_xscale("log")
             axes.minorticks_off()
-    labelled = sorted(values, key=positions.__getitem__)[:: math.ceil(len(values) / 7)]
+    labelled = sorted(values, key=positions.__getitem__)[:: math.ceil(len(values) / _MAX_TICKS)]
     axes.set_xticks([positions[value] for value in labelled], labelled)
     return positions
 
@@ -237,7 +256,7 @@ def gaps(report: StudyReport) -> Figure:
     figure = new_figure(width=6.5, height=min(100.0, 1.2 + max(0.35, 0.15 * len(styles)) * len(rows)))
     axes = figure.add_subplot()
     for number, (scheduler, style) in enumerate(styles.items()):
-        offset = 0.6 * ((number + 0.5) / len(styles) - 0.5)
+        offset = 0.6 * ((number + 0.5) / len(styles) - 0.5)  # spreads the schedulers over 60 % of a row
         scheduler_gaps = [
             g for g in report.gaps if g.scheduler == scheduler and (g.variant, g.family, g.tier) in rows
         ]
@@ -249,8 +268,10 @@ def gaps(report: StudyReport) -> Figure:
                 capsize=2,
                 **{**style, "linestyle": "none"},
             )
-    several = len({variant for variant, _, _ in rows}) > 1
-    labels = [f"{family}{f', {variant}' if several else ''}\n{tier}" for variant, family, tier in rows]
+    several_variants = len({variant for variant, _, _ in rows}) > 1
+    labels = [
+        f"{family}{f', {variant}' if several_variants else ''}\n{tier}" for variant, family, tier in rows
+    ]
     axes.set_yticks(range(len(rows)), labels, fontsize=8)
     axes.set_ylim(len(rows) - 0.5, -0.5)
     axes.set_xlim(left=-0.02 * axes.get_xlim()[1])

@@ -1,4 +1,8 @@
-"""The report of `kubestow apply-plan`."""
+"""The terminal report of `kubestow apply-plan`, which lists what would be sent to the cluster.
+
+A round's plan is applied by API *requests*. The answer of a drain, rebalance or consolidation is applied by
+larger *operations*.
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
@@ -24,7 +28,9 @@ def operations_report(instance: str, operations: Sequence[Operation]) -> Rendera
         Text.assemble((instance, "bold"), f": {count(len(operations), 'operation')}"),
         *([Text(f"By action: {by_action}")] if len(operations) > ROWS else []),
         Text(_DRY_RUN),
-        *section("Operations, in order", ("", "operation"), rows, (0,), "operations"),
+        *section(
+            "Operations, in order", ("", "operation"), rows, right_aligned=(0,), plural_noun="operations"
+        ),
     )
 
 
@@ -47,7 +53,13 @@ def apply_report(plan: Plan, requests: Sequence[Request]) -> RenderableType:
         Text.assemble((plan.instance, "bold"), headline),
         *([Text(f"By action: {by_action}")] if len(requests) > ROWS else []),
         Text(_DRY_RUN),
-        *section("Requests, in order", ("step", "action", "request"), rows, (0,), "requests"),
+        *section(
+            "Requests, in order",
+            ("step", "action", "request"),
+            rows,
+            right_aligned=(0,),
+            plural_noun="requests",
+        ),
     )
 
 

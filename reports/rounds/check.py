@@ -1,4 +1,4 @@
-"""The report of `kubestow check`."""
+"""The terminal report of `kubestow check`, which verifies each claim that a stored result makes."""
 
 from __future__ import annotations
 
@@ -23,10 +23,12 @@ def check_report(document: Mapping[str, Any]) -> RenderableType:
     unchecked = sum(item["holds"] is None for item in claims)
     verified = len(claims) - failed - unchecked
     parts = [f"{count(verified, 'claim')} of {len(claims)} checked and true"]
-    parts += [f"{failed} wrong"] if failed else []
-    parts += [f"{unchecked} not checked"] if unchecked else []
+    if failed:
+        parts.append(f"{failed} wrong")
+    if unchecked:
+        parts.append(f"{unchecked} not checked")
     title = Text.assemble(
         (f"{document['instance']}: ", "bold"), (", ".join(parts), "red" if failed else "green")
     )
     rows = [(item["claim"], Text(*_LABELS[item["holds"]]), item["how"]) for item in claims]
-    return Group(title, *section("Claims", ("claim", "", "how"), rows, (), "claims"))
+    return Group(title, *section("Claims", ("claim", "", "how"), rows, plural_noun="claims"))

@@ -1,4 +1,8 @@
-"""The report of `kubestow compare`."""
+"""The terminal report of `kubestow compare`: the optimal plan against greedy, the simulated kube-scheduler.
+
+A comparison may have a third placement, `given`. It is an external scheduler's plan or, with `--reschedule`,
+the placement that the cluster has today; `hindsight` then summarises what rescheduling would gain.
+"""
 
 from rich.console import Group, RenderableType
 from rich.text import Text
@@ -20,17 +24,15 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
         Text(optimal.instance, style="bold"),
         Text(f"  optimal: {summary(optimal)} ({verdict(optimal)})"),
         Text(f"  greedy:  {summary(greedy)}"),
-        *([Text(f"  {given_label(comparison)}:   {summary(comparison.given)}")] if comparison.given else []),
-        *(
-            [Text(f"  without evictions: {summary(no_evictions.plan)} ({verdict(no_evictions.plan)})")]
-            if no_evictions
-            else []
-        ),
-        *(
-            [Text(f"  eviction limits: {describe_limits(optimal.limits)}")]
-            if optimal.limits is not None
-            else []
-        ),
+    ]
+    if comparison.given:
+        parts.append(Text(f"  {given_label(comparison)}:   {summary(comparison.given)}"))
+    if no_evictions:
+        plan = no_evictions.plan
+        parts.append(Text(f"  without evictions: {summary(plan)} ({verdict(plan)})"))
+    if optimal.limits is not None:
+        parts.append(Text(f"  eviction limits: {describe_limits(optimal.limits)}"))
+    parts += [
         *view.filter_note,
         Text(""),
         *(Text(line, style="bold") for line in given_findings(comparison)),
@@ -78,7 +80,7 @@ def comparison_conclusion(comparison: Comparison) -> str:
     match = names.OF_LEVEL.fullmatch(tier.name)
     if match is None:
         return _preference_conclusion(tier)
-    kind, priority, victim = match.groups()
+    kind, priority, victim_priority = match.groups()
     if kind == "weight":
         measure = f"{comparison.optimal.weight_by} at priority {priority}"
         return f"Weighted by {measure}, greedy places {tier.greedy}; {tier.optimal} is possible."
@@ -90,7 +92,9 @@ def comparison_conclusion(comparison: Comparison) -> str:
     if kind == "violations":
         evictions = count(tier.greedy, "eviction")
         return f"Greedy violates PDBs with {evictions} for priority {priority}; {_sufficient_count(tier)}."
-    return f"Greedy evicts {count(tier.greedy, 'pod')} of priority {victim}; {_sufficient_count(tier)}."
+    return (
+        f"Greedy evicts {count(tier.greedy, 'pod')} of priority {victim_priority}; {_sufficient_count(tier)}."
+    )
 
 
 def _sufficient_count(tier: ComparedTier) -> str:
@@ -116,7 +120,13 @@ def _tiers(comparison: Comparison) -> list[RenderableType]:
         if not (tier.sense == "min" and tier.optimal == tier.greedy == given.get(tier.name, 0) == 0)
     ]
     columns = ("tier", "optimal", "bound", "greedy", *([given_label(comparison)] if given else []), "")
-    return section("Tiers, most important first", columns, rows, range(1, len(columns) - 1), "tiers")
+    return section(
+        "Tiers, most important first",
+        columns,
+        rows,
+        right_aligned=range(1, len(columns) - 1),
+        plural_noun="tiers",
+    )
 
 
 def _soft_constraints(comparison: Comparison) -> list[RenderableType]:
@@ -134,12 +144,16 @@ def _soft_constraints(comparison: Comparison) -> list[RenderableType]:
         (kind, str(a), str(b)) for kind, (a, b) in counts.items() if a or b
     ]
     return section(
-        "Pods with unmet soft constraints", ("constraint", "optimal", "greedy"), rows, (1, 2), "tiers"
+        "Pods with unmet soft constraints",
+        ("constraint", "optimal", "greedy"),
+        rows,
+        right_aligned=(1, 2),
+        plural_noun="tiers",
     )
 
 
-def _tier_row(tier: ComparedTier, first: bool, given: int | None) -> tuple[RenderableType, ...]:
-    style = "bold" if first else ""
+def _tier_row(tier: ComparedTier, is_first_difference: bool, given: int | None) -> tuple[RenderableType, ...]:
+    style = "bold" if is_first_difference else ""
     bound = "" if tier.bound is None else str(tier.bound)
     return (
         Text(tier.name, style=style),
@@ -147,7 +161,7 @@ def _tier_row(tier: ComparedTier, first: bool, given: int | None) -> tuple[Rende
         Text(bound if tier.proven else f"{bound} (open)", style="" if tier.proven else "yellow"),
         Text(str(tier.greedy), style=style),
         *([] if given is None else [Text(str(given), style=style)]),
-        Text("<- first difference" if first else "", style="bold yellow"),
+        Text("<- first difference" if is_first_difference else "", style="bold yellow"),
     )
 
 
@@ -173,7 +187,14 @@ def _pods(comparison: Comparison, view: View) -> list[RenderableType]:
     node_columns = view.node_columns
     columns = ("pod", *view.pod_columns, "greedy", *node_columns, "optimal", *node_columns, "")
     row_groups = [RowGroup([pod.pod], (*("",) * (len(columns) - 2), _difference_text(pod))) for pod in pods]
-    return section("Pods that differ", columns, rows, view.numbers, "pods", row_groups=row_groups)
+    return section(
+        "Pods that differ",
+        columns,
+        rows,
+        right_aligned=view.numbers,
+        plural_noun="pods",
+        row_groups=row_groups,
+    )
 
 
 def _without_evictions(comparison: Comparison, view: View) -> list[RenderableType]:
@@ -182,7 +203,7 @@ def _without_evictions(comparison: Comparison, view: View) -> list[RenderableTyp
     pods = [pod for pod in no_evictions.pods if view.shows(pod.pod)] if no_evictions is not None else []
     rows = [(pod.pod, pod.optimal, _node_cell(pod.without_evictions)) for pod in pods]
     columns = ("pod", "optimal", "without evictions")
-    return section("Pods placed by preemption", columns, rows, (), "pods")
+    return section("Pods placed by preemption", columns, rows, plural_noun="pods")
 
 
 def _node_cell(node: str | None) -> Text:
@@ -239,10 +260,8 @@ def _compare_plans(given: Plan, other: Plan, name: str) -> str:
 
 def _hindsight(hindsight: Hindsight) -> list[str]:
     names = f": {listed(hindsight.admitted)}" if hindsight.admitted else ""
-    moved, admitted = (
-        count(len(hindsight.rescheduled), "running pod"),
-        count(len(hindsight.admitted), "pending pod"),
-    )
+    moved = count(len(hindsight.rescheduled), "running pod")
+    admitted = count(len(hindsight.admitted), "pending pod")
     lines = [f"With {moved} rescheduled, {admitted} could run{names}."]
     if displaced := hindsight.displaced:
         lines.append(

@@ -1,4 +1,4 @@
-"""The report of `kubestow solve`."""
+"""The terminal report of `kubestow solve`, and the one-line summaries of a plan that other reports use."""
 
 from collections import defaultdict
 from typing import Any, Final
@@ -107,9 +107,9 @@ def violation_price(plan: Plan) -> list[str]:
     caveat = "" if alternative.proven else "; a search with that option may do better"
     difference = ""
     if match := OF_LEVEL.fullmatch(alternative.first_difference or ""):
-        difference = (
-            f", {abs(alternative.loss)} {'fewer' if alternative.loss > 0 else 'more'} at priority {match[2]}"
-        )
+        priority = match[2]
+        direction = "fewer" if alternative.loss > 0 else "more"
+        difference = f", {abs(alternative.loss)} {direction} at priority {priority}"
     pods = count(alternative.scheduled, "pod")
     return [f"Without PDB violations (--max-violations 0), {best} places {pods}{difference}{caveat}."]
 
@@ -155,11 +155,17 @@ def _tiers(plan: Plan) -> list[RenderableType]:
         for tier in plan.tiers
         if not _is_trivial(tier)
     ]
-    return section("Tiers, most important first", ("tier", "value", "bound", ""), rows, (1, 2), "tiers")
+    return section(
+        "Tiers, most important first",
+        ("tier", "value", "bound", ""),
+        rows,
+        right_aligned=(1, 2),
+        plural_noun="tiers",
+    )
 
 
 def _placements(plan: Plan, view: View) -> list[RenderableType]:
-    """Return a row for each node."""
+    """Return a row for each node, or a row for each pod if there are too many nodes."""
     nominated = {nomination.pod for nomination in plan.nominations}
     on_node: dict[str, list[str]] = defaultdict(list)
     for pod, node in plan.placed().items():
@@ -170,13 +176,13 @@ def _placements(plan: Plan, view: View) -> list[RenderableType]:
     title = "Placements" + (f" (* nominated: after {cause})" if nominated else "")
     if len(rows) > ROWS and not view.show_all:
         return _placed_workloads(plan, view)
-    return section(title, ("node", "pods", ""), rows, (1,), "nodes")
+    return section(title, ("node", "pods", ""), rows, right_aligned=(1,), plural_noun="nodes")
 
 
 def _placed_workloads(plan: Plan, view: View) -> list[RenderableType]:
     """Return a row for each pod, which a long table groups by workload."""
     rows = [(pod, node) for pod, node in sorted(plan.placed().items()) if view.shows(pod)]
-    return section("Placements", ("pod", "node"), rows, (), "pods")
+    return section("Placements", ("pod", "node"), rows, plural_noun="pods")
 
 
 def _placed_pods(plan: Plan, view: View) -> list[RenderableType]:
@@ -188,7 +194,7 @@ def _placed_pods(plan: Plan, view: View) -> list[RenderableType]:
         if view.shows(pod)
     ]
     columns = ("pod", *view.pod_columns, "node", *view.node_columns, "victims")
-    return section("Placements", columns, rows, view.numbers, "pods")
+    return section("Placements", columns, rows, right_aligned=view.numbers, plural_noun="pods")
 
 
 def _evictions(plan: Plan, view: View) -> list[RenderableType]:
@@ -203,11 +209,14 @@ def _evictions(plan: Plan, view: View) -> list[RenderableType]:
         red = Text(violates, style="red")
         row: tuple[RenderableType, ...] = (eviction.pod, *pod_cells, eviction.node, *zone, beneficiary, red)
         rows.append(row)
-        displaced_by = "" if preemptor else beneficiary
-        blanks = ("",) * (len(row) - 3)
-        row_groups.append(RowGroup([eviction.pod], (*blanks, displaced_by, violates)))
+        # A long table merges evictions whatever their node and preemptor, but keeps wasted ones apart.
+        wasted_note = "" if preemptor else beneficiary
+        blanks = ("",) * len((*pod_cells, eviction.node, *zone))
+        row_groups.append(RowGroup([eviction.pod], (*blanks, wasted_note, violates)))
     columns = ("pod", *view.pod_columns, "node", *view.node_columns, "preemptor", "violates")
-    return section("Evictions", columns, rows, view.numbers, "evictions", row_groups=row_groups)
+    return section(
+        "Evictions", columns, rows, right_aligned=view.numbers, plural_noun="evictions", row_groups=row_groups
+    )
 
 
 def _groups(plan: Plan, view: View) -> list[RenderableType]:
@@ -221,7 +230,13 @@ def _groups(plan: Plan, view: View) -> list[RenderableType]:
         for p in plan.composite_placements
         if view.shows_namespace(p.composite_pod_group)
     ]
-    return section("Pod groups", ("group", "key", "domain", "new members"), rows, (3,), "pod groups")
+    return section(
+        "Pod groups",
+        ("group", "key", "domain", "new members"),
+        rows,
+        right_aligned=(3,),
+        plural_noun="pod groups",
+    )
 
 
 def _allocations(plan: Plan, view: View) -> list[RenderableType]:
@@ -264,7 +279,11 @@ def unscheduled_section(plan: Plan, view: View = EVERYTHING) -> list[RenderableT
     if view.wide:
         pod_rows = [(p.pod, *view.pod_cells(p.pod), ", ".join(p.blocked_by), p.message) for p in unscheduled]
         return section(
-            "Unscheduled pods", ("pod", *view.pod_columns, *columns), pod_rows, view.numbers, "pods"
+            "Unscheduled pods",
+            ("pod", *view.pod_columns, *columns),
+            pod_rows,
+            right_aligned=view.numbers,
+            plural_noun="pods",
         )
     groups: dict[tuple[str, tuple[str, ...]], list[str]] = defaultdict(list)
     for pod in unscheduled:

@@ -1,4 +1,4 @@
-"""The report of `kubestow trace`."""
+"""The terminal report of `kubestow trace`, which shows each cycle of the simulated kube-scheduler."""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
@@ -46,10 +46,8 @@ def trace_report(instance: str, document: Mapping[str, Any], view: View = EVERYT
         for cycle in shown
     ]
     columns = ("pod", *view.pod_columns, "result", "node", *view.node_columns, "score", "because")
-    blank_pod_cells, blank_node_cells = (
-        ("",) * len(view.pod_columns),
-        ("",) * len(("node", *view.node_columns, "score")),
-    )
+    blank_pod_cells = ("",) * len(view.pod_columns)
+    blank_node_cells = ("",) * len(("node", *view.node_columns, "score"))
     row_groups = [
         RowGroup([c["pod"]], (*blank_pod_cells, c["result"], *blank_node_cells, _grouping_reason(c)))
         for c in shown
@@ -61,11 +59,17 @@ def trace_report(instance: str, document: Mapping[str, Any], view: View = EVERYT
             "Cycles, in queue order",
             columns,
             rows,
-            (*view.numbers, columns.index("score")),
-            "cycles",
+            right_aligned=(*view.numbers, columns.index("score")),
+            plural_noun="cycles",
             row_groups=row_groups,
         ),
-        *section("Pod group cycles", GROUP_COLUMNS, list(group_rows(document, view)), (1,), "groups"),
+        *section(
+            "Pod group cycles",
+            GROUP_COLUMNS,
+            list(group_rows(document, view)),
+            right_aligned=(1,),
+            plural_noun="groups",
+        ),
     )
 
 
@@ -113,14 +117,18 @@ def group_rows(document: Mapping[str, Any], view: View) -> Iterator[tuple[str, s
         evicted = f"evicts {view.listed(victims)}" if victims else ""
         reason = ": ".join(part for part in (entry.get("message", ""), evicted) if part)
         yield (*_group_cells(entry, "", str(len(entry["pods"])), entry["result"]), reason)
-        for node in entry.get("groups", ()):
-            if _group_name(node) != _group_name(entry):
-                yield (*_group_cells(node, "  ", "", node["status"]), node.get("message", ""))
+        for descendant in entry.get("groups", ()):
+            if _group_name(descendant) != _group_name(entry):
+                yield (
+                    *_group_cells(descendant, "  ", "", descendant["status"]),
+                    descendant.get("message", ""),
+                )
 
 
 def _group_cells(entry: Mapping[str, Any], indent: str, pods: str, result: str) -> tuple[str, str, Text, str]:
     placement = entry["placement"]
-    domain = "" if placement is None else placement or "everywhere"
+    # None means that no placement was chosen; an empty name stands for the whole cluster.
+    domain = "" if placement is None else (placement or "everywhere")
     return f"{indent}{_group_name(entry)}", pods, Text(result, style=_GROUP_STYLES[result]), domain
 
 

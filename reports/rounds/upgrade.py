@@ -1,4 +1,4 @@
-"""The report of `kubestow compare --against`."""
+"""The terminal report of `kubestow compare --against`: one round under two releases of kube-scheduler."""
 
 from collections import Counter
 from typing import Final
@@ -62,7 +62,7 @@ def _tiers(upgrade: Upgrade) -> list[RenderableType]:
         if tier.before or tier.after
     ]
     columns = ("tier", str(upgrade.kube_version), str(upgrade.against), "")
-    return section("Tiers, most important first", columns, rows, (1, 2), "tiers")
+    return section("Tiers, most important first", columns, rows, right_aligned=(1, 2), plural_noun="tiers")
 
 
 def changed_pods(upgrade: Upgrade) -> list[ChangedPod]:
@@ -79,7 +79,14 @@ def _pods(upgrade: Upgrade, view: View) -> list[RenderableType]:
     columns = ("pod", *view.pod_columns, str(upgrade.kube_version), str(upgrade.against), "")
     blanks = ("",) * (len(columns) - 2)
     row_groups = [RowGroup([pod.pod], (*blanks, _EFFECT_TEXTS[pod.change][1])) for pod in pods]
-    return section("Pods that differ", columns, rows, view.numbers, "pods", row_groups=row_groups)
+    return section(
+        "Pods that differ",
+        columns,
+        rows,
+        right_aligned=view.numbers,
+        plural_noun="pods",
+        row_groups=row_groups,
+    )
 
 
 def _outcome_cells(pod: ChangedPod) -> tuple[Text, Text]:

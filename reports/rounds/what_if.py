@@ -1,4 +1,8 @@
-"""The report of `kubestow what-if`."""
+"""The terminal report of `kubestow what-if`.
+
+A *scenario* is a set of changes to the cluster. The report compares the round of each scenario with the round
+of the unchanged cluster, called `before`.
+"""
 
 from collections import Counter
 from collections.abc import Iterable
@@ -58,14 +62,16 @@ def what_if_report(answer: WhatIf, view: View = EVERYTHING) -> RenderableType:
 
 def _ranking(answer: WhatIf) -> list[RenderableType]:
     """Return a row for each scenario, the most harmful first."""
-    rows = [_round("before", answer.before, "")]
+    rows = [_round_row("before", answer.before, "")]
     rows += [
-        _round(each.name, each.after, _summary(each.pods) or _recreated_in_place(each) or "none")
+        _round_row(each.name, each.after, _summary(each.pods) or _recreated_in_place(each) or "none")
         for each in sorted(answer.scenarios, key=_impact, reverse=True)
     ]
     columns = ("", "scheduled", "evictions", "violations", "greedy", "effect in the best plan", "proof")
     return [
-        *section("Scenarios, most harmful first", columns, rows, (1, 2, 3), "scenarios"),
+        *section(
+            "Scenarios, most harmful first", columns, rows, right_aligned=(1, 2, 3), plural_noun="scenarios"
+        ),
         Text(""),
         Text("--all shows each scenario's tiers, pods, notes and assumptions.", "dim"),
     ]
@@ -85,7 +91,8 @@ def _headline(answer: WhatIf) -> str:
     else:
         affected = sum(bool(each.pods or each.made_again) for each in scenarios)
         effect = f"pods are affected in {affected} of {len(scenarios)} scenarios"
-    if hanging := [item.workload for each in scenarios for item in each.rollouts if not item.completes]:
+    hanging = [rollout.workload for each in scenarios for rollout in each.rollouts if not rollout.completes]
+    if hanging:
         effect = f"{effect}; the rollout of {listed(list(dict.fromkeys(hanging)), 3)} hangs"
     rounds = (answer.before, *(each.after for each in scenarios))
     proven = all(each.optimal.status == "OPTIMAL" for each in rounds)
@@ -93,13 +100,13 @@ def _headline(answer: WhatIf) -> str:
 
 
 def _rounds(answer: WhatIf) -> list[RenderableType]:
-    rows = [_round("before", answer.before, "")]
-    rows += [_round(each.name, each.after, each.first_difference or "none") for each in answer.scenarios]
+    rows = [_round_row("before", answer.before, "")]
+    rows += [_round_row(each.name, each.after, each.first_difference or "none") for each in answer.scenarios]
     columns = ("", "scheduled", "evictions", "violations", "greedy", "first difference", "proof")
-    return section("Rounds", columns, rows, (1, 2, 3), "rounds")
+    return section("Rounds", columns, rows, right_aligned=(1, 2, 3), plural_noun="rounds")
 
 
-def _round(name: str, solved: Round, difference: str) -> tuple[str, ...]:
+def _round_row(name: str, solved: Round, difference: str) -> tuple[str, ...]:
     optimal, greedy = solved.optimal, solved.greedy
     violations = sum(bool(eviction.violates) for eviction in optimal.evictions)
     return (
@@ -156,9 +163,8 @@ def _rollout(rollout: Rollout) -> str:
 
 def _conclusions(scenario: WhatIfScenario) -> list[str]:
     """Summarise a scenario's effect on the pods, in the best plan and with greedy."""
-    optimal, greedy = (
-        _summary(pods) or _recreated_in_place(scenario) for pods in (scenario.pods, scenario.greedy_pods)
-    )
+    optimal = _summary(scenario.pods) or _recreated_in_place(scenario)
+    greedy = _summary(scenario.greedy_pods) or _recreated_in_place(scenario)
     if not optimal and not greedy:
         return ["Nothing changes for any pod."]
     return [
@@ -196,7 +202,9 @@ def _tiers(scenario: WhatIfScenario) -> list[RenderableType]:
         if _is_informative(tier)
     ]
     columns = ("tier", "before", "bound", "greedy", "after", "bound", "greedy", "")
-    return section("Tiers, most important first", columns, rows, range(1, 7), "tiers")
+    return section(
+        "Tiers, most important first", columns, rows, right_aligned=range(1, 7), plural_noun="tiers"
+    )
 
 
 def _is_informative(tier: WhatIfTier) -> bool:
@@ -250,7 +258,9 @@ def _table(title: str, affected: Iterable[WhatIfPod], view: View) -> list[Render
     columns = ("pod", *view.pod_columns, "before", *view.node_columns, "after", *view.node_columns, "")
     blanks = ("",) * (len(columns) - 2)
     row_groups = [RowGroup([pod.pod], (*blanks, _EFFECT_TEXTS[pod.change][1])) for pod in pods]
-    return section(title, columns, rows, view.numbers, "pods", row_groups=row_groups)
+    return section(
+        title, columns, rows, right_aligned=view.numbers, plural_noun="pods", row_groups=row_groups
+    )
 
 
 def _node_cell(node: str | None) -> Text:

@@ -30,6 +30,7 @@ _LATEX: Final = {
     **{sign: f"\\{sign}" for sign in "&%$#_{}"},
 }
 _NAMES: Final = ("variant", "family", "scheduler", "first", "second", "tier", "priority")
+"""The fields that say what a statistic is about. Each is a column of the CSV."""
 _CURVES: Final = {"steps": "seconds", "points": "ratio"}
 """Lists inside statistics, with the field that is the curve's horizontal axis."""
 
@@ -41,7 +42,11 @@ def statistics_report(report: StudyReport) -> RenderableType:
     parts: list[RenderableType] = [Text(conclusion(report), style="bold")]
     for table in tables(report):
         parts += section(
-            table.title, table.columns, table.rows, range(table.text_columns, len(table.columns)), "rows"
+            table.title,
+            table.columns,
+            table.rows,
+            right_aligned=range(table.text_columns, len(table.columns)),
+            plural_noun="rows",
         )
         if table.note:
             parts.append(Text(f"  {table.note}", style="dim"))
@@ -81,6 +86,7 @@ def statistics_csv(report: StudyReport) -> str:
 
 
 def _numbers(item: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+    """Yield the CSV cells of each number in a statistic, including the points of its curve."""
     for name, value in item.items():
         if isinstance(value, (int, float)) and name not in ("n", "priority"):
             yield {"measure": name, "value": value}

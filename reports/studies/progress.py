@@ -1,4 +1,7 @@
-"""Live progress of a study on stderr: rate, time left, and a line for each worker."""
+"""Live progress of a study on stderr: rate, time left, and a line for each worker.
+
+The base class `Pace` counts the finished runs and estimates the rate; this module formats its figures.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The report of `kubestow regress`."""
+"""The terminal report of `kubestow regress`, which compares a suite's results with its best-known values."""
 
 from __future__ import annotations
 
@@ -20,10 +20,20 @@ if TYPE_CHECKING:
     from ...models.results.regress import JudgedInstance, JudgedRound, JudgedTier, Regression, Timing
 
 _VERDICT_ORDER = (
-    *("contradiction", "worse", "missing", "failed", "changed", "dropped", "new", "incomplete"),
+    "contradiction",
+    "worse",
+    "missing",
+    "failed",
+    "changed",
+    "dropped",
+    "new",
+    "incomplete",
     "unchecked",
-    *("better", "tighter", "equal"),
+    "better",
+    "tighter",
+    "equal",
 )
+"""The verdicts on rounds and the states of instances, worst first."""
 _VERDICT_LABELS = {
     "contradiction": "in contradiction",
     "missing": "missing",
@@ -48,7 +58,14 @@ def regress_report(result: Regression, *, wide: bool = False) -> RenderableType:
     columns = ("instance", "scheduler", "", "tier", "best known", "now", "recorded bound", "bound now")
     parts = [
         Text(conclusion(result), style="bold"),
-        *section("Rounds" if wide else "Differences", columns, rows, range(4, 8), "tiers", len(rows)),
+        *section(
+            "Rounds" if wide else "Differences",
+            columns,
+            rows,
+            right_aligned=range(4, 8),
+            plural_noun="tiers",
+            max_rows=len(rows),
+        ),
     ]
     for item in result.instances:
         parts += [
@@ -133,7 +150,9 @@ def _verdict(round_: JudgedRound, tier: JudgedTier) -> str:
     """Return the verdict if it concerns this tier."""
     first_difference = round_.first_difference
     if round_.verdict == "incomplete":
-        return "not recorded" if tier.known is None else "vanished" if tier.value is None else ""
+        if tier.known is None:
+            return "not recorded"
+        return "vanished" if tier.value is None else ""
     return round_.verdict if first_difference in (tier.name, None) and _differs(tier) else ""
 
 
@@ -155,4 +174,6 @@ def _timing(timing: Timing) -> list[RenderableType]:
         rows.append((name, *("" if cell is None else f"{cell:.2f}" for cell in cells), remark))
     measure = "CPU seconds" if timing.subject == "kubestow" else "Seconds of the scheduler"
     title = f"{measure}, medians of {timing.repeats} alternating runs"
-    return section(title, columns, rows, range(1, 4), "instances", len(rows))
+    return section(
+        title, columns, rows, right_aligned=range(1, 4), plural_noun="instances", max_rows=len(rows)
+    )

@@ -1,4 +1,7 @@
-"""The report of `kubestow study`, and its CSV form."""
+"""The report of `kubestow study`, and its CSV form.
+
+The *given* scheduler is an external one that the user has added to the study.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +43,7 @@ def study_report(study: Study, *, wide: bool = False) -> RenderableType:
         "",
     )
     numbers = [k for k, column in enumerate(columns) if column not in _TEXT_COLUMNS]
-    table = section("Instances", columns, rows, numbers, "instances")
+    table = section("Instances", columns, rows, right_aligned=numbers, plural_noun="instances")
     return Group(Text(conclusion(study), style="bold"), *_given_conclusion(study), *table, *_given(study))
 
 
@@ -49,7 +52,7 @@ def _given_conclusion(study: Study) -> list[RenderableType]:
     results = Counter(_against_greedy(item) for item in study.instances if item.given_admissible is not None)
     if not results:
         return []
-    wins, ties, losses = (results[result] for result in (1, 0, -1))
+    wins, ties, losses = results[1], results[0], results[-1]
     return [Text(f"The given scheduler against greedy wins {wins}, ties {ties} and loses {losses}", "bold")]
 
 
@@ -57,7 +60,8 @@ def _against_greedy(item: StudiedInstance) -> int:
     """Return 1, 0 or -1 if the external scheduler is better, equal or worse."""
     for tier in item.tiers:
         if tier.given is not None and tier.given != tier.greedy:
-            return 1 if (tier.given > tier.greedy) == (tier.sense == "max") else -1
+            is_better = tier.given > tier.greedy if tier.sense == "max" else tier.given < tier.greedy
+            return 1 if is_better else -1
     return 0
 
 
@@ -74,7 +78,7 @@ def _given(study: Study) -> list[RenderableType]:
             )
             rows.append((item.instance, *map(str, cells), "" if item.given_admissible else "not admissible"))
     columns = ("instance", "differs in", "optimal", "greedy", "given", "")
-    return section("The given scheduler", columns, rows, (2, 3, 4), "instances")
+    return section("The given scheduler", columns, rows, right_aligned=(2, 3, 4), plural_noun="instances")
 
 
 def conclusion(study: Study) -> str:
@@ -113,7 +117,8 @@ def _row(item: StudiedInstance, wide: bool) -> tuple[str, ...]:
     tier = _shown_tier(item)
     values = ("", "", "") if tier is None else (str(tier.optimal), str(tier.greedy), str(tier.bound))
     if item.status == ERROR:
-        return (item.instance, *[""] * (9 if wide else 7), f"failed: {item.error}")
+        empty_cells = [""] * (9 if wide else 7)  # all columns between the instance and the remarks
+        return (item.instance, *empty_cells, f"failed: {item.error}")
     remarks = [
         "proven" if item.status == "OPTIMAL" else "",
         "" if item.admissible else "greedy's inadmissible outcome",

@@ -1,4 +1,9 @@
-"""Convert the statistics of a study into tables of strings, from which every output format is rendered."""
+"""Convert the statistics of a study into tables of strings, from which every output format is rendered.
+
+A *matchup* compares two schedulers, and a *contest* compares two variants of the study's settings. A *share*
+says how often a scheduler is optimal and how far it is behind. A matchup or share whose `family` is None
+covers all families of instances.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +62,10 @@ def _findings(report: StudyReport) -> Iterator[str]:
     if lead.second != "optimal":
         several = len({matchup.variant for matchup in report.matchups}) > 1
         scope = f" in variant {lead.variant}" if several else ""
-        test = "" if lead.p is None else f" (p {'' if lead.p < 0.001 else '= '}{_format_p_value(lead.p)})"
+        test = ""
+        if lead.p is not None:
+            p_value = _format_p_value(lead.p)
+            test = f" (p {p_value})" if p_value.startswith("<") else f" (p = {p_value})"
         yield (
             f"{lead.first} against {lead.second}{scope} wins {lead.wins}, ties {lead.ties} "
             f"and loses {lead.losses}{test}"
@@ -71,9 +79,10 @@ def _findings(report: StudyReport) -> Iterator[str]:
 
 def tables(report: StudyReport) -> list[Table]:
     """Return all tables that have rows, in the order in which they are read."""
-    split = {(share.variant, share.scheduler) for share in report.shares if share.family is None}
-    by_family = [s for s in report.shares if s.family is not None and (s.variant, s.scheduler) in split]
-    overall = [s for s in report.shares if s.family is None or (s.variant, s.scheduler) not in split]
+    # A variant with only one family has no share for all families, so that family's share is the overall one.
+    has_total = {(share.variant, share.scheduler) for share in report.shares if share.family is None}
+    by_family = [s for s in report.shares if s.family is not None and (s.variant, s.scheduler) in has_total]
+    overall = [s for s in report.shares if s.family is None or (s.variant, s.scheduler) not in has_total]
     all_tables = [
         _matchups(report, by_family=False),
         _shares(report, overall, by_family=False),

@@ -17,6 +17,7 @@ from .text import escape_unprintable
 #: The width of diagrams outside a terminal; COLUMNS overrides it.
 PLAIN_WIDTH = 120
 
+#: The row limits that are tried in turn until a report fits in `LINES` lines.
 _LISTING_ROWS = (ROWS, 30, 20, 14, 10, 7, 5, 3)
 
 
@@ -91,7 +92,7 @@ def section(
     max_rows : int, optional
         The row limit; by default the page's.
     row_groups : sequence of RowGroup
-        One per row. If given, excess rows are grouped by kind instead of counted.
+        One per row. If given, excess rows with equal `RowGroup.cells` are merged instead of omitted.
     noun : str
         The singular noun for the names in `row_groups`.
     """

@@ -12,7 +12,7 @@ ROWS: Final = 40
 #: The row limit on very short terminals.
 MIN_ROWS: Final = 10
 
-#: The length of a report, which listings of pods and nodes shrink to meet.
+#: The target length of a report. Tables of pods and nodes are shortened until the report fits.
 LINES: Final = 60
 
 _RESERVED_LINES: Final = 5

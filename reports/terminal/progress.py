@@ -1,4 +1,4 @@
-"""Live progress on stderr."""
+"""Show a command's progress on stderr while it runs: the current phase, or the state of the search."""
 
 import threading
 import time
@@ -24,7 +24,11 @@ _MIB: Final = 1 << 20
 
 
 class Step(NamedTuple):
-    """The progress of a phase, as reported to a `models.progress.ProgressListener`."""
+    """The progress of a phase, as reported to a `models.progress.ProgressListener`.
+
+    A phase that counts something is named `activity: unit`, such as `writing: objects`. `total` is 0 if it is
+    unknown.
+    """
 
     phase: str
     done: int = 0
@@ -80,6 +84,7 @@ class ProgressReport:
         self._console = console(file)
         default_pace = TERMINAL_PACE if self._console.is_terminal else PLAIN_PACE
         self._pace = default_pace if pace is None else pace
+        # The last update and its time, in one attribute so that the writing thread reads them together.
         self._latest: tuple[Progress | Step | None, float] = None, time.monotonic()
         self._done = threading.Event()
         self._thread = threading.Thread(target=self._write, daemon=True)
@@ -121,7 +126,8 @@ class ProgressReport:
             show(self._line(start))
 
     def _line(self, start: float) -> Text:
-        (progress, updated), now = self._latest, time.monotonic()
+        progress, updated = self._latest
+        now = time.monotonic()
         return Text(describe(progress, now - start, now - updated))
 
 

@@ -1,6 +1,7 @@
 """A titled table that shortens itself to a row limit.
 
-Excess rows are merged if they are of the same kind or workload, and otherwise replaced by a count.
+Excess rows are merged if they are of the same *kind*, which means that their `RowGroup.cells` are equal, or
+if their pods belong to the same workload. Otherwise they are replaced by a count.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -142,19 +143,19 @@ class Section:
         """A row for each workload of the `pod` column, largest first; empty if no two pods share one."""
         if "pod" not in self.columns:
             return []
-        pod = self.columns.index("pod")
+        pod_column = self.columns.index("pod")
         members: dict[str, list[Sequence[RenderableType]]] = {}
         for row in self.rows:
-            members.setdefault(workload_of(str(row[pod])), []).append(row)
+            members.setdefault(workload_of(str(row[pod_column])), []).append(row)
         if len(members) == len(self.rows):
             return []
-        return [
-            [
-                by_workload(map(str, cells))[0] if k == pod else listed(dict.fromkeys(map(str, cells)), 2)
-                for k, cells in enumerate(zip(*rows, strict=True))
-            ]
-            for rows in sorted(members.values(), key=len, reverse=True)
-        ]
+        merged_rows: list[Sequence[RenderableType]] = []
+        for rows in sorted(members.values(), key=len, reverse=True):
+            columns = [list(map(str, cells)) for cells in zip(*rows, strict=True)]
+            merged = [listed(dict.fromkeys(cells), 2) for cells in columns]
+            merged[pod_column] = by_workload(columns[pod_column])[0]
+            merged_rows.append(merged)
+        return merged_rows
 
     def _grouped(self, limit: int) -> tuple[list[Sequence[RenderableType]], str]:
         """Return the first rows followed by one merged row for each kind of the rest, and the footer."""

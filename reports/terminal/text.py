@@ -26,7 +26,10 @@ def listed(items: Iterable[str], limit: int = 6) -> str:
 
 
 def truncate(rows: Sequence[T], limit: int) -> tuple[Sequence[T], int]:
-    """Return the first rows and the number omitted, which is never 1."""
+    """Return the first rows and the number omitted.
+
+    A single excess row is kept, since the line that counts it would take as much space.
+    """
     if len(rows) <= limit + 1:
         return rows, 0
     return rows[:limit], len(rows) - limit

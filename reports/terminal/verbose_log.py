@@ -1,4 +1,4 @@
-"""Log lines for `--verbose`."""
+"""Write the log lines of `--verbose`: the input's size, the search's progress, and a summary of the solve."""
 
 import time
 from collections import Counter
@@ -55,8 +55,9 @@ class VerboseLogger:
     def __init__(self, write: Callable[[str], None]) -> None:
         self._write = write
         self._start = time.monotonic()
-        self._last: tuple[str, int | None, int | None] | None = None
-        self._next = self._start
+        self._last_logged: tuple[str, int | None, int | None] | None = None
+        self._next_line_time = self._start
+        # An update that came too soon to be logged. It is written if it turns out to be its tier's last.
         self._deferred_line = ""
         self._phase = ""
 
@@ -64,15 +65,17 @@ class VerboseLogger:
         """Record the progress of the search."""
         now = time.monotonic()
         state = (progress.tier, progress.incumbent, progress.bound)
-        same_tier = self._last is not None and self._last[0] == progress.tier
-        if state == self._last:
+        same_tier = self._last_logged is not None and self._last_logged[0] == progress.tier
+        if state == self._last_logged:
             return
-        if same_tier and now < self._next:
+        if same_tier and now < self._next_line_time:
             self._deferred_line = describe(progress, now - self._start)
             return
         if self._deferred_line and not same_tier:
             self._write(self._deferred_line)
-        self._last, self._next, self._deferred_line = state, now + _LOG_INTERVAL, ""
+        self._last_logged = state
+        self._next_line_time = now + _LOG_INTERVAL
+        self._deferred_line = ""
         self._write(describe(progress, now - self._start))
 
     def watch(self, phase: str, done: int = 0, total: int = 0) -> None:

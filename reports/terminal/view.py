@@ -113,7 +113,7 @@ class View:
         return ("zone",) if self.wide else ()
 
     def pod_cells(self, key: str) -> tuple[str, ...]:
-        """Return a pod's priority, priority class and requests."""
+        """Return the extra cells of a pod in a wide table: its priority, priority class and requests."""
         if not self.wide:
             return ()
         pod = self.pods.get(key)
@@ -126,9 +126,11 @@ class View:
         return priority, spec.priority_class_name or "", ", ".join(requests)
 
     def node_cells(self, name: str | None) -> tuple[str, ...]:
-        """Return a node's zone."""
+        """Return the extra cells of a node in a wide table: its zone."""
+        if not self.wide:
+            return ()
         node = self.nodes.get(name or "")
-        return ("" if node is None else node.metadata.labels.get(ZONE, ""),) if self.wide else ()
+        return ("" if node is None else node.metadata.labels.get(ZONE, ""),)
 
 
 EVERYTHING: Final = View()

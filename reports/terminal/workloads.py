@@ -16,6 +16,7 @@ _RANDOM: Final = "[bcdfghjklmnpqrstvwxz2456789]"
 """The alphabet of generated names (apimachinery's util/rand)."""
 
 _SUFFIX: Final = re.compile(rf"(?:-{_RANDOM}{{6,10}}|-\d+)?-{_RANDOM}{{5}}$|-\d+$")
+"""Five random characters, perhaps after a ReplicaSet's hash or a job's number; or a StatefulSet ordinal."""
 
 
 def workload_of(pod: str) -> str:
