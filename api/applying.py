@@ -18,7 +18,11 @@ from ..reports.rounds.apply import apply_report, operations_report
 
 
 class Steps(NamedTuple):
-    """The steps of an answer in each output form. `unchecked` means that the script checks no node."""
+    """The steps that apply a result, in each output form of `apply-plan`.
+
+    `report` and `script` build their output when called. `unchecked` is set if the plan has no preconditions,
+    so that its script cannot check that the nodes are still as planned.
+    """
 
     documents: list[Mapping[str, Any]]
     report: Callable[[], RenderableType]
@@ -36,6 +40,7 @@ def steps_of(path: str, scheduler: str | None, steering: Steering | None, nodes:
         operations = operations_of(moves)
         report = partial(operations_report, moves.instance, operations)
         return Steps([item.document() for item in operations], report, partial(move_script, moves))
+    # These fields identify the results of provision, what-if, fit and suggest.
     if document.keys() & {"purchase", "scenarios", "podsPerCopy", "answers"}:
         supported = "solve, compare, drain, rebalance or provision --consolidate"
         raise KubestowError(f"{file}: cannot be applied; pass the output of {supported}")
@@ -47,6 +52,6 @@ def steps_of(path: str, scheduler: str | None, steering: Steering | None, nodes:
         [item.document() for item in requests],
         partial(apply_report, plan, requests),
         partial(script_of, plan.instance, requests),
-        f"these steps {deferral(deferred)}" if deferred else "",
-        bool(plan.placed()) and not plan.preconditions,
+        warning=f"these steps {deferral(deferred)}" if deferred else "",
+        unchecked=bool(plan.placed()) and not plan.preconditions,
     )

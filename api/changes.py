@@ -1,6 +1,8 @@
 """API functions that plan changes: suggest, what-if, drain, rebalance, provision and consolidate.
 
-Planners are imported inside each function, to keep `import kubestow` fast.
+Planners are imported inside each function, to keep `import kubestow` fast. The decorator `collected` gathers
+a note on each internal error that the search survives, and `searching` adds the search keywords to a
+function's signature.
 """
 
 from __future__ import annotations
@@ -68,7 +70,7 @@ def suggest(
     from ..instances.node_groups.node_pools import unapplied_pools
     from ..instances.node_groups.templates import load_templates
     from ..instances.what_if.apply import apply_changes
-    from ..planners.diagnosis.suggest.question import suggest as find
+    from ..planners.diagnosis.suggest.question import suggest as find_suggestions
     from ..planners.diagnosis.suggest.suggest_options import SuggestOptions
 
     integer("alternatives", alternatives, 1)
@@ -84,14 +86,11 @@ def suggest(
     )
     names = None if name is None else [name]
     options, cluster = search_options(search), cluster_from(instance)
-    answer = find(cluster.snapshot, names, request, options, apply_changes, progress, **hooks(progress))
-    return Advice(
-        with_notes_and_conditions(
-            answer,
-            (*cluster.notes, *unapplied_pools(cluster.snapshot)),
-            conditions_in(answer, cluster.snapshot),
-        )
+    answer = find_suggestions(
+        cluster.snapshot, names, request, options, apply_changes, progress, **hooks(progress)
     )
+    notes = (*cluster.notes, *unapplied_pools(cluster.snapshot))
+    return Advice(with_notes_and_conditions(answer, notes, conditions_in(answer, cluster.snapshot)))
 
 
 @collected()
@@ -270,9 +269,10 @@ def provision(
     """
     from ..instances.what_if.apply import apply_changes
     from ..models.inputs.purchases import MAX_TOTAL_PRICE, in_millionths
-    from ..planners.capacity.provision.answer import provision as cheapest
+    from ..planners.capacity.provision.answer import provision as plan_purchase
 
-    catalogue, begin = _catalogue(node_groups), observer(progress).announce
+    catalogue = _catalogue(node_groups)
+    begin = observer(progress).announce
     text("group_label", group_label)
     try:
         limit = None if max_price is None else in_millionths(max_price, MAX_TOTAL_PRICE)
@@ -280,7 +280,7 @@ def provision(
         raise KubestowError(f"max_price: {error}") from None
     options, cluster = search_options(search), cluster_from(instance)
     catalogue, snapshot, notes = _offers(catalogue, cluster.snapshot)
-    answer = cheapest(
+    answer = plan_purchase(
         snapshot,
         catalogue,
         apply_changes,
@@ -320,13 +320,14 @@ def consolidate(
     """
     from ..instances.what_if.apply import apply_changes
     from ..planners.apply.execution import with_execution
-    from ..planners.capacity.consolidate.answer import consolidate as cheapest_left
+    from ..planners.capacity.consolidate.answer import consolidate as plan_consolidation
 
-    catalogue, begin = _catalogue(node_groups), observer(progress).announce
+    catalogue = _catalogue(node_groups)
+    begin = observer(progress).announce
     text("group_label", group_label)
     options, cluster = search_options(search), cluster_from(instance)
     catalogue, snapshot, notes = _offers(catalogue, cluster.snapshot, moving=True)
-    answer = cheapest_left(
+    answer = plan_consolidation(
         snapshot, catalogue, apply_changes, moves, group_label, options, begin=begin, **hooks(progress)
     )
     return Advice(
@@ -341,7 +342,10 @@ def consolidate(
 def _offers(
     catalogue: Catalogue | None, snapshot: Snapshot, *, moving: bool = False
 ) -> tuple[Catalogue, Snapshot, list[str]]:
-    """Return the nodes that can be bought, the snapshot adjusted for planning with them, and notes."""
+    """Return the nodes that can be bought, the snapshot adjusted for planning with them, and notes.
+
+    `moving` is set if running pods may move to the new nodes, as in a consolidation.
+    """
     from ..instances.node_groups.existing import existing_shapes
     from ..instances.node_groups.node_pools import with_node_pools, with_pools_of
     from ..instances.node_groups.windows import linux_by_default

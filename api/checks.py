@@ -29,10 +29,13 @@ def admissible(snapshot: Snapshot) -> Snapshot:
     """
     objects: list[KubeObject] = [item for name in FIELDS.values() for item in getattr(snapshot, name)]
     titles = Counter(map(title, objects))
-    for name, times in titles.items():
-        if times > 1:
+    for name, occurrences in titles.items():
+        if occurrences > 1:
             raise InputError(
-                "", name, "", f"appears {times} times in the cluster; names must be unique within a kind"
+                "",
+                name,
+                "",
+                f"appears {occurrences} times in the cluster; names must be unique within a kind",
             )
     for item in objects:
         check_new(item, "")

@@ -149,7 +149,7 @@ def load(
         feature_gates=FeatureGates.parse(feature_gates),
         listener=watch,
     )
-    if path != str(source):  # a bundled instance comes from no cluster
+    if path != str(source):  # a bundled instance has a fixed release, so none is detected or noted
         version = version or snapshot.kube_version
     return _finish_loading(replace(snapshot, name=str(source)), version, scheduler_profiles)
 

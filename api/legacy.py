@@ -21,7 +21,7 @@ T = TypeVar("T")
 
 
 def notes_of(snapshot: Snapshot) -> list[str]:
-    """Return `Cluster.notes`."""
+    """Return the warnings about an input; the successor is `Cluster.notes`."""
     return list(Cluster(snapshot).notes)
 
 
@@ -31,7 +31,7 @@ def with_notes(document: dict[str, Any], snapshot: Snapshot) -> dict[str, Any]:
 
 
 def until(deadline: float, watch: ProgressListener = ignore_progress) -> ProgressListener:
-    """Return `Deadline.enforcing`."""
+    """Return a listener that enforces a deadline; the successor is `Deadline.enforcing`."""
     return Deadline(deadline).enforcing(watch)
 
 

@@ -1,4 +1,4 @@
-"""Solve a cluster periodically and publish Prometheus metrics."""
+"""Solve a cluster periodically and publish Prometheus metrics, for `kubestow exporter`."""
 
 import time
 from collections.abc import Callable
@@ -9,7 +9,7 @@ from .clusters import Cluster
 
 
 class Monitor:
-    """The metrics of a cluster that `load` reads for each round."""
+    """Solves rounds and records their metrics. `load` is called to read the cluster anew for each round."""
 
     def __init__(self, load: Callable[[], Cluster], options: SolveOptions) -> None:
         try:
@@ -18,7 +18,9 @@ class Monitor:
             if missing.name != "prometheus_client":
                 raise
             raise KubestowError("exporter needs the extra: pip install 'kubestow[exporter]'") from None
-        self.metrics, self._load, self._options = Metrics(), load, options
+        self.metrics = Metrics()
+        self._load = load
+        self._options = options
 
     def listen(self, host: str, port: int) -> int:
         """Start the server and return its port."""

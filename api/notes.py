@@ -26,14 +26,14 @@ def with_notes_and_conditions(
 ) -> D:
     """Merge notes and conditions into a document, together with those of every plan in it."""
     plans = [part for part in _parts(document) if isinstance(part, Plan)]
-    merged = dict.fromkeys(
-        (*notes, *document.notes, *(n for plan in plans for n in plan.notes), *collected_notes())
-    )
-    pods: dict[str, dict[str, None]] = {}
-    for item in (*conditions, *document.conditions, *(c for plan in plans for c in plan.conditions)):
-        pods.setdefault(item.cause, {}).update(dict.fromkeys(item.pods))
-    joined = tuple(VerdictCondition(cause=cause, pods=tuple(keys)) for cause, keys in pods.items())
-    return document.model_copy(update={"notes": tuple(merged), "conditions": joined})
+    plan_notes = [note for plan in plans for note in plan.notes]
+    plan_conditions = [condition for plan in plans for condition in plan.conditions]
+    distinct_notes = tuple(dict.fromkeys((*notes, *document.notes, *plan_notes, *collected_notes())))
+    pods_by_cause: dict[str, dict[str, None]] = {}  # the inner dictionaries are ordered sets
+    for condition in (*conditions, *document.conditions, *plan_conditions):
+        pods_by_cause.setdefault(condition.cause, {}).update(dict.fromkeys(condition.pods))
+    merged = tuple(VerdictCondition(cause=cause, pods=tuple(pods)) for cause, pods in pods_by_cause.items())
+    return document.model_copy(update={"notes": distinct_notes, "conditions": merged})
 
 
 def dict_with_notes(
@@ -50,12 +50,14 @@ def dict_with_notes(
 def conditions_on(
     snapshot: Snapshot, keys: Collection[str] | None = None, *, placed: bool | None = None
 ) -> tuple[VerdictCondition, ...]:
-    """Return the conditions on one verdict for some pods, by default the pending ones."""
-    pods = (
-        pod
-        for pod in snapshot.pods
-        if (not (pod.spec.node_name or pod.is_terminal) if keys is None else pod.key in keys)
-    )
+    """Return the conditions on the pods with these keys, by default the pending ones.
+
+    `placed` is the verdict that they share: whether they are placed, or None if either may hold.
+    """
+    if keys is None:
+        pods = [pod for pod in snapshot.pods if not pod.spec.node_name and not pod.is_terminal]
+    else:
+        pods = [pod for pod in snapshot.pods if pod.key in keys]
     return conditions_of(snapshot, ((pod, placed) for pod in pods))
 
 
@@ -63,17 +65,23 @@ def conditions_in(document: DocumentModel, snapshot: Snapshot) -> tuple[VerdictC
     """Return the conditions on the pods that an answer moves, binds, leaves pending or is about."""
     keys: set[str] = set()
     for part in _parts(document):
-        if type(part).__name__ not in ("UnmovedPod", "Unmovable"):
-            fields = vars(part)
-            named = (fields.get("pod"), fields.get("pods"), fields.get("waiting"))
-            keys.update(key for value in named for key in (value if isinstance(value, tuple) else (value,)))
+        if type(part).__name__ in ("UnmovedPod", "Unmovable"):  # pods that the answer leaves where they are
+            continue
+        for field in ("pod", "pods", "waiting"):
+            value = vars(part).get(field)
+            if isinstance(value, tuple):
+                keys.update(value)
+            elif isinstance(value, str):
+                keys.add(value)
     return conditions_on(snapshot, keys)
 
 
 def _parts(value: object) -> Iterator[PlanModel]:
     """Yield the models in a document, but not those inside plans."""
-    if isinstance(value, PlanModel):
-        yield value
-    if isinstance(value, PlanModel | tuple) and not isinstance(value, Plan):
-        for item in value if isinstance(value, tuple) else vars(value).values():
+    if isinstance(value, tuple):
+        for item in value:
             yield from _parts(item)
+    elif isinstance(value, PlanModel):
+        yield value
+        if not isinstance(value, Plan):
+            yield from _parts(tuple(vars(value).values()))

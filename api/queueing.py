@@ -1,4 +1,8 @@
-"""Run recorded events through the queueing hints and the scheduling queue."""
+"""Run recorded events through the queueing hints (`kubestow hints`) or the queue (`kubestow queue`).
+
+A *case* is a rejected pod with one change to an object. A *timeline* is a sequence of operations on the
+scheduling queue, and a script file has one or more.
+"""
 
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -25,8 +29,10 @@ def replay_script(
     file: str, feature_gates: str, version: KubeVersion, note: Callable[[str], None]
 ) -> tuple[list[dict[str, Any]], list[Pod]]:
     """Return a document for each timeline of a script, and the pods of all."""
-    gates, timelines = FeatureGates.parse(feature_gates), read_timelines(file)
-    rejectors = {name for each in timelines for step in each.steps for name in (*step.plugins, *step.pending)}
+    gates = FeatureGates.parse(feature_gates)
+    timelines = read_timelines(file)
+    steps = [step for timeline in timelines for step in timeline.steps]
+    rejectors = {plugin for step in steps for plugin in (*step.plugins, *step.pending)}
     for name in sorted(rejectors - {*HINT_PLUGINS, *GROUP_HINTS}):
         note(f"{name} has no queueing hints, so every event requeues its pods")
     documents = [replay(timeline, gates, version) for timeline in timelines]

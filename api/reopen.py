@@ -23,6 +23,7 @@ def reopen(cluster: Cluster, plan: Plan, watch: ProgressListener = ignore_progre
     ReplayFailure
         If the plan is not valid on this cluster: it was made for another one, or has been changed.
     """
+    # A plan does not store its `--prefer` option, but a preference is always its last tier.
     last = plan.tiers[-1].name if plan.tiers else ""
     prefer = last if last in PREFERENCES else "none"
     end = replay(cluster, plan, prefer, watch)

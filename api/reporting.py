@@ -1,4 +1,4 @@
-"""Pages, figures and statistics of stored results."""
+"""Build HTML pages, figures and statistics from stored results, for `report` and `study-report`."""
 
 from __future__ import annotations
 
@@ -95,7 +95,9 @@ class Report:
 def _replay_plans(rounds: Rounds, snapshot: Snapshot, watch: ProgressListener) -> dict[str, SolvedRound]:
     first = next(iter(rounds.plans.values()))
     snapshot = replace(snapshot, limits=EvictionLimits.of(first), weight_by=first.weight_by)
-    shared, solved = None if rounds.upgrade else build_cluster(snapshot, watch), {}
+    # The plans of an upgrade are named after their releases, and each needs a cluster of its own release.
+    shared = None if rounds.upgrade else build_cluster(snapshot, watch)
+    solved = {}
     for name, plan in rounds.plans.items():
         cluster = shared or build_cluster(replace(snapshot, kube_version=KubeVersion.parse(name)))
         try:
@@ -107,11 +109,12 @@ def _replay_plans(rounds: Rounds, snapshot: Snapshot, watch: ProgressListener) -
 
 
 @contextmanager
-def _report_extra(user: str) -> Iterator[None]:
+def _report_extra(feature: str) -> Iterator[None]:
+    """Turn a missing package of the `report` extra into an error that names the feature that needs it."""
     try:
         yield
     except ModuleNotFoundError as error:
-        raise KubestowError(f"{user} needs {error.name}: {INSTALL}") from None
+        raise KubestowError(f"{feature} needs {error.name}: {INSTALL}") from None
 
 
 def is_study(path: str) -> bool:

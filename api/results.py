@@ -1,4 +1,8 @@
-"""Typed results of operations. Each holds the document of a command and renders its report."""
+"""Typed results of operations. Each holds the document of a command and renders its report.
+
+A *document* is what the command prints with `-o json`. Report modules are imported inside the methods, to
+keep `import kubestow` fast.
+"""
 
 from __future__ import annotations
 
@@ -254,13 +258,17 @@ class Answer(Result):
         from ..reports.diagnosis.explain import explain_report
         from ..reports.diagnosis.why import why_report
 
-        return why_report(self.document) if "answer" in self.document else explain_report(self.document, view)
+        return why_report(self.document) if self._is_from_why else explain_report(self.document, view)
 
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each blocking rule, or for each node."""
-        if "answer" not in self.document:
+        if not self._is_from_why:
             return frame(self.document["nodes"])
         return frame({name: rule[name] for name in ("kind", "object", "text")} for rule in self._core)
+
+    @property
+    def _is_from_why(self) -> bool:
+        return "answer" in self.document
 
     @property
     def _core(self) -> list[dict[str, Any]]:
@@ -449,5 +457,8 @@ def _flatten(document: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
     """Return the numbers of a document by their paths, such as `pods.created`."""
     flat: dict[str, Any] = {}
     for name, value in document.items():
-        flat |= _flatten(value, f"{prefix}{name}.") if isinstance(value, dict) else {prefix + name: value}
+        if isinstance(value, dict):
+            flat |= _flatten(value, f"{prefix}{name}.")
+        else:
+            flat[prefix + name] = value
     return flat

@@ -139,6 +139,7 @@ class RoundView:
         self._refresh(n)
 
     def _unbound(self, pod: PodView) -> int:
+        """Return a pod's index; raise KubestowError unless it is pending and not yet bound."""
         i = self._cluster.pod_index[pod.key]
         if i not in self._pending or pod.key in self._placements:
             raise KubestowError(f"{pod.key} is not pending")
@@ -146,7 +147,8 @@ class RoundView:
 
     def _pod(self, i: int) -> PodView:
         info, group = self._cluster.pods[i], group_of(self._cluster, i)
-        amounts = info.request if info.initial_node < 0 else info.usage
+        is_running = info.initial_node >= 0
+        amounts = info.usage if is_running else info.request
         return PodView(
             key=info.key,
             priority=info.priority,

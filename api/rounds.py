@@ -1,4 +1,9 @@
-"""API functions that operate on one round, one for each command."""
+"""API functions that operate on one round, one for each command.
+
+Planners are imported inside each function, to keep `import kubestow` fast. The decorator `collected` gathers
+a note on each internal error that the search survives, and `searching` adds the search keywords to a
+function's signature.
+"""
 
 from __future__ import annotations
 
@@ -35,6 +40,7 @@ if TYPE_CHECKING:
     from ..solver.plans.outcome import SolvedRound
 
 _PENDING_SECONDS: Final = 10.0
+"""The default time limit of `pending`."""
 
 
 @searching
@@ -75,10 +81,8 @@ def solve(
     from ..models.output_file import output_file, require_writable
     from ..solver.api import solve_round
 
-    options, cluster = (
-        replace(search_options(search, one_round=True), certifier=certify),
-        weighted(cluster_from(instance), weight_by),
-    )
+    options = replace(search_options(search, one_round=True), certifier=certify)
+    cluster = weighted(cluster_from(instance), weight_by)
     if export_model is not None:
         from ..planners.model_export import exported, require_format
 
@@ -109,12 +113,14 @@ def greedy(
     """Run the greedy baseline until nothing changes; arguments as in `solve`."""
     from ..solver.api import solve_greedy_round
 
-    options, cluster = search_options({"prefer": prefer}), weighted(cluster_from(instance), weight_by)
+    options = search_options({"prefer": prefer})
+    cluster = weighted(cluster_from(instance), weight_by)
     solved = solve_greedy_round(_with_limits(cluster, limits), options.prefer, **hooks(progress))
     return _solution(cluster, solved, topology)
 
 
 def _solution(cluster: Cluster, solved: SolvedRound, key: bool | str) -> Solution:
+    """Add preconditions, root causes and notes to a plan. `key` is the `topology` argument of `solve`."""
     from ..planners.apply.preconditions import with_preconditions
     from ..planners.apply.unsteered import cascade_notes
     from ..reports.placement.domains import topology
@@ -177,10 +183,8 @@ def compare(
     from ..planners.comparison.hindsight import hindsight
     from ..planners.comparison.upgrade import upgrade
 
-    options, cluster = (
-        replace(search_options(search, one_round=True), certifier=certify),
-        weighted(cluster_from(instance), weight_by),
-    )
+    options = replace(search_options(search, one_round=True), certifier=certify)
+    cluster = weighted(cluster_from(instance), weight_by)
     if sum((against is not None, placements is not None, bool(reschedule))) > 1:
         raise KubestowError("against, placements and reschedule cannot be combined; choose one")
     if reschedule:
@@ -388,9 +392,8 @@ def fit(
     elif isinstance(pod, str):
         template = template_of(snapshot, pod)
     elif isinstance(pod, PodBuilder):
-        template = Template(
-            PodFactory(snapshot).mutated(stored(pod.build(), PriorityClasses(snapshot.priority_classes)))
-        )
+        defaulted = stored(pod.build(), PriorityClasses(snapshot.priority_classes))
+        template = Template(PodFactory(snapshot).mutated(defaulted))
     else:
         raise KubestowError(f"{pod!r} is not a pod; pass a builder, a pod name or a Path")
     request = FitOptions(most=most, evict=evict, ignore_pending=ignore_pending)

@@ -18,7 +18,11 @@ from ..reports.files.snapshot_file import snapshot_file
 
 
 class Saved(NamedTuple):
-    """The size of a snapshot, and the resources that it lacks."""
+    """The number of objects in a written snapshot, and what the snapshot lacks.
+
+    `unserved` lists the resources that the API server does not have, and `forbidden` those that the user may
+    not list.
+    """
 
     objects: int
     notes: Sequence[str]

@@ -31,13 +31,13 @@ class Search(TypedDict, total=False):
     limits: EvictionLimits
 
 
-_NUMBER: Final = ((Integral,), "an integer")
+_INTEGER: Final = ((Integral,), "an integer")
 _TEXT: Final = ((str,), "a string")
 TYPES: Final[Mapping[str, tuple[tuple[type, ...], str]]] = {
     "time_limit": ((Real,), "a number of seconds"),
     "work_limit": ((Real, type(None)), "a number or None"),
-    "workers": _NUMBER,
-    "seed": _NUMBER,
+    "workers": _INTEGER,
+    "seed": _INTEGER,
     "prefer": _TEXT,
     "engine": _TEXT,
     "dask": ((str, type(None)), "an address or None"),
@@ -62,7 +62,7 @@ def searching(function: F) -> F:
 
 
 def search_options(search: Mapping[str, Any], *, one_round: bool = False) -> SolveOptions:
-    """Return the options of a search.
+    """Return the options of a search. `one_round` is set by the operations that support `work_limit`.
 
     Raises
     ------

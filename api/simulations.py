@@ -1,4 +1,4 @@
-"""Run a scenario on a virtual clock."""
+"""`simulate`, which runs a scenario of arriving and departing pods and nodes on a virtual clock."""
 
 from __future__ import annotations
 
@@ -74,12 +74,12 @@ def simulate(
         raise KubestowError("live: requires a scenario's file or name, not a loaded Scenario")
     schedulers = ("greedy", "optimal") if scheduler == "both" else (scheduler,)
     with ExitStack() as stack:
-        events, samples = (
-            None if path is None else stack.enter_context(output_file(str(path))) for path in (log, metrics)
-        )
-        runs = {name: _run(scenario, name, events, len(schedulers) > 1, show_progress) for name in schedulers}
-        if samples is not None:
-            samples.write(prometheus.prometheus(runs))
+        log_file = None if log is None else stack.enter_context(output_file(str(log)))
+        metrics_file = None if metrics is None else stack.enter_context(output_file(str(metrics)))
+        name_in_log = len(schedulers) > 1
+        runs = {name: _run(scenario, name, log_file, name_in_log, show_progress) for name in schedulers}
+        if metrics_file is not None:
+            metrics_file.write(prometheus.prometheus(runs))
     return Simulated(
         dict_with_notes(document_of(scenario, runs), scenario.snapshot.notes, _conditions(scenario))
     )
@@ -118,7 +118,7 @@ def _notes_of(scenario: Scenario) -> list[str]:
 
 
 def _run(
-    scenario: Scenario, name: str, log: OutputFile | None, several: bool, show_progress: bool
+    scenario: Scenario, name: str, log: OutputFile | None, name_in_log: bool, show_progress: bool
 ) -> Simulation:
     if name == "greedy":
         run = Simulation(scenario, GreedyScheduler)
@@ -127,12 +127,12 @@ def _run(
 
         run = Simulation(scenario, OptimalScheduler)
     if log is not None:
-        first = versioned({"scheduler": name} if several else {})
-        run.record.sink = lambda entry: log.write(as_json({**first, **entry}, compact=True))
+        common_fields = versioned({"scheduler": name} if name_in_log else {})
+        run.record.sink = lambda entry: log.write(as_json({**common_fields, **entry}, compact=True))
     if not show_progress:
         run.run()
         return run
-    progress = SimulationProgress(sys.stderr, name, scenario.duration / 1e9)
+    progress = SimulationProgress(sys.stderr, name, scenario.duration / 1e9)  # nanoseconds to seconds
     run.run(progress)
     progress.close()
     return run

@@ -40,7 +40,11 @@ _VERSION: Final = versions()["kubestow"]
 
 @dataclass(frozen=True)
 class JudgedSuite:
-    """A suite with its best-known values, new results and verdicts."""
+    """A suite with its best-known values, new results and verdicts.
+
+    `document` is the content of a new suite whose file is not yet written. `scheduler` is the external
+    scheduler that was run, if any.
+    """
 
     suite: Suite
     known: Mapping[str, KnownInstance]
@@ -72,6 +76,7 @@ class JudgedSuite:
             write_file(self.suite.known_file, known)
 
     def _new_suite_file(self) -> bytes | None:
+        """Return the content to write to the suite's file, or None if the file stays as it is."""
         file = self.suite.file
         entry = None if self.scheduler is None or self.suite.scheduler else entry_of(self.scheduler, file)
         if self.document is not None:
@@ -115,11 +120,9 @@ def judged_suite(
 
     A `scheduler` replaces the suite's own.
     """
-    against, against_scheduler, only = (
-        cli_options["against"],
-        cli_options.get("against_scheduler"),
-        cli_options["only"],
-    )
+    against = cli_options["against"]  # the value of --against-install
+    against_scheduler = cli_options.get("against_scheduler")
+    only = cli_options["only"]
     if against is None and against_scheduler is None and cli_options["max_ratio"] is not None:
         raise KubestowError("--max-ratio requires --against-scheduler or --against-install")
     if against is not None and against_scheduler is not None:
@@ -166,20 +169,24 @@ def solved_suite(
     scheduler: ExternalScheduler | None = None,
     progress: Observer = SILENT,
 ) -> JudgedSuite:
-    """Solve and judge a suite, announcing each finished round."""
+    """Solve and judge a suite, announcing each finished round.
+
+    `whole` says that no instance was filtered out, so that a recorded instance without a round was dropped
+    from the suite.
+    """
     options = SolveOptions(
         time_limit=suite.time_limit, work_limit=suite.work_limit, seed=suite.seed, prefer=suite.prefer
     )
     if suite.workers is not None:
         options = replace(options, workers=suite.workers)
-    done, number = 0, sum(round_.snapshot is not None for round_ in rounds)
+    done = 0
+    total = sum(round_.snapshot is not None for round_ in rounds)
 
     def announce_row(row: StudiedInstance) -> None:
         nonlocal done
         done += 1
-        progress.announce(
-            f"{done} of {number}: {row.error or f'{row.instance}: {row.status}, {row.seconds} s'}"
-        )
+        outcome = row.error or f"{row.instance}: {row.status}, {row.seconds} s"
+        progress.announce(f"{done} of {total}: {outcome}")
 
     solved = solve_suite(rounds, options, announce_row, scheduler)
     judgements = judge_suite(solved, known, _VERSION, complete_suite=whole)

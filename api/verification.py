@@ -1,4 +1,4 @@
-"""Check the claims of an earlier result against its input."""
+"""Check the claims of an earlier result against its input, for `kubestow check`."""
 
 from __future__ import annotations
 
@@ -53,7 +53,8 @@ def check(
     instance = instance or instance_of(document)
     if instance is None:
         raise KubestowError(f"instance: is required, because {name} does not name one")
-    cluster, notes = cluster_from(instance), document.get("notes")
+    cluster = cluster_from(instance)
+    notes = document.get("notes")
     if isinstance(notes, list | tuple) and QUOTAS_IGNORED in notes:
         cluster = cluster.without_quotas()
     try:

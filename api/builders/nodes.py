@@ -20,9 +20,10 @@ if TYPE_CHECKING:
 class NodeBuilder:
     """An immutable builder of a Node."""
 
-    doc: Document = field(default_factory=dict)
+    doc: Document = field(default_factory=dict)  # the manifest so far
 
     def _with(self, change: Callable[[Document], object]) -> NodeBuilder:
+        """Return a copy whose manifest is edited by a function."""
         doc = deepcopy(self.doc)
         change(doc)
         return replace(self, doc=doc)

@@ -1,4 +1,8 @@
-"""Hard and soft placement constraints of the pod builder."""
+"""The pod builder's methods for hard and soft placement constraints.
+
+`name` is a label key: the node label of an expression, or the topology key of a constraint. It may be one of
+the abbreviations in `values.KEYS`.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +30,7 @@ OWN: Final = _Own()
 class PlacedDraft:
     """The pod builder's methods for placement constraints."""
 
-    doc: Document = field(default_factory=dict)
+    doc: Document = field(default_factory=dict)  # the manifest so far
 
     def changed(self, change: Callable[[Document], object]) -> Self:
         """Return a copy whose manifest is edited by a function."""

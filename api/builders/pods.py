@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 class PodBuilder(PlacedDraft):
     """An immutable builder of a Pod."""
 
-    copies: int = 0
+    copies: int = 0  # set by `times`; 0 builds one pod whose name has no index
 
     def _spec(self, **fields: Any) -> PodBuilder:
         return self.changed(lambda d: d["spec"].update(fields))

@@ -36,7 +36,7 @@ def ago(minutes: float) -> str:
 
 
 def selector(labels: Mapping[str, Any] | None) -> Document | None:
-    """Return a label selector. Plain labels become `matchLabels`; None and full selectors are kept."""
+    """Return a label selector. A map of labels becomes `matchLabels`; None and selectors are unchanged."""
     if labels is None:
         return None
     if {"matchLabels", "matchExpressions"} & labels.keys():
