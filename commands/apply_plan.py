@@ -13,7 +13,8 @@ from .printing import Printing, printing
 
 def _parse_nodes(ctx: click.Context, param: click.Parameter, values: tuple[str, ...]) -> dict[str, str]:
     for value in values:
-        if not all(value.partition("=")):
+        planned, _, real = value.partition("=")
+        if not planned or not real:
             raise click.BadParameter(f"{value!r} is not PLANNED=REAL")
     return dict(value.split("=", 1) for value in values)
 

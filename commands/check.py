@@ -53,7 +53,8 @@ def check(file: str, instance: str | None, printing: Printing, **cli_options: An
     from ..api import verification
 
     document, recorded = verification.read_result(file, _ARGUMENT_ORDER_HINT)
-    name = instance if cli_options["live"] else instance or recorded
+    # With --live, the input that the result names is ignored.
+    name = instance if cli_options["live"] else (instance or recorded)
     if name is None and not cli_options["live"]:
         raise click.UsageError(f"{file} does not name its INSTANCE; pass it as the second argument")
     [(cluster, _)] = clusters(() if name is None else (name,), cli_options)

@@ -124,22 +124,21 @@ def compare(
         with operation(instances, cli_options) as (cluster, search):
             upgraded = rounds.compare(cluster, against=against, **search)
         view = printing.view_of(cluster.snapshot, instances)
-        printing.show(
-            upgraded, cluster, pod_names(view.shown(p.pod for p in changed_pods(upgraded.upgrade))), view
-        )
+        changed = view.shown(pod.pod for pod in changed_pods(upgraded.upgrade))
+        printing.show(upgraded, cluster, pod_names(changed), view)
         return
     earlier = read_comparison(fail_on_regression) if fail_on_regression else None
     with operation(instances, cli_options) as (cluster, search):
-        if earlier and (
-            problem := mismatch(earlier, cluster.name, cluster.snapshot.weight_by, "--weight-by")
-        ):
-            raise click.UsageError(f"--fail-on-regression: {fail_on_regression} {problem}")
+        if earlier:
+            problem = mismatch(earlier, cluster.name, cluster.snapshot.weight_by, "--weight-by")
+            if problem:
+                raise click.UsageError(f"--fail-on-regression: {fail_on_regression} {problem}")
         view = printing.view_of(cluster.snapshot, instances)
         result = rounds.compare(
             cluster,
             without_evictions=without_evictions,
             placements=placements,
-            reschedule=reschedule and (lambda pod: view.shows(pod.key)),
+            reschedule=(lambda pod: view.shows(pod.key)) if reschedule else False,  # the pods of -n and -l
             moves=moves,
             **search,
         )

@@ -8,8 +8,14 @@ import click
 
 from .group import INCOMPLETE, INTERRUPTED, exit_with
 from .help import Command
-from .inputs import complete_instance, effort_options, input_options, instance_names, operation
-from .live import live_options, wants_live
+from .inputs import (
+    complete_instance,
+    effort_options,
+    input_options,
+    names_one_input,
+    operation,
+)
+from .live import live_options
 from .move_options import move_options, moves_of
 from .plugin import is_plugin
 from .printing import Printing, parse_labels, pod_names, printing
@@ -76,13 +82,14 @@ def drain(
     """
     from ..api import changes
 
-    files = 2 if cli_options["input_format"] != "manifests" else 1
-    live = cli_options["live"] or (is_plugin() and files == 1 and not _is_instance(words[:1]))
-    instances, nodes = ((), words) if live else (words[:files], words[files:])
-    if (
-        not (instances or wants_live(instances, cli_options))
-        or len(instance_names(instances, cli_options)) != 1
-    ):
+    # The arguments are the input's files, if any, followed by node names. The openb format has two files.
+    is_openb = cli_options["input_format"] != "manifests"
+    if cli_options["live"] or (is_plugin() and not is_openb and not _is_instance(words[:1])):
+        file_count = 0
+    else:
+        file_count = 2 if is_openb else 1
+    instances, nodes = words[:file_count], words[file_count:]
+    if not names_one_input(instances, cli_options):
         raise click.UsageError("expected one INSTANCE, and the nodes after it")
     if not (nodes or labels or all_nodes):
         raise click.UsageError("specify the nodes to drain: NODE..., --selector or --all-nodes")

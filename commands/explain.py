@@ -15,12 +15,12 @@ from .inputs import (
     clusters,
     complete_pending_pod,
     input_options,
-    instance_names,
     limits_of,
+    names_one_input,
     search_keywords,
     search_options,
 )
-from .live import live_options, wants_live
+from .live import live_options
 from .options import was_given
 from .plugin import is_plugin
 from .printing import Printing, pod_names, printing
@@ -94,6 +94,7 @@ def explain(
     """
     from ..api import rounds
 
+    # click always assigns the last argument to POD, even if only an INSTANCE was given.
     if pod is not None and _is_input(pod, instances, cli_options):
         instances, pod = (*instances, pod), None
     if pod is None:
@@ -107,10 +108,7 @@ def explain(
                 raise click.UsageError(f"{option} requires one INSTANCE and one POD, in this order")
         _summarise(instances, printing, cli_options)
         return
-    if (
-        not (instances or wants_live(instances, cli_options))
-        or len(instance_names(instances, cli_options)) != 1
-    ):
+    if not names_one_input(instances, cli_options):
         raise click.UsageError("expected one INSTANCE and one POD, in this order, or an existing INSTANCE")
     if why:
         if alone:
@@ -146,7 +144,7 @@ def _is_input(last: str, others: tuple[str, ...], cli_options: dict[str, Any]) -
     from ..instances import catalogue
 
     if cli_options["input_format"] != "manifests":
-        return len(others) == 1
+        return len(others) == 1  # openb takes two files
     if others or cli_options["live"]:
         return False
     if last == "-" or last.endswith((".yaml", ".yml", ".json", ".gz")) or Path(last).is_file():
@@ -155,11 +153,12 @@ def _is_input(last: str, others: tuple[str, ...], cli_options: dict[str, Any]) -
 
 
 def _summarise(instances: tuple[str, ...], printing: Printing, cli_options: dict[str, Any]) -> None:
+    """Explain all pending pods, which is the command's mode without POD."""
     from ..api import rounds
 
     search = search_keywords(cli_options)
     if not was_given("time_limit"):
-        del search["time_limit"]
+        del search["time_limit"]  # `rounds.pending` has a shorter default than the option
     [(cluster, _)] = clusters(instances, cli_options)
     with observed() as progress:
         result = rounds.pending(cluster, progress=progress, **search)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -12,6 +12,9 @@ from .help import Command
 from .inputs import clusters, complete_instance, input_options, instance_names, search_of, search_options
 from .live import live_options
 from .stderr import status, verbosity_options
+
+if TYPE_CHECKING:
+    from ..api.clusters import Cluster
 
 _DEFAULT_ADDRESS = "127.0.0.1:9899"
 
@@ -81,7 +84,12 @@ def exporter(
     from ..api.monitoring import Monitor
 
     arguments = () if instance is None else (instance,)
-    monitor = Monitor(lambda: next(clusters(arguments, cli_options))[0], search_of(cli_options))
+
+    def load() -> Cluster:
+        cluster, _ = next(clusters(arguments, cli_options))
+        return cluster
+
+    monitor = Monitor(load, search_of(cli_options))
     if instance is None and not cli_options["live"]:
         raise click.UsageError("specify --live or an INSTANCE")
     instance_names(arguments, cli_options)  # usage errors come before the server starts
@@ -94,8 +102,10 @@ def exporter(
 
     if instance == "-":
         raise click.UsageError("standard input requires --once")
-    host, port = listen[0], monitor.listen(*listen)
-    status(f"metrics at http://{f'[{host}]' if ':' in host else host}:{port}/metrics")
+    host, requested_port = listen
+    port = monitor.listen(host, requested_port)
+    url_host = f"[{host}]" if ":" in host else host  # IPv6 addresses need brackets
+    status(f"metrics at http://{url_host}:{port}/metrics")
     with serving():
         monitor.repeat(interval, print_stderr, rest)
 

@@ -1,4 +1,4 @@
-"""The options that name an external scheduler."""
+"""The options that name an external scheduler: a user's program that a study or a suite scores."""
 
 from __future__ import annotations
 

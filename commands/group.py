@@ -22,17 +22,18 @@ if TYPE_CHECKING:
     from types import FrameType
 
 DONE: Final = 0
-INCOMPLETE: Final = 1
+INCOMPLETE: Final = 1  # a result was printed, but a check failed or some of the work could not be done
 BAD_INPUT: Final = 2
-BUG: Final = 70
-INTERRUPTED: Final = 130
-BROKEN_PIPE: Final = 141
+BUG: Final = 70  # EX_SOFTWARE of sysexits.h
+INTERRUPTED: Final = 130  # 128 + SIGINT, as shells report it
+BROKEN_PIPE: Final = 141  # 128 + SIGPIPE
 
 
 class Cli(CommandGroup):
     """The group of all commands, whose errors become exit codes."""
 
     _ends_process = False
+    """Whether the process exits after this command line, which is not so if a test or a program calls it."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -282,6 +283,7 @@ def _ignore_signals() -> None:
 
 
 def _interrupt(number: int, frame: FrameType | None) -> None:
+    """Handle a signal as SIGINT's current handler would."""
     stop = signal.getsignal(signal.SIGINT)
     # Background jobs of a shell ignore SIGINT, but must still stop on SIGTERM.
     if callable(stop):

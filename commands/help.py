@@ -55,13 +55,14 @@ class Command(click.Command):
             return super().parse_args(ctx, args)
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write both lists."""
+        """Write the command's own options, and then the shared ones."""
         specific: list[tuple[str, str]] = []
         shared: list[tuple[str, str]] = []
         for param in self.get_params(ctx):
             record = param.get_help_record(ctx)
             if record is not None and isinstance(param, click.Option):
-                (shared if isinstance(param, SharedOption) else specific).append(record)
+                records = shared if isinstance(param, SharedOption) else specific
+                records.append(record)
         for title, records in (("Options", specific), ("Output", shared)):
             if records:
                 with formatter.section(title):

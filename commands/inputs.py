@@ -1,4 +1,8 @@
-"""Input and search options that commands share."""
+"""The input and search options that commands share, their shell completion, and loading the inputs.
+
+An INSTANCE is a file, a folder, `-` for standard input, or the name of a bundled example. `cli_options` holds
+the parsed options of the current command, by click's parameter names.
+"""
 
 from __future__ import annotations
 
@@ -54,8 +58,10 @@ def complete_pending_pod(ctx: click.Context, param: click.Parameter, incomplete:
 
     given = [*(ctx.params.get("instances") or ()), ctx.params.get("pod")]
     arguments = [item for item in given if item]
-    if not arguments or arguments[0] == "-":
-        return [] if arguments else complete_instance(ctx, param, incomplete)
+    if not arguments:
+        return complete_instance(ctx, param, incomplete)
+    if arguments[0] == "-":
+        return []
     try:
         pods = load_snapshot(catalogue.locate(arguments[0])).pods
     except KubestowError:  # reported when the command runs
@@ -289,8 +295,15 @@ def instance_names(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> 
     return [catalogue.names()[0]]
 
 
+def names_one_input(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> bool:
+    """Whether the arguments and options select exactly one input, without falling back on the default."""
+    if not arguments and not wants_live(arguments, cli_options):
+        return False
+    return len(instance_names(arguments, cli_options)) == 1
+
+
 def clusters(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> Iterator[tuple[Cluster, float]]:
-    """Load each instance in turn and write its notes to stderr."""
+    """Load each instance in turn, write its notes to stderr, and yield it with the seconds that this took."""
     from ..api.clusters import live, load, openb, weighted
 
     load_options = {name: cli_options[name] for name in ("kube_version", "now", "expand", "feature_gates")}
@@ -361,7 +374,8 @@ def write_notes(name: str, notes: Iterable[str]) -> None:
 
     for line in notes:
         prefix = "" if line.startswith(f"{name}: ") else f"{name}: "
-        (defer_note if line == DEFAULT_RELEASE_NOTE else note)(f"{prefix}{line}")
+        write = defer_note if line == DEFAULT_RELEASE_NOTE else note
+        write(f"{prefix}{line}")
 
 
 def limits_of(cli_options: Mapping[str, Any]) -> EvictionLimits:

@@ -1,4 +1,4 @@
-"""Options that select the movable pods."""
+"""The options that say which running pods may move, for the commands that plan moves."""
 
 from __future__ import annotations
 

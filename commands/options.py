@@ -1,4 +1,4 @@
-"""Option types and helpers."""
+"""Parameter types and helpers for defining click options, shared by all commands."""
 
 from __future__ import annotations
 

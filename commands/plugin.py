@@ -18,6 +18,7 @@ PLUGIN: Final = "kubectl kubestow"
 """The program name of the plugin, whose commands default to the live cluster."""
 
 _CALL: Final = re.compile(r"(^  |\| )kubestow ", re.MULTILINE)
+# The last line of cobra's completions tells the shell whether to offer file names as well.
 _DEFAULT_DIRECTIVE: Final = ":0"
 _NO_FILES_DIRECTIVE: Final = ":4"
 
@@ -43,6 +44,6 @@ def completions(cli: click.Command, arguments: Sequence[str]) -> Iterator[str]:
     *before, incomplete = arguments or [""]
     items = ShellComplete(cli, {}, PLUGIN, "").get_completions(list(before), incomplete)
     for item in items:
-        if item.type == "plain":
+        if item.type == "plain":  # click's type for a literal value, as opposed to "file" or "dir"
             yield f"{item.value}\t{item.help}" if item.help else str(item.value)
     yield _DEFAULT_DIRECTIVE if any(item.type != "plain" for item in items) else _NO_FILES_DIRECTIVE

@@ -47,6 +47,7 @@ _INPUT_OPTIONS: Final = frozenset(
     {"live", "context", "kubeconfig", "kinds", "now", "expand", "ignore_quotas", "feature_gates"}
     | {"kube_version", "scheduler_profiles", "input_format", "format_options"}
 )
+"""The options that change how the input is read, which a suggested next command must repeat."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -319,18 +320,26 @@ def warn_if_format(file: str | None) -> None:
 
 
 def input_arguments(instances: Sequence[str]) -> str:
-    """Return the instance and the input options as they were typed, quoted for a shell."""
+    """Return the instance and the input options as they were typed, quoted for a shell.
+
+    Reports put them in the commands that they suggest. `INSTANCE` is a placeholder if there is not exactly
+    one input.
+    """
     context = click.get_current_context(silent=True)
     if context is None or ARGUMENTS not in context.meta:
         return "INSTANCE"
     typed, _, _ = context.command.make_parser(context).parse_args(list(context.meta[ARGUMENTS]))
     if not instances and is_plugin() and "live" not in typed:
         instances = ["--live"]
-    several = len(instances) > 1 and context.params.get("input_format") == "manifests"
-    arguments = ["INSTANCE"] if several or not (instances or "live" in typed) else list(instances)
+    several_inputs = len(instances) > 1 and context.params.get("input_format") == "manifests"
+    no_input = not instances and "live" not in typed
+    arguments = ["INSTANCE"] if several_inputs or no_input else list(instances)
     for option in context.command.params:
         if option.name in _INPUT_OPTIONS and option.name in typed:
             value = typed[option.name]
-            for item in value if isinstance(value, list) else [value]:
-                arguments += [option.opts[0], item] if isinstance(item, str) else [option.opts[0]]
+            occurrences = value if isinstance(value, list) else [value]
+            for item in occurrences:
+                arguments.append(option.opts[0])
+                if isinstance(item, str):  # a flag has no value
+                    arguments.append(item)
     return shlex.join(arguments)

@@ -19,7 +19,8 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
     from ..reports.html.reading import Planned, Rounds
 
-_NONE: Final = "none"
+_NO_INSTANCE: Final = "none"
+"""The value of --instance that renders a result without its input."""
 
 
 @click.command(
@@ -137,15 +138,16 @@ def _write(output: str, text: str) -> None:
 
 
 def _snapshot(
-    rounds: Rounds | Planned, instances: Sequence[str], cli_options: Mapping[str, Any]
+    result: Rounds | Planned, instances: Sequence[str], cli_options: Mapping[str, Any]
 ) -> Snapshot | None:
-    if tuple(instances) == (_NONE,):
+    """Load the input of a result, or return None if it is unavailable or not wanted."""
+    if tuple(instances) == (_NO_INSTANCE,):
         return None
-    sources = instances or _recorded_sources(rounds.instance, cli_options)
+    sources = instances or _recorded_sources(result.instance, cli_options)
     if len(sources) > 1 and cli_options["input_format"] != OPENB:
         raise click.UsageError("--instance names one instance; with --format openb it is given twice")
     if not sources:
-        note(_missing_instance_note(rounds.instance))
+        note(_missing_instance_note(result.instance))
         return None
     [(cluster, _)] = clusters(sources, cli_options)
     return cluster.snapshot

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from ..api.observer import Observer
     from ..models.plan import Plan
     from ..reports.terminal.progress import Listener
+    from .options import F
 
 STATUS_DELAY: Final = 1.0
 """Seconds before a delayed status line appears."""
@@ -27,21 +28,21 @@ _QUIET: Final = "kubestow.quiet"
 _VERBOSE: Final = "kubestow.verbose"
 
 
-def _note_flag(ctx: click.Context, param: click.Parameter, value: bool) -> bool:
+def _store_flag(ctx: click.Context, param: click.Parameter, value: bool) -> bool:
+    """Store --quiet or --verbose in click's context, where any function can read it."""
     ctx.meta[f"kubestow.{param.name}"] = value
     if is_quiet() and is_verbose():
         raise click.UsageError("--quiet and --verbose cannot be combined", ctx)
     return value
 
 
+def _verbosity_option(short: str, long: str, text: str) -> Callable[[F], F]:
+    return shared_option(short, long, is_flag=True, expose_value=False, callback=_store_flag, help=text)
+
+
 verbosity_options = options(
-    *(
-        shared_option(*flags, is_flag=True, expose_value=False, callback=_note_flag, help=text)
-        for *flags, text in (
-            ("-q", "--quiet", "Suppress progress and notes on stderr."),
-            ("-v", "--verbose", "Log loading, search and replay details."),
-        )
-    )
+    _verbosity_option("-q", "--quiet", "Suppress progress and notes on stderr."),
+    _verbosity_option("-v", "--verbose", "Log loading, search and replay details."),
 )
 
 
@@ -142,10 +143,13 @@ def progress_display() -> Iterator[Listener]:
 
 @contextmanager
 def observed(waited: float = 0.0, announce: Callable[[str], None] | None = None) -> Iterator[Observer]:
-    """Show an operation's progress. Status lines go to `announce`, or with `--verbose` to stderr."""
+    """Show an operation's progress. Status lines go to `announce`, or with `--verbose` to stderr.
+
+    `waited` is the number of seconds that loading the input took.
+    """
     from ..api.observer import Observer
 
+    if announce is None:
+        announce = status if is_verbose() else lambda _: None
     with progress_display() as progress:
-        yield Observer(
-            progress, progress.watch, announce or (status if is_verbose() else lambda _: None), waited
-        )
+        yield Observer(progress, progress.watch, announce, waited)

@@ -117,23 +117,28 @@ def _load_instances(
         raise click.UsageError("specify an INSTANCE or --live")
     if not live:
         reject_options_without_live(cli_options)
+    # Each input is loaded on its own, so that a failure affects only its row.
     file_options = {**cli_options, "live": False, "context": None, "kubeconfig": None}
-    names = [list(instances)] if cli_options["input_format"] == OPENB else [[name] for name in instances]
-    groups: list[tuple[list[str], Mapping[str, Any]]] = [(group, file_options) for group in names if group]
+    argument_lists = (
+        [list(instances)] if cli_options["input_format"] == OPENB else [[name] for name in instances]
+    )
+    inputs: list[tuple[list[str], Mapping[str, Any]]] = [
+        (arguments, file_options) for arguments in argument_lists if arguments
+    ]
     if live:
-        groups.append(([], cli_options))
+        inputs.append(([], cli_options))
     loaded: list[Cluster | StudiedInstance] = []
     first_error: KubestowError | None = None
-    for group, group_options in groups:
+    for arguments, load_options in inputs:
         if interrupted():
             break
         try:
-            loaded += [cluster for cluster, _ in clusters(group, group_options)]
+            loaded += [cluster for cluster, _ in clusters(arguments, load_options)]
         except KubestowError as error:
-            if group and group != ["-"] and is_study_file(group[0]):
-                raise click.UsageError(f"{group[0]} is a study file: run it with --into DIR") from None
+            if arguments and arguments != ["-"] and is_study_file(arguments[0]):
+                raise click.UsageError(f"{arguments[0]} is a study file: run it with --into DIR") from None
             first_error = first_error or error
-            loaded.append(StudiedInstance.failed(" ".join(group) or "live", str(error)))
+            loaded.append(StudiedInstance.failed(" ".join(arguments) or "live", str(error)))
     if first_error is not None and all(isinstance(item, StudiedInstance) for item in loaded):
         raise first_error
     return loaded

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
 _ALLOWED: Final = ("instances", "into", "rows", "resume", "retry_errors", "workers", "engine", "dask")
 _OUTPUT: Final = ("output", "every_row", "no_headers")
+"""With `_ALLOWED`, the parameters that may accompany --into. All other settings belong in the study file."""
 
 into_options = options(
     click.option(

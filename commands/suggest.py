@@ -11,12 +11,12 @@ from .help import Command
 from .inputs import (
     complete_pending_pod,
     input_options,
-    instance_names,
+    names_one_input,
     operation,
     reject_repeated_stdin,
     search_options,
 )
-from .live import live_options, wants_live
+from .live import live_options
 from .options import FILE
 from .printing import Printing, check_second_output, printing, save_changes
 
@@ -123,17 +123,18 @@ def _split(
     arguments: tuple[str, ...], all_pending: bool, cli_options: dict[str, Any]
 ) -> tuple[tuple[str, ...], str | None]:
     """Split the arguments into the input and the pod, which is absent with --all-pending."""
-    instances, name = (
-        (arguments, None) if all_pending else (arguments[:-1], arguments[-1] if arguments else None)
-    )
-    inputs = instance_names(instances, cli_options) if instances or wants_live(instances, cli_options) else ()
-    if (name is None) is not all_pending or len(inputs) != 1:
+    if all_pending or not arguments:
+        instances, name = arguments, None
+    else:
+        instances, name = arguments[:-1], arguments[-1]
+    has_subject = all_pending or name is not None
+    if not names_one_input(instances, cli_options) or not has_subject:
         raise click.UsageError("expected one INSTANCE, and one POD or GROUP or --all-pending")
     return instances, name
 
 
 def _changed_objects(document: SuggestDocument) -> list[str]:
     """Return the objects whose fields the first suggestion of each answer changes, as kubectl names them."""
-    firsts = [first for each in document.answers for first in each.suggestions[:1]]
-    objects = [step.object.partition(" ") for first in firsts for step in first.steps]
+    cheapest = [answer.suggestions[0] for answer in document.answers if answer.suggestions]
+    objects = [step.object.partition(" ") for suggestion in cheapest for step in suggestion.steps]
     return list(dict.fromkeys(f"{kind.lower()}/{key}" for kind, _, key in objects))

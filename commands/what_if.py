@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 
     from ..models.inputs.changes import ChangeSet
 
-_FILES: Final = ("scenario", "node_groups", "profile")
-_CHANGES: Final = (
+_FILE_OPTIONS: Final = ("scenario", "node_groups", "profile")
+_CHANGE_FLAGS: Final = (
     "add-nodes",
     "remove",
     "cordon",
@@ -88,7 +88,7 @@ def what_if(instances: tuple[str, ...], save: str | None, printing: Printing, **
     from ..api import changes
     from ..reports.rounds.what_if import affected_pods
 
-    files = (path for name in _FILES for path in cli_options[name])
+    files = (path for name in _FILE_OPTIONS for path in cli_options[name])
     reject_repeated_stdin((*instances, *files))
     change_sets = _change_sets(cli_options, save)
     with operation(instances, cli_options) as (cluster, search):
@@ -98,6 +98,7 @@ def what_if(instances: tuple[str, ...], save: str | None, printing: Printing, **
     answer = result.answer
     for solved in (answer.before, *(scenario.after for scenario in answer.scenarios)):
         log_solved(solved.optimal)
+    # Rows may name pods and nodes of any scenario. Later entries win, so the unchanged cluster's are shown.
     states = [*reversed(result.snapshots), cluster.snapshot]
     view = printing.view(
         cluster.name,
@@ -116,7 +117,7 @@ def _change_sets(cli_options: dict[str, Any], save: str | None) -> list[ChangeSe
     from ..instances.what_if.options import changes_of
 
     given: Mapping[str, Sequence[str]] = {
-        name: cli_options.pop(name.replace("-", "_")) for name in (*_CHANGES, "node-groups", "profile")
+        name: cli_options.pop(name.replace("-", "_")) for name in (*_CHANGE_FLAGS, "node-groups", "profile")
     }
     files: Sequence[str] = cli_options.pop("scenario")
     scenarios = [load_changes(path) for path in files]
