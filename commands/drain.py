@@ -9,7 +9,7 @@ import click
 from .group import INCOMPLETE, INTERRUPTED, exit_with
 from .help import Command
 from .inputs import (
-    complete_instance,
+    complete_node,
     effort_options,
     input_options,
     names_one_input,
@@ -35,7 +35,7 @@ Examples:
   kubestow drain --live --all-nodes --max-unavailable 2 --leave-unmovable
 """,
 )
-@click.argument("words", nargs=-1, metavar="[INSTANCE] [NODE]...", shell_complete=complete_instance)
+@click.argument("words", nargs=-1, metavar="[INSTANCE] [NODE]...", shell_complete=complete_node)
 @click.option(
     "-l",
     "--selector",

@@ -52,27 +52,56 @@ def complete_pending_pod(ctx: click.Context, param: click.Parameter, incomplete:
     """Complete an instance as the first argument, and its pending pods as the second."""
     from click.shell_completion import CompletionItem
 
-    from ..instances import catalogue
-    from ..instances.manifests import load_snapshot
-    from ..models.errors import KubestowError
-
-    given = [*(ctx.params.get("instances") or ()), ctx.params.get("pod")]
-    arguments = [item for item in given if item]
+    arguments = _typed_arguments(ctx)
     if not arguments:
         return complete_instance(ctx, param, incomplete)
-    if arguments[0] == "-":
+    snapshot = _load_for_completion(arguments[0])
+    if snapshot is None:
         return []
-    try:
-        pods = load_snapshot(catalogue.locate(arguments[0])).pods
-    except KubestowError:  # reported when the command runs
-        return []
-    pending = [pod for pod in pods if not pod.spec.node_name and not pod.is_terminal]
+    pending = [pod for pod in snapshot.pods if not pod.spec.node_name and not pod.is_terminal]
     namespace = ctx.params.get("namespace")
     if namespace is None:
         names = [pod.key for pod in pending]
     else:
         names = [pod.name for pod in pending if pod.namespace == namespace]
     return [CompletionItem(name) for name in names if name.startswith(incomplete)]
+
+
+def complete_node(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
+    """Complete an instance as the first argument, and after it the nodes that are not named yet."""
+    from click.shell_completion import CompletionItem
+
+    arguments = _typed_arguments(ctx)
+    if not arguments or ctx.params.get("input_format") == OPENB:
+        return complete_instance(ctx, param, incomplete)
+    snapshot = _load_for_completion(arguments[0])
+    if snapshot is None:
+        return []
+    names = [node.name for node in snapshot.nodes if node.name not in arguments[1:]]
+    return [CompletionItem(name) for name in names if name.startswith(incomplete)]
+
+
+def _typed_arguments(ctx: click.Context) -> list[str]:
+    """Return the positional arguments before the one that is being completed."""
+    arguments: list[str] = []
+    for param in ctx.command.params:
+        if isinstance(param, click.Argument) and (value := ctx.params.get(param.name or "")):
+            arguments += [value] if param.nargs == 1 else value
+    return arguments
+
+
+def _load_for_completion(instance: str) -> Snapshot | None:
+    """Load an instance; return None for standard input or an unreadable instance."""
+    from ..instances import catalogue
+    from ..instances.manifests import load_snapshot
+    from ..models.errors import KubestowError
+
+    if instance == "-":
+        return None
+    try:
+        return load_snapshot(catalogue.locate(instance))
+    except KubestowError:  # reported when the command runs
+        return None
 
 
 def complete_kube_version(

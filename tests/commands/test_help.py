@@ -105,6 +105,13 @@ def test_bundled_names_and_files_are_completed():
         pytest.param(
             "explain -n shop zone-spread-dead-end web-1", ["plain,web-1"], id="by name in a namespace"
         ),
+        pytest.param("suggest zone-spread-dead-end shop/web-1", ["plain,shop/web-1"], id="pod for suggest"),
+        pytest.param("drain drain-one-order east-1", ["plain,east-1"], id="node to drain"),
+        pytest.param("drain drain-one-order west-1 east-1", ["plain,east-1"], id="further node to drain"),
+        pytest.param("drain drain-one-order east-1 east-1", [], id="no node twice"),
+        pytest.param(
+            "drain drain-one-o", ["plain,drain-one-order", "file,drain-one-o"], id="cluster to drain"
+        ),
         pytest.param("explain -n batch zone-spread-dead-end web-1", [], id="no pods in another namespace"),
         pytest.param("explain no-such-file.yaml w", [], id="no pods for an unreadable instance"),
         pytest.param("simulate hour-o", ["plain,hour-of-arrivals", "file,hour-o"], id="scenarios"),
