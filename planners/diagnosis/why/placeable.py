@@ -146,6 +146,8 @@ def _with_others(
         limited = replace(options, time_limit=max(seconds, 0.1))
         search = RoundSearch(build_problem(subround), limited, None, monotonic())
         search.run([])
+        if search.interrupted:
+            raise KeyboardInterrupt
         if search.valuation.by_name()[ASKED]:
             return _replayed(subround, search.best, alone=False)
     subround = cluster.with_queue([*subject_pods, *others])
