@@ -18,7 +18,7 @@ from ..definitions.status import SUCCESS, Code, Status
 from ..dra.allocation import Allocation, write
 from ..dra.index import DeviceIndex, device_index
 from ..dra.pod_claims import ClaimProblem
-from ..dra.search import SearchError, SearchTimeout, allocate
+from ..dra.search import InvalidPoolsError, SearchError, SearchTimeout, allocate
 from .interfaces import PlacementGenerator, PlacementState
 from .placement import Placement, PodGroupInfo
 
@@ -57,7 +57,7 @@ class DRATestPlugin(PlacementGenerator, PlacementState):
         for n in np.flatnonzero(parent.nodes).tolist():
             try:
                 picks = allocate(index.inventory.view(n), specs, state.claims, index.inventory.counters)
-            except (SearchError, SearchTimeout):
+            except (InvalidPoolsError, SearchError, SearchTimeout):
                 continue  # upstream logs it and goes on with the next node
             if picks is not None:
                 node = self.cluster.node_names[n]

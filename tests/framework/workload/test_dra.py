@@ -108,6 +108,13 @@ def test_local_devices_are_one_node_each():
     assert list(round_.placements().values()) == [["a"], ["c"]]
 
 
+def test_node_with_invalid_pool_gives_no_placement():
+    duplicated = [slice_on("a", gpu("g0"), name=name, of=2) for name in ("one", "two")]
+    objects = [NODES, device_class(), duplicated, slice_on("c", gpu("g0")), GANG, claim("c", request("r"))]
+    round_ = GroupRound(*objects, members("c"), configuration=SHARED, release="1.35")
+    assert list(round_.placements().values()) == [["c"]]
+
+
 def test_members_follow_their_devices():
     round_ = GroupRound(NODES, CARDS, GANG, FOUR, members("c", cpu="3"), configuration=SHARED)
     assert round_.placed == {"p0": "c", "p1": "d"}
