@@ -15,7 +15,7 @@ from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod, PodSchedulingGroup
 from ..models.lifecycle.jobs import job_labels, retries_left
 from ..models.lifecycle.rollouts import new_replica_set, rollout_limits, template_hash
-from ..models.lifecycle.surplus import deletion_rank, ordinal_of
+from ..models.lifecycle.surplus import condemned_pods, deletion_rank, ordinals_of
 from .agenda import LATE
 from .disruptions import Disruptions
 from .owned_pods import OwnedPods, WorkloadKey
@@ -214,10 +214,8 @@ class Controllers:
 
     def _reconcile_stateful_set(self, item: StatefulSet) -> None:
         """Create missing pods and delete surplus ones. With OrderedReady, handle one pod at a time."""
-        start = item.spec.ordinals.start if item.spec.ordinals is not None else 0
         in_order = item.spec.pod_management_policy == "OrderedReady"
-        last = start + item.spec.replicas
-        for ordinal in range(start, last):
+        for ordinal in ordinals_of(item):
             name = f"{item.name}-{ordinal}"
             pod = self._world.pod(f"{item.namespace}/{name}")
             if pod is None:
@@ -230,8 +228,7 @@ class Controllers:
                     return
             if in_order and (pod is None or pod.is_terminating or pod.status.phase not in (None, "Running")):
                 return
-        surplus = [p for p in self._owned_pods.active(item) if ordinal_of(p) >= last]
-        surplus.sort(key=ordinal_of, reverse=True)
+        surplus = condemned_pods(item, self._owned_pods.active(item))
         for pod in surplus[:1] if in_order else surplus:
             self._disruptions.delete(pod)
 

@@ -17,7 +17,7 @@ from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
 from ...models.lifecycle.pod_factory import with_new_pods
 from ...models.lifecycle.pod_removal import without_pods
-from ...models.lifecycle.surplus import deletion_rank, ordinal_of
+from ...models.lifecycle.surplus import condemned_pods, deletion_rank
 from ...models.validation import title
 from ..expand import expand_workload
 from ..parsing.objects import Objects
@@ -77,9 +77,7 @@ def _surplus(snapshot: Snapshot, item: Any) -> list[str]:
     """Return the keys of a workload's surplus pods, in deletion order."""
     active = active_pods(snapshot, item)
     if isinstance(item, StatefulSet):
-        start = item.spec.ordinals.start if item.spec.ordinals is not None else 0
-        last = start + item.spec.replicas
-        return [pod.key for pod in sorted(active, key=ordinal_of, reverse=True) if ordinal_of(pod) >= last]
+        return [pod.key for pod in condemned_pods(item, active)]
     desired: int = (item.spec.parallelism if isinstance(item, Job) else item.spec.replicas) or 0
     return [pod.key for pod in sorted(active, key=deletion_rank)[: max(0, len(active) - desired)]]
 

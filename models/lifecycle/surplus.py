@@ -1,9 +1,13 @@
 """The order in which a workload deletes pods when it scales down.
 
-Source: kubernetes pkg/controller/controller_utils.go (ActivePods, ActivePodsWithRanks).
+Source: kubernetes pkg/controller/controller_utils.go (ActivePods, ActivePodsWithRanks), and
+pkg/controller/statefulset/stateful_set_control.go (updateStatefulSet).
 """
 
+from collections.abc import Iterable
+
 from ..kubernetes.annotations import DELETION_COST
+from ..kubernetes.controllers import StatefulSet
 from ..kubernetes.label_selectors import int64
 from ..kubernetes.pod import Pod
 
@@ -31,3 +35,19 @@ def ordinal_of(pod: Pod) -> int:
     """Return the number of a StatefulSet's pod; -1 if its name has none."""
     last = pod.name.rpartition("-")[2]
     return int(last) if last.isdecimal() else -1
+
+
+def ordinals_of(item: StatefulSet) -> range:
+    """Return the ordinals of the pods that a StatefulSet should have."""
+    start = item.spec.ordinals.start if item.spec.ordinals is not None else 0
+    return range(start, start + item.spec.replicas)
+
+
+def condemned_pods(item: StatefulSet, pods: Iterable[Pod]) -> list[Pod]:
+    """Return the pods whose ordinals are outside a StatefulSet's range, highest first.
+
+    The controller ignores a pod whose name has no ordinal.
+    """
+    ordinals = ordinals_of(item)
+    condemned = [pod for pod in pods if ordinal_of(pod) >= 0 and ordinal_of(pod) not in ordinals]
+    return sorted(condemned, key=ordinal_of, reverse=True)

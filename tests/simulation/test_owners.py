@@ -79,6 +79,11 @@ def test_controller_deletes_only_its_own_pods(tmp_path, objects, expected):
     assert pods(run(tmp_path, objects)) == expected
 
 
+def test_stateful_set_deletes_ordinals_below_its_start(tmp_path):
+    stateful_set = workload("StatefulSet", "1, ordinals: {start: 1}")
+    assert pods(run(tmp_path, owned("web-0", OF_SET % "u-1") + stateful_set)) == ["web-1"]
+
+
 def test_missing_workload_is_noted_once(tmp_path):
     result = run(tmp_path, owned("a", OF_SET % "u-1") + owned("b", OF_SET % "u-1"))
     text = "StatefulSet default/web is not in the input: its pods stay, but are not replaced"

@@ -52,6 +52,13 @@ def names(keys):
             "sts/shop/db", 1, set(), {"db-1", "db-2"}, id="a StatefulSet removes its highest ordinals",
         ),
         pytest.param(
+            [
+                workload("StatefulSet", "db", replicas=3, ordinals={"start": 1}),
+                *(pod(f"db-{k}", "n1", SET) for k in (0, 1, 2, 3, "x")),
+            ],
+            "sts/shop/db", 2, set(), {"db-0", "db-3"}, id="a StatefulSet removes ordinals below its start",
+        ),
+        pytest.param(
             [workload("Job", "crunch", parallelism=1, completions=5), pod("crunch-0", "n1", "Job/crunch")],
             "job/crunch", 3, {"crunch-1", "crunch-2"}, set(), id="scaling a Job sets its parallelism",
         ),
