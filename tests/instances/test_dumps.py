@@ -35,7 +35,7 @@ def parse(content):
     return contents(parse_snapshot([("dump", content)], name="dump"))
 
 
-CLEAN = contents(snapshot_of([typed("Node", NODE), typed("Pod", POD)]))
+EXPECTED_CONTENTS = contents(snapshot_of([typed("Node", NODE), typed("Pod", POD)]))
 LOG = (
     '\n==== START logs for container c of pod a/b ====\n{"é\n==== END logs for container c of pod a/b ====\n'
 )
@@ -62,15 +62,15 @@ def bundle(tmp_path):
     return tmp_path / "bundle"
 
 
-def pack(folder, form):
-    return folder.parent / shutil.make_archive(str(folder), form, folder)
+def pack(folder, archive_format):
+    return folder.parent / shutil.make_archive(str(folder), archive_format, folder)
 
 
-@pytest.mark.parametrize("form", [None, "gztar", "tar", "zip"])
-def test_bundle_loads_with_one_note(bundle, form):
-    path = pack(bundle, form) if form else bundle
+@pytest.mark.parametrize("archive_format", [None, "gztar", "tar", "zip"])
+def test_bundle_loads_with_one_note(bundle, archive_format):
+    path = pack(bundle, archive_format) if archive_format else bundle
     snapshot = load_snapshot(path)
-    assert contents(snapshot) == contents(snapshot_of(raw_objects(path))) == CLEAN
+    assert contents(snapshot) == contents(snapshot_of(raw_objects(path))) == EXPECTED_CONTENTS
     [note] = snapshot.notes
     assert "Chart.yaml" in note
     assert note.endswith("and 1 more")
@@ -78,13 +78,13 @@ def test_bundle_loads_with_one_note(bundle, form):
 
 def test_archive_loads_from_standard_input(bundle, monkeypatch):
     monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(pack(bundle, "gztar").read_bytes())))
-    assert contents(load_snapshot("-")) == CLEAN
+    assert contents(load_snapshot("-")) == EXPECTED_CONTENTS
 
 
-@pytest.mark.parametrize("form, keep", [("gztar", -6), ("tar", 1536), ("zip", -30)])
-def test_truncated_archive_is_refused(bundle, form, keep):
-    path = pack(bundle, form)
-    path.write_bytes(path.read_bytes()[:keep])
+@pytest.mark.parametrize("archive_format, kept_bytes", [("gztar", -6), ("tar", 1536), ("zip", -30)])
+def test_truncated_archive_is_refused(bundle, archive_format, kept_bytes):
+    path = pack(bundle, archive_format)
+    path.write_bytes(path.read_bytes()[:kept_bytes])
     with pytest.raises(InputError, match="truncated archive"):
         load_snapshot(path)
 
@@ -128,14 +128,14 @@ def test_newest_copy_in_a_folder_wins(tmp_path, versions, cpu):
 @pytest.mark.parametrize("encoding, newline", [("latin-1", "\n"), ("utf-16", "\r\n")])
 def test_cluster_info_dump_loads_unless_truncated(write, encoding, newline):
     text = write(typed("NodeList", items=[NODE])) + LOG + LOG[1:] + write(typed("PodList", items=[POD])) + LOG
-    assert parse(text.replace("\n", newline).encode(encoding)) == CLEAN
+    assert parse(text.replace("\n", newline).encode(encoding)) == EXPECTED_CONTENTS
     with pytest.raises(InputError, match="cut off"):
         parse(text[:-20].encode(encoding))
 
 
 @pytest.mark.parametrize("document", [[typed("Node", NODE), POD], typed("List", items=[NODE, POD])])
 def test_items_without_kind_load_from_array_or_list(document):
-    assert parse(json.dumps(document).encode()) == CLEAN
+    assert parse(json.dumps(document).encode()) == EXPECTED_CONTENTS
 
 
 def test_kinds_are_recognised_by_their_fields():
@@ -170,7 +170,7 @@ def test_stored_stateful_set_with_an_invalid_template_has_no_pods():
 
 
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "ReplicaSet"])
-def test_workloads_without_pods_point_to_expand(kind):
+def test_workload_without_pods_gets_note_about_expand(kind):
     [note] = snapshot_of([workload(kind)]).notes
     assert f"{kind} default/w; use --expand" in note
     assert not snapshot_of([workload(kind)], expand=True).notes
@@ -179,12 +179,11 @@ def test_workloads_without_pods_point_to_expand(kind):
 
 @pytest.mark.parametrize("delimiter", ",;\t")
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le"])
-def test_openb_as_spreadsheets_save_it(delimiter, encoding):
+def test_openb_tables_saved_by_spreadsheets_load_unchanged(delimiter, encoding):
     def read(save):
         tables = [(name, save((DATA / "openb" / name).read_text())) for name in ("nodes.csv", "pods.csv")]
         return openb_objects(*tables, OpenbOptions())
 
-    assert read(lambda text: text.replace("000,", "000.0,").encode()) == read(str.encode)
-    assert read(lambda text: f"sep=,\n{text},,\n".replace(",", delimiter).encode(encoding)) == read(
-        str.encode
-    )
+    expected = read(str.encode)
+    assert read(lambda text: text.replace("000,", "000.0,").encode()) == expected
+    assert read(lambda text: f"sep=,\n{text},,\n".replace(",", delimiter).encode(encoding)) == expected

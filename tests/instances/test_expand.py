@@ -1,16 +1,18 @@
+"""`--expand` creates the pods that each workload's controller would create."""
+
 import pytest
 
 from kubestow.instances.manifests import snapshot_of
 
 TEMPLATE = {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "main"}]}}
 SELECTOR = {"matchLabels": {"app": "web"}}
-GROUP = {"Job": "batch/v1"}
+API_VERSIONS = {"Job": "batch/v1"}
 
 
 def controller(kind, name="web", *, owner=None, status=None, meta=None, **spec):
     selector = {} if kind == "Job" else {"selector": SELECTOR}
     return {
-        "apiVersion": GROUP.get(kind, "apps/v1"),
+        "apiVersion": API_VERSIONS.get(kind, "apps/v1"),
         "kind": kind,
         "metadata": {"name": name, **owned_by(owner), **(meta or {})},
         "spec": {"template": TEMPLATE, **selector, **spec},
@@ -42,7 +44,7 @@ def pending(*objects):
     return [item.name for item in expanded(*objects).pods if item.status.phase == "Pending"]
 
 
-RS = ("ReplicaSet", "web-5d")
+BY_HASHED_REPLICA_SET = ("ReplicaSet", "web-5d")
 TERMINATING = {"deletionTimestamp": "2026-01-01T00:00:00Z"}
 
 
@@ -62,7 +64,7 @@ def stateful_set(**spec):
     return controller("StatefulSet", **spec)
 
 
-OWN = ("ReplicaSet", "web")
+BY_REPLICA_SET = ("ReplicaSet", "web")
 BY_JOB = ("Job", "web")
 BY_DEPLOYMENT = ("Deployment", "web")
 INDEX = "batch.kubernetes.io/job-completion-index"
@@ -73,20 +75,24 @@ CASES = [
     ("one replica by default", [deployment()], ["web-0"]),
     ("no replicas", [replica_set(replicas=0)], []),
     ("a ReplicaSet without pods", [replica_set(replicas=2)], ["web-0", "web-1"]),
-    ("only missing replicas", [replica_set(replicas=3), pod("x", OWN)], ["web-0", "web-1"]),
+    ("only missing replicas", [replica_set(replicas=3), pod("x", BY_REPLICA_SET)], ["web-0", "web-1"]),
     ("a pod without an owner is adopted", [replica_set(replicas=2), pod("x")], ["web-0"]),
     ("pod of another owner is not adopted", [replica_set(), pod("x", ("ReplicaSet", "api"))], ["web-0"]),
-    ("a finished pod is replaced", [replica_set(), pod("x", OWN, phase="Failed")], ["web-0"]),
-    ("a terminating pod is replaced", [replica_set(), pod("x", OWN, **TERMINATING)], ["web-0"]),
-    ("name in use is skipped", [replica_set(replicas=2), pod("web-0", OWN)], ["web-1"]),
+    ("a finished pod is replaced", [replica_set(), pod("x", BY_REPLICA_SET, phase="Failed")], ["web-0"]),
+    ("a terminating pod is replaced", [replica_set(), pod("x", BY_REPLICA_SET, **TERMINATING)], ["web-0"]),
+    ("name in use is skipped", [replica_set(replicas=2), pod("web-0", BY_REPLICA_SET)], ["web-1"]),
     (
         "pods of a Deployment's ReplicaSet count",
-        [deployment(replicas=3), replica_set("web-5d", owner=BY_DEPLOYMENT, replicas=3), pod("x", RS)],
+        [
+            deployment(replicas=3),
+            replica_set("web-5d", owner=BY_DEPLOYMENT, replicas=3),
+            pod("x", BY_HASHED_REPLICA_SET),
+        ],
         ["web-0", "web-1"],
     ),
     (
         "pods of a missing ReplicaSet count",
-        [deployment(replicas=3), pod("x", RS), pod("y", ("ReplicaSet", "web-api-7f"))],
+        [deployment(replicas=3), pod("x", BY_HASHED_REPLICA_SET), pod("y", ("ReplicaSet", "web-api-7f"))],
         ["web-0", "web-1"],
     ),
     (
@@ -153,7 +159,7 @@ def test_no_pods_are_created_without_expand():
     assert snapshot_of([controller("Deployment")]).pods == ()
 
 
-def test_a_deployments_pods_belong_to_a_replica_set_of_its_own():
+def test_expanded_deployment_gets_replica_set_that_owns_its_pods():
     snapshot = expanded(
         controller("Deployment", replicas=2, meta={"creationTimestamp": "2026-01-01T00:00:00Z"})
     )
@@ -203,7 +209,7 @@ def test_a_stateful_sets_pods_get_their_own_claims():
     assert snapshot.pods[1].metadata.labels["apps.kubernetes.io/pod-index"] == "1"
 
 
-def test_an_indexed_jobs_pods_know_their_index():
+def test_indexed_job_pods_get_completion_index():
     (created,) = expanded(controller("Job", completions=1, completionMode="Indexed")).pods
     assert created.metadata.annotations["batch.kubernetes.io/job-completion-index"] == "0"
     assert created.metadata.labels["batch.kubernetes.io/job-name"] == "web"

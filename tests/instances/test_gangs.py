@@ -82,7 +82,7 @@ def kai(sizes, **spec):
     return objects
 
 
-def plain_pods(count, total):
+def kueue_pod_group(count, total):
     annotations = {KUEUE + "pod-group-total-count": str(total), KUEUE + "podset-required-topology": RACK}
     return pods(
         "acme",
@@ -129,8 +129,8 @@ CASES = {
     "kueue: inactive": ([workload(pod_set(1), active=False)], 0),
     "kueue: unknown level": ([workload(pod_set(1, preferred="acme.io/row"))], 0),
     "kueue: suspended Job": ([job(3, {"podset-required-topology": RACK})], 3),
-    "kueue: gated pods": (plain_pods(3, 3), 3),
-    "kueue: incomplete pod group": (plain_pods(2, 3), 0),
+    "kueue: gated pods": (kueue_pod_group(3, 3), 3),
+    "kueue: incomplete pod group": (kueue_pod_group(2, 3), 0),
     "volcano: tier 1": (volcano({"p": 4}, minMember=4, networkTopology=TIER_1), 0),
     "volcano: tier 2": (volcano({"p": 8}, minMember=4, networkTopology={"highestTierAllowed": 2}), 6),
     "volcano: hard without a tier": (volcano({"p": 7}, minMember=7, networkTopology={"mode": "hard"}), 7),
@@ -160,7 +160,7 @@ def test_gang_places_same_pods_after_anonymising_or_rewriting(case):
 
 
 @pytest.mark.parametrize("version", KubeVersion)
-def test_trees_hold_under_every_release_and_with_mixed_priorities(version):
+def test_mixed_priority_workload_is_all_or_nothing_in_every_release(version):
     for count, expected in ((3, 4), (4, 0)):
         leader = pod_set(1, "lead") | {"template": template(priority=5)}
         snapshot = snapshot_of([*NODES, *queue(), workload(leader, pod_set(count, required=RACK))])
@@ -184,7 +184,7 @@ def test_a_pod_set_takes_one_flavor_with_its_tolerations(count, expected):
     assert set(solve([*cluster, *flavors, workload(pod_set(count))]).placed.values()) == expected
 
 
-def test_a_job_and_its_workload_are_one_demand():
+def test_job_and_its_workload_give_one_set_of_pods():
     owned = workload(pod_set(2))
     owned["metadata"]["ownerReferences"] = pods("acme", 1)[0]["metadata"]["ownerReferences"]
     solution = solve([*NODES, *queue(), job(2, {}), owned], expand=True)
@@ -193,14 +193,13 @@ def test_a_job_and_its_workload_are_one_demand():
 
 
 @pytest.mark.parametrize("preemptibility, evicted", [("preemptible", 1), ("non-preemptible", 0)])
-def test_non_preemptible_pods_are_no_victims(preemptibility, evicted):
+def test_non_preemptible_pods_are_not_evicted(preemptibility, evicted):
     group, member = kai({"p": 1}, subGroups=[], preemptibility=preemptibility)
     member["spec"]["nodeName"] = "a1x"
     objects = [*nodes(a1x=1), group, member, *pods("vip", 1, priority=9)]
     assert len(solve(objects).evicted) == evicted
-    assert evicted or "non-preemptible" in str(
-        kubestow.why(snapshot_of(objects), "vip-0", workers=1).to_dict()
-    )
+    if not evicted:
+        assert "non-preemptible" in str(kubestow.why(snapshot_of(objects), "vip-0", workers=1).to_dict())
 
 
 @pytest.mark.slow
@@ -211,7 +210,7 @@ def test_non_preemptible_pods_are_no_victims(preemptibility, evicted):
         ([sliced(4, 2)], 1),
         (volcano_job(3, 3), 2),
         (kai({"p": 2, "q": 1}), 2),
-        (plain_pods(1, 2), 3),
+        (kueue_pod_group(1, 2), 3),
     ],
 )
 def test_fit_copies_the_whole_gang(tmp_path, gang, copies):
@@ -233,7 +232,7 @@ def test_given_placements_match_slices_in_index_order():
 
 
 @pytest.mark.slow
-def test_why_names_the_level():
+def test_why_names_blocking_topology_level():
     snapshot = snapshot_of([*NODES, *queue(), sliced(6, 2, required=BLOCK)])
     assert RACK in str(kubestow.why(snapshot, "acme-0", workers=1).to_dict())
 
@@ -266,7 +265,7 @@ def test_provision_completes_a_rack(tmp_path, gang):
 
 
 @pytest.mark.parametrize("parallelism, expected", [(8, 8), (9, 0)])
-def test_a_job_declares_a_gang(parallelism, expected):
+def test_job_with_gang_policy_is_all_or_nothing(parallelism, expected):
     gang = obj(
         "batch/v1",
         "Job",

@@ -31,8 +31,8 @@ def kai_node(name, cards, memory=16000):
 
 
 def kai_pod(name, fraction=None, memory=None, card=None, **spec):
-    marks = {"gpu-fraction": fraction} if fraction else {"gpu-memory": memory}
-    return gpu_pod(name, None, marks, card and {"runai-gpu-group": card}, **spec)
+    annotations = {"gpu-fraction": fraction} if fraction else {"gpu-memory": memory}
+    return gpu_pod(name, None, annotations, card and {"runai-gpu-group": card}, **spec)
 
 
 def hami_node(name, cards, slots=10):
@@ -49,7 +49,7 @@ def hami_pod(name, card=None, **amounts):
     )
 
 
-def many(make, count, *arguments, **options):
+def numbered(make, count, *arguments, **options):
     return [make(f"p{k}", *arguments, **options) for k in range(count)]
 
 
@@ -62,18 +62,18 @@ VOLCANO_NODE = gpu_node(
     },
 )
 CASES = {
-    "fractions do not span cards": ([kai_node("n", 2), *many(kai_pod, 3, "0.6")], 2),
+    "fractions do not span cards": ([kai_node("n", 2), *numbered(kai_pod, 3, "0.6")], 2),
     "memory and fractions share a card": (
-        [kai_node("n", 1), kai_pod("m", memory="8000"), *many(kai_pod, 3, "0.25")],
+        [kai_node("n", 1), kai_pod("m", memory="8000"), *numbered(kai_pod, 3, "0.25")],
         3,
     ),
     "a fraction follows the card's size": (
-        [kai_node("n", 1), kai_node("big", 1, 32000), *many(kai_pod, 5, "0.5")],
+        [kai_node("n", 1), kai_node("big", 1, 32000), *numbered(kai_pod, 5, "0.5")],
         4,
     ),
     "running pods stay on their cards": ([*HALF_USED, kai_pod("p", "0.6"), gpu_pod("whole", {GPU: 1})], 0),
     "a whole GPU takes a card": (
-        [kai_node("n", 2), gpu_pod("whole", {GPU: 1}, nodeName="n"), *many(kai_pod, 3, "0.5")],
+        [kai_node("n", 2), gpu_pod("whole", {GPU: 1}, nodeName="n"), *numbered(kai_pod, 3, "0.5")],
         2,
     ),
     "a reservation pod is not a second user": (
@@ -81,42 +81,45 @@ CASES = {
             kai_node("n", 2),
             kai_pod("r", "0.5", card="acme", nodeName="n"),
             gpu_pod("reservation", {GPU: 1}, labels={"runai-gpu-group": "acme"}, nodeName="n"),
-            *many(kai_pod, 4, "0.5"),
+            *numbered(kai_pod, 4, "0.5"),
         ],
         3,
     ),
-    "HAMi memory": ([hami_node("n", 2), *many(hami_pod, 3, mem=9000)], 2),
-    "HAMi percentage": ([hami_node("n", 1), *many(hami_pod, 3, mem_percentage=40)], 2),
-    "HAMi cores": ([hami_node("n", 1), *many(hami_pod, 4, mem=100, cores=30)], 3),
-    "HAMi split count": ([hami_node("n", 1, slots=2), *many(hami_pod, 3, mem=100)], 2),
+    "HAMi memory": ([hami_node("n", 2), *numbered(hami_pod, 3, mem=9000)], 2),
+    "HAMi percentage": ([hami_node("n", 1), *numbered(hami_pod, 3, mem_percentage=40)], 2),
+    "HAMi cores": ([hami_node("n", 1), *numbered(hami_pod, 4, mem=100, cores=30)], 3),
+    "HAMi split count": ([hami_node("n", 1, slots=2), *numbered(hami_pod, 3, mem=100)], 2),
     "HAMi distinct cards": ([hami_node("n", 1), hami_pod("p", cards=2, mem=100)], 0),
     "HAMi allocations": (
         [hami_node("n", 2), *(hami_pod(f"r{k}", k, mem=100) for k in range(2)), hami_pod("whole")],
         0,
     ),
     "Volcano skips an unhealthy card": (
-        [VOLCANO_NODE, *many(gpu_pod, 3, {VOLCANO.number: 1, VOLCANO.memory: 8000}, schedulerName="volcano")],
+        [
+            VOLCANO_NODE,
+            *numbered(gpu_pod, 3, {VOLCANO.number: 1, VOLCANO.memory: 8000}, schedulerName="volcano"),
+        ],
         2,
     ),
 }
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_shares_fit_card_by_card(case):
+def test_gpu_share_must_fit_on_one_card(case):
     objects, placed = CASES[case]
     solution = solve(objects)
     assert (len(solution.placed), solution.proven) == (placed, True)
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_anonymous_and_rewritten_inputs_place_as_many(case):
+def test_anonymised_or_rewritten_input_places_same_number_of_pods(case):
     objects, _ = CASES[case]
     renamed = list(anonymous(objects, Anonymiser()))
     assert "acme" not in str(renamed)
     rewritten = parse_snapshot([("file", snapshot_json(snapshot_of(objects)))], name="file")
-    assert [len(kubestow.greedy(s).placed) for s in (snapshot_of(renamed), rewritten)] == [
-        len(kubestow.greedy(snapshot_of(objects)).placed)
-    ] * 2
+    expected = len(kubestow.greedy(snapshot_of(objects)).placed)
+    for snapshot in (snapshot_of(renamed), rewritten):
+        assert len(kubestow.greedy(snapshot).placed) == expected
 
 
 def test_fit_counts_shares(tmp_path):
@@ -133,11 +136,11 @@ def test_drain_needs_a_card_for_each_replacement():
 
 
 @pytest.mark.slow
-def test_new_nodes_get_cards(tmp_path):
+def test_provisioned_nodes_get_shareable_cards(tmp_path):
     template = {"allocatable": {"cpu": 8, "pods": 110, GPU: 1}, "labels": {"nvidia.com/gpu.memory": "16000"}}
     groups = {"kind": "NodeGroups", "nodeGroups": [{"name": "gpu", "price": 1, "template": template}]}
     (tmp_path / "groups.yaml").write_text(yaml.safe_dump(groups), encoding="utf-8")
-    snapshot = snapshot_of([*HALF_USED, *many(kai_pod, 2, "0.7"), gpu_pod("whole", {GPU: 1})])
+    snapshot = snapshot_of([*HALF_USED, *numbered(kai_pod, 2, "0.7"), gpu_pod("whole", {GPU: 1})])
     assert kubestow.provision(snapshot, [str(tmp_path / "groups.yaml")], workers=1).answer.purchase.nodes == 3
 
 
@@ -150,6 +153,6 @@ def test_new_nodes_get_cards(tmp_path):
         gpu_node("n", {}, None, {HAMI.register: "a,b:"}),
     ],
 )
-def test_bad_annotation_is_named(item):
+def test_invalid_gpu_annotation_error_names_annotation(item):
     with pytest.raises(InputError, match=r"metadata\.annotations\["):
         snapshot_of([item])

@@ -68,7 +68,8 @@ def members(*references):
     return [pod(f"p{k}", **reference) for k, reference in enumerate(references)]
 
 
-# Two pods of 2 cpu fit, but not into one rack: a gang of two starts without a constraint only.
+# name -> (objects, the pods' reference to the group, whether the group starts)
+# Two pods of 2 CPUs fit the cluster but no single rack, so a gang of two starts only without a constraint.
 SPELLINGS = {
     "v1alpha1, a gang": ([v1alpha1_workload()], BY_WORKLOAD, True),
     "v1alpha1, the proposal's level": (
@@ -144,7 +145,7 @@ def test_every_group_spelling_schedules_equivalently(name):
         assert len(plan.placed()) == (2 if starts else 0)
 
 
-# name -> (objects, pods' references, the text of each pod left out)
+# name -> (objects, the pods' references, the message of each pending pod)
 PENDING = {
     "no PodGroup": ([], [BY_GROUP], 'waiting for pod\'s pod group "g" to appear in scheduling queue'),
     "no Workload": ([], [BY_WORKLOAD], 'waiting for pods\'s workload "w" to appear in scheduling queue'),
@@ -201,9 +202,8 @@ def test_pending_members_get_upstream_message(name):
     snapshot = replace(read(*objects, *members(*references)), kube_version=KubeVersion.V1_34)
     for plan in solve_both(snapshot, SolveOptions(workers=1)):
         assert not plan.placed()
-        assert {u.message for u in plan.unschedulable} - {"waiting for scheduling gates: [later]"} == {
-            message
-        }
+        messages = {item.message for item in plan.unschedulable}
+        assert messages - {"waiting for scheduling gates: [later]"} == {message}
 
 
 def test_members_of_two_priorities_start_in_1_36():
@@ -215,8 +215,8 @@ def test_members_of_two_priorities_start_in_1_36():
 
 @pytest.mark.parametrize("priority", [-5, 0, 5])
 def test_a_pod_group_without_a_priority_takes_that_of_its_pods(priority):
-    both = members(*[{**BY_GROUP, "priority": priority}] * 2)
-    for plan in solve_both(read(group("v1beta1", schedulingPolicy=GANG), *both), SolveOptions(workers=1)):
+    pods = members(*[{**BY_GROUP, "priority": priority}] * 2)
+    for plan in solve_both(read(group("v1beta1", schedulingPolicy=GANG), *pods), SolveOptions(workers=1)):
         assert len(plan.placed()) == 2
 
 
@@ -228,20 +228,20 @@ def in_workload(**template):
     return workload("v1alpha2", podGroupTemplates=[{"name": "g", "schedulingPolicy": GANG, **template}])
 
 
-WHOLE = {
+EVICTED_WHOLE = {
     "v1beta1's union": (
         group("v1beta1", schedulingPolicy=GANG, disruptionMode={"all": {}}),
         BY_GROUP,
     ),
-    "v1alpha2's word": (group("v1alpha2", schedulingPolicy=GANG, disruptionMode="PodGroup"), BY_GROUP),
+    "v1alpha2's string": (group("v1alpha2", schedulingPolicy=GANG, disruptionMode="PodGroup"), BY_GROUP),
     "v1alpha2 disruption mode in a Workload": (in_workload(disruptionMode="PodGroup"), BY_WORKLOAD),
 }
 
 
-@pytest.mark.parametrize("name", WHOLE)
+@pytest.mark.parametrize("name", EVICTED_WHOLE)
 def test_every_spelling_of_evicted_whole_is_honoured(name):
     """kube-scheduler evicts one of two members, which is inadmissible."""
-    rules, reference = WHOLE[name]
+    rules, reference = EVICTED_WHOLE[name]
     running = [pod(f"r{k}", **reference, nodeName=n) for k, n in enumerate("ab")]
     _, greedy = solve_both(read(rules, *running, URGENT), SolveOptions(workers=1))
     assert len(greedy.evictions) == 1

@@ -152,16 +152,16 @@ def paths(value, path=()):
             yield from paths(item, (*path, index))
 
 
-def replaced(whole, path, new):
+def replaced(document, path, new):
     """Return a copy with one part replaced."""
     if not path:
         return new
-    whole = copy.deepcopy(whole)
-    part = whole
+    document = copy.deepcopy(document)
+    part = document
     for step in path[:-1]:
         part = part[step]
     part[path[-1]] = new
-    return whole
+    return document
 
 
 PATHS = list(paths(OBJECTS))

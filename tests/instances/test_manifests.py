@@ -1,3 +1,5 @@
+"""Loading manifests from objects, files, folders and standard input."""
+
 import gzip
 import io
 import json
@@ -25,7 +27,7 @@ def node(name="n"):
     return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}}
 
 
-def listed(*items, kind="List", **fields):
+def list_of(*items, kind="List", **fields):
     return {"apiVersion": "v1", "kind": kind, "items": list(items), **fields}
 
 
@@ -44,19 +46,19 @@ def test_objects_keep_the_order_of_the_input():
     assert names(snapshot.nodes) == ["z", "y"]
 
 
-def test_lists_of_lists_are_unrolled():
-    snapshot = snapshot_of([listed(pod("a"), listed(node(), listed(), listed(pod("b"))))])
+def test_nested_lists_are_flattened():
+    snapshot = snapshot_of([list_of(pod("a"), list_of(node(), list_of(), list_of(pod("b"))))])
     assert names(snapshot.pods) == ["a", "b"]
     assert names(snapshot.nodes) == ["n"]
 
 
 def test_items_of_a_typed_list_take_kind_and_version_from_it():
     bare = {key: value for key, value in node().items() if key == "metadata"}
-    assert names(snapshot_of([listed(bare, kind="NodeList")]).nodes) == ["n"]
+    assert names(snapshot_of([list_of(bare, kind="NodeList")]).nodes) == ["n"]
 
 
 def test_a_list_without_items_is_empty():
-    assert snapshot_of([{"apiVersion": "v1", "kind": "List"}, listed() | {"items": None}]).pods == ()
+    assert snapshot_of([{"apiVersion": "v1", "kind": "List"}, list_of() | {"items": None}]).pods == ()
 
 
 def test_a_kind_that_merely_ends_in_list_is_an_unknown_kind():
@@ -128,7 +130,7 @@ def test_generate_name_gives_unique_repeatable_names():
     assert names == [item.name for item in snapshot_of([nameless, nameless, pod("web")]).pods]
 
 
-def test_a_generated_name_keeps_room_for_its_suffix():
+def test_long_generate_name_is_truncated_to_63_characters():
     nameless = {
         "apiVersion": "v1",
         "kind": "Pod",
@@ -286,7 +288,7 @@ def write(path, *objects):
 def test_folders_are_read_recursively_in_sorted_order(tmp_path):
     write(tmp_path / "b.yaml", pod("b"))
     write(tmp_path / "a" / "z.yml", pod("z"))
-    (tmp_path / "a" / "list.json").write_text(json.dumps(listed(node(), pod("j"))))
+    (tmp_path / "a" / "list.json").write_text(json.dumps(list_of(node(), pod("j"))))
     (tmp_path / "c.yaml.gz").write_bytes(gzip.compress(yaml.safe_dump(pod("c")).encode()))
     (tmp_path / "README.md").write_text("no manifest: {")
     (tmp_path / ".hidden.yaml").write_text("no manifest: {")
@@ -296,7 +298,7 @@ def test_folders_are_read_recursively_in_sorted_order(tmp_path):
     assert snapshot.name == str(tmp_path)
 
 
-def test_a_file_is_read_whatever_it_is_called(tmp_path):
+def test_file_is_read_regardless_of_extension(tmp_path):
     path = tmp_path / "dump.txt"
     write(path, pod())
     assert names(load_snapshot([str(path)]).pods) == ["p"]
@@ -312,7 +314,7 @@ def test_several_paths_are_one_input(tmp_path):
     assert snapshot.name == f"{paths[0]} {paths[1]}"
 
 
-def test_standard_input_is_read_packed_or_not(monkeypatch):
+def test_standard_input_is_read_with_or_without_gzip(monkeypatch):
     for content in (json.dumps(pod()).encode(), gzip.compress(json.dumps(pod()).encode())):
         monkeypatch.setattr("sys.stdin", SimpleNamespace(buffer=io.BytesIO(content)))
         snapshot = load_snapshot(["-"])
@@ -320,12 +322,12 @@ def test_standard_input_is_read_packed_or_not(monkeypatch):
         assert snapshot.name == "-"
 
 
-def test_a_path_that_does_not_exist_is_named(tmp_path):
+def test_missing_path_error_names_path(tmp_path):
     with pytest.raises(InputError, match=r"missing.yaml: no such file or folder"):
         load_snapshot([tmp_path / "missing.yaml"])
 
 
-def test_a_folder_without_manifests_is_named(tmp_path):
+def test_folder_without_manifests_raises(tmp_path):
     with pytest.raises(InputError, match="the folder holds no"):
         load_snapshot([tmp_path])
 
@@ -337,7 +339,7 @@ def test_error_in_folder_names_its_file(tmp_path):
         load_snapshot([tmp_path])
 
 
-def test_deep_nesting_is_an_error_and_no_crash():
+def test_deeply_nested_object_raises_input_error():
     deep = json.dumps(pod() | {"status": {"x": "here"}}).replace('"here"', "[" * 990 + "]" * 990)
     with pytest.raises(InputError, match=r"^f.json: document 1: is nested too deeply$"):
         read(deep, "f.json")

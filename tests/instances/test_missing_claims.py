@@ -54,7 +54,7 @@ def claim_names(snapshot):
 
 
 @pytest.mark.parametrize("spec", GENERATED.values(), ids=GENERATED)
-def test_plain_pod_with_a_claim_template_is_placed_with_expand(spec):
+def test_standalone_pod_with_claim_template_is_placed_with_expand(spec):
     snapshot = load(pod(**spec))
     assert placed(snapshot) == 1
     assert not snapshot.notes

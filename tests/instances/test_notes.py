@@ -18,41 +18,41 @@ from kubestow.models.kubernetes.kinds import KINDS, find_kind
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.kubernetes.upstream_fields import UNREAD_FIELDS
 
-DATA = DATA
 
-
-def make(kind, name, spec=None, **top):
+def manifest_of(kind, name, spec=None, **top):
     version = KINDS[kind].model_fields["api_version"].default
     manifest = {"apiVersion": version, "kind": kind, "metadata": {"name": name}, **top}
     return manifest if spec is None else {**manifest, "spec": spec}
 
 
 def pod(name="p", owner=None, status=None, **spec):
-    manifest = make("Pod", name, {"containers": [{"name": "c", "image": "i"}], **spec}, status=status or {})
+    manifest = manifest_of(
+        "Pod", name, {"containers": [{"name": "c", "image": "i"}], **spec}, status=status or {}
+    )
     if owner is not None:
         manifest["metadata"]["ownerReferences"] = [{"kind": owner, "name": "w", "controller": True}]
     return manifest
 
 
-def of_claim(**more):
+def pod_with_volume_claim(**more):
     return pod(volumes=[{"name": "v", "persistentVolumeClaim": {"claimName": "data"}}], **more)
 
 
 def claim(**spec):
     defaults = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
-    return make("PersistentVolumeClaim", "data", {**defaults, **spec})
+    return manifest_of("PersistentVolumeClaim", "data", {**defaults, **spec})
 
 
-def of_devices(**entry):
+def pod_with_devices(**entry):
     return pod(resourceClaims=[{"name": "g", **entry}])
 
 
-def other_namespaces(selector, kind="podAffinity"):
+def pod_with_namespace_selector(selector, kind="podAffinity"):
     term = {"topologyKey": "zone", "labelSelector": {}, "namespaceSelector": selector}
     return pod(affinity={kind: {"requiredDuringSchedulingIgnoredDuringExecution": [term]}})
 
 
-VOLUME = make(
+VOLUME = manifest_of(
     "PersistentVolume",
     "pv",
     {
@@ -62,49 +62,64 @@ VOLUME = make(
     },
 )
 REQUESTS = {"devices": {"requests": [{"name": "r", "exactly": {"deviceClassName": "gpu"}}]}}
-DEVICES = make("ResourceClaim", "gpus", REQUESTS)
-TEMPLATE = make("ResourceClaimTemplate", "gpus", {"spec": REQUESTS})
+DEVICES = manifest_of("ResourceClaim", "gpus", REQUESTS)
+TEMPLATE = manifest_of("ResourceClaimTemplate", "gpus", {"spec": REQUESTS})
 RESULT = {"request": "r", "driver": "d", "pool": "p", "device": "0"}
-ALLOCATED = make("ResourceClaim", "gpus", REQUESTS, status={"allocation": {"devices": {"results": [RESULT]}}})
-MADE = {"resourceClaimStatuses": [{"name": "g", "resourceClaimName": "gpus"}]}
+ALLOCATED = manifest_of(
+    "ResourceClaim", "gpus", REQUESTS, status={"allocation": {"devices": {"results": [RESULT]}}}
+)
+GENERATED_CLAIM_STATUS = {"resourceClaimStatuses": [{"name": "g", "resourceClaimName": "gpus"}]}
 SELECTOR = {"matchLabels": {"team": "a"}}
 
 MISSING = [
     ("pod without dependencies", [pod()], []),
-    ("claim of pending pod", [of_claim()], ["PersistentVolumeClaim"]),
-    ("claim of running pod", [of_claim(nodeName="n")], ["PersistentVolumeClaim"]),
-    ("claim of finished pod", [of_claim(status={"phase": "Succeeded"})], []),
-    ("input has only another claim", [of_claim(), claim() | {"metadata": {"name": "x"}}], []),
-    ("the volume of a bound claim", [of_claim(), claim(volumeName="pv")], ["PersistentVolume"]),
-    ("StorageClass of unbound claim", [of_claim(), claim(storageClassName="fast")], ["StorageClass"]),
-    ("a claim without a class", [of_claim(), claim(storageClassName="")], []),
+    ("claim of pending pod", [pod_with_volume_claim()], ["PersistentVolumeClaim"]),
+    ("claim of running pod", [pod_with_volume_claim(nodeName="n")], ["PersistentVolumeClaim"]),
+    ("claim of finished pod", [pod_with_volume_claim(status={"phase": "Succeeded"})], []),
+    ("input has only another claim", [pod_with_volume_claim(), claim() | {"metadata": {"name": "x"}}], []),
+    ("the volume of a bound claim", [pod_with_volume_claim(), claim(volumeName="pv")], ["PersistentVolume"]),
+    (
+        "StorageClass of unbound claim",
+        [pod_with_volume_claim(), claim(storageClassName="fast")],
+        ["StorageClass"],
+    ),
+    ("a claim without a class", [pod_with_volume_claim(), claim(storageClassName="")], []),
     ("a claim that no pod uses", [pod(), claim(storageClassName="fast")], []),
-    ("CSI volume of pending pod", [of_claim(), claim(volumeName="pv"), VOLUME], ["CSINode"]),
-    ("CSI volume of bound pod", [of_claim(nodeName="n"), claim(volumeName="pv"), VOLUME], []),
+    ("CSI volume of pending pod", [pod_with_volume_claim(), claim(volumeName="pv"), VOLUME], ["CSINode"]),
+    ("CSI volume of bound pod", [pod_with_volume_claim(nodeName="n"), claim(volumeName="pv"), VOLUME], []),
     ("an inline volume", [pod(volumes=[{"name": "v", "csi": {"driver": "d"}}])], ["CSINode"]),
-    ("a ResourceClaim", [of_devices(resourceClaimName="gpus")], ["ResourceClaim"]),
+    ("a ResourceClaim", [pod_with_devices(resourceClaimName="gpus")], ["ResourceClaim"]),
     (
         "the devices of a claim",
-        [of_devices(resourceClaimName="gpus"), DEVICES],
+        [pod_with_devices(resourceClaimName="gpus"), DEVICES],
         ["DeviceClass", "ResourceSlice"],
     ),
-    ("allocated ResourceClaim", [of_devices(resourceClaimName="gpus"), ALLOCATED], []),
-    ("a template", [of_devices(resourceClaimTemplateName="gpus")], ["ResourceClaimTemplate"]),
+    ("allocated ResourceClaim", [pod_with_devices(resourceClaimName="gpus"), ALLOCATED], []),
+    ("a template", [pod_with_devices(resourceClaimTemplateName="gpus")], ["ResourceClaimTemplate"]),
     (
         "the devices of a template",
-        [of_devices(resourceClaimTemplateName="gpus"), TEMPLATE],
+        [pod_with_devices(resourceClaimTemplateName="gpus"), TEMPLATE],
         ["DeviceClass", "ResourceSlice"],
     ),
     (
         "claim generated from template",
-        [pod(resourceClaims=[{"name": "g", "resourceClaimTemplateName": "gpus"}], status=MADE)],
+        [
+            pod(
+                resourceClaims=[{"name": "g", "resourceClaimTemplateName": "gpus"}],
+                status=GENERATED_CLAIM_STATUS,
+            )
+        ],
         ["ResourceClaim"],
     ),
     ("a pod group", [pod(schedulingGroup={"podGroupName": "g"})], ["PodGroup"]),
     ("a Workload", [pod(workloadRef={"name": "w", "podGroup": "g"})], ["Workload"]),
-    ("affinity with namespaceSelector", [other_namespaces(SELECTOR)], ["Namespace"]),
-    ("anti-affinity with namespaceSelector", [other_namespaces(SELECTOR, "podAntiAffinity")], ["Namespace"]),
-    ("empty namespaceSelector", [other_namespaces({})], []),
+    ("affinity with namespaceSelector", [pod_with_namespace_selector(SELECTOR)], ["Namespace"]),
+    (
+        "anti-affinity with namespaceSelector",
+        [pod_with_namespace_selector(SELECTOR, "podAntiAffinity")],
+        ["Namespace"],
+    ),
+    ("empty namespaceSelector", [pod_with_namespace_selector({})], []),
     ("owner of pending pod", [pod(owner="ReplicaSet")], ["ReplicaSet"]),
     ("owner of running pod", [pod(owner="ReplicaSet", nodeName="n")], []),
     ("owner kind that default spreading ignores", [pod(owner="Job")], []),
@@ -133,7 +148,7 @@ def test_kinds_supplied_later_are_not_noted(objects, missing):
     assert missing_kinds(snapshot_of(objects), missing) == []
 
 
-PART = make(
+CHILD_GROUP = manifest_of(
     "PodGroup",
     "g",
     {
@@ -143,7 +158,7 @@ PART = make(
     },
     apiVersion="scheduling.k8s.io/v1alpha3",
 )
-TREE = make(
+PARENT_GROUP = manifest_of(
     "CompositePodGroup",
     "tree",
     {
@@ -154,13 +169,13 @@ TREE = make(
 )
 MEMBER = pod(schedulingGroup={"podGroupName": "g"})
 PARENTS = [
-    ("the parent of a pod's group", [MEMBER, PART], "1.37", FeatureGates(), ["CompositePodGroup"]),
-    ("parent exists", [MEMBER, PART, TREE], "1.37", FeatureGates(), []),
-    ("the parent of a group without pods", [pod(), PART], "1.37", FeatureGates(), []),
-    ("release without CompositePodGroup", [MEMBER, PART], "1.36", FeatureGates(), []),
+    ("the parent of a pod's group", [MEMBER, CHILD_GROUP], "1.37", FeatureGates(), ["CompositePodGroup"]),
+    ("parent exists", [MEMBER, CHILD_GROUP, PARENT_GROUP], "1.37", FeatureGates(), []),
+    ("the parent of a group without pods", [pod(), CHILD_GROUP], "1.37", FeatureGates(), []),
+    ("release without CompositePodGroup", [MEMBER, CHILD_GROUP], "1.36", FeatureGates(), []),
     (
         "CompositePodGroup gate disabled",
-        [MEMBER, PART],
+        [MEMBER, CHILD_GROUP],
         "1.37",
         FeatureGates(frozenset({"CompositePodGroup"})),
         [],
@@ -178,8 +193,8 @@ def test_missing_parent_group_is_noted_if_release_supports_it(objects, release, 
     assert all("compositepodgroups.scheduling.k8s.io" in line for line in lines)
 
 
-def test_a_note_counts_pods():
-    pods = [of_claim(), of_claim()]
+def test_missing_kind_note_counts_affected_pods():
+    pods = [pod_with_volume_claim(), pod_with_volume_claim()]
     pods[1]["metadata"] = {"name": "q"}
     (line,) = missing_kinds(snapshot_of(pods))
     assert line.startswith(
@@ -207,10 +222,10 @@ UNKNOWN = [
         "labelSelector",
     ),
     ("in a pod", pod(toleration=[]), "spec.toleration", "tolerations"),
-    ("at the top level", make("Node", "n", sepc={}), "sepc", "spec"),
+    ("at the top level", manifest_of("Node", "n", sepc={}), "sepc", "spec"),
     (
         "in metadata",
-        make("Node", "n") | {"metadata": {"name": "n", "lables": {}}},
+        manifest_of("Node", "n") | {"metadata": {"name": "n", "lables": {}}},
         "metadata.lables",
         "labels",
     ),
@@ -222,25 +237,25 @@ UNKNOWN = [
     ),
     (
         "in a pod template",
-        make("Deployment", "d", {"template": {"spec": {"containers": [], "nodeSelecter": {}}}}),
+        manifest_of("Deployment", "d", {"template": {"spec": {"containers": [], "nodeSelecter": {}}}}),
         "spec.template.spec.nodeSelecter",
         "nodeSelector",
     ),
     (
         "in a budget",
-        make("PodDisruptionBudget", "b", {"minAvailible": 1}),
+        manifest_of("PodDisruptionBudget", "b", {"minAvailible": 1}),
         "spec.minAvailible",
         "minAvailable",
     ),
     (
         "in a group's policy",
-        make("PodGroup", "g", {"schedulingPolicy": {"gang": {"minCount": 2, "minimumCount": 2}}}),
+        manifest_of("PodGroup", "g", {"schedulingPolicy": {"gang": {"minCount": 2, "minimumCount": 2}}}),
         "spec.schedulingPolicy.gang.minimumCount",
         "minCount",
     ),
     (
         "in a map value",
-        make(
+        manifest_of(
             "ResourceSlice",
             "s",
             {"devices": [{"name": "d", "capacity": {"m": {"value": "1", "valeu": "2"}}}]},
@@ -250,7 +265,7 @@ UNKNOWN = [
     ),
     (
         "in a device of an earlier version",
-        make("ResourceSlice", "s", {"devices": [{"name": "d", "basic": {"attribute": {}}}]}),
+        manifest_of("ResourceSlice", "s", {"devices": [{"name": "d", "basic": {"attribute": {}}}]}),
         "spec.devices[0].basic.attribute",
         "attributes",
     ),
@@ -278,21 +293,21 @@ KNOWN = [
     ),
     (
         "labels and annotations",
-        make("Node", "n") | {"metadata": {"labels": {"a": "b"}, "managedFields": [{}]}},
+        manifest_of("Node", "n") | {"metadata": {"labels": {"a": "b"}, "managedFields": [{}]}},
     ),
     (
         "arguments of plugins",
-        make("KubeSchedulerConfiguration", "c", profiles=[{"pluginConfig": [{"args": {"x": 1}}]}]),
+        manifest_of("KubeSchedulerConfiguration", "c", profiles=[{"pluginConfig": [{"args": {"x": 1}}]}]),
     ),
     (
         "a request of an earlier version",
-        make(
+        manifest_of(
             "ResourceClaim",
             "c",
             {"devices": {"requests": [{"name": "r", "deviceClassName": "g", "count": 1}]}},
         ),
     ),
-    ("spec is not a map", make("Pod", "p", [1])),
+    ("spec is not a map", manifest_of("Pod", "p", [1])),
     ("list items are not maps", pod(containers=[1, None, [{"x": 1}]])),
 ]
 
@@ -340,9 +355,12 @@ def test_unknown_field_notes_are_limited():
 
 
 def test_a_required_field_that_is_misspelt_is_named_in_the_error():
-    wrong = {"toplogyKey": "zone", **{name: value for name, value in SPREAD.items() if name != "topologyKey"}}
+    misspelt = {
+        "toplogyKey": "zone",
+        **{name: value for name, value in SPREAD.items() if name != "topologyKey"},
+    }
     with pytest.raises(InputError) as caught:
-        snapshot_of([pod(topologySpreadConstraints=[SPREAD, wrong])])
+        snapshot_of([pod(topologySpreadConstraints=[SPREAD, misspelt])])
     assert str(caught.value).endswith(
         "spec.topologySpreadConstraints[1].topologyKey: required; found the unknown field toplogyKey"
     )

@@ -73,7 +73,7 @@ def test_unsubmitted_workload_gets_its_pods(objects, pods):
     assert (len(snapshot.pods), snapshot.ignored) == (pods, {})
 
 
-def test_units_start_whole():
+def test_workload_unit_starts_all_or_nothing():
     assert len(solve([*nodes(a1x=5), leader_worker_set()]).plan.placed()) == 3
     assert not solve([*nodes(a1x=2), RENDER, RENDER_KIND]).plan.placed()
 
@@ -102,7 +102,7 @@ def test_restart_policy_decides_whether_a_unit_restarts_together(fields, togethe
         (leader_worker_set(replicas=10**9), "the limit is"),
     ],
 )
-def test_bad_field_is_named(item, message):
+def test_invalid_workload_field_error_names_field(item, message):
     with pytest.raises(InputError, match=message):
         snapshot_of([item])
 

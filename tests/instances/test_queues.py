@@ -26,8 +26,8 @@ from kubestow.models.inputs.purchases import MILLION
 from kubestow.models.quota_tree import QuotaUsage
 from kubestow.planners.diagnosis.why.question import why
 
-ROOMY = [*nodes(a1x=20, a1y=20), ANY_FLAVOR]
-LOWER, RECLAIM = {"withinClusterQueue": "LowerPriority"}, {"reclaimWithinCohort": "Any"}
+LARGE_CLUSTER = [*nodes(a1x=20, a1y=20), ANY_FLAVOR]
+PREEMPT_LOWER, RECLAIM = {"withinClusterQueue": "LowerPriority"}, {"reclaimWithinCohort": "Any"}
 
 
 def jobs_of(keys):
@@ -94,7 +94,7 @@ CASES = {
     "victim is evicted whole, wherever the preemptor goes": (
         [
             *nodes(b1x=30),
-            *cluster_queue("p", 25, preemption=LOWER),
+            *cluster_queue("p", 25, preemption=PREEMPT_LOWER),
             *kueue_job("old", "p", on=["a1x", "a1y"]),
             *kueue_job("new", "p", cpu=24, priority=5),
         ],
@@ -182,14 +182,14 @@ CASES = {
 @pytest.mark.parametrize("case", CASES)
 def test_queues_decide_admissions_and_evictions(case):
     objects, started, evicted = CASES[case]
-    solution = solve([*ROOMY, *objects])
+    solution = solve([*LARGE_CLUSTER, *objects])
     assert (jobs_of(solution.placed), jobs_of(solution.evicted), solution.proven) == (started, evicted, True)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
 def test_anonymous_and_rewritten_inputs_have_the_same_tiers(case):
-    objects = [*ROOMY, *CASES[case][0]]
+    objects = [*LARGE_CLUSTER, *CASES[case][0]]
     rewritten = parse_snapshot([("file", snapshot_json(snapshot_of(objects)))], name="file")
     tiers = solve(objects).plan.tiers
     assert solve(list(anonymous(objects, Anonymiser()))).plan.tiers == tiers
@@ -206,11 +206,16 @@ def test_anonymous_and_rewritten_inputs_have_the_same_tiers(case):
     ],
 )
 def test_explain_says_why_a_workload_is_never_admitted(spec, reason):
-    snapshot = snapshot_of([*ROOMY, *cluster_queue("p", 4, **spec), *kueue_job("new", "p")])
+    snapshot = snapshot_of([*LARGE_CLUSTER, *cluster_queue("p", 4, **spec), *kueue_job("new", "p")])
     assert reason in kubestow.explain(snapshot, "new-0").document["message"]
 
 
-OVER_QUOTA = [*ROOMY, *cluster_queue("p", 3), *kueue_job("old", "p", on=["a1x"]), *kueue_job("new", "p", 3)]
+OVER_QUOTA = [
+    *LARGE_CLUSTER,
+    *cluster_queue("p", 3),
+    *kueue_job("old", "p", on=["a1x"]),
+    *kueue_job("new", "p", 3),
+]
 
 
 def test_explain_names_the_quota_and_quotes_the_status():
@@ -232,17 +237,17 @@ def test_why_names_the_quota_and_check_confirms_it():
     "objects,pod,patch",
     [
         (OVER_QUOTA, "new-0", '"nominalQuota":"4"'),
-        ([*ROOMY, kai_queue("p", 2), *kai_job("new", "p", 3)], "new-0", '"limit":3000'),
-        ([*ROOMY, volcano_queue("p", 2), volcano_job("new", "p", 3)], "new-t-0", '"cpu":"3"'),
+        ([*LARGE_CLUSTER, kai_queue("p", 2), *kai_job("new", "p", 3)], "new-0", '"limit":3000'),
+        ([*LARGE_CLUSTER, volcano_queue("p", 2), volcano_job("new", "p", 3)], "new-t-0", '"cpu":"3"'),
     ],
 )
 @pytest.mark.slow
 def test_suggest_raises_the_quota_and_what_if_agrees(objects, pod, patch, tmp_path):
     snapshot = snapshot_of(objects)
     suggestions = kubestow.suggest(snapshot, pod, workers=1).answer.answers[0].suggestions
-    [raising] = [item for item in suggestions if item.steps[0].kind == "quota"]
-    assert patch in raising.kubectl[0]
-    (tmp_path / "changes.json").write_text(json.dumps(raising.changes), encoding="utf-8")
+    [quota_suggestion] = [item for item in suggestions if item.steps[0].kind == "quota"]
+    assert patch in quota_suggestion.kubectl[0]
+    (tmp_path / "changes.json").write_text(json.dumps(quota_suggestion.changes), encoding="utf-8")
     [scenario] = kubestow.what_if(snapshot, tmp_path / "changes.json", workers=1).answer.scenarios
     assert len(scenario.after.optimal.placed()) == 3
 
@@ -254,16 +259,18 @@ def test_check_ignores_quotas_if_the_result_did():
     assert not kubestow.check(result | {"notes": []}, snapshot).holds
 
 
-def test_job_is_found_by_its_name():
+def test_explain_finds_queued_job_by_name():
     meta = {"labels": {KUEUE + "queue-name": "p"}}
     job = obj("batch/v1", "Job", "batch", meta, suspend=True, template=template())
-    snapshot = snapshot_of([*ROOMY, *cluster_queue("p", 0), job, *kueue_job("bare", "p", 2)])
+    snapshot = snapshot_of([*LARGE_CLUSTER, *cluster_queue("p", 0), job, *kueue_job("bare", "p", 2)])
     assert kubestow.explain(snapshot, "batch").document["pod"] == "default/batch-0"
     assert kubestow.explain(snapshot, "default/bare").document["pod"] == "default/bare-0"
 
 
 def test_why_names_the_stopped_queue_of_a_gang():
-    snapshot = snapshot_of([*ROOMY, *cluster_queue("p", 9, stopPolicy="Hold"), *kueue_job("new", "p", 3)])
+    snapshot = snapshot_of(
+        [*LARGE_CLUSTER, *cluster_queue("p", 9, stopPolicy="Hold"), *kueue_job("new", "p", 3)]
+    )
     answer = kubestow.why(snapshot, "new", workers=1)
     [rule] = answer.document["core"]
     assert rule["text"].endswith("ClusterQueue p has the stopPolicy Hold")
@@ -305,9 +312,8 @@ def test_suggest_keeps_flavors_and_patches_no_translated_group(flavors):
 
 
 def test_quotas_can_be_ignored():
-    assert (
-        len(kubestow.solve(kubestow.Cluster(snapshot_of(OVER_QUOTA)).without_quotas(), workers=1).placed) == 3
-    )
+    cluster = kubestow.Cluster(snapshot_of(OVER_QUOTA)).without_quotas()
+    assert len(kubestow.solve(cluster, workers=1).placed) == 3
 
 
 @pytest.mark.slow
@@ -335,23 +341,26 @@ def test_admitted_workload_keeps_its_assigned_nodes():
 
 
 @pytest.mark.parametrize("quota,placed", [(3, 2), (2, 0)])
-def test_elastic_workload_pays_only_for_its_growth(quota, placed):
-    marks = {KUEUE + "workload-slice-name": "old"}
+def test_elastic_workload_needs_quota_only_for_added_pods(quota, placed):
+    annotations = {KUEUE + "workload-slice-name": "old"}
     first, running = kueue_job("old", "p", on=["a1x"])
     [second] = kueue_job("grown", "p", 3, created=1)
     for item in (first, second):
-        item["metadata"]["annotations"] = marks
+        item["metadata"]["annotations"] = annotations
     gates = [{"name": KUEUE + "elastic-job"}]
     added = [
         cpu_pod(f"old-{k}", annotations={KUEUE + "workload": "old"}, schedulingGates=gates) for k in (1, 2)
     ]
-    assert len(solve([*ROOMY, *cluster_queue("p", quota), first, second, running, *added]).placed) == placed
+    assert (
+        len(solve([*LARGE_CLUSTER, *cluster_queue("p", quota), first, second, running, *added]).placed)
+        == placed
+    )
 
 
 def test_multi_kueue_job_has_no_pods_here():
     meta = {"labels": {KUEUE + "queue-name": "p"}}
     job = obj("batch/v1", "Job", "far", meta, managedBy=KUEUE + "multikueue", template=template())
-    assert not snapshot_of([*ROOMY, *cluster_queue("p", 4), job], expand=True).pods
+    assert not snapshot_of([*LARGE_CLUSTER, *cluster_queue("p", 4), job], expand=True).pods
 
 
 @pytest.mark.parametrize(
@@ -386,7 +395,7 @@ def test_kai_snapshot_is_read():
 
 def test_suggest_raises_a_quota_no_further_than_needed():
     jobs = [*kueue_job("kept", "p", 4), *kueue_job("new", "p", 5), *kueue_job("large", "p", cpu=19)]
-    snapshot = snapshot_of([*ROOMY, *cluster_queue("p", 4), *jobs])
+    snapshot = snapshot_of([*LARGE_CLUSTER, *cluster_queue("p", 4), *jobs])
     [best, *_] = kubestow.suggest(snapshot, "new", workers=1).answer.answers[0].suggestions
     assert [step.text for step in best.steps] == ["raise the quota: cpu (any) in ClusterQueue p by 5"]
 
@@ -394,8 +403,8 @@ def test_suggest_raises_a_quota_no_further_than_needed():
 def test_fit_names_the_quota_that_limits_it():
     [quota] = kubestow.fit(snapshot_of(OVER_QUOTA), "old-0", workers=1).fit.quotas
     assert "cpu (any) in ClusterQueue p" in quota
-    roomy = snapshot_of([*nodes(a1x=3), ANY_FLAVOR, *cluster_queue("p", 9), *kueue_job("new", "p")])
-    assert not kubestow.fit(roomy, "new-0", workers=1).fit.quotas
+    ample_quota = snapshot_of([*nodes(a1x=3), ANY_FLAVOR, *cluster_queue("p", 9), *kueue_job("new", "p")])
+    assert not kubestow.fit(ample_quota, "new-0", workers=1).fit.quotas
 
 
 def blocking_rules(objects):
@@ -406,7 +415,7 @@ def blocking_rules(objects):
 
 def test_why_names_the_lending_limit_of_another_queue():
     rules = blocking_rules(
-        [*ROOMY, *in_cohort("p", 2), *in_cohort("q", 8, None, 1), *kueue_job("new", "p", 5)]
+        [*LARGE_CLUSTER, *in_cohort("p", 2), *in_cohort("q", 8, None, 1), *kueue_job("new", "p", 5)]
     )
     assert rules["ClusterQueue q"] == "lending limit of 1 cpu (any), which keeps 7 idle"
 
@@ -446,7 +455,7 @@ def test_queues_that_kueue_rejects_are_rejected(objects, message):
 def test_preferring_preemption_to_another_flavor_is_a_condition():
     objects = [item for pool in "ab" for item in nodes({"pool": pool}, **{f"{pool}1x": 9})]
     objects += [kueue("ResourceFlavor", pool, nodeLabels={"pool": pool}) for pool in ("a", "b")]
-    spec = {"preemption": LOWER, "flavorFungibility": {"whenCanPreempt": "MayStopSearch"}}
+    spec = {"preemption": PREEMPT_LOWER, "flavorFungibility": {"whenCanPreempt": "MayStopSearch"}}
     objects += cluster_queue("p", groups=resource_groups(a=(2,), b=(2,)), **spec)
     old = pods("old", 2, {KUEUE + "queue-name": "p"}, nodeName="a1x")
     plan = solve([*objects, *old, *kueue_job("new", "p", priority=5)]).plan
@@ -471,15 +480,15 @@ def test_assumed_price_counts_cards_and_not_their_slots():
     assert offer.price == (3 + 2) * MILLION
 
 
-def test_borrowing_beside_a_waiting_lender_is_conditional():
+def test_borrowing_from_queue_with_pending_job_is_conditional():
     jobs = [*kueue_job("old", "p", on=["a1x"]), *kueue_job("big", "p", cpu=2), *kueue_job("guest", "q")]
-    plan = solve([*ROOMY, *in_cohort("p", 2), *in_cohort("q", 0), *jobs]).plan
+    plan = solve([*LARGE_CLUSTER, *in_cohort("p", 2), *in_cohort("q", 0), *jobs]).plan
     assert [item.pods for item in plan.conditions if "keeps free" in item.cause] == [("default/guest-0",)]
 
 
-def test_a_queue_keeps_no_quota_free_against_itself():
+def test_queues_own_pending_job_adds_no_condition():
     jobs = [*kueue_job("old", "p", on=["a1x"]), *kueue_job("big", "p", cpu=2), *kueue_job("own", "p", cpu=1)]
-    snapshot = snapshot_of([*ROOMY, *in_cohort("p", 2), *in_cohort("q", 0), *jobs])
+    snapshot = snapshot_of([*LARGE_CLUSTER, *in_cohort("p", 2), *in_cohort("q", 0), *jobs])
     assert conditions_on(snapshot, placed=True) == ()
 
 

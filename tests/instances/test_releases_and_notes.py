@@ -23,7 +23,7 @@ def greedy(objects, version):
     return kubestow.greedy(replace(snapshot_of(objects), kube_version=KubeVersion(version)))
 
 
-def saved(objects):
+def anonymised(objects):
     return list(anonymous(without_secrets(objects), Anonymiser()))
 
 
@@ -50,7 +50,7 @@ def test_the_release_is_detected_unless_chosen(tmp_path, server, kubelets, expec
     for node, version in zip(objects, kubelets, strict=True):
         node["status"]["nodeInfo"] = {"kubeletVersion": version}
     objects.append(SnapshotInfo.raw(datetime(2026, 1, 1, tzinfo=UTC), (), server))
-    (file := tmp_path / "cluster.json").write_text(json.dumps(saved(objects)))
+    (file := tmp_path / "cluster.json").write_text(json.dumps(anonymised(objects)))
     detected, chosen = kubestow.load(file), kubestow.load(file, kube_version="1.37")
     assert detected.snapshot.kube_version == expected
     assert note in "".join(detected.notes)
@@ -65,9 +65,9 @@ def test_oversized_pod_preemption_message_depends_on_release(version, text):
 def test_rack_gangs_preempt_from_1_37():
     gang = workload(pod_set(2, required=RACK) | {"template": template(priority=9)})
     objects = [*nodes(a1x=1, a2x=2), *pods("low", 1, nodeName="a2x"), gang]
-    off = configuration(podGroupPostFilter={"disabled": [{"name": "*"}]})
+    no_group_preemption = configuration(podGroupPostFilter={"disabled": [{"name": "*"}]})
     assert greedy(objects, "1.37").evicted == ("default/low-0",)
-    assert greedy(objects, "1.36").evicted == greedy([*objects, off], "1.37").evicted == ()
+    assert greedy(objects, "1.36").evicted == greedy([*objects, no_group_preemption], "1.37").evicted == ()
 
 
 def test_a_profile_may_name_group_plugins():
@@ -91,15 +91,15 @@ def test_swapped_container_resizes_count_by_release(version, placed):
 
 
 @pytest.mark.parametrize(
-    "version, held, action",
+    "version, cell, action",
     [("1.34", "2 cpu", Action.UPDATE), ("1.36", "4 cpu", Action.UPDATE_POD_SCALE_DOWN)],
 )
-def test_events_and_tables_follow_the_pod_level_resize_gate(version, held, action):
+def test_events_and_tables_follow_the_pod_level_resize_gate(version, cell, action):
     [raw] = pods("p", 1, nodeName="a1x", resources=cpu(2))
     old, new = (snapshot_of([raw | {"status": {"resources": cpu(n)}}]).pods[0] for n in (4, 2))
     gates = FeatureGates().known_to(KubeVersion(version))
     assert [event.action for event in pod_events(old, new, gates)] == [action]
-    assert View(pods={old.key: old}, wide=True, gates=gates).pod_cells(old.key)[2] == held
+    assert View(pods={old.key: old}, wide=True, gates=gates).pod_cells(old.key)[2] == cell
 
 
 @pytest.mark.parametrize("static", [True, False])
@@ -137,7 +137,7 @@ def test_bind_mount_options_need_a_declared_feature():
     objects = [*nodes(a1x=1, a1y=1), *pods("p", 1)]
     objects[1]["status"]["declaredFeatures"] = ["VolumeBindMountOptions"]
     objects[2]["spec"]["containers"][0]["volumeMounts"] = [{"name": "v", "bindMountOptions": ["noexec"]}]
-    assert list(greedy(saved(objects), "1.37").placed.values()) == ["node-002"]
+    assert list(greedy(anonymised(objects), "1.37").placed.values()) == ["node-002"]
 
 
 @pytest.mark.parametrize(
@@ -150,11 +150,11 @@ def test_bind_mount_options_need_a_declared_feature():
     ],
 )
 def test_unmodelled_input_is_noted_even_after_anonymising(objects, note):
-    for variant in (objects, saved(objects)):
+    for variant in (objects, anonymised(objects)):
         assert any(line.endswith(note) for line in solve([*nodes(a1x=2), *variant]).notes)
 
 
-def test_a_scheduler_is_mapped_to_a_profile(tmp_path):
+def test_scheduler_name_can_be_mapped_to_profile(tmp_path):
     (file := tmp_path / "cluster.json").write_text(
         json.dumps([*nodes(a1x=2), *pods("p", 2, schedulerName="other")])
     )

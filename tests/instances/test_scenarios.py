@@ -5,7 +5,7 @@ import pytest
 from kubestow.instances.scenarios.loader import load_scenario
 from kubestow.models.errors import InputError
 
-GOOD = """
+VALID_SCENARIO = """
 kind: Scenario
 duration: 1m
 cluster: {nodes: [{count: 2, name: n, allocatable: {cpu: "4"}}]}
@@ -21,78 +21,86 @@ HUGE_DEPLOYMENT = (
 @pytest.mark.parametrize(
     "text, field, message",
     [
-        pytest.param("a: 1", "duration", "required", id="no duration"),
-        pytest.param(GOOD + "sed: 1", "sed", "unknown field", id="a misspelt field"),
+        pytest.param("kind: Scenario\n", "duration", "required", id="no duration"),
+        pytest.param(VALID_SCENARIO + "sed: 1", "sed", "unknown field", id="a misspelt field"),
         pytest.param(
-            GOOD.replace("count: 2", "count: 1000000000"),
+            VALID_SCENARIO.replace("count: 2", "count: 1000000000"),
             "cluster.nodes[0].count",
             "at most 150000",
             id="a billion nodes",
         ),
         pytest.param(
-            GOOD + "events: [{at: 1s, scale: Job x, replicas: 1000000000}]",
+            VALID_SCENARIO + "events: [{at: 1s, scale: Job x, replicas: 1000000000}]",
             "events[0].replicas",
             "at most 150000",
             id="scaling to a billion replicas",
         ),
         pytest.param(
-            GOOD + f"events: [{{at: 1s, add: [{HUGE_DEPLOYMENT}]}}]",
+            VALID_SCENARIO + f"events: [{{at: 1s, add: [{HUGE_DEPLOYMENT}]}}]",
             "events[0].add[0]",
             "the limit is 150000",
             id="adding a billion replicas",
         ),
         pytest.param(
-            GOOD.replace("nodes:", f"objects: [{HUGE_DEPLOYMENT}], nodes:"),
+            VALID_SCENARIO.replace("nodes:", f"objects: [{HUGE_DEPLOYMENT}], nodes:"),
             "spec",
             "the limit is 150000",
             id="a billion replicas",
         ),
         pytest.param(
-            GOOD.replace("nodes:", 'files: [""], nodes:'),
+            VALID_SCENARIO.replace("nodes:", 'files: [""], nodes:'),
             "cluster.files[0]",
             "not a file",
             id="an empty file name",
         ),
-        pytest.param(GOOD.replace("1m", "soon"), "duration", "not a duration", id="no time"),
-        pytest.param(GOOD.replace("1m", "0s"), "duration", "longer than 0s", id="zero duration"),
+        pytest.param(
+            VALID_SCENARIO.replace("1m", "soon"),
+            "duration",
+            "not a duration",
+            id="a duration that does not parse",
+        ),
+        pytest.param(VALID_SCENARIO.replace("1m", "0s"), "duration", "longer than 0s", id="zero duration"),
         pytest.param("kind: Pod\nduration: 1m", "kind", "must be Scenario", id="another kind"),
         pytest.param("kind: Scenario\nduration: 1m", "cluster", "required", id="no cluster"),
         pytest.param(
-            GOOD + "events: [{at: 1s}]", "events[0]", "exactly one event", id="event without an action"
+            VALID_SCENARIO + "events: [{at: 1s}]",
+            "events[0]",
+            "exactly one event",
+            id="event without an action",
         ),
         pytest.param(
-            GOOD + "events: [{at: 1s, cordon: n-0, drain: n-0}]",
+            VALID_SCENARIO + "events: [{at: 1s, cordon: n-0, drain: n-0}]",
             "events[0]",
             "found 2",
             id="event with two actions",
         ),
         pytest.param(
-            GOOD + "events: [{at: 1s, soldOut: big}]",
+            VALID_SCENARIO + "events: [{at: 1s, soldOut: big}]",
             "events[0].soldOut",
             "no node group",
             id="an unknown group",
         ),
         pytest.param(
-            GOOD + "events: [{at: 1s, scale: Pod x, replicas: 1}]",
+            VALID_SCENARIO + "events: [{at: 1s, scale: Pod x, replicas: 1}]",
             "events[0].scale",
             "is for Deployment, ReplicaSet, StatefulSet, Job, not for a Pod",
             id="scaled pods",
         ),
         pytest.param(
-            GOOD + "events: [{at: 1s, scale: DaemonSet x, replicas: 1}]",
+            VALID_SCENARIO + "events: [{at: 1s, scale: DaemonSet x, replicas: 1}]",
             "events[0].scale",
             "not for a DaemonSet",
             id="a scaled DaemonSet",
         ),
         pytest.param(
-            GOOD + "events: [{at: 1s, scale: Deploymnt x, replicas: 1}]",
+            VALID_SCENARIO + "events: [{at: 1s, scale: Deploymnt x, replicas: 1}]",
             "events[0].scale",
             "must name an object (such as Deployment default/web)",
             id="a misspelt kind to scale",
         ),
         *(
             pytest.param(
-                GOOD + f"events: [{{at: 1s, {field}: no-such-node}}]",
+                VALID_SCENARIO + f"events: [{{at: 1s, {field}: no-such-node}}]",
                 f"events[0].{field}",
                 "there is no node 'no-such-node'",
                 id=f"an unknown node in {field}",
@@ -100,7 +108,7 @@ HUGE_DEPLOYMENT = (
             for field in ("drain", "cordon", "uncordon")
         ),
         pytest.param(
-            GOOD
+            VALID_SCENARIO
             + "autoscaler: {groups: [{name: big, template: {allocatable: {cpu: 1}}}]}\n"
             + "events: [{at: 1s, drain: bigger-1}]",
             "events[0].drain",
@@ -108,39 +116,41 @@ HUGE_DEPLOYMENT = (
             id="a node of an unknown node group",
         ),
         pytest.param(
-            GOOD + "events: [{at: 1s, add: [{kind: Node}]}]",
+            VALID_SCENARIO + "events: [{at: 1s, add: [{kind: Node}]}]",
             "events[0].add[0].apiVersion",
             "required",
             id="no apiVersion",
         ),
         pytest.param(
-            GOOD + "autoscaler: {expander: best}",
+            VALID_SCENARIO + "autoscaler: {expander: best}",
             "autoscaler.expander",
             "must be one of",
             id="an unknown expander",
         ),
         pytest.param(
-            GOOD + "autoscaler: {groups: [{name: g}]}",
+            VALID_SCENARIO + "autoscaler: {groups: [{name: g}]}",
             "autoscaler.groups[0].template",
             "required",
             id="no template",
         ),
         pytest.param(
-            GOOD + "scheduler: {featureGates: Nope=false}",
+            VALID_SCENARIO + "scheduler: {featureGates: Nope=false}",
             "scheduler.featureGates",
             "unknown gate",
-            id="a gate",
+            id="an unknown gate",
         ),
-        pytest.param(GOOD + "seed: -1", "seed", "non-negative", id="a negative seed"),
+        pytest.param(VALID_SCENARIO + "seed: -1", "seed", "non-negative", id="a negative seed"),
         pytest.param(
-            GOOD + "events: [{at: 0s, arrivals: {for: 1m, rate: 0, pods: [{pod: {metadata: {name: p}, spec: "
+            VALID_SCENARIO
+            + "events: [{at: 0s, arrivals: {for: 1m, rate: 0, pods: [{pod: {metadata: {name: p}, spec: "
             "{containers: [{name: m}]}}}]}}]",
             "events[0].arrivals.rate",
             "more than 0",
             id="a rate of zero",
         ),
         pytest.param(
-            GOOD + "events: [{at: 0s, arrivals: {for: 1m, rate: 1e9, pods: [{pod: {metadata: {name: p}, "
+            VALID_SCENARIO
+            + "events: [{at: 0s, arrivals: {for: 1m, rate: 1e9, pods: [{pod: {metadata: {name: p}, "
             "spec: {containers: [{name: m}]}}}]}}]",
             "events[0].arrivals.rate",
             "would create 6e+10 pods; the limit is 150000",
@@ -148,7 +158,7 @@ HUGE_DEPLOYMENT = (
         ),
         *(
             pytest.param(
-                GOOD + f"events: [{{at: 1s, {field}: zz}}]",
+                VALID_SCENARIO + f"events: [{{at: 1s, {field}: zz}}]",
                 f"events[0].{field}",
                 "no initial or added node has the label topology.kubernetes.io/zone=zz",
                 id=f"an unknown zone in {field}",
@@ -159,7 +169,7 @@ HUGE_DEPLOYMENT = (
 )
 def test_invalid_scenario_gives_one_line_error(tmp_path, text, field, message):
     path = tmp_path / "s.yaml"
-    path.write_text(text if text.startswith("kind") or text.startswith("\n") else "kind: Scenario\n")
+    path.write_text(text)
     with pytest.raises(InputError) as caught:
         load_scenario(path)
     assert caught.value.field == field
@@ -171,10 +181,10 @@ def test_invalid_scenario_gives_one_line_error(tmp_path, text, field, message):
     "container",
     ["{name: m, resources: {requests: {cpu: -1}}}", "{name: m, ports: [{containerPort: 1, name: P}]}"],
 )
-def test_objects_are_checked_as_in_any_input(tmp_path, container):
+def test_invalid_object_in_event_raises(tmp_path, container):
     path = tmp_path / "s.yaml"
-    bad = f"{{apiVersion: v1, kind: Pod, metadata: {{name: p}}, spec: {{containers: [{container}]}}}}"
-    path.write_text(GOOD + f"events: [{{at: 1s, add: [{bad}]}}]")
+    invalid_pod = f"{{apiVersion: v1, kind: Pod, metadata: {{name: p}}, spec: {{containers: [{container}]}}}}"
+    path.write_text(VALID_SCENARIO + f"events: [{{at: 1s, add: [{invalid_pod}]}}]")
     with pytest.raises(InputError, match="Pod default/p"):
         load_scenario(path)
 
@@ -219,8 +229,8 @@ def test_start_time_is_explicit_or_latest_timestamp(tmp_path, text, start):
 
 
 NODE = "{apiVersion: v1, kind: Node, metadata: {name: %s}, status: {allocatable: {cpu: 1, pods: 9}}}"
-FAULTY = NODE.replace("cpu: 1", "cpu: -1") % "faulty"
-BIG = "autoscaler: {groups: [{name: big, template: {allocatable: {cpu: 1}}}]}\n"
+INVALID_NODE = NODE.replace("cpu: 1", "cpu: -1") % "faulty"
+AUTOSCALER = "autoscaler: {groups: [{name: big, template: {allocatable: {cpu: 1}}}]}\n"
 
 
 @pytest.mark.parametrize(
@@ -231,17 +241,19 @@ BIG = "autoscaler: {groups: [{name: big, template: {allocatable: {cpu: 1}}}]}\n"
             f"events: [{{at: 1s, drain: late}}, {{at: 2s, add: [{NODE % 'late'}]}}]",
             id="node that a later event adds",
         ),
-        pytest.param(BIG + "events: [{at: 1s, drain: big-3}]", id="a node that an autoscaler may order"),
+        pytest.param(
+            AUTOSCALER + "events: [{at: 1s, drain: big-3}]", id="a node that an autoscaler may order"
+        ),
     ],
 )
 def test_an_event_may_name_a_node_that_can_exist(tmp_path, text):
     path = tmp_path / "s.yaml"
-    path.write_text(GOOD + text)
+    path.write_text(VALID_SCENARIO + text)
     assert load_scenario(path).events
 
 
 def test_error_in_cluster_file_names_that_file(tmp_path):
-    (tmp_path / "dump.yaml").write_text(FAULTY)
+    (tmp_path / "dump.yaml").write_text(INVALID_NODE)
     path = tmp_path / "s.yaml"
     path.write_text("kind: Scenario\nduration: 1m\ncluster: {files: [dump.yaml]}\n")
     with pytest.raises(InputError) as caught:
@@ -252,7 +264,9 @@ def test_error_in_cluster_file_names_that_file(tmp_path):
 def test_error_in_inline_object_names_scenario_file(tmp_path):
     (tmp_path / "dump.yaml").write_text(NODE % "n")
     path = tmp_path / "s.yaml"
-    path.write_text(f"kind: Scenario\nduration: 1m\ncluster: {{files: [dump.yaml], objects: [{FAULTY}]}}\n")
+    path.write_text(
+        f"kind: Scenario\nduration: 1m\ncluster: {{files: [dump.yaml], objects: [{INVALID_NODE}]}}\n"
+    )
     with pytest.raises(InputError) as caught:
         load_scenario(path)
     assert caught.value.file == str(path)

@@ -20,12 +20,12 @@ NODE = {
     "metadata": {"name": "n"},
     "status": {"allocatable": {"cpu": "4", "memory": "8Gi", "pods": "9"}},
 }
-THREE = {**DEPLOYMENT, "spec": {**DEPLOYMENT["spec"], "replicas": 3}}
+THREE_REPLICAS = {**DEPLOYMENT, "spec": {**DEPLOYMENT["spec"], "replicas": 3}}
 
 
 @pytest.fixture
 def trace(tmp_path):
-    """a runs from 5s to 35s, b for ever, web has two pods, then three, then none."""
+    """Pod a runs from 5s to 35s, b never ends, and web has two pods, then three, then none."""
     lifecycles = {
         ("v1.Pod", "shop/a"): [{"Finished": [START + 5, START + 35]}],
         ("v1.Pod", "shop/b"): [{"Running": START + 25}],
@@ -34,8 +34,8 @@ def trace(tmp_path):
         tmp_path / "shop.sktrace",
         event(0, pod("a", nodeName="gone"), DEPLOYMENT, CRON_JOB),
         event(20, pod("b")),
-        event(40, THREE),
-        event(60, deleted=[THREE]),
+        event(40, THREE_REPLICAS),
+        event(60, deleted=[THREE_REPLICAS]),
         lifecycles=lifecycles,
     )
 
@@ -46,7 +46,7 @@ def pods_at(trace, seconds):
     return round_of(objects_at(trace, time), cluster, [], str(trace), FeatureGates())
 
 
-AT = {
+PODS_BY_TIME = {
     "at the start": (0, ["a", "web-0", "web-1"]),
     "just before an arrival": (19, ["a", "web-0", "web-1"]),
     "at an arrival": (20, ["a", "b", "web-0", "web-1"]),
@@ -57,7 +57,7 @@ AT = {
 }
 
 
-@pytest.mark.parametrize("seconds, names", AT.values(), ids=AT)
+@pytest.mark.parametrize("seconds, names", PODS_BY_TIME.values(), ids=PODS_BY_TIME)
 def test_round_has_pods_that_exist_at_given_time(trace, seconds, names):
     snapshot = pods_at(trace, seconds)
     assert sorted(item.name for item in snapshot.pods) == names
@@ -80,9 +80,9 @@ def test_recreated_pod_is_not_treated_as_finished(tmp_path):
 
 
 def test_digest_covers_whole_file_at_any_time(trace):
-    whole = hashlib.sha256(trace.read_bytes()).digest()
-    assert scan(trace) == (whole, 60 * SECOND)
-    assert objects_at(trace, 0).digest == objects_at(trace, None).digest == whole
+    file_digest = hashlib.sha256(trace.read_bytes()).digest()
+    assert scan(trace) == (file_digest, 60 * SECOND)
+    assert objects_at(trace, 0).digest == objects_at(trace, None).digest == file_digest
 
 
 def test_a_long_trace_is_read_event_by_event(tmp_path):
@@ -125,7 +125,7 @@ def test_invalid_trace_object_raises(tmp_path, bad_event, message):
         ("dsb-scaling", 1134, 42),
     ],
 )
-def test_a_published_trace_has_rounds(name, seconds, pods):
+def test_round_of_published_trace_has_expected_pod_count(name, seconds, pods):
     file = PUBLISHED / f"{name}.sktrace"
     if not file.exists():
         pytest.skip(f"there are no traces of SimKube in {PUBLISHED}")

@@ -25,63 +25,66 @@ from kubestow.instances.parsing.raw_objects import raw_objects
 from kubestow.models.lifecycle.daemons import is_mirror
 from kubestow.solver.api import solve, solve_greedy_round
 
-PUBLIC = {"default", "kube-system", "default-scheduler", "metadata.name", "pods", "podgroups", "v1", "List"}
-PUBLIC |= {"nvidia.com/gpu"}
-NAMED = {
-    *(
-        "name",
-        "namespace",
-        "generateName",
-        "uid",
-        "nodeName",
-        "image",
-        "claimName",
-        "storageClassName",
-        "volumeName",
-    ),
-    *(
-        "driver",
-        "pool",
-        "device",
-        "string",
-        "schedulerName",
-        "podGroupName",
-        "serviceName",
-        "deviceClassName",
-    ),
-    *(
-        "resourceClaimName",
-        "resourceClaimTemplateName",
-        "priorityClassName",
-        "nominatedNodeName",
-        "provisioner",
-    ),
+PUBLIC_NAMES = {
+    "default",
+    "kube-system",
+    "default-scheduler",
+    "metadata.name",
+    "pods",
+    "podgroups",
+    "v1",
+    "List",
+    "nvidia.com/gpu",
+}
+NAME_FIELDS = {
+    "name",
+    "namespace",
+    "generateName",
+    "uid",
+    "nodeName",
+    "image",
+    "claimName",
+    "storageClassName",
+    "volumeName",
+    "driver",
+    "pool",
+    "device",
+    "string",
+    "schedulerName",
+    "podGroupName",
+    "serviceName",
+    "deviceClassName",
+    "resourceClaimName",
+    "resourceClaimTemplateName",
+    "priorityClassName",
+    "nominatedNodeName",
+    "provisioner",
 }
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
-MAPPED = {"labels", "matchLabels", "nodeSelector", "selector"}
-LISTED = {"values", "namespaces", "names", "strings"}
+LABEL_MAP_FIELDS = {"labels", "matchLabels", "nodeSelector", "selector"}
+NAME_LIST_FIELDS = {"values", "namespaces", "names", "strings"}
 
 
 def anonymised(objects):
     return list(anonymous(objects, Anonymiser()))
 
 
-def originals(value, key=""):
+def identifying_strings(value, key=""):
     """Yield the names, values of labels and images in raw objects."""
     if isinstance(value, dict):
-        if value.get("kind") == "KubeSchedulerConfiguration":  # plugins and resources are no names
+        if value.get("kind") == "KubeSchedulerConfiguration":  # its plugin and resource names are public
             return
         for name, item in value.items():
-            if name in MAPPED and isinstance(item, dict):
+            if name in LABEL_MAP_FIELDS and isinstance(item, dict):
                 yield from (text for text in item.values() if isinstance(text, str))
-            elif name in NAMED and isinstance(item, str):
+            elif name in NAME_FIELDS and isinstance(item, str):
                 yield item
-            yield from originals(item, name)
+            yield from identifying_strings(item, name)
     elif isinstance(value, list):
         for item in value:
-            if isinstance(item, str) and key in LISTED:
+            if isinstance(item, str) and key in NAME_LIST_FIELDS:
                 yield item
-            yield from originals(item, key)
+            yield from identifying_strings(item, key)
 
 
 def all_strings(value):
@@ -96,7 +99,7 @@ def all_strings(value):
         yield value
 
 
-def bindings(snapshot):
+def greedy_summary(snapshot):
     """Return greedy's tiers and bindings, pods and nodes by their numbers."""
     plan = solve_greedy_round(snapshot).plan
     pods = {pod.key: number for number, pod in enumerate(snapshot.pods)}
@@ -111,29 +114,39 @@ def test_anonymised_instance_has_same_greedy_plan(name):
     after = snapshot_of(anonymised(raw_objects(catalogue.path(name))))
     assert after.now == before.now
     assert after.notes == before.notes
-    assert bindings(after) == bindings(before)
+    assert greedy_summary(after) == greedy_summary(before)
 
 
 @pytest.mark.parametrize("name", catalogue.names())
 def test_anonymised_instance_contains_no_original_name(name):
     raw = raw_objects(catalogue.path(name))
-    names = {text for text in originals(raw) if text not in PUBLIC and not text.startswith("system-")}
+    names = {
+        text
+        for text in identifying_strings(raw)
+        if text not in PUBLIC_NAMES and not text.startswith("system-")
+    }
     names -= {text for text in names if text.endswith(".io/no-provisioner")}
     remaining = set(all_strings(anonymised(raw)))
     assert names
     assert not names & remaining
-    long = {text for text in names if len(text) > 5}
+    long_names = {text for text in names if len(text) > 5}
     assert not [
-        (text, other) for text in long for other in remaining if re.search(rf"\b{re.escape(text)}\b", other)
+        (text, other)
+        for text in long_names
+        for other in remaining
+        if re.search(rf"\b{re.escape(text)}\b", other)
     ]
 
 
-FEW = ["zone-spread-dead-end", "guard-service", "tree-two-blocks"]
+QUICK_INSTANCES = ["zone-spread-dead-end", "guard-service", "tree-two-blocks"]
 
 
 @pytest.mark.parametrize(
     "name",
-    [pytest.param(name, marks=() if name in FEW else pytest.mark.slow) for name in catalogue.names()],
+    [
+        pytest.param(name, marks=() if name in QUICK_INSTANCES else pytest.mark.slow)
+        for name in catalogue.names()
+    ],
 )
 def test_anonymised_instance_has_same_optimum(name):
     before = load_snapshot(catalogue.path(name))
@@ -141,31 +154,31 @@ def test_anonymised_instance_has_same_optimum(name):
     check_same(before, solve(before, OPTIONS), solve(after, OPTIONS))
 
 
-MAKERS = [tiny, small, tiny_groups, tiny_devices, tiny_mixed, tiny_volumes, tiny_trees]
+GENERATORS = [tiny, small, tiny_groups, tiny_devices, tiny_mixed, tiny_volumes, tiny_trees]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("make", MAKERS)
+@pytest.mark.parametrize("make", GENERATORS)
 @pytest.mark.parametrize("seed", [0, 401])  # 401 has a shared pool between the pools of two nodes.
 def test_anonymised_random_round_has_same_greedy_plan(make, seed):
     original = make(seed)
     raw = to_documents(original)
-    given = {"feature_gates": original.feature_gates}
-    before, after = snapshot_of(raw, **given), snapshot_of(anonymised(raw), **given)
+    gates = {"feature_gates": original.feature_gates}
+    before, after = snapshot_of(raw, **gates), snapshot_of(anonymised(raw), **gates)
     release = {"kube_version": original.kube_version}
-    assert bindings(replace(after, **release)) == bindings(replace(before, **release))
+    assert greedy_summary(replace(after, **release)) == greedy_summary(replace(before, **release))
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("make", MAKERS)
+@pytest.mark.parametrize("make", GENERATORS)
 @pytest.mark.parametrize("seed", [0])
 def test_anonymised_random_round_has_same_optimum(make, seed):
     original = make(seed)
     raw = to_documents(original)
-    given = {"feature_gates": original.feature_gates}
+    gates = {"feature_gates": original.feature_gates}
     release = {"kube_version": original.kube_version}
-    before = replace(snapshot_of(raw, **given), **release)
-    after = replace(snapshot_of(anonymised(raw), **given), **release)
+    before = replace(snapshot_of(raw, **gates), **release)
+    after = replace(snapshot_of(anonymised(raw), **gates), **release)
     check_same(before, solve(before, OPTIONS), solve(after, OPTIONS))
 
 
@@ -197,13 +210,13 @@ def node_affinity(*terms):
     return {"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": list(terms)}}}
 
 
-def of_kind(kind, name, version="v1", **fields):
+def manifest_of(kind, name, version="v1", **fields):
     return {"apiVersion": version, "kind": kind, "metadata": {"name": name}, **fields}
 
 
-def test_an_ephemeral_claim_keeps_its_pod():
+def test_ephemeral_claim_name_follows_pod_pseudonym():
     volumes = [{"name": "scratch", "ephemeral": {"volumeClaimTemplate": {"spec": {}}}}]
-    claim = of_kind("PersistentVolumeClaim", "web-0-scratch")
+    claim = manifest_of("PersistentVolumeClaim", "web-0-scratch")
     one, other = anonymised([pod(volumes=volumes), claim])
     expected = f"{one['metadata']['name']}-{one['spec']['volumes'][0]['name']}"
     assert other["metadata"]["name"] == expected
@@ -212,7 +225,7 @@ def test_an_ephemeral_claim_keeps_its_pod():
 def test_ambiguous_ephemeral_claim_keeps_names_with_note():
     volumes = [[{"name": name, "ephemeral": {"volumeClaimTemplate": {"spec": {}}}}] for name in ("c", "b-c")]
     pods = [pod("a-b", volumes=volumes[0]), pod("a", volumes=volumes[1]), pod("d")]
-    claim = of_kind("PersistentVolumeClaim", "a-b-c")
+    claim = manifest_of("PersistentVolumeClaim", "a-b-c")
     anonymiser = Anonymiser()
     renamed = list(anonymous([*pods, claim], anonymiser))
     assert [item["metadata"]["name"] for item in renamed] == ["a-b", "a", ANY, "a-b-c"]
@@ -222,19 +235,21 @@ def test_ambiguous_ephemeral_claim_keeps_names_with_note():
 
 def test_pods_and_claims_of_a_stateful_set_keep_their_numbers():
     spec = {"volumeClaimTemplates": [{"metadata": {"name": "data"}}]}
-    claim = of_kind("PersistentVolumeClaim", "data-web-1")
-    owner, one, other = anonymised([of_kind("StatefulSet", "web", "apps/v1", spec=spec), pod("web-1"), claim])
+    claim = manifest_of("PersistentVolumeClaim", "data-web-1")
+    owner, one, other = anonymised(
+        [manifest_of("StatefulSet", "web", "apps/v1", spec=spec), pod("web-1"), claim]
+    )
     name = owner["metadata"]["name"]
     template = owner["spec"]["volumeClaimTemplates"][0]["metadata"]["name"]
     assert one["metadata"]["name"] == f"{name}-1"
     assert other["metadata"]["name"] == f"{template}-{name}-1"
 
 
-def test_a_replica_set_keeps_its_deployment():
+def test_replica_set_name_follows_deployment_pseudonym():
     owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web-5d8f9", "controller": True}
     member = pod("web-5d8f9-abcde", {"pod-template-hash": "5d8f9"})
     member["metadata"]["ownerReferences"] = [owner]
-    deployment, renamed = anonymised([of_kind("Deployment", "web", "apps/v1"), member])
+    deployment, renamed = anonymised([manifest_of("Deployment", "web", "apps/v1"), member])
     name = renamed["metadata"]["ownerReferences"][0]["name"]
     head, _, last = name.rpartition("-")
     assert head == deployment["metadata"]["name"]
@@ -294,20 +309,20 @@ def test_expand_creates_same_pods_after_anonymising():
     for snapshot in (before, after):
         collections = (snapshot.pods, snapshot.persistent_volume_claims, snapshot.replica_sets)
         assert [len(objects) for objects in collections] == [2 + 6, 1 + 2, 1]
-    assert bindings(after) == bindings(before)
+    assert greedy_summary(after) == greedy_summary(before)
 
 
-def test_a_node_has_one_name_everywhere():
+def test_node_gets_same_pseudonym_in_every_field():
     field = {"key": "metadata.name", "operator": "In", "values": ["worker-7"]}
     label = {"key": "kubernetes.io/hostname", "operator": "In", "values": ["worker-7"]}
     affinity = node_affinity({"matchFields": [field], "matchExpressions": [label]})
-    node = of_kind("Node", "worker-7")
+    node = manifest_of("Node", "worker-7")
     node["metadata"]["labels"] = {"kubernetes.io/hostname": "worker-7"}
     renamed = anonymised(
         [
             node,
             pod(nodeName="worker-7", affinity=affinity),
-            of_kind("CSINode", "worker-7", "storage.k8s.io/v1"),
+            manifest_of("CSINode", "worker-7", "storage.k8s.io/v1"),
         ]
     )
     assert "worker-7" not in json.dumps(renamed)
@@ -315,9 +330,9 @@ def test_a_node_has_one_name_everywhere():
 
 
 def test_label_values_compared_as_numbers_are_kept():
-    taint = {"key": "cores", "operator": "Gt", "values": ["15"]}
-    affinity = node_affinity({"matchExpressions": [taint]})
-    node = of_kind("Node", "a")
+    requirement = {"key": "cores", "operator": "Gt", "values": ["15"]}
+    affinity = node_affinity({"matchExpressions": [requirement]})
+    node = manifest_of("Node", "a")
     node["metadata"]["labels"] = {"cores": "16", "customer": "4711"}
     renamed, _ = anonymised([node, pod(affinity=affinity)])
     assert sorted(renamed["metadata"]["labels"].values()) == ["16", "value-002"]
@@ -326,21 +341,22 @@ def test_label_values_compared_as_numbers_are_kept():
 @pytest.mark.parametrize(
     "zones", ["europe-west1-b__europe-west1-c", "us-east-1a__us-east-1b", "a__b"], ids=lambda zones: zones
 )
-def test_a_volume_in_several_zones_stays_in_them(zones):
-    volume = of_kind("PersistentVolume", "pv")
+def test_multi_zone_volume_label_uses_zone_pseudonyms(zones):
+    volume = manifest_of("PersistentVolume", "pv")
     volume["metadata"]["labels"] = {"topology.kubernetes.io/zone": zones}
-    nodes = [of_kind("Node", name) for name in ("n", "m")]
+    nodes = [manifest_of("Node", name) for name in ("n", "m")]
     for node, zone in zip(nodes, zones.split("__"), strict=True):
         node["metadata"]["labels"] = {"topology.kubernetes.io/zone": zone}
     renamed = anonymised([volume, *nodes])
     key = "topology.kubernetes.io/zone"
     new = [item["metadata"]["labels"][key] for item in renamed]
     assert new[0] == f"{new[1]}__{new[2]}"
-    assert [new[1].count("-") == 2] == [zones.split("__")[0].count("-") == 2]
+    # A zone of the form region-area-letter keeps that form.
+    assert (new[1].count("-") == 2) == (zones.split("__")[0].count("-") == 2)
 
 
 def test_image_with_default_tag_gets_same_pseudonym():
-    node = of_kind(
+    node = manifest_of(
         "Node", "n", status={"images": [{"names": ["registry.acme.com/web:latest"], "sizeBytes": 9}]}
     )
     renamed, one = anonymised([node, pod()])
@@ -348,11 +364,11 @@ def test_image_with_default_tag_gets_same_pseudonym():
 
 
 def test_unread_fields_are_dropped():
-    node = of_kind(
+    node = manifest_of(
         "Node", "n", spec={"providerID": "aws:///acme"}, status={"nodeInfo": {"machineID": "acme"}}
     )
     node["metadata"]["annotations"] = {"acme.com/owner": "acme"}
-    secret = of_kind("Secret", "acme", data={"acme": "acme"})
+    secret = manifest_of("Secret", "acme", data={"acme": "acme"})
     condition = {"type": "acme.com/Ready", "status": "True", "reason": "AcmeSays", "message": "acme"}
     member = {**pod(acme="acme"), "status": {"conditions": [condition]}}
     member["spec"]["containers"][0]["env"] = [{"name": "acme", "value": "acme"}]
@@ -368,7 +384,7 @@ def test_mirror_pod_stays_mirror_with_new_hash():
 
 
 def test_opaque_selector_keeps_its_strings_with_note():
-    slices = of_kind("ResourceSlice", "s", "resource.k8s.io/v1")
+    slices = manifest_of("ResourceSlice", "s", "resource.k8s.io/v1")
     attributes = {"model": {"string": "A100"}}
     pool = {"name": "n", "resourceSliceCount": 1}
     slices["spec"] = {
@@ -377,7 +393,9 @@ def test_opaque_selector_keeps_its_strings_with_note():
         "devices": [{"name": "d", "attributes": attributes}],
     }
     expression = 'device.attributes["gpu.acme.com"].model.startsWith("A1")'
-    kind = of_kind("DeviceClass", "A100", "resource.k8s.io/v1")  # a name that equals a kept value is kept too
+    kind = manifest_of(
+        "DeviceClass", "A100", "resource.k8s.io/v1"
+    )  # a name that equals a kept value is kept too
     kind["spec"] = {"selectors": [{"cel": {"expression": expression}}]}
     anonymiser = Anonymiser()
     renamed = list(anonymous([slices, kind], anonymiser))
@@ -391,8 +409,8 @@ def test_opaque_selector_keeps_its_strings_with_note():
     "driver",
     [
         pytest.param("gpu.acme.com", id="A vendor's driver"),
-        pytest.param("gpu.k8s.io", id="A driver of a domain of Kubernetes"),
-        pytest.param("dra.kubernetes.io", id="A driver of the other domain of Kubernetes"),
+        pytest.param("gpu.k8s.io", id="A driver in the k8s.io domain"),
+        pytest.param("dra.kubernetes.io", id="A driver in the kubernetes.io domain"),
         pytest.param("kubernetes.io", id="The domain itself"),
         pytest.param("ebs.csi.aws.com", id="A driver that keeps its name"),
         pytest.param("resource.kubernetes.io", id="The domain of standard attributes"),
@@ -400,9 +418,9 @@ def test_opaque_selector_keeps_its_strings_with_note():
 )
 def test_driver_has_same_pseudonym_in_slices_and_selectors(driver):
     device = {"name": "d", "attributes": {f"{driver}/model": {"string": "A100"}}}
-    slices = of_kind("ResourceSlice", "s", "resource.k8s.io/v1")
+    slices = manifest_of("ResourceSlice", "s", "resource.k8s.io/v1")
     slices["spec"] = {"driver": driver, "pool": {"name": "n", "resourceSliceCount": 1}, "devices": [device]}
-    kind = of_kind("DeviceClass", "acme", "resource.k8s.io/v1")
+    kind = manifest_of("DeviceClass", "acme", "resource.k8s.io/v1")
     kind["spec"] = {
         "selectors": [
             {"cel": {"expression": f'device.driver == "{driver}"'}},
@@ -420,8 +438,8 @@ def test_driver_has_same_pseudonym_in_slices_and_selectors(driver):
     ]
 
 
-def test_the_domain_of_standard_attributes_stays():
-    slices = of_kind("ResourceSlice", "s", "resource.k8s.io/v1")
+def test_standard_attribute_domain_is_not_anonymised():
+    slices = manifest_of("ResourceSlice", "s", "resource.k8s.io/v1")
     attributes = {"resource.kubernetes.io/pcieRoot": {"string": "pci0000:00"}}
     device = {"name": "d", "attributes": attributes}
     slices["spec"] = {"driver": "gpu.k8s.io", "pool": {"name": "n"}, "devices": [device]}
@@ -430,7 +448,7 @@ def test_the_domain_of_standard_attributes_stays():
 
 
 def test_v1beta1_claim_is_converted_to_v1():
-    claim = of_kind("ResourceClaim", "c", "resource.k8s.io/v1beta1")
+    claim = manifest_of("ResourceClaim", "c", "resource.k8s.io/v1beta1")
     claim["spec"] = {"devices": {"requests": [{"name": "r", "deviceClassName": "acme"}]}}
     [renamed] = anonymised([claim])
     assert renamed["apiVersion"] == "resource.k8s.io/v1"

@@ -61,7 +61,9 @@ CASES = [
         id="An optional index",
     ),
     pytest.param(
-        'device.driver == "d" // of team acme\n&& true', 'device.driver == "V:d" \n&& true', id="No comment"
+        'device.driver == "d" // of team acme\n&& true',
+        'device.driver == "V:d" \n&& true',
+        id="A comment is removed",
     ),
     pytest.param("device.attributes['d'].cores > 3", 'device.attributes["D:d"].cores > 3', id="A number"),
     pytest.param('device.driver.startsWith("a")', None, id="A prefix is opaque"),

@@ -19,33 +19,39 @@ from kubestow.models.kubernetes.annotations import READ_ANNOTATIONS
 from kubestow.models.kubernetes.kinds import KINDS
 from kubestow.models.kubernetes.upstream_fields import UNREAD_FIELDS
 
-KEPT = {
+DOCUMENTED_EXCEPTIONS = {
     *("NodeStatus_declaredFeatures", "DeviceAttribute_version", "DeviceAttribute_versions"),
     *("PluginRef_name", "PluginConfig_name", "SnapshotInfo_notes"),
 }
 
 
-def planted(model, form, parents=()):
+def marked_object(model, template, parents=()):
+    """Return a raw object whose strings are markers, each inserted into the %-format `template`."""
     unread = UNREAD_FIELDS.get(model.__name__, ())
-    raw = {name: {"secret": [form % "MARK_unread"]} for name in (*unread, "futureField")}
+    raw = {name: {"secret": [template % "MARK_unread"]} for name in (*unread, "futureField")}
     for (name, *_), annotation in fields_of(model):
-        text = form % f"MARK_{model.__name__}_{name}"
+        text = template % f"MARK_{model.__name__}_{name}"
         part = shape_of(model).parts.get(name)
         if part and model not in parents:
-            value = planted(part.shape.model, form, (*parents, model))
+            value = marked_object(part.shape.model, template, (*parents, model))
         elif holds_text(annotation):
             value = "1" if re.search("Fraction|datetime", str(annotation)) else text
         else:
             continue
-        raw[name] = {dict: {text: value}, tuple: [value]}.get(get_origin(annotation), value)
+        if get_origin(annotation) is dict:
+            value = {text: value}
+        elif get_origin(annotation) is tuple:
+            value = [value]
+        raw[name] = value
         if name == "annotations":
             raw[name] |= dict.fromkeys(READ_ANNOTATIONS, text)
     return raw
 
 
-def saved(form):
+def marked_snapshot(template):
     return without_secrets(
-        planted(model, form) | {"kind": kind, "apiVersion": model.model_fields["api_version"].default}
+        marked_object(model, template)
+        | {"kind": kind, "apiVersion": model.model_fields["api_version"].default}
         for kind, model in KINDS.items()
     )
 
@@ -55,15 +61,18 @@ def markers(objects):
 
 
 @pytest.mark.parametrize(
-    "form", ["%s", "%s.node-restriction.kubernetes.io/x", "kubernetes.io/%s", "%s.k8s.io/zone", "system-%s"]
+    "template",
+    ["%s", "%s.node-restriction.kubernetes.io/x", "kubernetes.io/%s", "%s.k8s.io/zone", "system-%s"],
 )
-def test_anonymous_snapshot_keeps_only_documented_strings(form):
+def test_anonymous_snapshot_keeps_only_documented_strings(template):
     # A bare marker in CEL is an identifier. String literals have their own tests.
-    assert markers(anonymous(saved(form), Anonymiser())) == KEPT | {"CELDeviceSelector_expression"}
+    assert markers(anonymous(marked_snapshot(template), Anonymiser())) == DOCUMENTED_EXCEPTIONS | {
+        "CELDeviceSelector_expression"
+    }
 
 
-def test_plain_snapshot_drops_unread_fields_and_driver_settings():
-    surviving = markers(saved("%s"))
+def test_unanonymised_snapshot_drops_unread_fields_and_driver_settings():
+    surviving = markers(marked_snapshot("%s"))
     assert "ObjectMeta_name" in surviving
     assert not [
         name for name in surviving if re.search("unread|_(parameters|volumeAttributes|config|message)$", name)

@@ -23,7 +23,7 @@ def test_every_file_has_an_entry_and_every_entry_a_file():
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_the_file_holds_nodes_and_pods_and_starts_with_its_name(name):
+def test_instance_file_is_small_and_starts_with_its_name(name):
     objects = documents(name)
     kinds = [o["kind"] for o in objects]
     assert 1 <= kinds.count("Node") < 12
@@ -65,8 +65,9 @@ def test_expected_outcomes_are_consistent(name):
             assert outcome.violations <= outcome.evictions
 
 
-def test_the_gates_that_are_switched_off_exist():
-    gates = {g for n in NAMES if (w := catalogue.describe(n).without) for g in w.feature_gates}
+def test_gates_disabled_by_entries_exist():
+    entries = [catalogue.describe(name) for name in NAMES]
+    gates = {gate for entry in entries if entry.without for gate in entry.without.feature_gates}
     assert gates <= set(KNOWN_GATES)
 
 
@@ -86,5 +87,5 @@ def test_unknown_name_raises_with_suggestion():
         catalogue.path("guard-servise")
 
 
-def test_paths_are_files():
+def test_every_catalogue_path_is_a_file():
     assert all(isinstance(catalogue.path(n), Path) and catalogue.path(n).is_file() for n in NAMES)

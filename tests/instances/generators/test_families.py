@@ -20,21 +20,23 @@ SEEDS = (0, 1)
 UNSERVED = ("CompositePodGroup", "PodGroup")
 
 
-FEW = 5
+MAX_ABOVE_MINIMUM = 5
+
+
+def values_of(parameter):
+    """Return a strategy for a parameter's values; integers stay small."""
+    if parameter.choices:
+        return st.sampled_from(parameter.choices)
+    if isinstance(parameter.default, int):
+        return st.integers(int(parameter.minimum), int(parameter.minimum) + MAX_ABOVE_MINIMUM)
+    return st.floats(parameter.minimum, parameter.maximum)
 
 
 @st.composite
 def family_parameters(draw):
     """Draw a family and some parameter values, including range limits, for a small instance."""
     family = draw(st.sampled_from(tuple(FAMILIES.values())))
-    values = {
-        parameter.name: st.sampled_from(parameter.choices)
-        if parameter.choices
-        else st.integers(int(parameter.minimum), int(parameter.minimum) + FEW)
-        if isinstance(parameter.default, int)
-        else st.floats(parameter.minimum, parameter.maximum)
-        for parameter in family.parameters
-    }
+    values = {parameter.name: values_of(parameter) for parameter in family.parameters}
     return family.name, draw(st.fixed_dictionaries({}, optional=values))
 
 
@@ -99,13 +101,13 @@ def test_seed_determines_generated_objects(family):
     assert (generate(family, 3) != generate(family, 4)) == (family != "one-app")
 
 
-CERTAIN = {
+FIELDS_AT_FULL_DENSITY = {
     "spread": ("topologySpreadConstraints",),
     "pod-affinity": ("affinity",),
     "volumes": ("volumes",),
     "devices": ("resourceClaims",),
 }
-CONSTRAINTS = CERTAIN | {
+CONSTRAINTS = FIELDS_AT_FULL_DENSITY | {
     "placement": ("affinity", "nodeSelector", "tolerations"),
     "mixed": ("affinity", "topologySpreadConstraints", "volumes", "resourceClaims"),
 }
@@ -114,12 +116,15 @@ CONSTRAINTS = CERTAIN | {
 @pytest.mark.parametrize("family, fields", CONSTRAINTS.items())
 def test_without_density_no_pod_is_constrained(family, fields):
     pods = pending_pods(generate(family, density=0.0))
+    assert pods
     assert not [pod for pod in pods if pod["spec"].keys() & set(fields)]
 
 
-@pytest.mark.parametrize("family, fields", CERTAIN.items())
+@pytest.mark.parametrize("family, fields", FIELDS_AT_FULL_DENSITY.items())
 def test_full_density_constrains_every_pod(family, fields):
-    assert all(set(fields) <= pod["spec"].keys() for pod in pending_pods(generate(family, density=1.0)))
+    pods = pending_pods(generate(family, density=1.0))
+    assert pods
+    assert all(set(fields) <= pod["spec"].keys() for pod in pods)
 
 
 def test_ports_sets_number_of_distinct_host_ports():
@@ -148,19 +153,18 @@ def test_in_use_caps_running_load_per_node():
 
 @pytest.mark.parametrize("share, sizes", [(0.0, {8}), (1.0, {4, 16})])
 def test_heterogeneity_sets_share_of_other_node_sizes(share, sizes):
-    assert {
-        cpu_capacity([node]) for node in of_kind(generate("spread", nodes=20, heterogeneity=share), "Node")
-    } == sizes
+    nodes = of_kind(generate("spread", nodes=20, heterogeneity=share), "Node")
+    assert {cpu_capacity([node]) for node in nodes} == sizes
 
 
-def test_priorities_are_levels_with_a_class_each():
+def test_each_priority_gets_a_priority_class():
     objects = generate("spread", nodes=10, apps=30, priorities=3)
     classes = {item["metadata"]["name"]: item["value"] for item in of_kind(objects, "PriorityClass")}
     assert set(classes.values()) == {100, 200, 300}
     assert {pod["spec"]["priorityClassName"] for pod in pending_pods(objects)} == set(classes)
 
 
-def test_min_domains_are_all_zones():
+def test_min_domains_equals_number_of_zones():
     pods = pending_pods(generate("spread", density=1.0, min_domains=1.0, zones=2, apps=20, pods_per_node=10))
     min_domains = {
         constraint.get("minDomains")
@@ -171,7 +175,7 @@ def test_min_domains_are_all_zones():
 
 
 @pytest.mark.parametrize("bound, disks", [(0.0, False), (1.0, True)])
-def test_bound_claims_have_disks(bound, disks):
+def test_only_bound_claims_get_persistent_volumes(bound, disks):
     objects = generate("volumes", bound=bound)
     claims = of_kind(objects, "PersistentVolumeClaim")
     assert claims
@@ -192,16 +196,16 @@ def test_guarded_pdb_prevents_evictions():
     assert ks.solve(ks.generate("budgets", budgeted=1.0, allowed=0.0, priorities=2), workers=1).evicted
 
 
-REFUSED = {
+INVALID_PARAMETERS = {
     "a value below the range": (
         {"nodes": 0},
         "nodes=0: the value must be an integer from 1 to 100,000",
     ),
     "a share above one": ({"density": 1.5}, "density=1.5: the value must be a number from 0 to 1"),
-    "no number": ({"density": float("nan")}, "density=nan: the value must be a number from 0 to 1"),
+    "NaN": ({"density": float("nan")}, "density=nan: the value must be a number from 0 to 1"),
     "a fraction of an integer": ({"nodes": 2.5}, "nodes=2.5: the value must be an integer"),
     "a Boolean": ({"nodes": True}, "nodes=True: the value must be an integer"),
-    "a text": ({"nodes": "6"}, "nodes=6: the value must be an integer"),
+    "a string": ({"nodes": "6"}, "nodes=6: the value must be an integer"),
     "an unknown choice": (
         {"sharing": "half"},
         "sharing=half: the value must be one of whole, shared",
@@ -210,7 +214,7 @@ REFUSED = {
 }
 
 
-@pytest.mark.parametrize("parameters, message", REFUSED.values(), ids=REFUSED)
+@pytest.mark.parametrize("parameters, message", INVALID_PARAMETERS.values(), ids=INVALID_PARAMETERS)
 def test_invalid_parameter_raises(parameters, message):
     with pytest.raises(KubestowError) as error:
         generate("devices", **parameters)

@@ -1,5 +1,6 @@
 """Fetching a live cluster gives complete lists despite pagination and failures."""
 
+import math
 import re
 from datetime import UTC, datetime
 
@@ -41,9 +42,9 @@ class Fetched:
         self.waits = []
         self.progress = []
         client = Client(cluster.connect, self.waits.append)
-        self.fetch = ClusterReader(client, namespace, lambda *report: self.progress.append(report))
+        self.reader = ClusterReader(client, namespace, lambda *report: self.progress.append(report))
         try:
-            self.objects = list(self.fetch.objects())
+            self.objects = list(self.reader.objects())
         finally:
             client.close()
 
@@ -52,7 +53,7 @@ class Fetched:
         return [(item["kind"], item["metadata"]["name"]) for item in self.objects[:-1]]
 
 
-def bundled(name=NAME, **more):
+def fake_cluster(name=NAME, **more):
     return FakeCluster(raw_objects(catalogue.path(name)), **more)
 
 
@@ -72,30 +73,32 @@ BUILT_IN_ONLY = [name for name in catalogue.names() if name not in ("kueue-free-
 
 @pytest.mark.parametrize("name", BUILT_IN_ONLY[::5])
 def test_fetched_cluster_equals_its_source_file(name):
-    with serving(bundled(name)) as cluster:
+    with serving(fake_cluster(name)) as cluster:
         objects = Fetched(cluster).objects
     live, file = snapshot_of(objects), load_snapshot(catalogue.path(name))
     for field, value in fields_of(file).items():
         actual = getattr(live, field)
         if isinstance(value, tuple) and value and hasattr(value[0], "key"):
-            actual, value = ({item.key: plain(item) for item in side} for side in (actual, value))
+            actual, value = (
+                {item.key: without_annotations(item) for item in side} for side in (actual, value)
+            )
         if field not in ("configuration", "ignored"):  # an API server has neither
             assert actual == value
 
 
-def plain(item):
+def without_annotations(item):
     return item.model_copy(update={"metadata": item.metadata.model_copy(update={"annotations": {}})})
 
 
 def test_irrelevant_fields_are_dropped():
-    with serving(bundled()) as cluster:
+    with serving(fake_cluster()) as cluster:
         text = str(Fetched(cluster).objects)
     assert "noise" not in text
     assert "managedFields" not in text
 
 
 def test_progress_is_reported_for_every_page():
-    with serving(bundled()) as cluster:
+    with serving(fake_cluster()) as cluster:
         fetched = Fetched(cluster)
     lists = [
         (f"listing {item.resource}, page 1: objects",)
@@ -106,18 +109,18 @@ def test_progress_is_reported_for_every_page():
     assert sum(report[1] for report in fetched.progress[1:]) == len(fetched.names)
 
 
-def test_a_list_comes_in_pages(small_pages):
-    with serving(bundled()) as cluster:
+def test_long_list_is_fetched_in_pages(small_pages):
+    with serving(fake_cluster()) as cluster:
         fetched = Fetched(cluster)
         paths = cluster.lists(PODS)
     pods = sum(kind == "Pod" for kind, _ in fetched.names)
-    assert len(paths) == -(-pods // 3) > 2
+    assert len(paths) == math.ceil(pods / 3) > 2
     assert all("limit=3" in path for path in paths)
     assert all("continue=" in path for path in paths[1:])
 
 
 def test_only_discovery_and_list_requests_are_sent():
-    with serving(bundled()) as cluster:
+    with serving(fake_cluster()) as cluster:
         Fetched(cluster)
         requests = cluster.requests
     resources = {item.resource for item in REQUESTED_KINDS if item.model in KINDS.values()}
@@ -161,14 +164,14 @@ RECOVERABLE = [
 
 @pytest.mark.parametrize("faults, waits, note", RECOVERABLE)
 def test_list_is_complete_after_recoverable_failure(small_pages, faults, waits, note):
-    with serving(bundled()) as cluster:
+    with serving(fake_cluster()) as cluster:
         expected = Fetched(cluster).names
         cluster.faults[PODS] += faults
         fetched = Fetched(cluster)
         assert not cluster.faults[PODS]
     assert fetched.names == expected
     assert fetched.waits == waits
-    assert [note in line for line in fetched.fetch.notes] == ([True] if note else [])
+    assert [note in line for line in fetched.reader.notes] == ([True] if note else [])
 
 
 def always_expired(handler):
@@ -185,7 +188,7 @@ def always_expired(handler):
     )
 )
 def test_any_failure_gives_complete_list_or_error(faults):
-    with pytest.MonkeyPatch.context() as patch, serving(bundled()) as cluster:
+    with pytest.MonkeyPatch.context() as patch, serving(fake_cluster()) as cluster:
         patch.setattr(pages, "LIMIT", 3)
         expected = Fetched(cluster).names
         cluster.faults[PODS] += faults
@@ -249,7 +252,7 @@ UNRECOVERABLE = [
 @pytest.mark.parametrize("faults, message", UNRECOVERABLE)
 def test_unrecoverable_failure_raises_clear_error(small_pages, monkeypatch, faults, message):
     monkeypatch.setattr(pages, "_MAX_RESTARTS", 5)
-    cluster = bundled()
+    cluster = fake_cluster()
     if "expired" in message:  # every restart gets a first page
         faults = [no_fault, expired()] * 5
     cluster.faults[PODS] += faults
@@ -257,25 +260,25 @@ def test_unrecoverable_failure_raises_clear_error(small_pages, monkeypatch, faul
         Fetched(cluster)
 
 
-def test_a_kind_that_is_not_served_is_left_out():
-    cluster = bundled()
+def test_unserved_kind_is_skipped_without_note():
+    cluster = fake_cluster()
     cluster.unserved |= {"PodGroup", "Workload", "CompositePodGroup", "DeviceTaintRule"}
     with serving(cluster):
         fetched = Fetched(cluster)
-    assert fetched.fetch.unserved == ["Workload", "PodGroup", "CompositePodGroup", "DeviceTaintRule"]
-    assert fetched.fetch.notes == []
+    assert fetched.reader.unserved == ["Workload", "PodGroup", "CompositePodGroup", "DeviceTaintRule"]
+    assert fetched.reader.notes == []
 
 
 @pytest.mark.parametrize("kind", ["Node", "Pod"])
 def test_server_without_nodes_or_pods_raises(kind):
-    cluster = bundled()
+    cluster = fake_cluster()
     cluster.unserved.add(kind)
     with serving(cluster), pytest.raises(KubestowError, match="does not list both nodes and pods"):
         Fetched(cluster)
 
 
 def test_alpha_version_is_used_if_no_other_is_served():
-    cluster = bundled()
+    cluster = fake_cluster()
     cluster.versions["PodGroup"] = "scheduling.k8s.io/v1alpha2"
     with serving(cluster):
         Fetched(cluster)
@@ -296,51 +299,57 @@ def test_documented_cluster_role_matches_requested_kinds():
 
 
 def test_documented_cluster_role_is_sufficient():
-    with serving(bundled(rules=ROLE["rules"])) as cluster:
+    with serving(fake_cluster(rules=ROLE["rules"])) as cluster:
         fetched = Fetched(cluster)
-    assert fetched.fetch.notes == []
-    assert fetched.fetch.forbidden == []
+    assert fetched.reader.notes == []
+    assert fetched.reader.forbidden == []
 
 
-def without(resource):
+def rules_without(resource):
     return [{**rule, "resources": [r for r in rule["resources"] if r != resource]} for rule in ROLE["rules"]]
 
 
 def test_forbidden_kind_is_noted_in_snapshot():
-    with serving(bundled(rules=without("poddisruptionbudgets"))) as cluster:
+    with serving(fake_cluster(rules=rules_without("poddisruptionbudgets"))) as cluster:
         fetched = Fetched(cluster)
     [note] = snapshot_of(fetched.objects).notes
     assert note.startswith(
         "the kubectl user may not list poddisruptionbudgets.policy, so the snapshot omits them"
     )
     assert "grant the list verb" in note
-    assert fetched.fetch.forbidden == ["poddisruptionbudgets.policy"]
+    assert fetched.reader.forbidden == ["poddisruptionbudgets.policy"]
 
 
 @pytest.mark.parametrize("resource", ["nodes", "pods"])
 def test_forbidden_nodes_or_pods_raise(resource):
     message = f"may not list {resource}: grant the list verb on {resource} .docs/live.md has the ClusterRole"
-    with serving(bundled(rules=without(resource))) as cluster, pytest.raises(KubestowError, match=message):
+    with (
+        serving(fake_cluster(rules=rules_without(resource))) as cluster,
+        pytest.raises(KubestowError, match=message),
+    ):
         Fetched(cluster)
 
 
-def test_one_namespace_alone_is_noted():
-    with serving(bundled()) as cluster:
+def test_single_namespace_fetch_is_noted():
+    with serving(fake_cluster()) as cluster:
         fetched = Fetched(cluster, "shop")
         assert cluster.lists(PODS) == ["/api/v1/namespaces/shop/pods?limit=500"]
         assert cluster.lists("nodes") == ["/api/v1/nodes?limit=500"]
-    assert "only one namespace was listed" in fetched.fetch.notes[0]
+    assert "only one namespace was listed" in fetched.reader.notes[0]
 
 
 def test_snapshot_time_is_server_time():
-    with serving(bundled()) as cluster:
+    with serving(fake_cluster()) as cluster:
         before = datetime.now(UTC).replace(microsecond=0)
         fetched = Fetched(cluster)
     assert before <= snapshot_of(fetched.objects).now <= datetime.now(UTC)
 
 
 def test_wrong_credentials_raise():
-    with serving(bundled(token="right")) as cluster, pytest.raises(KubestowError, match="does not accept"):
+    with (
+        serving(fake_cluster(token="right")) as cluster,
+        pytest.raises(KubestowError, match="does not accept"),
+    ):
         Fetched(cluster)
 
 
@@ -363,12 +372,12 @@ SECRET = "eyJhbGciOi.J9-_x/y+z="
 )
 @pytest.mark.parametrize("status", [401, 403, 503])
 def test_credentials_in_server_error_are_redacted(message, redacted, status):
-    def repeating(handler):
+    def respond_with_message(handler):
         handler.refuse(status, "Refused", message)
         return True
 
-    cluster = bundled()
-    cluster.faults[PODS] += [repeating] * MAX_ATTEMPTS
+    cluster = fake_cluster()
+    cluster.faults[PODS] += [respond_with_message] * MAX_ATTEMPTS
     with serving(cluster), pytest.raises(KubestowError) as caught:
         Fetched(cluster)
     assert SECRET not in str(caught.value)

@@ -34,7 +34,7 @@ def nodes(catalogue):
     return [snapshot_of(offer.objects, name="test").nodes[0] for offer in catalogue.offers]
 
 
-def test_each_zone_is_an_offer_with_a_node_of_its_own():
+def test_each_zone_gives_one_offer():
     catalogue = read(zones=["a", "b"], price=0.25, stock={"b": 3}, max=5)
     assert [(o.name, o.group, o.zone, o.price, o.stock) for o in catalogue.offers] == [
         ("n-a", "n", "a", 250_000, None),
@@ -44,7 +44,7 @@ def test_each_zone_is_an_offer_with_a_node_of_its_own():
     assert [node.metadata.labels["topology.kubernetes.io/zone"] for node in nodes(catalogue)] == ["a", "b"]
 
 
-def test_devices_are_those_of_each_node():
+def test_each_offer_gets_its_own_resource_slice():
     catalogue = read(zones=["a", "b"], devices=[SLICE])
     slices = [snapshot_of(offer.objects, name="test").resource_slices[0] for offer in catalogue.offers]
     names = [item.spec.node_name for item in slices]
@@ -69,7 +69,7 @@ def test_karpenter_catalogue_offers_each_available_offering():
 
 
 @pytest.mark.skipif(not KARPENTER.exists(), reason="KUBESTOW_DATA has no karpenter/instance_types.json.gz")
-def test_karpenters_own_catalogue_is_read():
+def test_published_karpenter_catalogue_is_read():
     types = json.loads(gzip.decompress(KARPENTER.read_bytes()))
     available = sum(offering["Available"] for item in types for offering in item["offerings"])
     assert len(load_catalogue([KARPENTER]).offers) == available
@@ -84,7 +84,9 @@ def test_bundled_groups_are_read_by_their_name(name):
     "group, message",
     [
         pytest.param({"price": -1}, "price: must be a non-negative number, not -1", id="a negative price"),
-        pytest.param({"price": "much"}, "price: must be a number, not 'much'", id="no number"),
+        pytest.param(
+            {"price": "much"}, "price: must be a number, not 'much'", id="a price that is not a number"
+        ),
         pytest.param({"min": 2, "max": 1}, "min: must be between 0 and max, not 2", id="min above max"),
         pytest.param({"max": -1}, "max: must be a non-negative integer, not -1", id="a negative max"),
         pytest.param({"zones": ["a", "a"]}, "zones: names a zone twice", id="a zone twice"),
@@ -100,7 +102,7 @@ def test_bundled_groups_are_read_by_their_name(name):
         pytest.param(
             {"devices": [{"kind": "Pod"}]},
             "devices[0]: must be a ResourceSlice or CSINode",
-            id="no device",
+            id="a Pod among the devices",
         ),
         pytest.param(
             {"template": {"zone": "a", **TEMPLATE}, "zones": ["b"]},
@@ -163,5 +165,5 @@ def test_templates_are_read_from_every_format(tmp_path, content, names):
     assert {item["kind"] for item in templates} == {"Node"}
 
 
-def test_templates_are_also_bundled():
+def test_bundled_templates_load_by_name():
     assert "medium-a" in {item["metadata"]["name"] for item in load_templates("three-sizes")}

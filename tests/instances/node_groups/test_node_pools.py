@@ -64,7 +64,7 @@ def test_a_pool_assigns_the_labels_that_pods_select(tmp_path):
     assert "not modelled: minValues of NodePool std (up to 1 pod)" in result.notes
 
 
-def test_a_pool_needs_a_catalogue(tmp_path):
+def test_pool_without_catalogue_raises(tmp_path):
     with pytest.raises(InputError, match="catalogue of instance types"):
         provision(tmp_path, pods("web", 1), pool())
 
@@ -84,13 +84,13 @@ def test_only_nodes_that_karpenter_would_launch_are_bought(tmp_path, node_pool, 
 
 
 @pytest.mark.slow
-def test_limits_hold_for_many_pods(tmp_path):
+def test_pool_cpu_limit_caps_large_purchase(tmp_path):
     purchase = provision(tmp_path, [pool({"cpu": 103}), *pods("web", 130)], TYPES).answer.purchase
     assert (purchase.scheduled, float(purchase.price)) == (103, 29)
 
 
 @pytest.mark.parametrize("limit, price", [(8, 8), (12, 5), (16, 2)])
-def test_limits_hold_in_a_consolidation(tmp_path, limit, price):
+def test_pool_cpu_limit_applies_to_consolidation(tmp_path, limit, price):
     labels = {
         "karpenter.sh/nodepool": "std",
         "node.kubernetes.io/instance-type": "s",
@@ -127,7 +127,7 @@ def test_short_offerings_without_pod_limit_are_read(tmp_path):
 OS = "kubernetes.io/os"
 TERMS = {"nodeSelectorTerms": [{"matchExpressions": [{"key": OS, "operator": "NotIn", "values": ["linux"]}]}]}
 NOT_LINUX = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": TERMS}}
-MIXED = [
+WINDOWS_AND_LINUX_TYPES = [
     {
         "name": name,
         "operatingSystems": systems,
@@ -139,7 +139,7 @@ MIXED = [
 
 
 @pytest.mark.parametrize(
-    "more, price, note",
+    "extra_objects, price, note",
     [
         ([], 20, "no pod selects"),
         (pods("iis", 1, affinity=NOT_LINUX), 21, "kept off Windows"),
@@ -149,8 +149,8 @@ MIXED = [
         ([pool(requirements=[AMD | {"key": OS, "values": ["windows"]}])], 2, None),
     ],
 )
-def test_windows_is_bought_only_on_request(tmp_path, more, price, note):
-    result = provision(tmp_path, [*pods("web", 3), *more], MIXED)
+def test_windows_is_bought_only_on_request(tmp_path, extra_objects, price, note):
+    result = provision(tmp_path, [*pods("web", 3), *extra_objects], WINDOWS_AND_LINUX_TYPES)
     assert (float(result.answer.purchase.price), result.answer.waiting) == (price, ())
     assert [note in line for line in result.notes if "Windows" in line] == ([True] if note else [])
 
@@ -158,7 +158,7 @@ def test_windows_is_bought_only_on_request(tmp_path, more, price, note):
 def test_consolidation_does_not_replace_linux_with_windows(tmp_path):
     cluster = nodes({OS: "linux", "node.kubernetes.io/instance-type": "l"}, a1=2)
     cluster += pods("web", 1, nodeName="a1")
-    (tmp_path / "types.json").write_text(json.dumps(MIXED))
+    (tmp_path / "types.json").write_text(json.dumps(WINDOWS_AND_LINUX_TYPES))
     answer = kubestow.consolidate(snapshot_of(cluster), [str(tmp_path / "types.json")], workers=1).answer
     assert float(answer.optimal.price) == 10
 
@@ -171,7 +171,7 @@ def bought(result):
     return {item.group: item.count for item in result.answer.purchase.bought}
 
 
-def test_catalogue_resources_are_capacities(tmp_path):
+def test_catalogue_resources_are_capacity_not_allocatable(tmp_path):
     types = [{"name": f"c{n}", "resources": {"cpu": n}, "offerings": [{"price": n}]} for n in (1, 2)]
     assert bought(provision(tmp_path, pods("web", 1), types)) == {"c2": 1}
 
@@ -179,7 +179,7 @@ def test_catalogue_resources_are_capacities(tmp_path):
 @pytest.mark.parametrize(
     "other, group, note", [({"price": 5}, "b", "skipped"), ({}, "a", "every node counts 1")]
 )
-def test_a_missing_price_is_not_zero(tmp_path, other, group, note):
+def test_offering_without_price_is_not_treated_as_free(tmp_path, other, group, note):
     result = provision(tmp_path, pods("web", 2), [instance_type("a", 2, {}), instance_type("b", 1, other)])
     assert list(bought(result)) == [group]
     assert any(note in line for line in result.notes)
@@ -257,7 +257,7 @@ def test_a_misspelt_field_of_a_pool_file_gets_a_note(tmp_path):
         ({"disruption": {"budgets": [{"nodes": "0", "reasons": ["Drifted"]}]}}, 2),
     ],
 )
-def test_a_pool_protects_its_nodes(tmp_path, spec, removed, in_file):
+def test_pool_disruption_settings_limit_removed_nodes(tmp_path, spec, removed, in_file):
     labels = {"karpenter.sh/nodepool": "std", "node.kubernetes.io/instance-type": "s"}
     owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": "u", "controller": True}
     running = [pod for name in ("a1", "a2") for pod in pods(name, 1, nodeName=name)]

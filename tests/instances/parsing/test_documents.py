@@ -1,3 +1,5 @@
+"""Reading YAML and JSON documents: scalars, encodings and error messages."""
+
 import gzip
 import json
 
@@ -99,7 +101,7 @@ def test_windows_line_ends_are_understood():
     ]
 
 
-SEVERAL = [
+CONCATENATED = [
     ("pretty-printed documents", '{\n "a": 1\n}\n{\n "b": [2]\n}\n', [{"a": 1}, {"b": [2]}]),
     ("one document per line", '{"a": 1}\n{"b": "}{"}\n\n{"c": 0.5}', [{"a": 1}, {"b": "}{"}, {"c": 0.5}]),
     ("no separator", '{"a": 1}{"b": 1e3}[3]', [{"a": 1}, {"b": 1e3}, [3]]),
@@ -107,10 +109,12 @@ SEVERAL = [
 ]
 
 
-@pytest.mark.parametrize("text, read", [row[1:] for row in SEVERAL], ids=[row[0] for row in SEVERAL])
+@pytest.mark.parametrize(
+    "text, expected", [row[1:] for row in CONCATENATED], ids=[row[0] for row in CONCATENATED]
+)
 @pytest.mark.parametrize("file", ["f.json", "-", "f.yaml"])
-def test_json_documents_may_follow_each_other(text, read, file):
-    assert documents(text, file=file) == read
+def test_json_documents_may_follow_each_other(text, expected, file):
+    assert documents(text, file=file) == expected
 
 
 @pytest.mark.parametrize("file", ["a.json", "a.json.gz", "a.yaml"])
@@ -118,7 +122,7 @@ def test_json_documents_may_use_yaml_separators(file):
     assert list(read_documents(file, b'{"a": 1}\n---\n{"b": 2}\n')) == [{"a": 1}, {"b": 2}]
 
 
-def test_json_is_known_by_its_first_character():
+def test_json_is_detected_by_first_character():
     assert documents(' \n{"a": [1, 0.5, null]}', file="-") == [{"a": [1, 0.5, None]}]
 
 
@@ -237,7 +241,7 @@ def test_invalid_yaml_is_one_line_error_with_file_name(text):
     assert "\n" not in message
 
 
-def test_deep_nesting_is_an_error_and_no_crash():
+def test_deeply_nested_yaml_raises_input_error():
     with pytest.raises(InputError, match="nested too deeply"):
         documents("a: " + "[" * 900 + "]" * 900)
 

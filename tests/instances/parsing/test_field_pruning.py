@@ -60,7 +60,9 @@ CASES = [
         {**pod(), "metadata": {**META, "annotations": {"kubernetes.io/config.mirror": "9f86d0"}}},
         id="Mirror annotation is kept",
     ),
-    pytest.param(pod(containers=None, volumes="x"), pod(containers=None, volumes="x"), id="Faults stay"),
+    pytest.param(
+        pod(containers=None, volumes="x"), pod(containers=None, volumes="x"), id="Invalid values are kept"
+    ),
 ]
 
 

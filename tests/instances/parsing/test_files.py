@@ -22,7 +22,7 @@ def names(folder):
     return [os.path.relpath(name, folder) for name, _ in read_files([folder])]
 
 
-def test_hidden_files_and_folders_are_left_out_of_a_folder(tmp_path):
+def test_hidden_files_and_folders_are_skipped(tmp_path):
     for name in ("a.yaml", ".b.yaml", ".git/c.yaml", "d/.e/f.yaml", "d/g.json"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_bytes(POD)
@@ -43,7 +43,7 @@ def test_symlinks_are_followed_without_looping(tmp_path):
 
 
 @pytest.mark.parametrize("name", ["gone", "gone.yaml", "below/gone.json"])
-def test_a_dangling_link_in_a_folder_is_named(tmp_path, name):
+def test_dangling_link_error_names_link(tmp_path, name):
     (tmp_path / "a.yaml").write_bytes(POD)
     (tmp_path / "below").mkdir()
     (tmp_path / name).symlink_to(tmp_path / "nowhere")
@@ -52,7 +52,7 @@ def test_a_dangling_link_in_a_folder_is_named(tmp_path, name):
     assert caught.value.file == str(tmp_path / name)
 
 
-def test_unreadable_folder_is_named(tmp_path, monkeypatch):
+def test_unreadable_folder_error_names_folder(tmp_path, monkeypatch):
     (tmp_path / "a.yaml").write_bytes(POD)
     (tmp_path / "shut").mkdir()
     scan = os.scandir
@@ -68,7 +68,7 @@ def test_unreadable_folder_is_named(tmp_path, monkeypatch):
     assert str(caught.value) == f"{tmp_path / 'shut'}: cannot be read: permission denied"
 
 
-def test_a_link_that_leads_to_itself_is_named(tmp_path):
+def test_symlink_loop_error_names_link(tmp_path):
     (tmp_path / "a.yaml").symlink_to(tmp_path / "a.yaml")
     with pytest.raises(InputError, match="cannot be read: too many levels of symbolic links") as caught:
         names(tmp_path)
@@ -128,6 +128,7 @@ def test_large_gzip_file_is_accepted_up_to_limit(monkeypatch):
 
 
 def nested_aliases(levels, kind="[{}]"):
+    """Return YAML in which each level refers ten times to the level below."""
     rows = ["a0: &a0 [x, x, x, x, x, x, x, x, x, x]"]
     rows += [f"a{n}: &a{n} {kind.format(', '.join([f'*a{n - 1}'] * 10))}" for n in range(1, levels)]
     return "\n".join(rows).encode()
@@ -147,7 +148,7 @@ def test_alias_bomb_of_nested_lists_is_refused():
         list(read_documents("f", "\n".join(rows).encode()))
 
 
-def test_aliases_in_moderation_are_read():
+def test_moderate_alias_expansion_is_accepted():
     (small,) = read_documents("f", nested_aliases(3))
     assert small["a2"][9][9] == ["x"] * 10
     text = "spec: &s {a: [1, 2, 3], b: {c: d}}\nitems:\n" + "- {name: x, spec: *s}\n" * 3000
@@ -187,9 +188,13 @@ OVERSIZED = [
 ]
 
 
-@pytest.mark.parametrize("objects, where", [row[1:] for row in OVERSIZED], ids=[row[0] for row in OVERSIZED])
-def test_expand_refuses_more_pods_than_limit(objects, where):
-    with pytest.raises(InputError, match=f"^objects: {where}: would bring --expand to .* pods; the limit is"):
+@pytest.mark.parametrize(
+    "objects, location", [row[1:] for row in OVERSIZED], ids=[row[0] for row in OVERSIZED]
+)
+def test_expand_refuses_more_pods_than_limit(objects, location):
+    with pytest.raises(
+        InputError, match=f"^objects: {location}: would bring --expand to .* pods; the limit is"
+    ):
         snapshot_of(objects, expand=True)
     assert snapshot_of(objects).pods == ()
 

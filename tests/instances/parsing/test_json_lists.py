@@ -30,7 +30,7 @@ def _short_slices(monkeypatch):
     monkeypatch.setattr(json_text, "MIN_SLICED_BYTES", 0)
 
 
-def sliced(text):
+def read_in_slices(text):
     content = text.encode()
     document = read_long_list(content, 0, len(content))
     if document is None:
@@ -53,7 +53,7 @@ def test_listener_receives_object_count(monkeypatch):
 
 @pytest.mark.parametrize("dump", [DUMP, SERVED], ids=["as kubectl prints it", "as the API serves it"])
 @pytest.mark.parametrize(
-    "layout, several",
+    "layout, is_sliced",
     [
         pytest.param({"indent": 4}, True, id="four-space indentation"),
         pytest.param({"indent": "\t"}, True, id="tabs"),
@@ -63,11 +63,11 @@ def test_listener_receives_object_count(monkeypatch):
         pytest.param({"separators": (" , ", " : "), "ensure_ascii": False}, False, id="blanks everywhere"),
     ],
 )
-def test_sliced_list_equals_original_in_any_layout(dump, layout, several):
+def test_sliced_list_equals_original_in_any_layout(dump, layout, is_sliced):
     content = json.dumps(dump, **layout).encode()
     document = read_long_list(content, 0, len(content))
     assert {**document, "items": list(document["items"])} == dump
-    assert (document["items"].slices > 3) == several
+    assert (document["items"].slices > 3) == is_sliced
 
 
 @pytest.mark.parametrize(
@@ -91,7 +91,7 @@ def test_sliced_list_equals_original_in_any_layout(dump, layout, several):
     ],
 )
 def test_unsupported_text_falls_back_to_document_reader(text):
-    assert sliced(text) is None
+    assert read_in_slices(text) is None
 
 
 @pytest.mark.slow
@@ -120,7 +120,7 @@ def test_unsupported_text_falls_back_to_document_reader(text):
 def test_sliced_random_list_equals_original(items, indent, step):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(json_lists, "_SLICE", step)
-        assert sliced(json.dumps({"kind": "List", "items": items}, indent=indent)) == {
+        assert read_in_slices(json.dumps({"kind": "List", "items": items}, indent=indent)) == {
             "kind": "List",
             "items": items,
         }
@@ -131,14 +131,17 @@ def pods(*contents, file="f.json"):
 
 
 def test_several_dumps_in_one_file_are_read_in_slices(monkeypatch):
-    one = json.dumps({**DUMP, "items": PODS[:20]}, indent=4)
-    other = json.dumps({**DUMP, "items": PODS[20:]}, indent=4)
-    whole = pods(json.dumps(DUMP))
+    first = json.dumps({**DUMP, "items": PODS[:20]}, indent=4)
+    second = json.dumps({**DUMP, "items": PODS[20:]}, indent=4)
+    expected = pods(json.dumps(DUMP))
     lists = []
-    monkeypatch.setattr(
-        json_text, "read_long_list", lambda *given: lists.append(read_long_list(*given)) or lists[-1]
-    )
-    assert pods(f"{one}\n{other}\n") == whole
+
+    def recording_read(*arguments):
+        lists.append(read_long_list(*arguments))
+        return lists[-1]
+
+    monkeypatch.setattr(json_text, "read_long_list", recording_read)
+    assert pods(f"{first}\n{second}\n") == expected
     assert [type(each["items"]) for each in lists] == [LazyItems, LazyItems]
 
 

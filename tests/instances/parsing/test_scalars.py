@@ -13,41 +13,35 @@ from support.paths import DATA
 from kubestow.instances.parsing.documents import read_documents
 from kubestow.instances.parsing.scalars import key, plain, tagged
 
-DATA = DATA
 TEXTS = json.loads((DATA / "scalars.json").read_text())
-WRITTEN = (DATA / "scalars.yaml").read_bytes()
+KUBECTL_YAML = (DATA / "scalars.yaml").read_bytes()
 
 
 def test_kubectl_yaml_parses_to_stored_strings():
-    (pod,) = read_documents("scalars.yaml", WRITTEN)
+    (pod,) = read_documents("scalars.yaml", KUBECTL_YAML)
     assert pod["metadata"]["annotations"] == TEXTS
 
 
 def test_kubectl_quotes_exactly_the_ambiguous_strings():
-    (pod,) = yaml.compose_all(WRITTEN, Loader=yaml.CSafeLoader)
-    ((_, annotations),) = (
-        pair
-        for name, metadata in pod.value
-        if name.value == "metadata"
-        for pair in metadata.value
-        if pair[0].value == "annotations"
-    )
+    (pod,) = yaml.compose_all(KUBECTL_YAML, Loader=yaml.CSafeLoader)
+    [metadata] = [value for name, value in pod.value if name.value == "metadata"]
+    [annotations] = [value for name, value in metadata.value if name.value == "annotations"]
     mismatches = []
     for name, value in annotations.value:
         text = TEXTS[name.value]
-        # A number with colons is quoted for the sake of other libraries, and so is what cannot be printed.
-        # The letters y and n alone are text here, with quotation marks or without.
+        # kubectl also quotes unprintable text, and numbers with colons for the sake of other parsers.
+        # kubestow reads a lone y or n as a string, whether quoted or not.
         if (
             text.isprintable()
             and ":" not in text
             and text not in [*"yYnN"]
-            and is_text(text) == (value.style == '"')
+            and is_string(text) == (value.style == '"')
         ):
             mismatches.append(text)
     assert mismatches == []
 
 
-def is_text(text):
+def is_string(text):
     """Whether an unquoted scalar is a string in a library that supports timestamps."""
     try:
         return plain(text) == text and re.fullmatch(r"[0-9]{4}(-[0-9]{1,2}){2}", text) is None
@@ -114,12 +108,12 @@ VALUES = [
 
 @pytest.mark.parametrize("text, value", [row[1:] for row in VALUES], ids=[row[0] for row in VALUES])
 def test_plain_scalars_match_kubectl(text, value):
-    read = plain(text)
-    if isinstance(read, float):
-        assert float(read) == float(value)
+    parsed = plain(text)
+    if isinstance(parsed, float):
+        assert float(parsed) == float(value)
     else:
-        assert read == value
-        assert type(read) is type(value)
+        assert parsed == value
+        assert type(parsed) is type(value)
 
 
 @pytest.mark.parametrize("text", [".inf", "-.Inf", "+.INF", ".nan"])
@@ -135,7 +129,7 @@ def test_number_like_scalar_is_finite_number_or_string(text):
         assert value == text
     elif text:
         assert math.isfinite(value)
-        # Python reads most of them alike, once the spellings that only Go has are set aside.
+        # Except for Go's own spellings, such as octal with a leading 0, Python gives the same value.
         spelled = text.replace("_", "").lower()
         if not any(letter in spelled for letter in "xob") and spelled.lstrip("+-0")[:1] not in ("", "."):
             assert float(spelled) == float(value) or spelled.lstrip("+-").startswith("0")

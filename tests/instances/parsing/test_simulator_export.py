@@ -73,16 +73,20 @@ def test_null_sections_are_empty():
     assert (len(snapshot.nodes), snapshot.pods, snapshot.configuration) == (1, (), None)
 
 
-BARE = {"metadata": {"name": "a"}, "spec": {}}
-REFUSED = {
+POD_WITHOUT_CONTAINERS = {"metadata": {"name": "a"}, "spec": {}}
+INVALID_EXPORTS = {
     "field is not a list": (EXPORT | {"pods": {}}, "pods", "must be a list"),
-    "an object that would be refused": (EXPORT | {"pods": [BARE]}, "Pod default/a", "containers"),
+    "an object that would be refused": (
+        EXPORT | {"pods": [POD_WITHOUT_CONTAINERS]},
+        "Pod default/a",
+        "containers",
+    ),
     "unknown field": (EXPORT | {"jobs": []}, "kind", "required"),
     "nodes alone": ({"nodes": []}, "kind", "required"),
 }
 
 
-@pytest.mark.parametrize("document, field, message", REFUSED.values(), ids=REFUSED)
+@pytest.mark.parametrize("document, field, message", INVALID_EXPORTS.values(), ids=INVALID_EXPORTS)
 def test_invalid_export_raises(document, field, message):
     with pytest.raises(InputError) as error:
         load(document)

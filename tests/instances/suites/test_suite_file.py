@@ -42,10 +42,10 @@ def test_instance_inherits_suite_options():
 
 def test_bundled_instance_defaults_to_its_own_release():
     of_1_37 = next(n for n in catalogue.names() if catalogue.describe(n).kube_version == "1.37")
-    usual, other = suite_of(
+    default, overridden = suite_of(
         f"instances: [{of_1_37}, {{name: b, source: {of_1_37}, kubeVersion: '1.36'}}]"
     ).instances
-    assert (usual.kube_version, other.kube_version) == ("1.37", "1.36")
+    assert (default.kube_version, overridden.kube_version) == ("1.37", "1.36")
 
 
 def test_the_suite_of_the_catalogue_has_every_bundled_instance():
@@ -77,7 +77,7 @@ def test_argument_resolves_to_suite_and_best_known_files(existing, argument, fil
     assert tuple(path.as_posix() for path in files_of(argument)) == files
 
 
-WRONG = [
+INVALID_SUITES = [
     ("not a map", "[]", "must be a map"),
     ("another kind", "{kind: WhatIf, instances: [a]}", "kind: must be Suite, not 'WhatIf'"),
     ("a misspelt field", "{instance: [a]}", "instance: unknown field"),
@@ -96,7 +96,9 @@ WRONG = [
 ]  # fmt: skip
 
 
-@pytest.mark.parametrize("text, message", [row[1:] for row in WRONG], ids=[row[0] for row in WRONG])
+@pytest.mark.parametrize(
+    "text, message", [row[1:] for row in INVALID_SUITES], ids=[row[0] for row in INVALID_SUITES]
+)
 def test_invalid_suite_error_names_file_and_field(text, message):
     with pytest.raises(InputError) as error:
         suite_of(text)
@@ -117,12 +119,13 @@ def known_tiers(draw):
     """A tier, with a bound that admits its value or with none."""
     sense, value = draw(st.sampled_from(["max", "min"])), draw(st.integers(-(2**40), 2**40))
     slack = draw(st.none() | st.integers(0, 9))
+    direction = 1 if sense == "max" else -1
     return KnownTier(
         name=draw(TEXTS),
         sense=sense,
         value=value,
         by=draw(TEXTS),
-        bound=None if slack is None else value + slack if sense == "max" else value - slack,
+        bound=None if slack is None else value + direction * slack,
         bound_by="" if slack is None else draw(TEXTS),
     )
 

@@ -55,9 +55,9 @@ def test_summed_gpus_are_an_extended_resource():
 
 def test_a_pod_that_names_models_goes_only_to_their_nodes():
     """`whole` accepts T4 and P100 nodes, and `half-b` only T4 nodes."""
+    cluster = build_cluster(load(gpus="summed"))
     masks = {
         cluster.pods[cls.pod].pod.name: [cluster.node_names[n] for n in np.flatnonzero(cls.mask)]
-        for cluster in [build_cluster(load(gpus="summed"))]
         for cls in build_problem(cluster).classes
     }
     assert masks == {
@@ -148,7 +148,7 @@ def test_optional_columns_may_be_absent(tmp_path):
         pytest.param('"a,1,1,0,5', "row 3: is not CSV: unexpected end of data", id="unclosed quote"),
     ],
 )
-def test_invalid_pod_row_is_named(row, message, tmp_path):
+def test_invalid_pod_row_error_names_row_and_column(row, message, tmp_path):
     pods = tmp_path / "pods.csv"
     pods.write_text(f"name,cpu_milli,memory_mib,num_gpu,gpu_milli\nweb,1,1,0,0\n{row}\n")
     with pytest.raises(InputError) as caught:
@@ -169,7 +169,7 @@ def test_invalid_pod_row_is_named(row, message, tmp_path):
         ),
     ],
 )
-def test_invalid_node_file_is_named(nodes, message, tmp_path):
+def test_invalid_node_file_error_names_file(nodes, message, tmp_path):
     file = tmp_path / "nodes.csv"
     file.write_bytes(nodes)
     with pytest.raises(InputError) as caught:
@@ -199,7 +199,7 @@ def test_requesting_too_many_nodes_raises():
         ("shuffle=0,gpus=summed,qos=true", OpenbOptions(shuffle=0, gpus="summed", qos=True)),
     ],
 )
-def test_options_are_read(text, expected):
+def test_format_options_are_parsed(text, expected):
     assert OpenbOptions.parse(text) == expected
 
 
@@ -244,7 +244,7 @@ def test_the_commands_read_the_trace(command):
 
 
 @pytest.mark.skipif(not TRACE.is_dir(), reason="the openb trace is not here: docs/openb.md")
-class TestTheTraceItself:
+class TestPublishedTrace:
     def test_full_trace_has_expected_sizes(self):
         snapshot = load_openb(
             TRACE / "openb_node_list_all_node.csv",

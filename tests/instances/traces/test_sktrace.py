@@ -83,7 +83,7 @@ def test_a_scenario_runs_a_trace_to_a_minute_after_its_end(trace):
     run = Run(loaded)
     [finished] = run.of("PodFinished")
     assert (finished["pod"], int(finished["t"])) == ("shop/a", 21)
-    # two replicas have the node, with the room of the pod that finished; the third has none
+    # pod a and two replicas were bound; the third replica does not fit
     assert len(run.of("PodBound")) == 3
 
 
@@ -107,9 +107,9 @@ def write_doubled(path):
     path.write_bytes(write_simkube_trace(path, event(0, DEPLOYMENT)).read_bytes() * 2)
 
 
-EMPTY = pod("a", containers=[])
+POD_WITHOUT_CONTAINERS = pod("a", containers=[])
 HUGE_DEPLOYMENT = {**DEPLOYMENT, "spec": {**DEPLOYMENT["spec"], "replicas": 10**6}}
-NO_KEY = b"\x82\xa7version\x02\xa6events\x91\x81\x80\x01"  # {version: 2, events: [{{}: 1}]}
+MAP_AS_KEY = b"\x82\xa7version\x02\xa6events\x91\x81\x80\x01"  # {version: 2, events: [{{}: 1}]}
 REFUSED = {
     "another version": (
         lambda path: write_simkube_trace(path, version=1),
@@ -137,7 +137,7 @@ REFUSED = {
         "is no",
     ),
     "pod without containers": (
-        lambda path: write_simkube_trace(path, event(0, EMPTY)),
+        lambda path: write_simkube_trace(path, event(0, POD_WITHOUT_CONTAINERS)),
         "Pod shop/a",
         "spec.containers",
     ),
@@ -148,8 +148,8 @@ REFUSED = {
     ),
     "truncated file": (write_truncated, "", "ends too early"),
     "two traces in one file": (write_doubled, "", "it has trailing data"),
-    "a text": (lambda path: path.write_text("kind: Scenario"), "", "is not MessagePack"),
-    "a map as a key": (lambda path: path.write_bytes(NO_KEY), "", "is not MessagePack"),
+    "a text file": (lambda path: path.write_text("kind: Scenario"), "", "is not MessagePack"),
+    "a map as a key": (lambda path: path.write_bytes(MAP_AS_KEY), "", "is not MessagePack"),
     "no file": (lambda path: None, "", os.strerror(2)),
 }
 

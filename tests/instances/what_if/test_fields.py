@@ -82,10 +82,12 @@ def set_to(target, field, value):
             id="appending to a list",
         ),
         pytest.param(
-            set_to("no/n1", "spec.taints[0]", None), lambda s: s.nodes[0].spec.taints == (), id="no item"
+            set_to("no/n1", "spec.taints[0]", None), lambda s: s.nodes[0].spec.taints == (),
+            id="null removes a list item",
         ),
         pytest.param(
-            set_to("node/n1", "spec.taints", None), lambda s: s.nodes[0].spec.taints == (), id="no field"
+            set_to("node/n1", "spec.taints", None), lambda s: s.nodes[0].spec.taints == (),
+            id="null removes a field",
         ),
         pytest.param(
             set_to("pod/p", "spec.priorityClassName", "high"),
@@ -166,13 +168,15 @@ def test_invalid_change_raises(change, message):
     assert message in str(error.value)
 
 
-def elsewhere(item, namespace):
+def in_namespace(item, namespace):
     return {**item, "metadata": {**item["metadata"], "namespace": namespace}}
 
 
 def test_ambiguous_name_resolves_to_default_namespace_or_raises():
-    two = [elsewhere(pod("p"), "a"), elsewhere(pod("p"), "b")]
+    same_name = [in_namespace(pod("p"), "a"), in_namespace(pod("p"), "b")]
     with pytest.raises(KubestowError, match="'pod/p' is ambiguous: Pod a/p or Pod b/p"):
-        changed(cluster(*two), set_to("pod/p", "spec.priority", 1))
-    after = changed(cluster(*two, elsewhere(pod("p"), "default")), set_to("pod/p", "spec.priority", 1))
+        changed(cluster(*same_name), set_to("pod/p", "spec.priority", 1))
+    after = changed(
+        cluster(*same_name, in_namespace(pod("p"), "default")), set_to("pod/p", "spec.priority", 1)
+    )
     assert [item.priority for item in after.snapshot.pods] == [0, 0, 1]

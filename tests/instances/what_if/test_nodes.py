@@ -5,14 +5,14 @@ from support.builders.what_if import changed, cluster, node, pod, workload
 
 from kubestow.models.errors import KubestowError
 
-STAYS = pod("far", on="n2")
+POD_ON_N2 = pod("far", on="n2")
 ON_N1 = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [
     {"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["n1"]}]}
 ]}}  # fmt: skip
 
 
 @pytest.mark.parametrize(
-    "item, fate",
+    "item, outcome",
     [
         pytest.param(
             pod("p", "n1", "ReplicaSet/web"), "recreated", id="a pod with a controller is recreated"
@@ -47,20 +47,20 @@ ON_N1 = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms":
     ],
 )
 @pytest.mark.parametrize("change", [{"remove": "n1"}, {"zoneDown": "a"}], ids=["removed", "zone down"])
-def test_pod_on_removed_node_is_recreated_lost_or_removed(change, item, fate):
-    after = changed(cluster(node("n1"), node("n2", "b"), STAYS, item), change)
+def test_pod_on_removed_node_is_recreated_lost_or_removed(change, item, outcome):
+    after = changed(cluster(node("n1"), node("n2", "b"), POD_ON_N2, item), change)
     assert [each.name for each in after.snapshot.nodes] == ["n2"]
     assert after.lost_nodes == ("n1",)
-    assert after.recreated == ({"shop/p": "n1"} if fate == "recreated" else {})
-    assert after.lost == (("shop/p",) if fate == "lost" else ())
-    assert after.removed == (("shop/p",) if fate == "removed" else ())
+    assert after.recreated == ({"shop/p": "n1"} if outcome == "recreated" else {})
+    assert after.lost == (("shop/p",) if outcome == "lost" else ())
+    assert after.removed == (("shop/p",) if outcome == "removed" else ())
     remaining = {each.name: each for each in after.snapshot.pods}
-    assert ("p" in remaining) == (fate in ("recreated", "stays"))
+    assert ("p" in remaining) == (outcome in ("recreated", "stays"))
     assert remaining["far"].spec.node_name == "n2"
 
 
 def test_recreated_pod_is_pending_and_otherwise_unchanged():
-    before = cluster(node("n1"), pod("p", "n1", "ReplicaSet/web", created="2026-01-01T00:00:00Z"), STAYS)
+    before = cluster(node("n1"), pod("p", "n1", "ReplicaSet/web", created="2026-01-01T00:00:00Z"), POD_ON_N2)
     [recreated] = [each for each in changed(before, {"remove": "n1"}).snapshot.pods if each.name == "p"]
     original = before.pods[0]
     assert (recreated.spec.node_name, recreated.status.phase) == (None, "Pending")
@@ -91,7 +91,7 @@ def test_cordon_and_uncordon_change_only_nodes():
     assert after.snapshot.pods == before.pods
 
 
-# -- nodes that come ------------------------------------------------------------
+# -- adding nodes --
 
 GPU = {"name": "gpu-0"}
 SLICE = {

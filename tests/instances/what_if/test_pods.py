@@ -7,7 +7,7 @@ from kubestow.models.errors import KubestowError
 
 
 @pytest.mark.parametrize(
-    "item, fate",
+    "item, outcome",
     [
         pytest.param(pod("p", "n1"), "lost", id="a pod without a controller is lost"),
         pytest.param(pod("p"), "lost", id="a pending pod without a controller is lost"),
@@ -24,15 +24,15 @@ from kubestow.models.errors import KubestowError
         ),
     ],
 )
-def test_deleted_pod_is_recreated_lost_or_removed(item, fate):
+def test_deleted_pod_is_recreated_lost_or_removed(item, outcome):
     after = changed(cluster(node("n1"), item), {"delete": "pod/shop/p"})
-    fates = {
+    outcomes = {
         "lost": "shop/p" in after.lost,
         "removed": "shop/p" in after.removed,
         "recreated": "shop/p" in after.recreated,
     }
-    assert [name for name, holds in fates.items() if holds] == [fate]
-    assert [each.spec.node_name for each in after.snapshot.pods] == ([None] if fate == "recreated" else [])
+    assert [name for name, holds in outcomes.items() if holds] == [outcome]
+    assert [each.spec.node_name for each in after.snapshot.pods] == ([None] if outcome == "recreated" else [])
 
 
 def test_deleting_unknown_pod_raises():

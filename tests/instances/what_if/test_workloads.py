@@ -6,17 +6,17 @@ from support.builders.what_if import changed, cluster, node, pod, priority_class
 from kubestow.models.errors import KubestowError
 
 NODES = (node("n1"), node("n2"))
-WEB = "ReplicaSet/web-1"
-SET = "StatefulSet/db"
+REPLICA_SET = "ReplicaSet/web-1"
+STATEFUL_SET = "StatefulSet/db"
 DEPLOYMENT = (
     workload("Deployment", "web", replicas=3),
     workload("ReplicaSet", "web-1", owner="Deployment/web", replicas=3),
 )
 OLD, NEW = "2026-01-01T00:00:00Z", "2026-02-01T00:00:00Z"
-THREE = (
-    pod("old", "n1", WEB, created=OLD),
-    pod("new", "n1", WEB, created=NEW),
-    pod("waits", owner=WEB, created=OLD),
+THREE_PODS = (
+    pod("old", "n1", REPLICA_SET, created=OLD),
+    pod("new", "n1", REPLICA_SET, created=NEW),
+    pod("waits", owner=REPLICA_SET, created=OLD),
 )
 
 
@@ -27,20 +27,22 @@ def names(keys):
 @pytest.mark.parametrize(
     "objects, scale, replicas, created, removed",
     [
-        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 5, {"web-0", "web-1"}, set(), id="scale up"),
-        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 3, set(), set(), id="same count changes nothing"),
-        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 2, set(), {"waits"}, id="pending first"),
-        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 1, set(), {"waits", "new"}, id="newest next"),
-        pytest.param([*DEPLOYMENT, *THREE], "deploy/web", 0, set(), {"waits", "new", "old"}, id="to zero"),
+        pytest.param([*DEPLOYMENT, *THREE_PODS], "deploy/web", 5, {"web-0", "web-1"}, set(), id="scale up"),
+        pytest.param([*DEPLOYMENT, *THREE_PODS], "deploy/web", 3, set(), set(), id="same count"),
+        pytest.param([*DEPLOYMENT, *THREE_PODS], "deploy/web", 2, set(), {"waits"}, id="pending first"),
+        pytest.param([*DEPLOYMENT, *THREE_PODS], "deploy/web", 1, set(), {"waits", "new"}, id="newest next"),
         pytest.param(
-            [DEPLOYMENT[0], *THREE], "deploy/web", 1, set(), {"waits", "new"}, id="no ReplicaSets"
+            [*DEPLOYMENT, *THREE_PODS], "deploy/web", 0, set(), {"waits", "new", "old"}, id="to zero"
         ),
         pytest.param(
-            [workload("ReplicaSet", "web-1", replicas=3), *THREE], "rs/web-1", 4, {"web-1-0"}, set(),
+            [DEPLOYMENT[0], *THREE_PODS], "deploy/web", 1, set(), {"waits", "new"}, id="no ReplicaSets"
+        ),
+        pytest.param(
+            [workload("ReplicaSet", "web-1", replicas=3), *THREE_PODS], "rs/web-1", 4, {"web-1-0"}, set(),
             id="standalone ReplicaSet",
         ),
         pytest.param(
-            [*DEPLOYMENT, *THREE, pod("web-0", "n1", "ReplicaSet/x")], "deploy/web", 4, {"web-1"}, set(),
+            [*DEPLOYMENT, *THREE_PODS, pod("web-0", "n1", "ReplicaSet/x")], "deploy/web", 4, {"web-1"}, set(),
             id="existing pod name is skipped",
         ),
         pytest.param(
@@ -48,7 +50,8 @@ def names(keys):
             "sts/shop/db", 3, {"db-1", "db-2"}, set(), id="StatefulSet fills its ordinals",
         ),
         pytest.param(
-            [workload("StatefulSet", "db", replicas=3), *(pod(f"db-{k}", "n1", SET) for k in range(3))],
+            [workload("StatefulSet", "db", replicas=3),
+             *(pod(f"db-{k}", "n1", STATEFUL_SET) for k in range(3))],
             "sts/shop/db", 1, set(), {"db-1", "db-2"}, id="a StatefulSet removes its highest ordinals",
         ),
         pytest.param(
@@ -80,7 +83,7 @@ def test_scaling_creates_and_removes_pods(objects, scale, replicas, created, rem
 def test_new_replica_is_admitted_and_pending():
     template = {"priorityClassName": "high"}
     web = workload("Deployment", "web", cpu="2", template=template, replicas=0)
-    before = cluster(*NODES, priority_class("high", 7), web, *THREE)
+    before = cluster(*NODES, priority_class("high", 7), web, *THREE_PODS)
     after = changed(before, {"scale": "deploy/web", "replicas": 4})
     [created] = [item for item in after.snapshot.pods if item.key in after.new_pods]
     assert (created.spec.priority, created.spec.node_name, created.status.phase) == (7, None, "Pending")
@@ -91,7 +94,7 @@ def test_new_replica_is_admitted_and_pending():
 
 def test_scaling_up_and_back_reports_no_missing_pod_as_new():
     after = changed(
-        cluster(*NODES, *DEPLOYMENT, *THREE),
+        cluster(*NODES, *DEPLOYMENT, *THREE_PODS),
         {"scale": "deploy/web", "replicas": 5},
         {"scale": "deploy/web", "replicas": 3},
     )
@@ -111,5 +114,5 @@ def test_scaling_up_and_back_reports_no_missing_pod_as_new():
 )
 def test_invalid_scale_raises(scale, replicas, message):
     with pytest.raises(KubestowError) as error:
-        changed(cluster(*NODES, *DEPLOYMENT, *THREE), {"scale": scale, "replicas": replicas})
+        changed(cluster(*NODES, *DEPLOYMENT, *THREE_PODS), {"scale": scale, "replicas": replicas})
     assert message in str(error.value)
